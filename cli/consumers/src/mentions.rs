@@ -51,6 +51,10 @@ pub(crate) fn is_word_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
 }
 
+pub(crate) fn has_word(code: &str, name: &str) -> bool {
+    code.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word.eq_ignore_ascii_case(name))
+}
+
 impl Finder {
     pub(crate) fn of(tables: &Tables<'_>) -> Self {
         let automaton = AhoCorasick::builder().ascii_case_insensitive(true).build(tables.words());

@@ -112,10 +112,14 @@ impl<'a> Tables<'a> {
         if !catalog.eq_ignore_ascii_case(self.catalog()?) {
             return None;
         }
+        // `orders_v2` beside `orders` is a table of its own.
+        let is_slip = |word: &str, known: &str| {
+            word.matches(char::is_numeric).eq(known.matches(char::is_numeric)) && is_typo(word, known)
+        };
         self.options.mapping.tables.iter().find(|one| {
             let is_same_database = database.eq_ignore_ascii_case(&one.new.database);
             let is_same_table = table.eq_ignore_ascii_case(&one.new.table);
-            is_same_database && is_typo(table, &one.new.table) || is_same_table && is_typo(database, &one.new.database)
+            is_same_database && is_slip(table, &one.new.table) || is_same_table && is_slip(database, &one.new.database)
         })
     }
 

@@ -7,8 +7,8 @@ use skein_protocol::consumers::TableMapping;
 
 use crate::aside::AsideReason;
 use crate::code::{Hole, line_start, range_in};
-use crate::mentions::{BEFORE_TABLES, expects_table, is_word_char, may_write, words_before};
-use crate::names::{Named, WILDCARD, fits, path};
+use crate::mentions::{BEFORE_TABLES, expects_table, has_word, is_word_char, may_write, words_before};
+use crate::names::{Legacy, Named, WILDCARD, fits, path};
 use crate::reader::unchanged;
 use crate::reader::{Reader, Reading};
 use crate::repository::files::Language;
@@ -59,6 +59,9 @@ pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>, only_r
     };
     let is_bare_word = qualifier.is_none() && !around.follows_sign_of_table();
     let why = match (named, writes) {
+        (Named::Moved(table), false) if names_changed_column(table, &reader.source().text) => {
+            "it reads the new table in code that no rule can check, and may compute with a column whose values the policy changes"
+        }
         (Named::Other, _) | (Named::Moved(_) | Named::PerhapsMoved(_), false) => return Vec::new(),
         (Named::PerhapsMoved(_), true) if is_bare_word => {
             "it has the new table's name, and no rule can check what it means: if it is no use, mark its line with skein:ignore"
@@ -81,6 +84,10 @@ pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>, only_r
     found.is_bare_word = is_bare_word;
     unchanged::release_unparsed(reader.tables, reader.runner(), &reader.source().text, &mut found);
     vec![found]
+}
+
+fn names_changed_column(table: &TableMapping, code: &str) -> bool {
+    sql::rules::changed_columns(table).filter_map(Legacy::successor).any(|name| has_word(code, name))
 }
 
 /// Whether a bare word is the name of an application, a task or a tag.

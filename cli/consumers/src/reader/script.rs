@@ -12,6 +12,7 @@ use crate::mentions::{self, BEFORE_TABLES};
 use crate::names::{Legacy, Named, WILDCARD};
 use crate::reader::unchanged;
 use crate::repository::engine::{Engine, Evidence};
+use crate::repository::files::Language;
 use crate::repository::runner::Runner;
 use crate::repository::stated::MODE;
 use crate::sql::deletion::Deletion;
@@ -149,12 +150,19 @@ impl<'m> Reader<'_, 'm> {
             }
             parsed.statement.is_opaque |=
                 !parsed.clauses.is_empty() || reader.hides_columns(&code.text[bytes.clone()], tokens);
+            parsed.statement.has_unknown_clause = !parsed.clauses.is_empty();
             let Parsed { tokens, statement, .. } = &parsed;
             let mut unit = reader.unit(code, tokens, reading, |site| site.rewrite(statement));
             unit.engine = Some(engine.clone());
             let value = |hole: &Hole| self.only_value(hole);
             let site = Site { tables: reader.tables, code, tokens, session: &reading.session, value: &value };
             unit.known_mode = site.known_mode().map(str::to_owned);
+            let is_in_program =
+                matches!(reader.source().cell_at(bytes.start).language, Language::Python | Language::Scala);
+            if statement.creates(tokens) || is_in_program && statement.targets.is_empty() {
+                let around = [&code.original[..bytes.start], &code.original[bytes.end..]];
+                sql::masked::check_later_uses(&mut unit.rewrite, around);
+            }
             unchanged::release_reads(site, statement, &mut unit);
             for found in &mut unit.rewrite.uses {
                 sql::moved::check_catalog(reader.tables, engine.runner, found);

@@ -9,8 +9,9 @@ use skein_model::ids::TableName;
 use skein_protocol::consumers::{OldColumn, TableMapping};
 
 use super::Site;
+use super::statement::Removal;
 use crate::lexer::{self, Cursor, Kind, Span, Token};
-use crate::names::{Legacy, has_column, quoted};
+use crate::names::{Legacy, quoted};
 
 /// A `DELETE` from a new table.
 #[derive(Debug, Clone)]
@@ -59,68 +60,90 @@ impl Deletion {
     }
 }
 
-/// Whether a condition is true only within partitions of the old table that it names by their values.
+/// Whether a removal stays within partitions of the old table that it names by their values.
 ///
-/// With the partition columns `dt` and `hour`, `dt = '${day}' AND hour IN (1, 2)` is. `dt = '${day}'`, `dt < '2020'` and
-/// `dt IS NOT NULL` are not: any of them may be right, but the text does not show how many partitions it erases.
-pub(super) fn names_partitions(table: &TableMapping, condition: &[Token<'_>]) -> bool {
-    let fixed = fixed_columns(table, condition);
+/// With the partition columns `dt` and `hour`, `dt = '${day}' AND hour IN (1, 2)` does. `dt = '${day}'`, `dt < '2020'` and
+/// `dt IS NOT NULL` do not: any of them may be right, but the text does not show how many partitions it erases.
+pub(super) fn names_partitions(site: Site<'_, '_>, table: &TableMapping, removal: &Removal) -> bool {
+    // A branch of Jinja may leave a part of the condition out.
+    if site.code.original[site.bytes(&(0..site.tokens.len()))].contains("{%") {
+        return false;
+    }
+    let terms = Terms { site, table, alias: site.tokens[removal.alias].content() };
+    let conditions = removal.conditions.iter().map(|condition| &site.tokens[condition.clone()]);
+    let fixed: BTreeSet<&str> = conditions.flat_map(|condition| terms.fixed_columns(condition)).collect();
     table.columns.iter().filter(|old| old.partition).all(|old| fixed.contains(old.name.as_str()))
 }
 
-/// The partition columns that have one of some stated values wherever the condition is true.
-fn fixed_columns<'m>(table: &'m TableMapping, tokens: &[Token<'_>]) -> BTreeSet<&'m str> {
-    let mut cursor = Cursor { tokens, at: 0 };
-    // An AND within CASE does not join two conditions of the statement.
-    if cursor.find("CASE").is_some() {
-        return BTreeSet::new();
-    }
-    if let Some(or) = cursor.find("OR") {
-        return &fixed_columns(table, &tokens[..or]) & &fixed_columns(table, &tokens[or + 1..]);
-    }
-    if let Some(and) = cursor.find("AND") {
-        return &fixed_columns(table, &tokens[..and]) | &fixed_columns(table, &tokens[and + 1..]);
-    }
-    if let Some(inner) = cursor.group().filter(|_| cursor.at == tokens.len()) {
-        return fixed_columns(table, &tokens[inner]);
-    }
-    let Some(operator) = (Cursor { tokens, at: 0 }).find("=|==|<=>|IN|IS") else { return BTreeSet::new() };
-    let value = &tokens[operator + 1..];
-    let is_stated =
-        if tokens[operator].is("IS") { matches!(value, [null] if null.is("NULL")) } else { is_constant(table, value) };
-    let is_fixed = |old: &&OldColumn| old.partition && is_stated && is_value_of(old, &tokens[..operator]);
-    table.columns.iter().filter(is_fixed).map(|old| old.name.as_str()).collect()
+/// Reads the terms of a condition on one table.
+struct Terms<'a, 'm> {
+    site: Site<'a, 'm>,
+    table: &'a TableMapping,
+    alias: String,
 }
 
-/// Whether a value is the same for all rows of the table, and is all that follows its operator.
-fn is_constant(table: &TableMapping, value: &[Token<'_>]) -> bool {
-    let is_column = |token: &Token<'_>| {
-        let name = token.content();
-        token.is_name()
-            && (has_column(table, &name) || table.columns.iter().any(|old| old.name.eq_ignore_ascii_case(&name)))
-    };
-    let may_vary = |(at, token): (usize, &Token<'_>)| {
-        let is_type_or_function =
-            at > 0 && value[at - 1].is("AS") || value.get(at + 1).is_some_and(|next| next.is("("));
-        token.is("SELECT|FROM|.") || is_column(token) && !is_type_or_function
-    };
-    let is_compared_again = Cursor { tokens: value, at: 0 }.find("=|==|<=>|<>|!=|<|>|<=|>=|IS|IN").is_some();
-    !is_compared_again && !value.iter().enumerate().any(may_vary)
-}
-
-/// Whether an expression is a partition column, under its old name or as the rules spell it for the new table.
-fn is_value_of(column: &OldColumn, expression: &[Token<'_>]) -> bool {
-    let words = |tokens: &[Token<'_>]| -> Vec<String> {
-        let is_qualifier = |at: usize| tokens[at].is(".") || tokens.get(at + 1).is_some_and(|next| next.is("."));
-        (0..tokens.len()).filter(|at| !is_qualifier(*at)).map(|at| tokens[at].content().to_lowercase()).collect()
-    };
-    let mut spellings = vec![quoted(&column.name)];
-    spellings.extend(column.successor().map(quoted));
-    if let Some(value) = column.value("") {
-        spellings.extend([format!("rtrim({value})"), value]);
+impl<'a> Terms<'a, '_> {
+    /// The partition columns that have one of some stated values wherever the condition is true.
+    fn fixed_columns(&self, tokens: &[Token<'_>]) -> BTreeSet<&'a str> {
+        let mut cursor = Cursor { tokens, at: 0 };
+        // An AND within CASE does not join two conditions of the statement.
+        if cursor.find("CASE").is_some() {
+            return BTreeSet::new();
+        }
+        if let Some(or) = cursor.find("OR") {
+            return &self.fixed_columns(&tokens[..or]) & &self.fixed_columns(&tokens[or + 1..]);
+        }
+        if let Some(and) = cursor.find("AND") {
+            return &self.fixed_columns(&tokens[..and]) | &self.fixed_columns(&tokens[and + 1..]);
+        }
+        if let Some(inner) = cursor.group().filter(|_| cursor.at == tokens.len()) {
+            return self.fixed_columns(&tokens[inner]);
+        }
+        let Some(operator) = (Cursor { tokens, at: 0 }).find("=|==|<=>|IN|IS") else { return BTreeSet::new() };
+        let value = &tokens[operator + 1..];
+        let is_stated = match value {
+            [null] if tokens[operator].is("IS") => null.is("NULL"),
+            _ => !tokens[operator].is("IS") && self.is_constant(value),
+        };
+        let is_fixed = |old: &&OldColumn| old.partition && is_stated && self.is_value_of(old, &tokens[..operator]);
+        self.table.columns.iter().filter(is_fixed).map(|old| old.name.as_str()).collect()
     }
-    let found = words(expression);
-    spellings.iter().any(|sql| lexer::lex(sql, 0..sql.len()).is_ok_and(|tokens| words(&tokens) == found))
+
+    /// Whether a value names no column, and is all that follows its operator.
+    fn is_constant(&self, value: &[Token<'_>]) -> bool {
+        let may_be_column = |(at, token): (usize, &Token<'_>)| {
+            let is_type_or_parameter = at > 0 && value[at - 1].is("AS|:");
+            let is_function = value.get(at + 1).is_some_and(|next| next.is("("));
+            let is_typed_literal = value.get(at + 1).is_some_and(|next| next.kind == Kind::Text);
+            let is_keyword = token.is("AS|NULL|TRUE|FALSE|CURRENT_DATE|CURRENT_TIMESTAMP");
+            let is_variable = !self.site.code.holes_in(&token.range()).is_empty();
+            token.is("SELECT")
+                || token.is_name()
+                    && !(is_type_or_parameter || is_function || is_typed_literal || is_keyword || is_variable)
+        };
+        let is_compared_again =
+            Cursor { tokens: value, at: 0 }.find("=|==|<=>|<>|!=|<|>|<=|>=|IS|IN|LIKE|RLIKE").is_some();
+        !is_compared_again && !value.iter().enumerate().any(may_be_column)
+    }
+
+    /// Whether an expression is a partition column of the table, under its old name or as the rules spell it for the new table.
+    fn is_value_of(&self, column: &OldColumn, expression: &[Token<'_>]) -> bool {
+        let words = |tokens: &[Token<'_>]| -> Vec<String> {
+            let is_alias = |at: usize| {
+                tokens[at].content().eq_ignore_ascii_case(&self.alias)
+                    && tokens.get(at + 1).is_some_and(|next| next.is("."))
+            };
+            let own = (0..tokens.len()).filter(|at| !is_alias(*at) && !(*at > 0 && is_alias(at - 1)));
+            own.map(|at| tokens[at].content().to_lowercase()).collect()
+        };
+        let mut spellings = vec![quoted(&column.name)];
+        spellings.extend(column.successor().map(quoted));
+        if let Some(value) = column.value("") {
+            spellings.extend([format!("rtrim({value})"), value]);
+        }
+        let found = words(expression);
+        spellings.iter().any(|sql| lexer::lex(sql, 0..sql.len()).is_ok_and(|tokens| words(&tokens) == found))
+    }
 }
 
 fn conjunction(site: Site<'_, '_>, table: &TableMapping, span: Span) -> Option<Vec<Equality>> {

@@ -3,22 +3,23 @@
 //! In `SELECT 1 FROM (SELECT email AS e FROM users) u WHERE e = 'a@example.org'`, the subquery passes the masked values on as `e`.
 //! The condition compares them with a clear value, and so matches nothing.
 
-use skein_protocol::consumers::{OldColumn, TableMapping};
+use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 use sqlparser::ast::Expr;
 
 use super::columns::path;
 use super::parse::token_of;
-use super::rules;
 use super::scopes::{Relation, Walker};
+use super::{Rewrite, rules};
 use crate::lexer::Cursor;
+use crate::mentions::has_word;
 use crate::names::Legacy;
 
 /// A column of a relation whose values the policy has changed.
 #[derive(Debug, Clone)]
-pub(super) struct MaskedColumn<'m> {
+pub(crate) struct MaskedColumn<'m> {
     /// In lower case. `None` if any column of the relation may have the values.
     name: Option<String>,
-    /// The use of the new table that the values come from.
+    /// The use of the table that the values come from.
     position: usize,
     source: &'m OldColumn,
 }
@@ -44,7 +45,11 @@ impl<'m> Relation<'m> {
         let mut renamed = Vec::new();
         for masked in &self.masked {
             if self.is_open || other.is_open {
-                renamed.push(masked.named(None));
+                // Both sides of `SELECT * FROM users UNION ALL SELECT * FROM users` have the column in the same place.
+                let is_same = |one: &MaskedColumn<'m>| one.name == masked.name && one.source == masked.source;
+                if !other.masked.iter().any(is_same) {
+                    renamed.push(masked.named(None));
+                }
                 continue;
             }
             let pairs = self.columns.iter().zip(&other.columns).filter(|(own, _)| masked.may_be(&own.name));
@@ -54,7 +59,34 @@ impl<'m> Relation<'m> {
     }
 }
 
+/// Objects to each changed column of a statement's result that the code `around` it names. That code may compute with the
+/// result, through a view or a DataFrame.
+pub(crate) fn check_later_uses(rewrite: &mut Rewrite<'_>, around: [&str; 2]) {
+    for masked in &rewrite.masked_results {
+        if masked.name.as_ref().is_none_or(|name| around.iter().any(|code| has_word(code, name))) {
+            rewrite.uses[masked.position].object(rules::computes_with(masked.source));
+        }
+    }
+}
+
 impl<'m> Walker<'_, 'm> {
+    /// Records the changed columns of a statement's result. An opaque statement, such as `TABLE users`, may return any column.
+    pub(super) fn note_result(&mut self, result: &Relation<'m>, is_opaque: bool) {
+        let Rewrite { uses, masked_results, .. } = &mut self.rewrite;
+        masked_results.extend(result.masked.iter().cloned());
+        for column in &result.columns {
+            if let Some((position, source)) = column.origin.filter(|(_, old)| matches!(old.now, ColumnFate::Changed(_)))
+            {
+                masked_results.push(MaskedColumn { name: Some(column.name.clone()), position, source });
+            }
+        }
+        if is_opaque {
+            for (position, found) in uses.iter().enumerate() {
+                masked_results.extend(MaskedColumn::of_table(found.table, position));
+            }
+        }
+    }
+
     /// The masked columns that an expression may be, if it is a column.
     pub(super) fn masked_values(&self, mut expr: &Expr) -> Vec<MaskedColumn<'m>> {
         while let Expr::Nested(inner) = expr {

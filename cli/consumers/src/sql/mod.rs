@@ -2,7 +2,7 @@
 
 mod columns;
 pub(crate) mod deletion;
-mod masked;
+pub(crate) mod masked;
 pub(crate) mod moved;
 mod parse;
 pub(crate) mod rules;
@@ -126,6 +126,8 @@ pub(crate) struct Rewrite<'m> {
     /// The names of all its tables, also of those that stay.
     pub(crate) names: Vec<Range<usize>>,
     pub(crate) bound: Vec<Binding<'m>>,
+    /// The columns of its result whose values the policy changes.
+    pub(crate) masked_results: Vec<masked::MaskedColumn<'m>>,
 }
 
 impl<'m> Use<'m> {

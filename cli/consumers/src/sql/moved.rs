@@ -4,7 +4,7 @@ use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
 use super::deletion::names_partitions;
-use super::statement::{Insert, Statement, Verb};
+use super::statement::{Insert, Removal, Statement, Verb};
 use super::writes::{SHOW_COLUMNS, has_same_layout};
 use super::{Site, Use};
 use crate::code::open_blocks;
@@ -200,12 +200,10 @@ pub(super) fn may_erase_partitions(
     let cursor = Cursor { tokens, at: statement.verb_at };
     let is_unbounded = match verb {
         Verb::Same { writes } => *writes,
-        Verb::Change if cursor.sees("DELETE") => {
-            cursor.find("WHERE").is_none_or(|keyword| !names_partitions(table, &tokens[keyword + 1..]))
-        }
-        Verb::Change => {
-            deleting_clauses(tokens, statement).into_iter().any(|clause| !names_partitions(table, clause.condition))
-        }
+        Verb::Change => statement
+            .removals
+            .iter()
+            .any(|removal| statement.has_unknown_clause || !names_partitions(site, table, removal)),
         Verb::Delete(specs) => specs.iter().any(|spec| {
             let items = cursor.items(spec.clone());
             let is_equality = |item: &Span| item.len() > 2 && tokens[item.start + 1].is("=");
@@ -216,34 +214,13 @@ pub(super) fn may_erase_partitions(
     is_unbounded && was_partitioned(table)
 }
 
-/// A clause of `MERGE` that ends with `THEN DELETE`.
-struct DeletingClause<'a> {
-    is_by_source: bool,
-    condition: &'a [Token<'a>],
-}
-
-fn deleting_clauses<'a>(tokens: &'a [Token<'a>], statement: &Statement) -> Vec<DeletingClause<'a>> {
-    let mut clauses = Vec::new();
-    let mut cursor = Cursor { tokens, at: statement.verb_at };
-    let mut open = None;
-    while let Some(keyword) = cursor.find("MATCHED|DELETE") {
-        cursor.at = keyword + 1;
-        if tokens[keyword].is("MATCHED") {
-            let is_by_source = cursor.eat("BY SOURCE");
-            cursor.eat("AND");
-            open = Some((is_by_source, cursor.at));
-        } else if let Some((is_by_source, start)) = open.take().filter(|(_, start)| *start < keyword) {
-            clauses.push(DeletingClause { is_by_source, condition: &tokens[start..keyword - 1] });
-        }
-    }
-    clauses
-}
-
 fn check_change(tokens: &[Token<'_>], statement: &Statement, found: &mut Use<'_>) {
     let table = found.table;
     let clauses = statement.body.as_ref().map_or(0, |body| body.end)..tokens.len();
-    let deletes_all = |clause: &DeletingClause<'_>| clause.is_by_source && !may_select(clause.condition);
-    if was_partitioned(table) && deleting_clauses(tokens, statement).iter().any(deletes_all) {
+    let deletes_all = |removal: &Removal| {
+        removal.is_by_source && !removal.conditions.iter().any(|condition| may_select(&tokens[condition.clone()]))
+    };
+    if was_partitioned(table) && statement.removals.iter().any(deletes_all) {
         found.object("it would erase all other partitions: give NOT MATCHED BY SOURCE a condition");
     }
     if !found.gives_rows {

@@ -9,12 +9,13 @@ use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::OldColumn;
 use sqlparser::ast::{
     Expr, Ident, JoinConstraint, JoinOperator, ObjectName, OrderBy, OrderByKind, Query, Select, SelectItem,
-    SelectItemQualifiedWildcardKind, SetExpr, TableAlias, TableFactor, TableWithJoins, WildcardAdditionalOptions,
+    SelectItemQualifiedWildcardKind, SetExpr, SetOperator, TableAlias, TableFactor, TableWithJoins,
+    WildcardAdditionalOptions,
 };
 
 use super::masked::MaskedColumn;
 use super::parse::token_of;
-use super::statement::{Effect, Statement, Verb};
+use super::statement::{Statement, Verb};
 use super::{Rewrite, Site, Use};
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{Cursor, Span};
@@ -89,10 +90,7 @@ pub(super) fn reads<'m>(site: Site<'_, 'm>, statement: &Statement) -> Rewrite<'m
         };
         for query in &statement.queries {
             let result = walker.query(query);
-            // Later statements would take the view's values for clear ones.
-            if matches!(statement.effect, Effect::Temporary(_)) {
-                walker.check_all_values(&result);
-            }
+            walker.note_result(&result, statement.is_opaque);
         }
         walker.bridge_captures();
         if walker.to_bridge == walker.bridged {
@@ -213,9 +211,13 @@ impl<'m> Walker<'_, 'm> {
         match body {
             SetExpr::Select(select) => self.select(select, order),
             SetExpr::Query(query) => self.query(query),
-            SetExpr::SetOperation { left, right, .. } => {
+            SetExpr::SetOperation { left, right, op, .. } => {
                 let mut relation = self.set(left, None);
                 let right = self.set(right, None);
+                if *op != SetOperator::Union {
+                    self.check_all_values(&relation);
+                    self.check_all_values(&right);
+                }
                 relation.masked.extend(right.masked_by_position(&relation));
                 for (column, other) in relation.columns.iter_mut().zip(right.columns) {
                     column.origin = column.origin.or(other.origin);

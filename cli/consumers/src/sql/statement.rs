@@ -76,10 +76,29 @@ pub(crate) struct Statement {
     pub(crate) body: Option<Span>,
     /// Whether it has parts whose columns are not resolved.
     pub(crate) is_opaque: bool,
+    /// Whether a variable or the program adds a clause to it.
+    pub(crate) has_unknown_clause: bool,
     pub(crate) effect: Effect,
+    /// Where a `DELETE` or a `MERGE` removes rows.
+    pub(super) removals: Vec<Removal>,
+}
+
+/// A `DELETE`, or a clause of `MERGE` that ends with one.
+#[derive(Debug)]
+pub(super) struct Removal {
+    /// The token that qualifies the columns of its table.
+    pub(super) alias: usize,
+    /// All of them hold for the removed rows.
+    pub(super) conditions: Vec<Span>,
+    pub(super) is_by_source: bool,
 }
 
 impl Statement {
+    /// Whether it makes a view or a table, which other statements can read.
+    pub(crate) fn creates(&self, tokens: &[Token<'_>]) -> bool {
+        matches!(self.effect, Effect::Temporary(_)) || tokens[self.verb_at].is("CREATE|REPLACE|ALTER")
+    }
+
     /// Whether it does nothing to a table that exists, so that its `LOCATION` is never used.
     pub(crate) fn creates_if_missing(&self) -> bool {
         matches!(self.targets.first(), Some((_, Verb::CreateIfMissing)))
@@ -168,7 +187,14 @@ impl Reader<'_> {
             self.alter()
         } else if cursor.eat("DELETE FROM") {
             let rest = cursor.at..end;
+            let keyword = cursor.find("WHERE");
+            let conditions = Vec::from_iter(keyword.map(|keyword| keyword + 1..end));
             self.target(Verb::Change)?;
+            self.statement.removals.push(Removal {
+                alias: keyword.unwrap_or(end) - 1,
+                conditions,
+                is_by_source: false,
+            });
             self.query(&with, [Piece::Words("SELECT 1 FROM"), Piece::Tokens(rest)])
         } else if cursor.eat("UPDATE") {
             let (table, set, condition) = (cursor.at, cursor.find("SET"), cursor.find("WHERE").unwrap_or(end));
@@ -368,6 +394,30 @@ impl Reader<'_> {
         self.statement.body = Cursor { at: using + 1, ..self.cursor }.group();
         self.statement.is_opaque = true;
         let join = [Piece::Tokens(table..using), Piece::Words("JOIN"), Piece::Tokens(using + 1..when)];
-        self.query(with, [Piece::Words("SELECT 1 FROM")].into_iter().chain(join))
+        let mut pieces = Vec::from_iter([Piece::Words("SELECT 1 FROM")].into_iter().chain(join));
+        let on = Cursor { at: using, ..self.cursor }.find("ON").filter(|on| *on < when).map(|on| on + 1..when);
+        pieces.push(Piece::Words("WHERE TRUE"));
+        let mut cursor = Cursor { at: when, ..self.cursor };
+        while let Some(matched) = cursor.find("MATCHED") {
+            cursor.at = matched + 1;
+            let is_by_source = cursor.eat("BY SOURCE");
+            cursor.eat("BY TARGET");
+            let start = cursor.eat("AND").then_some(cursor.at);
+            while !cursor.eat("THEN DELETE|UPDATE|INSERT") {
+                // A CASE in the condition has a THEN of its own.
+                cursor.eat("THEN");
+                cursor.at = cursor.find("THEN").ok_or_else(|| self.unknown())?;
+            }
+            let condition = start.map(|start| start..cursor.at - 2);
+            if let Some(condition) = condition.clone() {
+                pieces.extend([Piece::Words("AND ("), Piece::Tokens(condition), Piece::Words(")")]);
+            }
+            if cursor.tokens[cursor.at - 1].is("DELETE") {
+                let of_join = if is_by_source { None } else { on.clone() };
+                let conditions = condition.into_iter().chain(of_join).collect();
+                self.statement.removals.push(Removal { alias: using - 1, conditions, is_by_source });
+            }
+        }
+        self.query(with, pieces)
     }
 }

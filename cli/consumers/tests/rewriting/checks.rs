@@ -192,6 +192,20 @@ fn a_deletion_stays_open_unless_it_names_its_partitions() {
         judged(&kept_names(), &[("a.sql", &delete.replace("NEW", "music.towns"), reason)]);
     }
     judged(&options(), &[("a.sql", "DELETE FROM NEW WHERE dt IN (SELECT day FROM x.y)", open)]);
+    let merge = "MERGE INTO NEW t USING x.y s ON";
+    judged(
+        &options(),
+        &[
+            ("a.sql", &format!("{merge} t.id = s.id AND t.dt = 'a' WHEN MATCHED THEN DELETE"), ""),
+            ("a.sql", &format!("{merge} t.dt = 'a' WHEN NOT MATCHED BY SOURCE AND t.id > 1 THEN DELETE"), open),
+            ("a.sql", &format!("{merge} true WHEN MATCHED AND s.dt = 'a' THEN DELETE"), open),
+            ("a.sql", &format!("{merge} true WHEN MATCHED AND t.dt = day THEN DELETE"), open),
+            ("a.sql", "DELETE FROM NEW WHERE 1 = 1 {% if x %} AND dt = 'a' {% endif %}", open),
+            ("a.sql", "DELETE FROM NEW WHERE dt = 'a' ${more}", open),
+            ("a.py", "spark.sql(\"DELETE FROM NEW WHERE dt = 'a' \" + more)", open),
+            ("a.py", "q = \"DELETE FROM NEW WHERE dt = 'a'\"\nq += ' OR dt < 1'\nspark.sql(q)", open),
+        ],
+    );
     judged(&kept_names(), &[("a.sql", "TRUNCATE TABLE music.towns", open)]);
     for options in [options(), kept_names()] {
         let (scan, _) =
@@ -260,7 +274,11 @@ fn a_writer_that_may_name_the_new_table_is_listed_and_checked() {
             ("a.sql", "INSERT INTO lake.musik_v2.cities SELECT 1, 2", "misspelling of lake.music_v2.cities"),
         ],
     );
-    for other in ["INSERT INTO lake.other.cities SELECT 1", "INSERT INTO mysql.music_v2.cities SELECT 1"] {
+    for other in [
+        "INSERT INTO lake.other.cities SELECT 1",
+        "INSERT INTO lake.music_v2.cities_1 SELECT 1",
+        "INSERT INTO mysql.music_v2.cities SELECT 1",
+    ] {
         assert_eq!(states(&scan(&options(), "a.sql", other)), [], "{other}");
     }
     judged(&kept_names(), &[("a.sql", "INSERT OVERWRITE lake.music.towns SELECT 1, 2", "erase all other partitions")]);

@@ -8,6 +8,7 @@ use skein_protocol::consumers::{ColumnFate, TableMapping};
 use super::lexer::{Program, Text, variable};
 use crate::edit::{Edit, Nesting};
 use crate::lexer;
+use crate::mentions::has_word;
 use crate::names::{Legacy, Named, has_same_shape, lost_columns, lost_name, old_shape, quoted, was_partitioned};
 use crate::reader::unchanged;
 use crate::reader::{Reader, Reading};
@@ -203,10 +204,6 @@ fn list(items: impl IntoIterator<Item = String>) -> String {
 /// Whether the program has a name as a word.
 fn is_named(program: &Program<'_>, name: &str) -> bool {
     has_word(program.code.original, name)
-}
-
-fn has_word(code: &str, name: &str) -> bool {
-    code.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word.eq_ignore_ascii_case(name))
 }
 
 /// The columns of the DataFrame that a call is made on, if the call before it lists them all as strings.
