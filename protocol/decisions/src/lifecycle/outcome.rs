@@ -158,7 +158,7 @@ impl RoundOutcome {
         // One partition of a merge or of a table format can have files on both sides of a window's border. If such a partition
         // were rolled back, the next round would take the files outside the window for deleted ones, and remove their rows unasked.
         let moves_border = rules.source.reading.window != approved.source.reading.window
-            && !round.partitions.changed.is_empty()
+            && !(round.partitions.changed.is_empty() && round.partitions.dropped.is_empty())
             && (is_declared || !rules.merged.is_empty());
         let has_same_rows = is_same_schema
             && !moves_border
