@@ -24,6 +24,17 @@ export function failover(site) {
     await adam.leave();
   });
 
+  test('a live page says so if its stream cannot be opened, and tries again', async () => {
+    const adam = await Person.signedIn(site, 'adam');
+    let isReachable = false;
+    await adam.page.route(/\/console\/events/, (route) => (isReachable ? route.continue() : route.abort()));
+    await adam.page.reload();
+    await adam.page.getByText('Connection lost').waitFor();
+    isReachable = true;
+    await adam.page.getByText('Connected again').waitFor();
+    await adam.leave();
+  });
+
   test('when its node is killed, a browser goes on at another one, signed in, with every event', async () => {
     const [first, dying, third] = site.nodes;
     // Work that the store holds could take every slot of the node that inherits it.

@@ -42,6 +42,13 @@
     if (hasFailed) retryTimer = setTimeout(() => htmx.trigger(ctx.sourceElement, "retry"), RETRY);
   });
 
+  // The library reconnects only a stream that was open once.
+  document.addEventListener("htmx:finally:request", ({ detail: { ctx } }) => {
+    if (ctx.sourceElement.id !== "stream" || ctx.response?.headers.get("content-type")?.includes("text/event-stream")) return;
+    say(true);
+    setTimeout(() => htmx.trigger(ctx.sourceElement, "retry"), RETRY);
+  });
+
   htmx.registerExtension("live", {
     htmx_before_morph_attr: (element, { attrName, newValue }) => {
       // What somebody opened or closed stays so.
