@@ -43,8 +43,6 @@ fn the_cure_that_the_first_plan_names_opens_the_gate_and_leaves_local_times_alon
     cli.apply(&cured);
     cli.run(&["sync", "air.flights", "--wait"]).ended_with(3);
     cli.approve("air.flights");
-    assert_eq!(dry_run(1)["problem"]["why"], "the table does not have the policy's new rules yet");
-    cli.run(&["sync", "--policy", "air", "--wait"]).ended_with(0);
     assert_eq!(gate(&dry_run(0))["state"], "met");
     let tables = world.tables();
     assert_eq!(tables["air.flights"]["columns"], json!({ "utc": "timestamptz", "clock": "timestamp" }));

@@ -78,8 +78,6 @@ fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain
         if name != "followed" {
             assert_has(&said(cli, &["list", "--policy", name], ""), &["rules changed"]);
             assert_has(&cli.run_with(&["plan", "-"], &masked).ended_with(0).stdout, &["readers see ssn in clear"]);
-            assert_has(&cli.run(&["cutover", &id, "--dry-run"]).ended_with(1).stdout, &["the policy's new rules yet"]);
-            cli.run(&["cutover", &id, "--yes"]).ended_with(1);
         }
         if name == "once" {
             assert_has(&cli.run(&["verify", &id, "--quick"]).ended_with(3).stdout, &["rules changed"]);
@@ -87,7 +85,6 @@ fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain
         cli.run(&["sync", &id, "--wait"]).ended_with(0);
         cli.expect(&id, "committed", "");
         cli.run(&["wait", name]).ended_with(0);
-        cli.run(&["cutover", &id, "--dry-run"]).ended_with(0);
         assert!(!said(cli, &["list", "--policy", name], "").contains("rules changed"));
         let preview = cli.document(&["show", &id, "--rows"]);
         let report = cli.document(&["report", &id]);

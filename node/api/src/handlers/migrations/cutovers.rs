@@ -8,7 +8,6 @@ use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use futures::stream::{self, StreamExt};
 use skein_decisions::lifecycle::cutover;
-use skein_decisions::lifecycle::drift::{PublishedTable, RulesEffect};
 use skein_ledger::access::Permission;
 use skein_ledger::consumers::{MOVE_WRITERS, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
@@ -20,7 +19,6 @@ use skein_model::ids::{ConnectionName, MigrationId};
 use skein_model::lifecycle::{EntryChange, EntryRequest};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::with_window;
-use skein_node_runtime::lifecycle::drift;
 use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
@@ -125,15 +123,12 @@ async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<C
         ready = readiness::judge(core, &policy, &readiness::tables(core, migrations).await, Freshness::Now).await;
     }
     let mut unswappable = check_renames(api, &policy.spec.source.connection, renamed).await;
-    let published = drift::of_policy(core, &policy.metadata.name, None).await;
-    let mut outdated: BTreeMap<_, _> =
-        published.iter().filter_map(|table| Some((&table.dataset, rules_problem(table)?))).collect();
     for table in preview.tables.iter_mut().filter(|table| table.problem.is_none()) {
         let of_source = source_obstacle(core.config.connections.get(&policy.spec.source.connection));
         let refused = of_source.or(commits.get(&table.migration).and_then(commit_obstacle));
         let unmet =
             refused.or(ready.obstacle(table.migration, asked.ignore_writers)).map(|problem| problem.of(&table.dataset));
-        table.problem = unmet.or(outdated.remove(&table.dataset)).or(unswappable.remove(&table.migration));
+        table.problem = unmet.or(unswappable.remove(&table.migration));
     }
     if asked.skip_blocked && preview.tables.iter().any(|table| table.problem.is_none()) {
         (preview.tables, preview.skipped) = preview.tables.into_iter().partition(|table| table.problem.is_none());
@@ -153,22 +148,6 @@ fn obstacle(state: &LedgerState, table: &Migration, asked: &CutoverRequest) -> O
     }
     let writers = if asked.ignore_writers { Vec::new() } else { state.unmoved_writers(&table.policy, &[table.id]) };
     cutover::doubt(table).or_else(|| writers_problem(&writers)).map(|problem| problem.of(&table.dataset))
-}
-
-/// The last round would have to apply the new rules while the writers are stopped. It can need an approval, or be refused.
-fn rules_problem(table: &PublishedTable) -> Option<Problem> {
-    let (why, next) = match table.effect {
-        RulesEffect::Unchanged => return None,
-        RulesEffect::Rewritten | RulesEffect::Updated | RulesEffect::NeedsSync => {
-            ("the table does not have the policy's new rules yet", "run `skein sync --wait` for it first")
-        }
-        RulesEffect::KeepsOldRules => (
-            "no sync can give the table the policy's new rules",
-            "`skein show` says why. Or apply the earlier policy again",
-        ),
-        RulesEffect::Unknown => ("the table's rules cannot be compared with the policy", "`skein show` says why"),
-    };
-    Some(Problem::new(Code::WrongPhase, "the cut-over", why, next).of(&table.dataset))
 }
 
 fn writers_problem(writers: &[String]) -> Option<Problem> {

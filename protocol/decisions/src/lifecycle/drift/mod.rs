@@ -44,6 +44,7 @@ impl RulesInForce {
             || rules.checks.sql != first.checks.sql
             || rules.checks.rows != first.checks.rows
             || rules.masking != first.masking
+            || rules.rejects.is_some() != first.rejects.is_some()
             || rules.source.reading != first.source.reading
             || rules.source.connection != first.source.connection;
         if !is_revised {
@@ -97,7 +98,10 @@ impl RulesInForce {
                 .warnings
                 .push(format!("readers see {} in clear until the table has the new mask", unmasked.join(", ")));
         }
-        table.unmasked = unmasked;
+        // No command of Skein can change a retired table, so nothing should wait for its mask.
+        if migration.handover().is_none_or(|handover| handover.retired.is_none()) {
+            table.unmasked = unmasked;
+        }
         replaced.extend(self.replaced_columns.iter().cloned());
         table.masked_late = clear_values::masked_among(policy, &self.plan, &replaced);
         if !table.masked_late.is_empty() {

@@ -6,8 +6,8 @@ use skein_ledger::Migration;
 use skein_ledger::scenario::Scenario;
 use skein_ledger::tasks::Handover;
 use skein_model::ids::Run;
-use skein_model::plan::Plan;
-use skein_planner::samples::{inspection, policy, ready};
+use skein_model::plan::{Plan, Planned};
+use skein_planner::samples::{inspection, planned, policy, ready};
 
 use crate::lifecycle::TableIndex;
 use crate::lifecycle::drift::{PublishedTable, RulesEffect, RulesInForce};
@@ -44,6 +44,16 @@ fn a_changed_policy_says_whether_and_how_a_published_table_gets_its_rules() {
         assert!(table.effect == effect && said.contains(words), "{spec}{table:#?}");
         assert_eq!(said.is_empty(), words.is_empty(), "{said}");
     }
+}
+
+#[test]
+fn a_table_that_a_round_has_given_rejects_has_its_policys_rules() {
+    let spec = "  rejects: { maxPercent: 1 }\n";
+    let mut table = inspection();
+    table.inputs.rejects = Some(table.target.clone());
+    let Planned::Ready(with_rejects) = planned(spec, &table) else { panic!("the plan is refused") };
+    let in_force = RulesInForce::of(ready(""), Some(TableIndex::before(&with_rejects, Run(1))));
+    assert_eq!(in_force.compare(&migration(), &policy(spec), BTreeMap::new()).effect, RulesEffect::Unchanged);
 }
 
 #[test]

@@ -84,6 +84,9 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
     // A table that has become ready since the preview stays out: nobody expects its writers to be stopped.
     let spared: BTreeSet<_> = preview.skipped.iter().map(|table| table.migration).collect();
     tables.retain(|row| !spared.contains(&row.id));
+    for row in tables.iter().filter(|row| row.old_rules.is_some()) {
+        note!("warning: {} may lack the policy's new rules. Sync it first, or the cut-over can fail.", row.dataset);
+    }
     if arguments.dry_run || preview.problem.is_some() {
         print(&preview, format)?;
         if format == Format::Table {
