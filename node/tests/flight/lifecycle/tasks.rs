@@ -238,6 +238,7 @@ fn a_wave_of_retirements_reads_each_connection_once_however_long_that_takes() {
         let pending = site.get("/v1/migrations/db.a/retirement").await;
         assert_eq!((&pending["isPending"], &pending["commands"]), (&json!(true), &json!([])));
         sleep(3 * MINUTE).await;
+        assert!(site.get("/v1/migrations/db.a/retirement").await["commands"][0].is_string());
         for name in names {
             let advice = site.get(&format!("/v1/migrations/db.{name}/retirement?since={}", pending["since"])).await;
             assert!(advice["retiredAt"].is_u64() && advice["commands"][0].is_string(), "{advice}");

@@ -15,7 +15,6 @@ use skein_ledger::{Entry, Migration};
 use skein_model::ids::MigrationId;
 use skein_model::plan::StrategyKind;
 use skein_model::problem::{Code, Problem};
-use skein_node_runtime::core::inventory_cache::SLOW;
 use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::retirement::{advise, facts_for_request, inventory};
 use skein_protocol::api::{
@@ -23,7 +22,6 @@ use skein_protocol::api::{
     VerificationStatus, VerifyRequest,
 };
 use skein_protocol::usage::UsageEvidence;
-use tokio::time::timeout;
 
 use super::actions::operate;
 use super::{Api, ApiError, Caller, find, none};
@@ -260,9 +258,9 @@ pub async fn retirement(
     };
     let core = &api.core;
     core.require_undisputed(&migration.policy).await?;
-    let since = query.since.unwrap_or_else(|| core.now());
+    let (inventory, since) = inventory::for_request(core, migration.id, query.since).await;
     let withheld = |why: String| Retirement { withheld: vec![why], ..Retirement::of(migration.dataset.clone()) };
-    let advice = if let Ok(inventory) = timeout(SLOW, inventory::since(core, since)).await {
+    let advice = if let Some(inventory) = inventory {
         let record = async {
             let facts = facts_for_request(core, &migration, &published).await?;
             advise(core, &migration, facts, &inventory, &caller.rights).await
@@ -272,11 +270,8 @@ pub async fn retirement(
             withheld(format!("the source or the new table cannot be checked now: {what}: {why}"))
         })
     } else {
-        let why = format!(
-            "the locations of the other tables are still being read; `skein retire --dry-run` waits for them, and a \
-             program asks again with since={since}"
-        );
-        Retirement { is_pending: true, ..withheld(why) }
+        let why = "the locations of the other tables are still being read; ask again in a few minutes";
+        Retirement { is_pending: true, ..withheld(why.to_owned()) }
     };
     let retired_at = handover.retired.map(|(at, _)| at);
     let mut advice = Retirement { retired_at, is_dropped: handover.is_dropped, since: Some(since), ..advice };

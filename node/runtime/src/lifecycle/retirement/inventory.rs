@@ -8,9 +8,10 @@ use skein_decisions::lifecycle::retire::{Inventory, RetirementRecord};
 use skein_ledger::Migration;
 use skein_ledger::definitions::Shared;
 use skein_model::connection::Connection;
+use skein_model::ids::MigrationId;
 
 use crate::core::Core;
-use crate::core::inventory_cache::DatedInventory;
+use crate::core::inventory_cache::{DatedInventory, SLOW};
 use crate::lifecycle::FollowError;
 
 /// An inventory that was begun at `since_millis` or later.
@@ -25,6 +26,24 @@ pub async fn since(core: &Core, since_millis: u64) -> Arc<Inventory> {
         core.inventory.wanted_since.send_modify(|wanted| *wanted = Some(since).max(*wanted));
         last.changed().await.expect("the core owns the sender");
     }
+}
+
+/// The inventory for one table's request, unless it takes longer than a minute, and the time since which it is current.
+///
+/// A request that names no time continues the table's last one if that got no inventory. Otherwise a caller who only repeats the
+/// request would start a new reading each time, and never see one finish.
+pub async fn for_request(
+    core: &Core,
+    migration: MigrationId,
+    asked_since: Option<u64>,
+) -> (Option<Arc<Inventory>>, u64) {
+    let unanswered = core.inventory.take_unanswered(migration, core.now());
+    let since_millis = asked_since.or(unanswered).unwrap_or_else(|| core.now());
+    let inventory = tokio::time::timeout(SLOW, since(core, since_millis)).await.ok();
+    if inventory.is_none() {
+        core.inventory.remember(migration, since_millis, core.now());
+    }
+    (inventory, since_millis)
 }
 
 /// Serves [`since`] for as long as the node runs.
