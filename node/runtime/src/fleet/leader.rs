@@ -99,7 +99,10 @@ pub(super) async fn serve(core: Arc<Core>) {
                 since: now,
                 mass: MassDeath::default(),
                 alive_since: BTreeMap::new(),
-                sessions: BTreeMap::new(),
+                // These sessions are not new, so they are no sign of life: the status must go on naming a node that is lost.
+                sessions: core
+                    .ledger
+                    .read(|state| state.active().map(|member| (member.node, member.session)).collect()),
                 leads_until: now,
                 preparation: None,
             });
