@@ -21,7 +21,8 @@ const COMMIT: OptionalStep = OptionalStep {
     name: "commit",
     present: "takes commits",
     missing: "The catalog takes no commits",
-    next: "Tables cannot be followed, synced, repaired or cut over. Grant the right to change tables, or use another catalog",
+    next: "Tables cannot be followed, synced, repaired or cut over. Grant the right to change tables, or use another catalog. \
+           SeaweedFS's catalog needs rest.managedLocations",
 };
 const TAG: OptionalStep = OptionalStep {
     name: "tag",
