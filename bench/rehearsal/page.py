@@ -62,8 +62,8 @@ def render(settings: Settings, outcome: Outcome) -> str:
         lines += costs(outcome)
     faults = [[fault.what, f"{fault.published_before:,}",
                "never" if fault.named_after_seconds is None else f"{fault.named_after_seconds:.0f} s",
-               str(fault.lapses), fault.line] for fault in outcome.faults]
-    header = ["fault", "tables published before", "named steadily after", "lapses before", "`skein status`"]
+               fault.line] for fault in outcome.faults]
+    header = ["fault", "tables published before", "named after", "`skein status`"]
     lines += ["## Faults", "", *table(header, faults)]
     counts = Counter(act.purpose.value for act in outcome.acts)
     lines += ["## What people did", "", ", ".join(f"{purpose}: {count}" for purpose, count in counts.items()) + ".", ""]

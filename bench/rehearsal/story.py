@@ -52,9 +52,8 @@ class Fault:
     pattern: str
     published_before: int
     began: float = field(default_factory=time.monotonic)
-    # Counts from the fault's beginning until the status names it without a further lapse.
+    # Counts from the fault's beginning until the status names it.
     named_after_seconds: float | None = None
-    lapses: int = 0
     line: str = ""
 
 
@@ -141,8 +140,7 @@ class Story:
                 if elapsed >= at_least_seconds:
                     break
             elif fault.named_after_seconds is not None:
-                say(f"the status has stopped saying that {fault.what}")
-                fault.lapses += 1
+                self.fail(f"After {elapsed:.0f} s, the status stopped saying that {fault.what}.")
                 fault.named_after_seconds = None
             time.sleep(POLL_SECONDS)
         for lasting in self.lasting:
