@@ -25,11 +25,9 @@ it('sends the window that the person has accepted', async () => {
       <CutoverRequest migrations={['m']} onClose={() => {}} />
     </TestApiProvider>,
   );
-  const isDisabled = (): boolean => screen.getByRole('button', { name: 'Cut over' }).hasAttribute('disabled');
   const checkbox = await screen.findByRole('checkbox', { name: /2026-01-01/ });
-  expect(isDisabled()).toBe(true);
+  expect(screen.queryByRole('button', { name: 'Cut over' })).toBeNull();
   fireEvent.click(checkbox);
-  await waitFor(() => expect(isDisabled()).toBe(false));
-  fireEvent.click(screen.getByRole('button', { name: 'Cut over' }));
+  fireEvent.click(await screen.findByRole('button', { name: 'Cut over' }));
   await waitFor(() => expect(requests.filter(one => !one.dryRun).map(one => one.acceptedWindow)).toEqual([window]));
 }, 60_000);
