@@ -161,7 +161,6 @@ impl RoundOutcome {
             && !(round.partitions.changed.is_empty() && round.partitions.dropped.is_empty())
             && (is_declared || !rules.merged.is_empty());
         let has_same_rows = is_same_schema
-            && !moves_border
             && !changes_rejects_schema
             && !(is_rewritten && reading::has_changed(approved, &rules))
             && source_columns::changes(approved, &rules).all(|(_, change)| change == ColumnChange::Unchanged)
@@ -201,7 +200,7 @@ impl RoundOutcome {
             change,
             is_new_table,
             removed_groups,
-            undo: has_same_rows.then_some(undo),
+            undo: (has_same_rows && !moves_border).then_some(undo),
             lost_in_packing,
             has_new_rules,
             displaced: ChangeEvidence { removed: displaced, carried_rows },
