@@ -133,7 +133,7 @@ impl<'a> Terms<'a, '_> {
                 tokens[at].content().eq_ignore_ascii_case(&self.alias)
                     && tokens.get(at + 1).is_some_and(|next| next.is("."))
             };
-            let own = (0..tokens.len()).filter(|at| !is_alias(*at) && !(*at > 0 && is_alias(at - 1)));
+            let own = (0..tokens.len()).filter(|at| !(is_alias(*at) || *at > 0 && is_alias(at - 1)));
             own.map(|at| tokens[at].content().to_lowercase()).collect()
         };
         let mut spellings = vec![quoted(&column.name)];
