@@ -90,6 +90,7 @@ pub struct Core {
     protected_sources: tokio::sync::Mutex<skein_ledger::protection::SourceLocations>,
     /// How tables compare with their policies.
     pub(crate) drifts: drifts::DriftCache,
+    pub(crate) drops: outages::drops::DropsInFlight,
     pub(crate) outlines: outline_cache::OutlineCache,
     pub(crate) readiness: readiness_cache::ReadinessCache,
     pub(crate) inventory: inventory_cache::InventoryCache,
@@ -189,6 +190,7 @@ impl Core {
             published_targets: Default::default(),
             protected_sources: Default::default(),
             drifts: Default::default(),
+            drops: Default::default(),
             outlines: Default::default(),
             readiness: Default::default(),
             inventory: Default::default(),

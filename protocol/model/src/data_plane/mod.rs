@@ -53,6 +53,9 @@ pub enum Outcome {
     Done,
     /// Nobody knows; only looking tells.
     Unknown,
+    /// A request to drop a name got no answer, and the catalog cannot make such a request conditional. If the request is still
+    /// on its way, it drops whichever table has the name when it arrives.
+    DropInFlight,
 }
 
 /// What to do about a failure.
@@ -96,6 +99,12 @@ impl Failure {
     #[must_use]
     pub fn unknown(problem: Problem) -> Self {
         Self { problem, outcome: Outcome::Unknown, class: Class::Transient, unavailable: None }
+    }
+
+    /// The same failure of a request that drops a name without a condition.
+    #[must_use]
+    pub fn of_drop(self) -> Self {
+        if self.outcome == Outcome::Unknown { Self { outcome: Outcome::DropInFlight, ..self } } else { self }
     }
 
     /// The stable code.

@@ -308,7 +308,7 @@ impl Catalog for HiveCatalog {
         match self.session()?.drop_table(name) {
             Ok(true) => Ok(Replaced::Now),
             Ok(false) => Ok(Replaced::Differs { found: None }),
-            Err(error) => Err(changing(error)),
+            Err(error) => Err(changing(error).of_drop()),
         }
     }
 }

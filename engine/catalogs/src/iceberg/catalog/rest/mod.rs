@@ -148,7 +148,7 @@ impl RestCatalog {
 
     /// Frees a name; false if it was free.
     fn remove(&self, name: &TableName) -> Result<bool, Failure> {
-        match self.client.delete(&["namespaces", &name.database, "tables", &name.table])? {
+        match self.client.delete(&["namespaces", &name.database, "tables", &name.table]).map_err(Failure::of_drop)? {
             Answer::Ok(_) => Ok(true),
             Answer::NotFound(_) | Answer::Conflict(_) => Ok(false),
         }

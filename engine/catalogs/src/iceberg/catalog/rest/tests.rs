@@ -190,6 +190,17 @@ fn a_failure_after_the_name_was_freed_is_one_after_a_change() {
 }
 
 #[test]
+fn an_unanswered_drop_may_still_arrive() {
+    let present = "s3://w/db/t/metadata/1.json";
+    for lost in [|| Reply::Silence, || Reply::Answer(504, "")] {
+        let (catalog, _asked) = stand_in(vec![CONFIG, Reply::Answer(200, LOADED), lost()]);
+        assert_eq!(catalog.replace(&replace(present, None)).unwrap_err().outcome, Outcome::DropInFlight);
+        let (catalog, _asked) = stand_in(vec![CONFIG, Reply::Answer(200, LOADED), lost()]);
+        assert_eq!(catalog.register(&register(Some(present))).unwrap_err().outcome, Outcome::DropInFlight);
+    }
+}
+
+#[test]
 fn a_credential_is_exchanged_once_and_again_when_its_token_is_refused() {
     let token = |text| Reply::Answer(200, text);
     let (catalog, asked) = stand_in(vec![

@@ -12,6 +12,8 @@ mod reserve;
 mod undo;
 mod withdraw;
 
+use std::time::Duration;
+
 use skein_model::data_plane::{CommitRequest, Failure, Outcome, RegisterRequest, ReplaceRequest, ReserveRequest};
 use skein_model::lifecycle::TagRequest;
 use skein_model::problem::{Code, Problem};
@@ -58,6 +60,7 @@ trait Goal {
 
 impl Worker {
     async fn commit<G: Goal>(&self, mut goal: G) -> Result<G::End, WorkError> {
+        self.await_drops().await;
         let mut sent = Sent::default();
         for _ in 0..G::READINGS {
             let effect = match goal.judge(self, &sent).await? {
@@ -65,7 +68,7 @@ impl Worker {
                 Verdict::Send(effect) => effect,
             };
             sent.unsendable = None;
-            match self.send(effect).await {
+            match self.outlast_drop(self.send(effect).await).await {
                 Ok(()) => {}
                 Err(failure) if failure.code() == Code::StagedFileChanged => sent.unsendable = Some(failure),
                 Err(failure) if failure.outcome == Outcome::NotDone => return Err(failure.into()),
@@ -83,6 +86,34 @@ impl Worker {
             ))
         };
         Err(sent.unanswered.or(sent.unsendable).unwrap_or_else(restless).into())
+    }
+
+    /// Returns a call's result once a drop that it left unanswered can no longer arrive. That drop would hit the next table
+    /// under the name. Like a tombstone, this assumes that no request travels for longer than `node.tombstoneSeconds`.
+    pub(super) async fn outlast_drop<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
+        match result {
+            Err(failure) if failure.outcome == Outcome::DropInFlight => {
+                let (core, context) = (&self.core, &self.context);
+                let until = core.env.clock.monotonic() + Duration::from_millis(core.config.tombstone_millis);
+                core.drops.note(&context.target_connection, &context.target, until);
+                self.await_drops().await;
+                Err(Failure { outcome: Outcome::Unknown, ..failure })
+            }
+            result => result,
+        }
+    }
+
+    async fn await_drops(&self) {
+        let (core, context) = (&self.core, &self.context);
+        let now = core.env.clock.monotonic();
+        if let Some(wait) = core.drops.remaining(&context.target_connection, &context.target, now) {
+            tracing::warn!(
+                table = %context.target,
+                seconds = wait.as_secs(),
+                "the catalog did not answer a request to drop the table; waiting until the request can no longer arrive"
+            );
+            tokio::time::sleep(wait).await;
+        }
     }
 
     async fn send(&self, effect: Effect) -> Result<(), Failure> {
