@@ -436,6 +436,10 @@ impl TargetStore for PacedPlane {
         unsupported("read_round")
     }
 
+    async fn foreign_entry(&self, _: String) -> Result<Option<String>, Failure> {
+        Ok(None)
+    }
+
     async fn cover_folder(&self, _: TombstoneRequest) -> Result<(), Failure> {
         Ok(())
     }

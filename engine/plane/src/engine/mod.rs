@@ -25,7 +25,7 @@ use skein_engine_batches::metrics::EngineMetrics;
 use skein_engine_catalogs::glue::{Glue, GlueEntries};
 use skein_engine_catalogs::iceberg::catalog::folders::FolderKind;
 use skein_engine_catalogs::iceberg::catalog::{self, Catalog};
-use skein_engine_catalogs::iceberg::{collect, head, lifecycle, read, stage, tombstone};
+use skein_engine_catalogs::iceberg::{collect, folder, head, lifecycle, read, stage, tombstone};
 use skein_engine_sources::{ConnectionStorage, HiveSource, IcebergSource, Source};
 use skein_engine_storage::blocking::{blocking, blocking_on};
 use skein_engine_storage::cancel::Cancel;
@@ -512,6 +512,11 @@ impl TargetStore for Engine {
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
         let files = self.files.clone();
         blocking("staging a tombstone", move |_| tombstone::stage_tombstone(&files, &request)).await
+    }
+
+    async fn foreign_entry(&self, location: String) -> Result<Option<String>, Failure> {
+        let files = self.files.clone();
+        blocking("listing a new table's folder", move |_| folder::foreign_entry(&files, &location)).await
     }
 
     async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure> {

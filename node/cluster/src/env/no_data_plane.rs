@@ -149,6 +149,10 @@ impl TargetStore for NoDataPlane {
         refused()
     }
 
+    async fn foreign_entry(&self, _: String) -> Result<Option<String>, Failure> {
+        refused()
+    }
+
     async fn cover_folder(&self, _: TombstoneRequest) -> Result<(), Failure> {
         refused()
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use skein_decisions::lifecycle::{loads, staging};
 use skein_ledger::{Migration, State};
-use skein_model::data_plane::{BatchResult, Class, Failure, InspectRequest};
+use skein_model::data_plane::{BatchResult, Class, Failure, InspectRequest, is_placed};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -372,6 +372,24 @@ fn earlier_append(state: &State, plan: &Plan) -> Option<PolicyName> {
     others.find(is_same).map(|other| other.policy.clone())
 }
 
+/// The refusal of a new table whose folder has the files of another table. That table's readers would meet Iceberg's files, and
+/// the removal of the new table's orphan files would delete its rows.
+async fn occupied_folder(core: &Core, plan: &Plan) -> Result<Option<Problem>, Failure> {
+    for table in plan.written_tables() {
+        let exists = plan.change.is_some() && table.name == plan.target.name;
+        if exists || is_placed(&table.location) {
+            continue;
+        }
+        if let Some(example) = core.act(|plane| plane.foreign_entry(table.location.clone())).await? {
+            let why = format!("its folder {} has other data, such as {example}", table.location);
+            let next = "give the table another name, choose another warehouse, or move that data away";
+            let problem = Problem::new(Code::LocationForbidden, format!("target {}", table.name), why, next);
+            return Ok(Some(problem.of(&plan.source.dataset)));
+        }
+    }
+    Ok(None)
+}
+
 /// Runs the trials of a plan, asks its catalog what it can do, and DataHub about its columns.
 /// `deletes` are the delete files of an existing target.
 pub(super) async fn tried(
@@ -381,10 +399,13 @@ pub(super) async fn tried(
     deletes: Vec<(Option<String>, String)>,
 ) -> Result<Planned, FollowError> {
     let Planned::Ready(plan) = planned else { return Ok(planned) };
-    let problem = match core.ledger.read(|state| loads::admit(state, &policy, &plan)) {
+    let mut problem = match core.ledger.read(|state| loads::admit(state, &policy, &plan)) {
         Ok(()) => Box::pin(super::masks::missing_in_load(core, &policy, &plan)).await?,
         Err(problem) => Some(problem),
     };
+    if problem.is_none() {
+        problem = occupied_folder(core, &plan).await?;
+    }
     if let Some(problem) = problem {
         let refusal = Refusal {
             dataset: plan.source.dataset.clone(),

@@ -353,6 +353,10 @@ impl<P: DataPlane> TargetStore for Faulty<P> {
         Ok(self.call(Call::ReadStaged, Some(&dataset), self.inner.read_round(request)).await?.0)
     }
 
+    async fn foreign_entry(&self, location: String) -> Result<Option<String>, Failure> {
+        self.inner.foreign_entry(location).await
+    }
+
     async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure> {
         self.inner.cover_folder(request).await
     }

@@ -439,9 +439,17 @@ impl TargetStore for ScriptedPlane {
         self.read_staged(request.added).await
     }
 
-    async fn cover_folder(&self, _: TombstoneRequest) -> Result<(), Failure> {
-        // Scripted tables have no readers but those of the catalog.
-        Ok(())
+    async fn foreign_entry(&self, _: String) -> Result<Option<String>, Failure> {
+        // Scripted lakes have only Iceberg tables.
+        Ok(None)
+    }
+
+    async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure> {
+        // Scripted tables have no readers but those of the catalog, so the call can only fail.
+        let table = Some(&request.plan.source.dataset);
+        let mut inner = self.world.lock();
+        let strike = inner.faults.strike(Call::CoverFolder, table, Duration::ZERO);
+        self.begin(&mut inner, Call::CoverFolder, table, strike.as_ref())
     }
 
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {

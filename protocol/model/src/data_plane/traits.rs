@@ -137,6 +137,9 @@ pub trait TargetStore: Send + Sync + 'static {
     /// Writes a tombstone's metadata file, durable when it returns; its location.
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure>;
 
+    /// A file or folder in a new table's folder that has the data of another kind of table. `None` if listing is not allowed.
+    async fn foreign_entry(&self, location: String) -> Result<Option<String>, Failure>;
+
     /// Makes the folder of a table that was rolled back look empty to readers that have no catalog. It can be repeated.
     async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure>;
 

@@ -190,3 +190,17 @@ fn a_first_replacement_by_fewer_rows_says_so_in_its_verdict() {
     assert!(said.contains("default.t is published. The copy replaced 3 rows of default.t by 1."), "{said}");
     assert!(said.contains("skein rollback"), "{said}");
 }
+
+#[test]
+fn a_table_is_not_copied_into_the_folder_of_another_hive_table() {
+    let world = World::with(&[("a.db/first/dt=1/x", FEW), ("a.db/second/dt=1/x", FEW)]);
+    let run = |line: &str, code| without_node(&world, line, code);
+    run("mkdir -p new/a; cp -r legacy/warehouse/a.db/second new/a/first", 0);
+    for options in ["--dry-run", ""] {
+        let said = run(&format!("skein copy legacy/warehouse/a.db/first new {options}"), 3);
+        assert!(said.contains("LOCATION_FORBIDDEN"), "{said}");
+        assert!(said.contains("dt=1"), "{said}");
+    }
+    assert_eq!(run("ls new/a/first", 0).trim(), "dt=1");
+    run("mv new/a/first elsewhere; skein copy legacy/warehouse/a.db/first new", 0);
+}

@@ -19,6 +19,8 @@ use uuid::Uuid;
 use super::names::{METADATA_FOLDER, MetadataNames};
 
 const PUBLISHED: &str = ".metadata.json";
+/// A folder in a store that begins with this many empty objects is taken to have data.
+const MOST_EMPTY_OBJECTS: usize = 1_000;
 
 /// Where the metadata file `location` is stored until it is registered.
 pub fn draft_of(location: &str) -> Option<String> {
@@ -115,14 +117,10 @@ pub(super) enum Version {
 /// The version for the metadata file of `names`. `None` if the store does not allow listing the folder.
 pub(super) fn next_version(files: &Files, names: &MetadataNames) -> Result<Option<Version>, Failure> {
     let folder = format!("{}/{METADATA_FOLDER}", names.place());
-    let is_denied = |error: &io::Error| error.kind() == ErrorKind::PermissionDenied;
     let listed = match names_in(files, &folder) {
         Ok(listed) => listed,
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-        // The error of a refused listing has no kind in S3. Without the right to list, S3 also denies that a key is missing.
-        Err(error) if is_denied(&error) || files.length(&names.metadata()).is_err_and(|error| is_denied(&error)) => {
-            return Ok(None);
-        }
+        Err(error) if is_listing_denied(files, &error, &names.metadata()) => return Ok(None),
         Err(error) => return Err(of_io("listing a table's metadata files", &folder, &error)),
     };
     let mut next = 0;
@@ -142,6 +140,71 @@ pub(super) fn names_in(files: &Files, folder: &str) -> io::Result<Vec<String>> {
     }
     let path = path_of(folder).map_err(|error| io::Error::new(ErrorKind::InvalidInput, error.to_string()))?;
     std::fs::read_dir(path)?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
+}
+
+/// A file or folder in `location` that has the data of another kind of table, such as a Hive table.
+///
+/// # Errors
+/// When the store fails. Skein needs no right to list a target, so a denied listing finds nothing.
+pub fn foreign_entry(files: &Files, location: &str) -> Result<Option<String>, Failure> {
+    match find_foreign_entry(files, location) {
+        Ok(found) => Ok(found),
+        // The first write says what is wrong with a path that cannot be a folder.
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(None),
+        Err(error) if is_listing_denied(files, &error, &format!("{location}/{METADATA_FOLDER}/none")) => Ok(None),
+        Err(error) => Err(of_io("listing a new table's folder", location, &error)),
+    }
+}
+
+fn find_foreign_entry(files: &Files, location: &str) -> io::Result<Option<String>> {
+    let mut names = if is_object(location) {
+        let listed = files.list_folder(location)?;
+        if let Some((name, _)) = listed.objects.into_iter().find(|(name, stat)| is_foreign(name) && stat.bytes > 0) {
+            return Ok(Some(name));
+        }
+        listed.folders
+    } else {
+        names_in(files, location)?
+    };
+    names.retain(|name| is_foreign(name));
+    names.sort_unstable();
+    for name in names {
+        if has_bytes(files, &format!("{location}/{name}"))? {
+            return Ok(Some(name));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether a file, or any file below a folder, is not empty. A dropped table can leave empty folders and their markers behind.
+fn has_bytes(files: &Files, location: &str) -> io::Result<bool> {
+    if is_object(location) {
+        let below = files.list_below(location, MOST_EMPTY_OBJECTS)?;
+        return Ok(below.len() == MOST_EMPTY_OBJECTS || below.iter().any(|(_, stat)| stat.bytes > 0));
+    }
+    let path = path_of(location).map_err(|error| io::Error::new(ErrorKind::InvalidInput, error.to_string()))?;
+    // A link counts as data, wherever it leads.
+    let entry = std::fs::symlink_metadata(path)?;
+    if !entry.is_dir() {
+        return Ok(entry.len() > 0);
+    }
+    for name in names_in(files, location)? {
+        if has_bytes(files, &format!("{location}/{name}"))? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn is_foreign(name: &str) -> bool {
+    let is_hidden = name.starts_with(['.', '_']) && !name.contains('=');
+    !is_hidden && name != "data" && name != METADATA_FOLDER
+}
+
+/// The error of a refused listing has no kind in S3. Without the right to list, S3 also denies that `missing_key` is missing.
+fn is_listing_denied(files: &Files, error: &io::Error, missing_key: &str) -> bool {
+    let is_denied = |error: &io::Error| error.kind() == ErrorKind::PermissionDenied;
+    is_denied(error) || files.length(missing_key).is_err_and(|error| is_denied(&error))
 }
 
 /// Whether a file of this name is a table's metadata file.

@@ -112,3 +112,22 @@ fn a_draft_never_stands_in_for_a_revealed_file_with_other_bytes() {
     stage::stage(&lake.files, &request).unwrap();
     assert_eq!(read_unpublished(&lake.files, &location).unwrap(), b"other");
 }
+
+#[test]
+fn only_the_data_of_other_kinds_of_table_is_foreign() {
+    let lake = Lake::new();
+    let location = &lake.plan.target.location;
+    let foreign = || foreign_entry(&lake.files, location).unwrap();
+    assert_eq!(foreign_entry(&lake.files, &format!("{location}/missing")).unwrap(), None);
+    lake.reveal(&lake.stage(1));
+    let folder = path_of(location).unwrap();
+    std::fs::create_dir_all(folder.join("_day=1/hour=2")).unwrap();
+    for (harmless, content) in [("_SUCCESS", "{}"), (".DS_Store", "x"), ("data_$folder$", "")] {
+        std::fs::write(folder.join(harmless), content).unwrap();
+    }
+    assert_eq!(foreign(), None);
+    std::fs::write(folder.join("_day=1/hour=2/part-0"), "row").unwrap();
+    assert_eq!(foreign().as_deref(), Some("_day=1"));
+    std::fs::write(folder.join("000000_0"), "row").unwrap();
+    assert_eq!(foreign().as_deref(), Some("000000_0"));
+}

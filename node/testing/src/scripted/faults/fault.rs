@@ -37,6 +37,8 @@ pub enum Call {
     Load,
     /// `stage_tombstone`
     StageTombstone,
+    /// `cover_folder`
+    CoverFolder,
     /// `replace`
     Replace,
     /// `collect`
@@ -62,6 +64,7 @@ impl Call {
             Self::Stage
             | Self::ReadStaged
             | Self::StageTombstone
+            | Self::CoverFolder
             | Self::Collect
             | Self::ListStaging
             | Self::DropStaging => Activity::Target,
