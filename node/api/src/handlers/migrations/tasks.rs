@@ -13,10 +13,12 @@ use skein_ledger::access::Permission;
 use skein_ledger::tasks::{Depth, Restore, Task};
 use skein_ledger::{Entry, Migration};
 use skein_model::ids::MigrationId;
+use skein_model::note::RetirementNote;
 use skein_model::plan::StrategyKind;
 use skein_model::problem::{Code, Problem};
+use skein_node_runtime::lifecycle::FollowError;
 use skein_node_runtime::lifecycle::published::Published;
-use skein_node_runtime::lifecycle::retirement::{advise, facts_for_request, inventory};
+use skein_node_runtime::lifecycle::retirement::{advise, facts_for_request, inventory, is_read_by_request};
 use skein_protocol::api::{
     ActionAnswer, HandoverRequest, LateRequest, NOT_RETIRED, RetirementQuery, RollbackPreview, RollbackRequest,
     VerificationStatus, VerifyRequest,
@@ -263,7 +265,12 @@ pub async fn retirement(
     let advice = if let Some(inventory) = inventory {
         let record = async {
             let facts = facts_for_request(core, &migration, &published).await?;
-            advise(core, &migration, facts, &inventory, &caller.rights).await
+            let is_read = is_read_by_request(&facts);
+            let mut record = advise(core, &migration, facts, &inventory, &caller.rights).await?;
+            if !is_read {
+                record.advice.notes.push(RetirementNote::OnlyLengthsChecked);
+            }
+            Ok::<_, FollowError>(record)
         };
         record.await.map(|record| record.advice).unwrap_or_else(|error| {
             let Problem { what, why, .. } = error.into_problem();

@@ -232,6 +232,12 @@ async fn read_new_table(core: &Core, facts: &mut HandoverFacts) -> Result<(), Fa
     Ok(())
 }
 
+/// Whether [`facts_for_request`] has read the new table's rows, and not only the lengths of its files.
+#[must_use]
+pub fn is_read_by_request(tables: &[HandoverFacts]) -> bool {
+    tables.first().is_some_and(|facts| FactsFor::Request.reads_new_table(facts))
+}
+
 /// The facts that can be had within a request. For a large table, the damage that its last task found still counts.
 pub async fn facts_for_request(
     core: &Core,
@@ -240,8 +246,9 @@ pub async fn facts_for_request(
 ) -> Result<Vec<HandoverFacts>, FollowError> {
     let mut tables = facts(core, table, published, FactsFor::Request).await?;
     let refusal = table.following.as_ref().and_then(|following| following.task_problem.as_deref());
-    let is_read = tables.first().is_some_and(|facts| FactsFor::Request.reads_new_table(facts));
-    if !is_read && let Some(refusal) = refusal.filter(|one| one.kind() == Some(ProblemKind::TargetNotIntact)) {
+    if !is_read_by_request(&tables)
+        && let Some(refusal) = refusal.filter(|one| one.kind() == Some(ProblemKind::TargetNotIntact))
+    {
         for target in tables.iter_mut().flat_map(|facts| &mut facts.target).filter(|target| target.damaged.is_empty()) {
             target.damaged.push(format!("the last `skein retire` found that {}", refusal.why));
         }

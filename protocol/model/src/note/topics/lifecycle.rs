@@ -74,5 +74,9 @@ sentences! {
         InCatalogOfMetastore { catalog: String } => (
             "the source is the table of this name in the metastore's catalog {catalog}",
         ),
+        OnlyLengthsChecked => (
+            "the new table is large, so Skein reads its rows only when it retires the source; every other run of \
+             `skein retire` checks only the lengths of its files",
+        ),
     }
 }
