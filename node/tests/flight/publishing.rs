@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use skein_decisions::machine::publishing::TOMBSTONE_MILLIS;
 use skein_ledger::Phase;
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, Outcome};
 use skein_model::ids::TableUuid;
 use skein_model::problem::Code;
 use skein_testing::scripted::{Call, Effect, Fault};
@@ -239,6 +239,66 @@ fn unknown_answers_while_taking_back_are_looked_up() {
         site.until_phase("a", Phase::RolledBack).await;
         assert_eq!((site.world.calls(Call::Replace), site.world.calls(Call::StageTombstone)), (1, 2));
         assert_eq!(site.world.violations(), Vec::<String>::new());
+    });
+}
+
+#[test]
+fn no_table_takes_a_name_while_an_unconditional_drop_may_still_arrive() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 2, 3).await;
+        site.apply(&policy("")).await;
+        site.until_committed().await;
+        let in_flight = || Effect::Fail(Failure { outcome: Outcome::DropInFlight, ..unknown() });
+
+        site.world.fault(Fault::once(Call::Replace, in_flight()));
+        let began = site.clock.wall_millis();
+        site.act("rollback", "a").await;
+        site.until_phase("a", Phase::RolledBack).await;
+        assert!(site.clock.wall_millis() >= began + TOMBSTONE_MILLIS, "a retry could follow at once");
+
+        site.world.fault(Fault::once(Call::Register, in_flight()));
+        let began = site.clock.wall_millis();
+        site.act("retry", "a").await;
+        site.until_committed().await;
+        assert!(site.clock.wall_millis() >= began + TOMBSTONE_MILLIS, "the drop of the tombstone could hit the table");
+        site.assert_whole("a");
+    });
+}
+
+#[test]
+fn a_retry_waits_for_the_unanswered_drop_of_the_tombstone() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 2, 3).await;
+        site.apply(&policy("")).await;
+        site.until_committed().await;
+        site.act("rollback", "a").await;
+        site.until_phase("a", Phase::RolledBack).await;
+        let in_flight = Failure { outcome: Outcome::DropInFlight, ..unknown() };
+        site.world.fault(Fault::once(Call::Replace, Effect::Fail(in_flight)));
+        let released_at = site.look("a", |migration| migration.tombstone.as_ref().map(|one| one.until)).unwrap();
+        while site.world.calls(Call::Replace) < 2 {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+        site.act("retry", "a").await;
+        site.until_committed().await;
+        assert!(site.clock.wall_millis() >= released_at + TOMBSTONE_MILLIS);
+        site.assert_whole("a");
+    });
+}
+
+#[test]
+fn a_rollback_is_not_done_while_readers_of_the_folder_see_its_rows() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 2, 3).await;
+        site.apply(&policy("  run: { attempts: 2 }")).await;
+        site.until_committed().await;
+        let denied = Failure::permanent(problem(Code::CatalogUnavailable));
+        site.world.fault(Fault::always(Call::CoverFolder, Effect::Fail(denied)));
+        site.act("rollback", "a").await;
+        site.until_phase("a", Phase::Paused).await;
+        site.world.heal();
+        site.act("resume", "a").await;
+        site.until_phase("a", Phase::RolledBack).await;
     });
 }
 

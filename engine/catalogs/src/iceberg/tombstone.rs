@@ -65,6 +65,14 @@ pub fn cover(files: &Files, request: &TombstoneRequest) -> Result<(), Failure> {
             write_metadata_files(files, &[(names.numbered_metadata(version), document)])
         }
         // The folder is covered, or has no table.
-        _ => Ok(()),
+        Some(_) => Ok(()),
+        // The tombstone was just written here, so the keys work. They have never allowed numbering the metadata files.
+        None => {
+            tracing::warn!(
+                folder = names.place(),
+                "the folder cannot be listed, so its readers still see rolled-back rows"
+            );
+            Ok(())
+        }
     }
 }

@@ -14,7 +14,7 @@ use skein_ledger::Entry;
 use skein_ledger::entry::Work;
 use skein_ledger::migration::Tombstone;
 use skein_model::connection::Connection;
-use skein_model::data_plane::{Failure, RegisterRequest, ReplaceRequest, TombstoneRequest, is_placed};
+use skein_model::data_plane::{Class, Failure, RegisterRequest, ReplaceRequest, TombstoneRequest, is_placed};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::TableUuid;
 use skein_model::lifecycle::Output;
@@ -60,27 +60,32 @@ impl Worker {
         if !self.hides_metadata() || is_placed(&plan.target.location) {
             return Ok(());
         }
-        let mut tables = vec![plan.clone()];
-        if let Some(rejects) = plan.of_rejects() {
-            let (connection, name) = (rejects.target.connection.clone(), rejects.target.name.clone());
-            // A table of rejects that others have changed stays.
-            if self.core.act(|plane| plane.load(connection, name)).await?.is_none() {
-                tables.push(Arc::new(rejects));
-            }
+        let request = self.tombstone_request(plan.clone());
+        self.core.act(|plane| plane.cover_folder(request)).await?;
+
+        let Some(rejects) = plan.of_rejects() else { return Ok(()) };
+        let (connection, name) = (rejects.target.connection.clone(), rejects.target.name.clone());
+        // A table of rejects that others have changed stays.
+        if self.core.act(|plane| plane.load(connection, name)).await?.is_some() {
+            return Ok(());
         }
-        let lake = self.core.config.connections.get(&plan.target.connection);
-        let may_lose_access = matches!(lake, Some(Connection::Iceberg(lake)) if lake.rest.is_some());
-        for table in tables {
-            let request = self.tombstone_request(table);
-            match self.core.act(|plane| plane.cover_folder(request)).await {
-                // The table is gone, and a REST catalog may have revoked the access to its folder for good.
-                Err(Failure { problem, .. }) if may_lose_access => {
-                    tracing::warn!(table = %self.context.target, %problem, "readers of the folder still see rolled-back rows");
-                }
-                outcome => outcome?,
+        let request = self.tombstone_request(Arc::new(rejects));
+        match self.core.act(|plane| plane.cover_folder(request)).await {
+            // Unlike the target, the table of rejects leaves no tombstone, so nobody gets keys for its folder any more.
+            Err(failure) if failure.class == Class::Permanent && self.has_vended_keys() => {
+                let problem = failure.problem;
+                tracing::warn!(table = %self.context.target, %problem, "the folder of the dropped rejects keeps its rows");
+                Ok(())
             }
+            outcome => Ok(outcome?),
         }
-        Ok(())
+    }
+
+    fn has_vended_keys(&self) -> bool {
+        match self.core.config.connections.get(&self.context.target_connection) {
+            Some(Connection::Iceberg(lake)) => lake.rest.as_ref().is_some_and(|rest| rest.vended_credentials),
+            _ => false,
+        }
     }
 
     fn tombstone_request(&self, plan: Arc<Plan>) -> TombstoneRequest {
