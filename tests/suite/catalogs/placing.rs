@@ -94,7 +94,8 @@ fn a_table_and_its_rejects_are_empty_until_their_commit_and_outlast_a_crash() {
     };
     write(1);
     write(2);
-    let options = Options { lake: Some(place.connection()), ..Options::default() };
+    // The catalog loses its answer to the rollback's drop, which the node then waits out.
+    let options = Options { lake: Some(place.connection()), tombstone_seconds: Some(2), ..Options::default() };
     let mut node = place.world.start_with(&options);
     node.cli.apply(&policy("music", &table, RULES));
     node.cli.rest();

@@ -67,8 +67,8 @@ fn a_migration_that_lacks_its_keytab_says_so_and_goes_on_when_the_file_is_back()
     let (keytab, mut lake) = (world.root().join("keytab"), cluster.lake(&world, "hdfs://cluster/lake/late"));
     lake["hadoop"]["kerberos"]["keytab"] = json!(keytab);
     let node = start(&world, json!({ "lake": lake }));
-    node.cli.apply(&policy("p", "d.*", ""));
-    node.cli.run(&["approve", "--policy", "p", "--yes"]).ended_with(0);
+    // The plan lists the new table's folder, so it already waits for the keytab.
+    node.cli.run_with(&["apply", "-"], &policy("p", "d.*", "approval: { required: false }")).ended_with(0);
     until("the cause is shown", || {
         node.cli.show("d.t").to_string().contains("the keytab cannot be read").then_some(())
     });
