@@ -403,6 +403,9 @@ pub(super) async fn tried(
         Ok(()) => Box::pin(super::masks::missing_in_load(core, &policy, &plan)).await?,
         Err(problem) => Some(problem),
     };
+    if let (None, Some(change)) = (&problem, &plan.change) {
+        problem = Box::pin(super::others::repeated_load(core, &plan, &change.base)).await?;
+    }
     if problem.is_none() {
         problem = occupied_folder(core, &plan).await?;
     }

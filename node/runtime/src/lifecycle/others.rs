@@ -1,16 +1,19 @@
-//! Gathers the facts from which `skein_decisions::lifecycle::others` judges the commits of other writers.
+//! Gathers the facts from which `skein_decisions::lifecycle::{others, loads}` judge the commits of other writers.
 
 use skein_decisions::lifecycle::others::{Accepted, Changes, JudgedTable, RowSearch, is_round_ahead};
 use skein_decisions::lifecycle::{TableIndex, loads};
+use skein_ledger::Migration;
 use skein_ledger::fold::Fold;
 use skein_model::data_plane::{Failure, FileReadings, FindRowsRequest, Survey};
 use skein_model::ids::MigrationId;
 use skein_model::lifecycle::{Output, TargetHead};
+use skein_model::plan::Plan;
 use skein_model::plan::rejects::PlannedRejects;
+use skein_model::problem::Problem;
 use skein_wire::Format;
 
 use super::published::{Published, read_files};
-use crate::core::Core;
+use crate::core::{Core, DocumentError};
 
 /// How an output differs from the index, and the verdict on that.
 #[derive(Debug, Default)]
@@ -160,4 +163,25 @@ async fn survey(core: &Core, table: JudgedTable<'_>, head: &TargetHead, checks_f
         Some(request) => core.act(|plane| plane.survey(request)).await,
         None => Ok(Survey::default()),
     }
+}
+
+/// The problem of a plan whose source partitions another migration of this ledger has loaded into the table at `head`.
+pub(crate) async fn repeated_load(
+    core: &Core,
+    plan: &Plan,
+    head: &TargetHead,
+) -> Result<Option<Problem>, DocumentError> {
+    let others: Vec<Migration> =
+        core.ledger.read(|state| loads::known_loads(state, plan, &head.ownership).into_iter().cloned().collect());
+    for other in others {
+        if core.ledger.read(|state| state.lacks_essential_documents(&other)) {
+            return Ok(Some(loads::unreadable_load(plan, &other)));
+        }
+        let Some(mut published) = Published::of(&other) else { continue };
+        let index = published.index_with_open_round(core, &other, head).await?;
+        if let Err(problem) = loads::check_known_load(plan, &index) {
+            return Ok(Some(problem));
+        }
+    }
+    Ok(None)
 }

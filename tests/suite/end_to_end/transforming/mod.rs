@@ -1,5 +1,6 @@
 //! Rules that compute and mask, previews, rejects, merges, and changes of tables that exist.
 
+mod appending;
 mod bad_input;
 mod changing;
 mod computing;

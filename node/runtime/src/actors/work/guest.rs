@@ -20,6 +20,7 @@ use skein_planner::existing;
 use super::stage::SnapshotDraft;
 use super::{WorkError, Worker, defect};
 use crate::lifecycle::inputs::inspect_files;
+use crate::lifecycle::others::repeated_load;
 
 impl Worker {
     pub(super) async fn existing_table(&self, lists_files: bool) -> Result<Option<ExistingTable>, Failure> {
@@ -70,6 +71,9 @@ impl Worker {
             (ChangeFit::Fits(mut new), Some(table)) => {
                 // Commits are conditional on this state, so only one of two ledgers that append a source at once gets through.
                 if let Err(problem) = self.core.ledger.read(|state| loads::check(state, plan, &table.head.ownership)) {
+                    return Ok(Err(self.paused(problem)));
+                }
+                if let Some(problem) = Box::pin(repeated_load(&self.core, plan, &table.head)).await? {
                     return Ok(Err(self.paused(problem)));
                 }
                 new.retain(|file| !harmless.contains(&file.key()));

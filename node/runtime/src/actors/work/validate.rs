@@ -29,6 +29,7 @@ use super::stage::{SnapshotDraft, Staged};
 use super::witness::Heard;
 use super::{WorkError, Worker, defect};
 use crate::actors::job::{End, JobError};
+use crate::lifecycle::others::repeated_load;
 use crate::lifecycle::published::pages::with_sections;
 
 impl Worker {
@@ -246,8 +247,13 @@ impl Worker {
             .core
             .act(|plane| plane.target_head(plan.target.connection.clone(), self.context.target.clone()))
             .await?;
-        let head = head.filter(|head| head.accepts_commit_on(&round.base));
-        Ok(head.map(Some).ok_or_else(|| self.replanned("another writer committed to the table")))
+        let Some(head) = head.filter(|head| head.accepts_commit_on(&round.base)) else {
+            return Ok(Err(self.replanned("another writer committed to the table")));
+        };
+        if let Some(problem) = Box::pin(repeated_load(&self.core, plan, &head)).await? {
+            return Ok(Err(self.paused(problem)));
+        }
+        Ok(Ok(Some(head)))
     }
 
     fn draft<'a>(&self, plan: &Arc<Plan>, outcome: &'a RoundOutcome, base: TargetHead) -> SnapshotDraft<'a> {

@@ -12,18 +12,21 @@
 //! An append of `/exports/jan`, `/exports/feb/dt=1` or `/exports` is refused. One of `/exports/mar` or `/exports/apr` goes ahead.
 //! The record also has the fingerprints of a few files, by which January is recognised after its folder has moved.
 //! Upserts and replacements of partitions always go ahead, because repeating them doubles nothing.
+//!
+//! If the ledger knows another load of the same source, that load's index names its partitions, and the others can be appended.
 
 use std::borrow::Borrow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::protection::WritingPolicy;
 use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
 use skein_model::lifecycle::{LocationKey, Ownership, TargetFile};
 use skein_model::plan::change::{ChangeMode, MARKER_PREFIX, marker_property};
-use skein_model::plan::{Plan, PlanKind, loaded_from};
+use skein_model::plan::{Plan, PlanKind, Rule, loaded_from};
 use skein_model::problem::{Code, Problem};
 
+use super::TableIndex;
 use super::commit::ROLLED_BACK;
 
 /// Releases before stored format 10 recorded no sources. A person can state those of all such loads in this property.
@@ -93,33 +96,125 @@ fn check_approval(state: &State, writer: WritingPolicy<'_>, plan: &Plan, table: 
     state.check_writer(writer, &rejects.target.connection, &rejects.target.name, &[]).map_err(of_source)
 }
 
-/// Refuses a change that repeats a load which the ledger is unaware of.
+/// The migrations that have rows in the table, if `plan` copies source files into it beside those rows.
+fn loads_beside(plan: &Plan, table: &Ownership) -> Vec<MigrationId> {
+    let copies_files = !plan.kind().is_round() || matches!(plan.kind(), PlanKind::Update(_));
+    match &plan.change {
+        _ if !copies_files => Vec::new(),
+        None => guests(table, &[]),
+        Some(change) if change.mode == ChangeMode::Append => {
+            creator(table).into_iter().chain(guests(table, &change.files)).collect()
+        }
+        Some(_) => Vec::new(),
+    }
+}
+
+/// The ledger's other migrations that may have loaded the source of `plan`. Each must pass [`check_known_load`].
+#[must_use]
+pub fn known_loads<'a>(state: &'a State, plan: &Plan, table: &Ownership) -> Vec<&'a Migration> {
+    let mut known = Vec::new();
+    for id in loads_beside(plan, table) {
+        let Some(other) = state.migration(id).filter(|other| id != plan.migration && other.is_settled()) else {
+            continue;
+        };
+        let may_overlap = table.properties.get(&loaded_from::property(id)).is_none_or(|recorded| {
+            loaded_from::split(recorded).1.iter().any(|location| overlaps_a_source(plan, location))
+        });
+        if may_overlap {
+            known.push(other);
+        }
+    }
+    known
+}
+
+/// Refuses to copy a source partition that another migration has loaded into the table. `other` is that migration's whole index.
+/// Files are not compared, because a rewritten file can have the same rows. Two policies with different filters may each load a
+/// part of one partition, and the second plan only warns of that.
+///
+/// # Errors
+/// `TARGET_COLLISION`, with the other policy.
+pub fn check_known_load(plan: &Plan, other: &TableIndex) -> Result<(), Problem> {
+    let are_parts = matches!((filter_of(plan), filter_of(&other.rules)), (Some(own), Some(theirs)) if own != theirs);
+    let is_either_an_append = [plan, &other.rules].iter().any(|one| one.change_mode() == Some(ChangeMode::Append));
+    if are_parts || !is_either_an_append || plan.source.files.is_empty() {
+        return Ok(());
+    }
+    let Some(shared) = other.rules.sources().iter().find(|source| overlaps_a_source(plan, &source.location)) else {
+        return Ok(());
+    };
+    // Partitions can be compared only between the same tables, and not between a table and its subfolder, or its merge.
+    if locations_of(plan) == locations_of(&other.rules) {
+        let own = plan.source.files.partitions();
+        let mut theirs = other.groups.loaded().iter().flat_map(|group| &group.sources);
+        if !theirs.any(|source| own.contains(&source.partition)) {
+            return Ok(());
+        }
+    }
+    let why = format!(
+        "policy {} has already loaded these partitions of {} into it, so this load could double rows",
+        other.rules.policy, shared.location
+    );
+    Err(collision(plan, why, known_load_advice(other.rules.migration)))
+}
+
+fn locations_of(plan: &Plan) -> BTreeSet<LocationKey> {
+    plan.sources().iter().map(|source| LocationKey::of(&source.location)).collect()
+}
+
+/// The refusal of an append after a load of the same source whose index is lost.
+#[must_use]
+pub fn unreadable_load(plan: &Plan, other: &Migration) -> Problem {
+    let why = format!(
+        "policy {} has loaded rows into it, and the list of that load's files is lost, so an append could double them",
+        other.policy
+    );
+    collision(plan, why, known_load_advice(other.id))
+}
+
+fn known_load_advice(other: MigrationId) -> String {
+    format!(
+        "continue with that policy, or roll it back and retry. If the two policies write different rows, set the table's \
+         property {} to `{NONE}`, then retry",
+        loaded_from::property(other)
+    )
+}
+
+fn filter_of(plan: &Plan) -> Option<&str> {
+    plan.rules.iter().find_map(|planned| match &planned.rule {
+        Rule::Filter { sql } => Some(sql.as_str()),
+        _ => None,
+    })
+}
+
+/// Refuses a change that repeats a load which the ledger is unaware of, or whose source has moved.
 fn check_repetition(state: &State, plan: &Plan, table: &Ownership) -> Result<(), Problem> {
-    let Some(change) = &plan.change else { return Ok(()) };
+    if plan.change.is_none() {
+        return Ok(());
+    }
     let is_first = !plan.kind().is_round();
     if is_first && guests(table, &[]).contains(&plan.migration) {
         return Err(marker_is_taken(plan));
     }
-    if change.mode != ChangeMode::Append || !is_first && !matches!(plan.kind(), PlanKind::Update(_)) {
-        return Ok(());
-    }
     let mut fingerprints = BTreeMap::new();
-    for other in creator(table).into_iter().chain(guests(table, &change.files)) {
-        // Two policies of one ledger may append parts of one source. The second plan warns of that.
-        if state.migration(other).is_some_and(Migration::is_settled) {
+    for other in loads_beside(plan, table) {
+        let is_known = state.migration(other).is_some_and(Migration::is_settled);
+        if is_known && other == plan.migration {
             continue;
         }
         let mut property = loaded_from::property(other);
-        if is_first && !table.properties.contains_key(&property) {
+        if is_first && !is_known && !table.properties.contains_key(&property) {
             property = EARLIER_LOADS.to_owned();
         }
         let (files, locations) = match table.properties.get(&property) {
             Some(recorded) => loaded_from::split(recorded),
-            None if is_first => return Err(maybe_loaded_before(plan)),
+            None if is_first && !is_known => return Err(maybe_loaded_before(plan)),
             None => continue,
         };
-        if let Some(location) = locations.iter().find(|location| overlaps_a_source(plan, location)) {
-            return Err(loaded_before(plan, &property, location));
+        match locations.iter().find(|location| overlaps_a_source(plan, location)) {
+            // `check_known_load` compares their partitions.
+            Some(_) if is_known => continue,
+            Some(location) => return Err(loaded_before(plan, &property, location)),
+            None => {}
         }
         let origin = locations.first().copied().unwrap_or_default();
         fingerprints.extend(files.into_iter().map(|file| (file, (other, origin))));

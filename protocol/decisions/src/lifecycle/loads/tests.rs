@@ -1,4 +1,7 @@
 use skein_model::hash::Hash256;
+use skein_model::ids::Run;
+use skein_model::lifecycle::{FileGroup, GroupId, GroupKind, GroupSource};
+use skein_model::plan::PlannedRule;
 
 use super::*;
 use crate::lifecycle::fixture;
@@ -120,4 +123,49 @@ fn the_record_of_many_sources_stays_short_and_covers_each_of_them() {
     }
     plan.source.location = "s3://old/crm.db/people".to_owned();
     assert!(!recorded.lines().any(|line| overlaps_a_source(&plan, line)));
+}
+
+/// The index of a migration that has copied all files of this plan.
+fn index_of_known_load(loaded: &Plan) -> TableIndex {
+    let mut group = FileGroup::new(GroupId(Run(1), 0), GroupKind::Copied, Vec::new());
+    for file in loaded.source.files.iter() {
+        group.sources.push(GroupSource { files: vec![file.id()], partition: file.partition, context: 0, counts: None });
+    }
+    TableIndex { groups: vec![group].into(), ..TableIndex::before(loaded, Run(1)) }
+}
+
+#[test]
+fn a_partition_that_a_known_load_has_is_appended_again_only_under_two_different_filters() {
+    let filtered = |sql: Option<&str>| {
+        let mut plan = plan(ChangeMode::Append, "/old/jan");
+        let rule = sql.map(|sql| Rule::Filter { sql: sql.to_owned() });
+        plan.rules.extend(rule.map(|rule| PlannedRule { id: "filter".to_owned(), rule }));
+        plan
+    };
+    for (first, second, is_refused) in [
+        (None, None, true),
+        (Some("i < 5"), Some("i < 5"), true),
+        (None, Some("i < 5"), true),
+        (Some("i < 5"), None, true),
+        (Some("i < 5"), Some("i >= 5"), false),
+    ] {
+        let verdict = check_known_load(&filtered(second), &index_of_known_load(&filtered(first)));
+        assert_eq!(verdict.is_err(), is_refused, "{first:?}, then {second:?}");
+    }
+}
+
+#[test]
+fn a_known_load_allows_only_other_partitions_of_its_own_folder() {
+    let known = index_of_known_load(&plan(ChangeMode::Append, "/old/jan"));
+    assert_eq!(check_known_load(&plan(ChangeMode::Append, "/old/feb"), &known), Ok(()));
+
+    let mut rewritten = plan(ChangeMode::Append, "/old/jan");
+    rewritten.source.files.update(|file| file.version.push('2'));
+    assert!(check_known_load(&rewritten, &known).is_err());
+
+    for (location, is_refused) in [("/old/jan", false), ("/old/jan/dt=1", true), ("/old", true)] {
+        let mut later = plan(ChangeMode::Append, location);
+        later.source.files.update(|file| file.partition = vec![Some("later".to_owned())]);
+        assert_eq!(check_known_load(&later, &known).is_err(), is_refused, "{location}");
+    }
 }
