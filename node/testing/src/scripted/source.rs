@@ -271,6 +271,8 @@ impl Source {
             }
             Change::Relocate(others) => {
                 self.relocations += 1;
+                // Later files are named by their serial, which must not be the number of one of these.
+                self.serial = self.serial.max(others.len() as u64);
                 files.clear();
                 for (number, values) in others.iter().enumerate() {
                     files.push(SourceTable::new(number, serial, CHANGED_NANOS, values, self.partitions));
