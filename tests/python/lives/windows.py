@@ -125,7 +125,9 @@ def narrow(life: Life) -> None:
     life.note("narrower window rejected")
     life.judge()
     set_window(life, earlier)
-    life.run("retry", SOURCE).expect(0)
+    # If the narrower window was a pending version, its rejection has not stopped the table.
+    if not life.policy.needs_approval or life.status()["phase"] in STOPPED:
+        life.run("retry", SOURCE).expect(0)
     life.sync()
 
 
