@@ -4,7 +4,6 @@ They apply a policy of the same name to a source of the same name, so only the l
 """
 
 import shutil
-import time
 from collections.abc import Callable
 from dataclasses import replace
 
@@ -23,8 +22,9 @@ def use_second_ledger(life: Life) -> None:
     uses: list[Callable[[Life, Node], None]] = [take_name_of_renamed_table, take_name_of_renamed_table, load_same_source]
     if life.policy.if_exists:
         uses += [load_other_source] * 3
-    # A poll would pause the first migration while its table is renamed, or its rows are displaced.
-    may_poll = life.policy.follow_every and time.monotonic() < life.first_poll_until
+    # A poll would pause the first migration while its table is renamed, or its rows are displaced. However rare the policy's polls
+    # are, one follows each start, publication and resumption, and no command tells whether it is over.
+    may_poll = bool(life.policy.follow_every)
     if may_poll:
         life.node.kill()
     try:
