@@ -246,6 +246,9 @@ def switch_to_spec(life: Life, spec: tuple[str, ...]) -> None:
         life.sync_must_stop("RULE_INAPPLICABLE")
         life.judge()
         life.apply(replace(policy, names_partitioning=True))
+        if policy.needs_approval and life.model.held:
+            # Held partitions are released under the version in force, which refuses the new spec.
+            life.run("approve", NAME, "--yes").expect(0)
     life.sync(may_ask=policy.needs_approval)
     life.last_round = None
 
