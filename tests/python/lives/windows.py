@@ -8,7 +8,7 @@ from dataclasses import replace
 from random import Random
 
 from life import STOPPED, KeysProtected, Life
-from policy import SOURCE, Rows, Window
+from policy import NAME, SOURCE, Rows, Window
 from rig import require, wait_until
 
 OLDER_PARTITIONS = 3
@@ -86,9 +86,6 @@ def remove_window(life: Life) -> None:
 
 def await_question(life: Life) -> None:
     """The round of a narrower window must ask, whatever the policy says about approvals, and change nothing until then."""
-    if life.policy.needs_approval and not life.policy.follow_every and life.window_random.random() < 0.5:
-        # Nothing is planned yet, so this approves only the version. That does not answer the round's question.
-        life.run("approve", SOURCE, "--yes").expect(0)
     words = ("sync", SOURCE, "--wait")
     answer = life.run_disturbed(*words, outcomes=[life.model]) or life.run(*words)
     answer.expect(1, 3)
@@ -117,6 +114,11 @@ def narrow(life: Life) -> None:
         window = replace(earlier, gaps=earlier.gaps | {random.choice(source.partitions())})
     life.note("window narrowed" if life.policy.window_sql else "window added", window.sql("dt"))
     set_window(life, window)
+    is_pending = life.policy.needs_approval
+    if is_pending and not life.policy.follow_every and random.random() < 0.5:
+        # Nothing is planned yet, so this approves only the version. That does not answer the round's question.
+        life.run("approve", SOURCE, "--yes").expect(0)
+        is_pending = False
     await_question(life)
     if random.random() < 0.65:
         life.sync(may_ask=True)
@@ -124,9 +126,14 @@ def narrow(life: Life) -> None:
     life.run("reject", SOURCE, "--yes").expect(0)
     life.note("narrower window rejected")
     life.judge()
+    # The rejection of a pending version ends that version. Under a version in force, it stops the table.
+    phase = life.status()["phase"]
+    require(phase == ("committed" if is_pending else "paused"), f"after the rejection it is {phase}")
     set_window(life, earlier)
-    # If the narrower window was a pending version, its rejection has not stopped the table.
-    if not life.policy.needs_approval or life.status()["phase"] in STOPPED:
+    if not is_pending:
+        if life.policy.needs_approval:
+            # The earlier window is a new version. It changes no row, so no round would ask for its approval.
+            life.run("approve", NAME, "--yes").expect(0)
         life.run("retry", SOURCE).expect(0)
     life.sync()
 
