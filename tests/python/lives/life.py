@@ -62,6 +62,7 @@ class Life:
         self.rounds_at_listing = 0  # the newest round when a move last chose files
         self.judged_snapshots: set[int] = set()
         self.concurrent_rows: Rows = []
+        self.may_have_missed_rows = False  # whether others wrote during an upsert's last round, perhaps after it had read the table
         self.their_numbers = itertools.count(1)
         self.effects: Counter[str] = Counter()
         self.log: list[str] = []
@@ -107,6 +108,7 @@ class Life:
             rows = [self.their_row()]
             self.lake.commit([], self.lake.write(rows))
             self.concurrent_rows += rows
+            self.may_have_missed_rows = self.policy.if_exists == "upsert"
         else:
             self.annotate()
 
@@ -269,14 +271,30 @@ class Life:
 
     def verify_healthy(self, *options: str) -> None:
         """A held partition that the source has come back to is equal, unless its files were touched."""
+        if "--quick" in options and self.may_have_missed_rows and not self.model.held:
+            self.upsert_over_missed_rows()
         expected = ["behind"] if self.model.held else []
         if not self.model.changed_partitions(self.source.files):
             expected.append("equal")
         self.verify(*expected, options=options)
 
+    def upsert_over_missed_rows(self) -> None:
+        """A quick verification reads no keys, so rows of others that an upsert has not seen leave it behind until the next sync."""
+        self.may_have_missed_rows = False
+        found = self.run("verify", SOURCE, "--quick", "-o", "json").expect(0, 3).json()["tables"][0]["verification"]
+        if found["result"] == "equal":
+            return
+        is_explained = found["result"] == "behind" and "since the last upsert" in found["summary"]
+        require(is_explained, f"only the rows of others are new, but the quick verification says: {found['summary']}")
+        self.note("upsert behind the rows of others")
+        self.catch_up(self.model.held)
+        self.judge()
+        self.last_round = None
+
     def publish(self, approvals: int = 0) -> None:
         """Sees a first copy through that `apply` or `retry` has begun. `approvals` counts those before that command."""
         after = self.model.after_round(self.policy, self.source)
+        self.may_have_missed_rows = False
         if self.disturbance is Disturbance.KILL:
             self.run_disturbed("wait", NAME, outcomes=[self.model, after])
         self.run("wait", NAME).expect(0, 3)
@@ -317,6 +335,7 @@ class Life:
         split_moves = before.moves_across(after.held, self.source.files)
         their_keys = set() if after.held else self.their_leaving_keys()
         approvals = self.effects["approval"]
+        self.may_have_missed_rows = False
 
         if resume:
             self.run("resume", SOURCE).expect(0)
