@@ -179,7 +179,7 @@ pub(crate) async fn repeated_load(
         }
         let Some(mut published) = Published::of(&other) else { continue };
         let index = published.index_with_open_round(core, &other, head).await?;
-        if let Err(problem) = loads::check_known_load(plan, &index) {
+        if let Err(problem) = loads::check_known_load(plan, &index, &head.ownership) {
             return Ok(Some(problem));
         }
     }

@@ -20,6 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::protection::WritingPolicy;
 use skein_ledger::{Migration, State};
+use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;
 use skein_model::lifecycle::{LocationKey, Ownership, TargetFile};
 use skein_model::plan::change::{ChangeMode, MARKER_PREFIX, marker_property};
@@ -128,15 +129,18 @@ pub fn known_loads<'a>(state: &'a State, plan: &Plan, table: &Ownership) -> Vec<
 }
 
 /// Refuses to copy a source partition that another migration has loaded into the table. `other` is that migration's whole index.
-/// Files are not compared, because a rewritten file can have the same rows. Two policies with different filters may each load a
-/// part of one partition, and the second plan only warns of that.
+/// Files are not compared, because a rewritten file can have the same rows. Nor are filters, because two different ones can
+/// select the same rows. A person can state in the `table` that the two loads [share no row](disjoint_property).
 ///
 /// # Errors
 /// `TARGET_COLLISION`, with the other policy.
-pub fn check_known_load(plan: &Plan, other: &TableIndex) -> Result<(), Problem> {
-    let are_parts = matches!((filter_of(plan), filter_of(&other.rules)), (Some(own), Some(theirs)) if own != theirs);
+pub fn check_known_load(plan: &Plan, other: &TableIndex, table: &Ownership) -> Result<(), Problem> {
     let is_either_an_append = [plan, &other.rules].iter().any(|one| one.change_mode() == Some(ChangeMode::Append));
-    if are_parts || !is_either_an_append || plan.source.files.is_empty() {
+    if !is_either_an_append || plan.source.files.is_empty() {
+        return Ok(());
+    }
+    let statement = disjoint_property(plan, &other.rules);
+    if table.properties.get(&statement).is_some_and(|value| value == "true") {
         return Ok(());
     }
     let Some(shared) = other.rules.sources().iter().find(|source| overlaps_a_source(plan, &source.location)) else {
@@ -151,10 +155,32 @@ pub fn check_known_load(plan: &Plan, other: &TableIndex) -> Result<(), Problem> 
         }
     }
     let why = format!(
-        "policy {} has already loaded these partitions of {} into it, so this load could double rows",
+        "policy {} has already loaded some of the same partitions of {} into it, so this load could double rows",
         other.rules.policy, shared.location
     );
-    Err(collision(plan, why, known_load_advice(other.rules.migration)))
+    let next = format!(
+        "continue with that policy, or roll it back and retry. If the two policies never write the same row, for example because \
+         their filters exclude each other, set the table's property {statement} to `true`, then retry or resume"
+    );
+    Err(collision(plan, why, next))
+}
+
+/// The property that lets two loads share source partitions. Its name stands for both policies and their filters, so the
+/// statement does not extend to a renamed policy or a wider filter.
+fn disjoint_property(one: &Plan, other: &Plan) -> String {
+    let mut loads = [one, other].map(|plan| format!("{}\0{}\0", plan.policy, filters_of(plan).join("\0")));
+    loads.sort();
+    format!("skein.disjoint.{}", Hash256::of(loads.concat().as_bytes()).short())
+}
+
+fn filters_of(plan: &Plan) -> Vec<&str> {
+    let mut filters = Vec::new();
+    for planned in &plan.rules {
+        if let Rule::Filter { sql } = &planned.rule {
+            filters.push(sql.as_str());
+        }
+    }
+    filters
 }
 
 fn locations_of(plan: &Plan) -> BTreeSet<LocationKey> {
@@ -168,22 +194,12 @@ pub fn unreadable_load(plan: &Plan, other: &Migration) -> Problem {
         "policy {} has loaded rows into it, and the list of that load's files is lost, so an append could double them",
         other.policy
     );
-    collision(plan, why, known_load_advice(other.id))
-}
-
-fn known_load_advice(other: MigrationId) -> String {
-    format!(
+    let next = format!(
         "continue with that policy, or roll it back and retry. If the two policies write different rows, set the table's \
          property {} to `{NONE}`, then retry",
-        loaded_from::property(other)
-    )
-}
-
-fn filter_of(plan: &Plan) -> Option<&str> {
-    plan.rules.iter().find_map(|planned| match &planned.rule {
-        Rule::Filter { sql } => Some(sql.as_str()),
-        _ => None,
-    })
+        loaded_from::property(other.id)
+    );
+    collision(plan, why, next)
 }
 
 /// Refuses a change that repeats a load which the ledger is unaware of, or whose source has moved.

@@ -1,7 +1,7 @@
 use skein_model::hash::Hash256;
 use skein_model::ids::Run;
 use skein_model::lifecycle::{FileGroup, GroupId, GroupKind, GroupSource};
-use skein_model::plan::PlannedRule;
+use skein_model::plan::{PlannedRule, Rule};
 
 use super::*;
 use crate::lifecycle::fixture;
@@ -134,38 +134,50 @@ fn index_of_known_load(loaded: &Plan) -> TableIndex {
     TableIndex { groups: vec![group].into(), ..TableIndex::before(loaded, Run(1)) }
 }
 
+fn filtered(policy: &str, sql: Option<&str>) -> Plan {
+    let mut plan = plan(ChangeMode::Append, "/old/jan");
+    plan.policy = policy.into();
+    let rule = sql.map(|sql| Rule::Filter { sql: sql.to_owned() });
+    plan.rules.extend(rule.map(|rule| PlannedRule { id: "filter".to_owned(), rule }));
+    plan
+}
+
 #[test]
-fn a_partition_that_a_known_load_has_is_appended_again_only_under_two_different_filters() {
-    let filtered = |sql: Option<&str>| {
-        let mut plan = plan(ChangeMode::Append, "/old/jan");
-        let rule = sql.map(|sql| Rule::Filter { sql: sql.to_owned() });
-        plan.rules.extend(rule.map(|rule| PlannedRule { id: "filter".to_owned(), rule }));
-        plan
-    };
-    for (first, second, is_refused) in [
-        (None, None, true),
-        (Some("i < 5"), Some("i < 5"), true),
-        (None, Some("i < 5"), true),
-        (Some("i < 5"), None, true),
-        (Some("i < 5"), Some("i >= 5"), false),
-    ] {
-        let verdict = check_known_load(&filtered(second), &index_of_known_load(&filtered(first)));
-        assert_eq!(verdict.is_err(), is_refused, "{first:?}, then {second:?}");
+fn a_partition_that_a_known_load_has_is_not_appended_again_under_any_filter() {
+    for first in [None, Some("i < 5")] {
+        for second in [None, Some("i < 5"), Some("i < 10")] {
+            let known = index_of_known_load(&filtered("first", first));
+            let verdict = check_known_load(&filtered("second", second), &known, &table(&[]));
+            assert!(verdict.is_err(), "{first:?}, then {second:?}");
+        }
     }
+}
+
+#[test]
+fn a_statement_that_two_loads_share_no_row_holds_only_for_those_policies_and_filters() {
+    let low = filtered("low", Some("i < 5"));
+    let high = filtered("high", Some("i >= 5"));
+    let stated = table(&[(disjoint_property(&high, &low), "true")]);
+    let is_allowed = |plan: &Plan, known: &Plan| check_known_load(plan, &index_of_known_load(known), &stated).is_ok();
+    assert!(is_allowed(&high, &low));
+    assert!(is_allowed(&low, &high));
+    assert!(!is_allowed(&filtered("low", Some("i < 6")), &high));
+    assert!(!is_allowed(&filtered("renamed", Some("i < 5")), &low));
+    assert!(!is_allowed(&filtered("renamed", Some("i >= 5")), &low));
 }
 
 #[test]
 fn a_known_load_allows_only_other_partitions_of_its_own_folder() {
     let known = index_of_known_load(&plan(ChangeMode::Append, "/old/jan"));
-    assert_eq!(check_known_load(&plan(ChangeMode::Append, "/old/feb"), &known), Ok(()));
+    assert_eq!(check_known_load(&plan(ChangeMode::Append, "/old/feb"), &known, &table(&[])), Ok(()));
 
     let mut rewritten = plan(ChangeMode::Append, "/old/jan");
     rewritten.source.files.update(|file| file.version.push('2'));
-    assert!(check_known_load(&rewritten, &known).is_err());
+    assert!(check_known_load(&rewritten, &known, &table(&[])).is_err());
 
     for (location, is_refused) in [("/old/jan", false), ("/old/jan/dt=1", true), ("/old", true)] {
         let mut later = plan(ChangeMode::Append, location);
         later.source.files.update(|file| file.partition = vec![Some("later".to_owned())]);
-        assert_eq!(check_known_load(&later, &known).is_err(), is_refused, "{location}");
+        assert_eq!(check_known_load(&later, &known, &table(&[])).is_err(), is_refused, "{location}");
     }
 }
