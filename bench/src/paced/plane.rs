@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
-    CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest,
-    LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered,
-    ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
+    CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents, FoundRows,
+    InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest,
+    Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
     StageRoundRequest, StagedFile, StagedKind, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest,
     TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
@@ -436,8 +436,8 @@ impl TargetStore for PacedPlane {
         unsupported("read_round")
     }
 
-    async fn foreign_entry(&self, _: String) -> Result<Option<String>, Failure> {
-        Ok(None)
+    async fn folder_contents(&self, _: String) -> Result<FolderContents, Failure> {
+        Ok(FolderContents::Free)
     }
 
     async fn cover_folder(&self, _: TombstoneRequest) -> Result<(), Failure> {

@@ -134,6 +134,8 @@ def rights(programs: Path, folder: Path) -> None:
         scene.run("retry", "db.unwritten", "--yes").expect(0)
         scene.await_phase("unwritten", "committed")
         scene.judge("unwritten")
+        plan = scene.run("show", "db.unwritten", "--plan").expect(0)
+        require("Skein may not list" in " ".join(plan.stdout.split()), f"the plan has no warning: {plan}")
 
 
 def settings(programs: Path, folder: Path) -> None:

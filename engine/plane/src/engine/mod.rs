@@ -37,9 +37,9 @@ use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, 
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{
     CheckAnswer, CheckRequest, CheckedFiles, Class, CollectRequest, Collected, Failure, FileReadings, FindRowsRequest,
-    FoundRows, InspectRequest, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, SelectRequest, Service,
-    SourceReader, StageRequest, StageRoundRequest, StagedRound, StagedTable, Survey, SurveyRequest, TableReading,
-    TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest, is_placed,
+    FolderContents, FoundRows, InspectRequest, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest,
+    SelectRequest, Service, SourceReader, StageRequest, StageRoundRequest, StagedRound, StagedTable, Survey,
+    SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest, is_placed,
 };
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -514,9 +514,9 @@ impl TargetStore for Engine {
         blocking("staging a tombstone", move |_| tombstone::stage_tombstone(&files, &request)).await
     }
 
-    async fn foreign_entry(&self, location: String) -> Result<Option<String>, Failure> {
+    async fn folder_contents(&self, location: String) -> Result<FolderContents, Failure> {
         let files = self.files.clone();
-        blocking("listing a new table's folder", move |_| folder::foreign_entry(&files, &location)).await
+        blocking("listing a new table's folder", move |_| folder::folder_contents(&files, &location)).await
     }
 
     async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure> {

@@ -149,7 +149,7 @@ impl TargetStore for NoDataPlane {
         refused()
     }
 
-    async fn foreign_entry(&self, _: String) -> Result<Option<String>, Failure> {
+    async fn folder_contents(&self, _: String) -> Result<FolderContents, Failure> {
         refused()
     }
 

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use skein_decisions::lifecycle::{loads, staging};
-use skein_ledger::{Migration, State};
-use skein_model::data_plane::{BatchResult, Class, Failure, InspectRequest, is_placed};
+use skein_ledger::Migration;
+use skein_model::data_plane::{BatchResult, Class, Failure, FolderContents, InspectRequest, is_placed};
 use skein_model::hash::Hash256;
-use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
+use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::lifecycle::{ListRequest, PartitionScope, TargetFile, original_name};
 use skein_model::note::{Warning, WorkNote};
@@ -357,37 +357,27 @@ pub(crate) fn memory_bytes(core: &Core, policy: &Policy) -> u64 {
     policy.spec.run.memory.map_or(u64::MAX, |memory| memory.bytes()).min(core.config.batch_memory_bytes)
 }
 
-/// The policy of another migration that has published a source of an append in the same table.
-fn earlier_append(state: &State, plan: &Plan) -> Option<PolicyName> {
-    if plan.change_mode() != Some(ChangeMode::Append) {
-        return None;
-    }
-    let is_same = |other: &&Migration| {
-        let source = state.policies().get(&other.policy).map(|record| &record.policy.source_connection);
-        source == Some(&plan.source.connection)
-            && other.datasets().any(|dataset| plan.sources().iter().any(|table| table.dataset == *dataset))
-    };
-    let same_target = state.with_target(&plan.target.connection, &plan.target.name);
-    let mut others = same_target.filter(|other| other.id != plan.migration && other.is_published());
-    others.find(is_same).map(|other| other.policy.clone())
-}
-
-/// The refusal of a new table whose folder has the files of another table. That table's readers would meet Iceberg's files, and
-/// the removal of the new table's orphan files would delete its rows.
-async fn occupied_folder(core: &Core, plan: &Plan) -> Result<Option<Problem>, Failure> {
+/// Refuses a new table whose folder has the files of another table. That table's readers would meet Iceberg's files, and the
+/// removal of the new table's orphan files would delete its rows. Returns a warning for each folder that cannot be checked.
+pub(crate) async fn check_folders(core: &Core, plan: &Plan) -> Result<Result<Vec<Warning>, Problem>, Failure> {
+    let mut warnings = Vec::new();
     for table in plan.written_tables() {
         let exists = plan.change.is_some() && table.name == plan.target.name;
         if exists || is_placed(&table.location) {
             continue;
         }
-        if let Some(example) = core.act(|plane| plane.foreign_entry(table.location.clone())).await? {
-            let why = format!("its folder {} has other data, such as {example}", table.location);
-            let next = "give the table another name, choose another warehouse, or move that data away";
-            let problem = Problem::new(Code::LocationForbidden, format!("target {}", table.name), why, next);
-            return Ok(Some(problem.of(&plan.source.dataset)));
+        match core.act(|plane| plane.folder_contents(table.location.clone())).await? {
+            FolderContents::Free => {}
+            FolderContents::Unknown => warnings.push(Warning::FolderNotListed { folder: table.location.clone() }),
+            FolderContents::Foreign(example) => {
+                let why = format!("its folder {} has other data, such as {example}", table.location);
+                let next = "give the table another name, choose another warehouse, or move that data away";
+                let problem = Problem::new(Code::LocationForbidden, format!("target {}", table.name), why, next);
+                return Ok(Err(problem.of(&plan.source.dataset)));
+            }
         }
     }
-    Ok(None)
+    Ok(Ok(warnings))
 }
 
 /// Runs the trials of a plan, asks its catalog what it can do, and DataHub about its columns.
@@ -406,8 +396,12 @@ pub(super) async fn tried(
     if let (None, Some(change)) = (&problem, &plan.change) {
         problem = Box::pin(super::others::repeated_load(core, &plan, &change.base)).await?;
     }
+    let mut warnings = Vec::new();
     if problem.is_none() {
-        problem = occupied_folder(core, &plan).await?;
+        match check_folders(core, &plan).await? {
+            Ok(found) => warnings = found,
+            Err(occupied) => problem = Some(occupied),
+        }
     }
     if let Some(problem) = problem {
         let refusal = Refusal {
@@ -425,8 +419,7 @@ pub(super) async fn tried(
         let notes = hub.notes(&plan).await;
         plan.notes.extend(notes);
     }
-    if let Some(other) = core.ledger.read(|state| earlier_append(state, &plan)) {
-        let warning = Warning::AppendedBefore { policy: other.to_string() };
+    for warning in warnings {
         plan.notes.push_front(warning);
     }
     if core.may_pack() && plan.strategy.spark.is_none() {

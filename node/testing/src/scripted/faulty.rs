@@ -13,11 +13,11 @@ use async_trait::async_trait;
 use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
-    CollectRequest, Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest, FoundRows,
-    InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest,
-    Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
-    StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog,
-    TargetStore, TombstoneRequest, WitnessRequest,
+    CollectRequest, Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest, FolderContents,
+    FoundRows, InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest,
+    RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest,
+    StageRequest, StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest, TableReading,
+    TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -353,8 +353,8 @@ impl<P: DataPlane> TargetStore for Faulty<P> {
         Ok(self.call(Call::ReadStaged, Some(&dataset), self.inner.read_round(request)).await?.0)
     }
 
-    async fn foreign_entry(&self, location: String) -> Result<Option<String>, Failure> {
-        self.inner.foreign_entry(location).await
+    async fn folder_contents(&self, location: String) -> Result<FolderContents, Failure> {
+        self.inner.folder_contents(location).await
     }
 
     async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure> {

@@ -13,9 +13,9 @@ use skein_model::data_plane::activity::{Activity, ActivityGauge};
 use skein_model::data_plane::traffic::{StoreCounts, TrafficSide};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
-    CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FoundRows, InspectRequest,
-    LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest, Registered,
-    ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
+    CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents, FoundRows,
+    InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest,
+    Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
     StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog,
     TargetStore, TombstoneRequest, WitnessRequest,
 };
@@ -439,9 +439,9 @@ impl TargetStore for ScriptedPlane {
         self.read_staged(request.added).await
     }
 
-    async fn foreign_entry(&self, _: String) -> Result<Option<String>, Failure> {
+    async fn folder_contents(&self, _: String) -> Result<FolderContents, Failure> {
         // Scripted lakes have only Iceberg tables.
-        Ok(None)
+        Ok(FolderContents::Free)
     }
 
     async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure> {

@@ -39,7 +39,8 @@ pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRo
 pub use sketch::RowSketch;
 pub use spark::{SparkExport, SparkRequest, StagingId, StagingScope, StagingTable};
 pub use target::{
-    CommitRequest, ReadRoundRequest, SnapshotExpiry, StageRoundRequest, StagedRound, Survey, SurveyRequest,
+    CommitRequest, FolderContents, ReadRoundRequest, SnapshotExpiry, StageRoundRequest, StagedRound, Survey,
+    SurveyRequest,
 };
 pub use traits::{BatchRunner, DataPlane, SourceReader, TargetCatalog, TargetStore};
 pub use verify::{DamagedFile, PartitionSum, RowDetails, TimeSums, VerifiedBatch};

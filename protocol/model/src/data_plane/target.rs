@@ -126,3 +126,14 @@ pub struct SnapshotExpiry {
     /// Older snapshots are expired.
     pub keep_millis: u64,
 }
+
+/// The result of listing a new table's folder.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum FolderContents {
+    /// It is missing, or has only Iceberg's folders and hidden files.
+    Free,
+    /// This file or folder in it has the data of another kind of table.
+    Foreign(String),
+    /// The store does not allow listing it.
+    Unknown,
+}

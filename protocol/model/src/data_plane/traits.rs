@@ -5,9 +5,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 
 use super::{
-    BatchRequest, BatchResult, CollectRequest, Collected, Failure, InspectRequest, LoadedTable, ProbeRequest,
-    ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SparkRequest,
-    StageRequest, StagedTable, StagingScope, TableReading, TombstoneRequest, WitnessRequest,
+    BatchRequest, BatchResult, CollectRequest, Collected, Failure, FolderContents, InspectRequest, LoadedTable,
+    ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
+    SparkRequest, StageRequest, StagedTable, StagingScope, TableReading, TombstoneRequest, WitnessRequest,
 };
 use crate::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use crate::data_plane::{
@@ -137,8 +137,8 @@ pub trait TargetStore: Send + Sync + 'static {
     /// Writes a tombstone's metadata file, durable when it returns; its location.
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure>;
 
-    /// A file or folder in a new table's folder that has the data of another kind of table. `None` if listing is not allowed.
-    async fn foreign_entry(&self, location: String) -> Result<Option<String>, Failure>;
+    /// Lists a new table's folder for the data of another kind of table.
+    async fn folder_contents(&self, location: String) -> Result<FolderContents, Failure>;
 
     /// Makes the folder of a table that was rolled back look empty to readers that have no catalog. It can be repeated.
     async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure>;

@@ -1,6 +1,6 @@
 //! `skein copy` of sources that contain each other, into one target.
 
-use skein_tests::World;
+use skein_tests::{World, policy};
 
 use super::shell;
 
@@ -203,4 +203,22 @@ fn a_table_is_not_copied_into_the_folder_of_another_hive_table() {
     }
     assert_eq!(run("ls new/a/first", 0).trim(), "dt=1");
     run("mv new/a/first elsewhere; skein copy legacy/warehouse/a.db/first new", 0);
+}
+
+#[test]
+fn a_table_is_not_published_in_a_folder_that_got_other_data_after_the_plan() {
+    let world = World::with(&[("a.db/first/dt=1/x", FEW)]);
+    let node = world.start();
+    node.cli.apply(&policy("first", "a.first", ""));
+    let foreign = world.lake().join("a/first/000000_0");
+    std::fs::create_dir_all(foreign.parent().unwrap()).unwrap();
+    std::fs::write(&foreign, "a row").unwrap();
+
+    node.cli.approve("a.first");
+    node.cli.expect("a.first", "paused", "LOCATION_FORBIDDEN");
+    assert_eq!(world.names(), Vec::<String>::new());
+
+    std::fs::remove_file(foreign).unwrap();
+    node.cli.act("resume", "a.first");
+    world.agrees(&["a.first"], &[]);
 }

@@ -13,7 +13,7 @@ use std::io::{self, ErrorKind};
 use skein_engine_storage::failure::of_io;
 use skein_engine_storage::files::{DRAFT_SUFFIX, Files, Unpublished, path_of};
 use skein_model::connection::{is_metadata_file, is_object};
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, FolderContents};
 use uuid::Uuid;
 
 use super::names::{METADATA_FOLDER, MetadataNames};
@@ -142,16 +142,20 @@ pub(super) fn names_in(files: &Files, folder: &str) -> io::Result<Vec<String>> {
     std::fs::read_dir(path)?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
 }
 
-/// A file or folder in `location` that has the data of another kind of table, such as a Hive table.
+/// Searches `location` for the data of another kind of table, such as a Hive table.
 ///
 /// # Errors
-/// When the store fails. Skein needs no right to list a target, so a denied listing finds nothing.
-pub fn foreign_entry(files: &Files, location: &str) -> Result<Option<String>, Failure> {
+/// When the store fails. Skein needs no right to list a target, so a denied listing is no error.
+pub fn folder_contents(files: &Files, location: &str) -> Result<FolderContents, Failure> {
     match find_foreign_entry(files, location) {
-        Ok(found) => Ok(found),
+        Ok(found) => Ok(found.map_or(FolderContents::Free, FolderContents::Foreign)),
         // The first write says what is wrong with a path that cannot be a folder.
-        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(None),
-        Err(error) if is_listing_denied(files, &error, &format!("{location}/{METADATA_FOLDER}/none")) => Ok(None),
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+            Ok(FolderContents::Free)
+        }
+        Err(error) if is_listing_denied(files, &error, &format!("{location}/{METADATA_FOLDER}/none")) => {
+            Ok(FolderContents::Unknown)
+        }
         Err(error) => Err(of_io("listing a new table's folder", location, &error)),
     }
 }

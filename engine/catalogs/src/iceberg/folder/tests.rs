@@ -117,17 +117,17 @@ fn a_draft_never_stands_in_for_a_revealed_file_with_other_bytes() {
 fn only_the_data_of_other_kinds_of_table_is_foreign() {
     let lake = Lake::new();
     let location = &lake.plan.target.location;
-    let foreign = || foreign_entry(&lake.files, location).unwrap();
-    assert_eq!(foreign_entry(&lake.files, &format!("{location}/missing")).unwrap(), None);
+    let foreign = || folder_contents(&lake.files, location).unwrap();
+    assert_eq!(folder_contents(&lake.files, &format!("{location}/missing")).unwrap(), FolderContents::Free);
     lake.reveal(&lake.stage(1));
     let folder = path_of(location).unwrap();
     std::fs::create_dir_all(folder.join("_day=1/hour=2")).unwrap();
     for (harmless, content) in [("_SUCCESS", "{}"), (".DS_Store", "x"), ("data_$folder$", "")] {
         std::fs::write(folder.join(harmless), content).unwrap();
     }
-    assert_eq!(foreign(), None);
+    assert_eq!(foreign(), FolderContents::Free);
     std::fs::write(folder.join("_day=1/hour=2/part-0"), "row").unwrap();
-    assert_eq!(foreign().as_deref(), Some("_day=1"));
+    assert_eq!(foreign(), FolderContents::Foreign("_day=1".to_owned()));
     std::fs::write(folder.join("000000_0"), "row").unwrap();
-    assert_eq!(foreign().as_deref(), Some("000000_0"));
+    assert_eq!(foreign(), FolderContents::Foreign("000000_0".to_owned()));
 }

@@ -29,6 +29,7 @@ use super::stage::{SnapshotDraft, Staged};
 use super::witness::Heard;
 use super::{WorkError, Worker, defect};
 use crate::actors::job::{End, JobError};
+use crate::lifecycle::inputs::check_folders;
 use crate::lifecycle::others::repeated_load;
 use crate::lifecycle::published::pages::with_sections;
 
@@ -65,6 +66,10 @@ impl Worker {
         let is_round = plan.kind().is_round();
         if !is_round && let Some(problem) = plan.outdated() {
             return Err(WorkError::Outdated(problem));
+        }
+        // Days can pass between a plan and its approval.
+        if !is_round && let Err(problem) = Box::pin(check_folders(&self.core, &plan)).await? {
+            return Ok(self.paused(problem));
         }
         // Before anything is written or gathered: it may take long.
         let has_rows = !is_round || !plan.source.files.is_empty();

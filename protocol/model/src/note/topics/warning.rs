@@ -75,6 +75,11 @@ sentences! {
             ),
             rejects.as_ref().map(|rejects| format!(" Do the same for {rejects}.")).unwrap_or_default(),
         ),
+        FolderNotListed { folder: String } => (
+            "Skein may not list {folder}, so it cannot tell whether that folder has another table's data. Readers that open \
+             the folder without the catalog can see rows before they are proved, and after a rollback. To prevent both, allow \
+             the listing",
+        ),
         AppendedBefore { policy: String } => (
             "policy {policy} has put this source into the table already; its rows would be there twice",
         ),
