@@ -6,7 +6,7 @@
 use skein_ledger::migration::{Intent, Migration, Phase, Tombstone};
 use skein_model::data_plane::{LoadedTable, StagedTable};
 use skein_model::defects::{self, Defect};
-use skein_model::ids::TableName;
+use skein_model::ids::{Run, TableName};
 use skein_model::problem::{Code, Problem};
 
 /// How long a registration can be under way that nobody waits for any more, milliseconds: the longest that a call to a catalog may
@@ -36,6 +36,22 @@ pub fn empty_until(migration: &Migration, now: u64, millis: u64) -> Option<u64> 
     }
     let withdrawing = migration.phase == Phase::RollingBack && migration.intent.is_some() && !migration.is_change();
     withdrawing.then(|| tombstone_until(migration.committed_at, true, now, millis)).filter(|until| *until > now)
+}
+
+/// Whether the owner of a migration in this state can have sent a drop. It cannot before the first plan, or between the
+/// publication and the tombstone of a rollback.
+#[must_use]
+pub fn may_be_dropping(migration: &Migration) -> bool {
+    let is_new = migration.run == Run(1) && migration.plan.is_none();
+    migration.tombstone.is_some() || migration.committed_at.is_none() && !is_new
+}
+
+/// Whether a migration's owner may be dropping its tombstone now. A drop that is denied is repeated for ever, so this ends
+/// three periods of `millis` after the tombstone was due.
+#[must_use]
+pub fn is_being_released(migration: &Migration, now: u64, millis: u64) -> bool {
+    let placed = migration.tombstone.as_ref().filter(|tombstone| tombstone.placed);
+    placed.is_some_and(|tombstone| (tombstone.until..tombstone.until.saturating_add(3 * millis)).contains(&now))
 }
 
 /// What the owner of an open intent does after it looked at the target's name.

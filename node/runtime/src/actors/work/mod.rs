@@ -123,6 +123,7 @@ impl Worker {
     }
 
     async fn perform(&self, job: Job) -> Result<End, JobError> {
+        self.inherit_drops();
         if let Some(end) = Box::pin(self.wait_for_lake(job)).await {
             return end;
         }

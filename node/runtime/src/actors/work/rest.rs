@@ -21,6 +21,9 @@ impl Worker {
     pub(super) async fn release_tombstone(&self) -> Result<End, JobError> {
         let fence = self.context.fence;
         if let Some(tombstone) = &self.context.tombstone {
+            if let Err(problem) = self.require_no_inherited_drop() {
+                return Ok(End::Later(problem));
+            }
             let request = ReplaceRequest {
                 connection: self.context.target_connection.clone(),
                 name: self.context.target.clone(),

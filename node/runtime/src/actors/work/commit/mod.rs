@@ -3,6 +3,7 @@
 //! An answer that did not come is neither yes nor no, and one that came proves nothing: only the table tells the outcome.
 
 mod confirm;
+mod drops;
 mod mark;
 mod publish;
 #[cfg(debug_assertions)]
@@ -12,9 +13,9 @@ mod reserve;
 mod undo;
 mod withdraw;
 
-use std::time::Duration;
-
-use skein_model::data_plane::{CommitRequest, Failure, Outcome, RegisterRequest, ReplaceRequest, ReserveRequest};
+use skein_model::data_plane::{
+    CommitRequest, Failure, Outcome, RegisterRequest, ReplaceRequest, ReserveRequest, is_placed,
+};
 use skein_model::lifecycle::TagRequest;
 use skein_model::problem::{Code, Problem};
 
@@ -67,6 +68,9 @@ impl Worker {
                 Verdict::End(end) => return Ok(end),
                 Verdict::Send(effect) => effect,
             };
+            if self.frees_name(&effect).await? {
+                self.require_no_drop_of_others().map_err(WorkError::Later)?;
+            }
             sent.unsendable = None;
             match self.outlast_drop(self.send(effect).await).await {
                 Ok(()) => {}
@@ -88,32 +92,16 @@ impl Worker {
         Err(sent.unanswered.or(sent.unsendable).unwrap_or_else(restless).into())
     }
 
-    /// Returns a call's result once a drop that it left unanswered can no longer arrive. That drop would hit the next table
-    /// under the name. Like a tombstone, this assumes that no request travels for longer than `node.tombstoneSeconds`.
-    pub(super) async fn outlast_drop<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
-        match result {
-            Err(failure) if failure.outcome == Outcome::DropInFlight => {
-                let (core, context) = (&self.core, &self.context);
-                let until = core.env.clock.monotonic() + Duration::from_millis(core.config.tombstone_millis);
-                core.drops.note(&context.target_connection, &context.target, until);
-                self.await_drops().await;
-                Err(Failure { outcome: Outcome::Unknown, ..failure })
+    /// Whether an effect removes the table that has its name, perhaps to put another in its place.
+    async fn frees_name(&self, effect: &Effect) -> Result<bool, WorkError> {
+        Ok(match effect {
+            Effect::Replace(_) => true,
+            // A table that its catalog has placed is published by a commit to its reservation.
+            Effect::Register(request) => {
+                request.replacing.is_some() && !is_placed(&self.load_plan().await?.target.location)
             }
-            result => result,
-        }
-    }
-
-    async fn await_drops(&self) {
-        let (core, context) = (&self.core, &self.context);
-        let now = core.env.clock.monotonic();
-        if let Some(wait) = core.drops.remaining(&context.target_connection, &context.target, now) {
-            tracing::warn!(
-                table = %context.target,
-                seconds = wait.as_secs(),
-                "the catalog did not answer a request to drop the table; waiting until the request can no longer arrive"
-            );
-            tokio::time::sleep(wait).await;
-        }
+            Effect::Reserve(_) | Effect::Snapshot(_) | Effect::Tag(_) => false,
+        })
     }
 
     async fn send(&self, effect: Effect) -> Result<(), Failure> {

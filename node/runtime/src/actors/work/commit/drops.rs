@@ -1,0 +1,97 @@
+//! Keeps a table away from a name while an earlier request to drop that name may still arrive. A REST catalog and a Hive
+//! Metastore drop whatever has the name at that moment.
+//!
+//! The ledger does not record drops. For example, node A sends the drop of a tombstone and dies, and node B takes over. If B finds
+//! the name free, the drop has arrived. If B still finds the tombstone, the drop may be on its way, and would hit the table that B
+//! puts in the tombstone's place. So B replaces nothing until `node.tombstoneSeconds` after its first job for that migration.
+//! Like a tombstone, this assumes that no request travels for longer.
+
+use std::time::Duration;
+
+use skein_decisions::machine::publishing::{is_being_released, may_be_dropping};
+use skein_ledger::Migration;
+use skein_model::connection::Connection;
+use skein_model::data_plane::{Failure, Outcome};
+use skein_model::problem::{Code, Problem};
+
+use crate::actors::work::Worker;
+
+impl Worker {
+    /// Returns a call's result once a drop that it left unanswered can no longer arrive.
+    pub(in crate::actors::work) async fn outlast_drop<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
+        match result {
+            Err(failure) if failure.outcome == Outcome::DropInFlight => {
+                let context = &self.context;
+                self.core.drops.note(&context.target_connection, &context.target, self.latest_arrival());
+                self.await_drops().await;
+                Err(Failure { outcome: Outcome::Unknown, ..failure })
+            }
+            result => result,
+        }
+    }
+
+    pub(super) async fn await_drops(&self) {
+        let (core, context) = (&self.core, &self.context);
+        let now = core.env.clock.monotonic();
+        if let Some(wait) = core.drops.remaining(&context.target_connection, &context.target, now) {
+            tracing::warn!(
+                table = %context.target,
+                seconds = wait.as_secs(),
+                "the catalog did not answer a request to drop the table; waiting until the request can no longer arrive"
+            );
+            tokio::time::sleep(wait).await;
+        }
+    }
+
+    /// Every job begins with this call, so that the first of an epoch sees the migration as its earlier owner left it.
+    pub(in crate::actors::work) fn inherit_drops(&self) {
+        if !self.has_unconditional_drops() {
+            return;
+        }
+        let is_suspect = self.core.ledger.read(|state| state.migration(self.context.id).is_some_and(may_be_dropping));
+        let until = if is_suspect { self.latest_arrival() } else { Duration::ZERO };
+        self.core.drops.inherit(self.context.fence, until);
+    }
+
+    /// Refuses to replace or remove what has the name while a drop of an earlier owner may arrive.
+    pub(in crate::actors::work) fn require_no_inherited_drop(&self) -> Result<(), Problem> {
+        if self.core.drops.inherited_until(self.context.id) > self.core.env.clock.monotonic() {
+            return Err(self.drop_may_arrive());
+        }
+        Ok(())
+    }
+
+    /// The same, and also while another migration of the target removes its tombstone.
+    pub(super) fn require_no_drop_of_others(&self) -> Result<(), Problem> {
+        let (core, context) = (&self.core, &self.context);
+        let is_releasing = |other: &Migration| {
+            other.id != context.id && is_being_released(other, core.now(), core.config.tombstone_millis)
+        };
+        if self.has_unconditional_drops()
+            && core
+                .ledger
+                .read(|state| state.with_target(&context.target_connection, &context.target).any(is_releasing))
+        {
+            return Err(self.drop_may_arrive());
+        }
+        self.require_no_inherited_drop()
+    }
+
+    fn drop_may_arrive(&self) -> Problem {
+        let why = "an earlier request to drop this name may still reach the catalog";
+        let next = "nothing: it is retried after node.tombstoneSeconds";
+        Problem::new(Code::CatalogUnavailable, format!("target {}", self.context.target), why, next)
+    }
+
+    fn has_unconditional_drops(&self) -> bool {
+        match self.core.config.connections.get(&self.context.target_connection) {
+            Some(Connection::Iceberg(lake)) => lake.rest.is_some() || lake.hive.is_some(),
+            _ => false,
+        }
+    }
+
+    /// The monotonic time by which a request that is sent now has arrived, if it ever does.
+    fn latest_arrival(&self) -> Duration {
+        self.core.env.clock.monotonic() + Duration::from_millis(self.core.config.tombstone_millis)
+    }
+}
