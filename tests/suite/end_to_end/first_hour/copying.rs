@@ -312,3 +312,14 @@ fn a_second_run_compares_how_the_files_of_a_paged_plan_were_read() {
     let refused = copy(false).ended_with(1);
     assert!(refused.stderr.contains("were read with another encoding, header"), "{}", refused.stderr);
 }
+
+#[test]
+fn an_unchanged_partition_with_its_own_csv_dialect_is_not_behind() {
+    let world = World::empty();
+    let files = r"cd legacy/warehouse; mkdir -p a.db/t/dt={1,2}
+        printf 'id,name\n1,a\n' > a.db/t/dt=1/a.csv; printf 'id;name\n2;b\n' > a.db/t/dt=2/a.csv";
+    shell(world.root(), &format!("mkdir -p legacy/warehouse; {files}")).ended_with(0);
+    let node = world.start();
+    node.cli.migrate(&skein_tests::policy("exports", "a.t", ""));
+    node.cli.run(&["verify", "a.t", "--quick"]).ended_with(0);
+}

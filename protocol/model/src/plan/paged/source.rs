@@ -45,8 +45,10 @@ impl PlanSource {
 
     /// Its files by partition, where no listing tells their contexts.
     pub(in crate::plan) fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {
-        // A plan has no hashes of formats. Any value but 0 differs from what a listing finds.
-        let others = self.other_formats.iter().flat_map(|other| &other.files);
+        // A plan has no hashes of formats. Any value but 0 differs from what a listing finds. The dialect of a CSV or JSON
+        // export follows from the file itself, so a listing finds no format for it.
+        let declared = self.other_formats.iter().filter(|other| !matches!(other.format, SourceFormat::Plain(_)));
+        let others = declared.flat_map(|other| &other.files);
         let files = others.filter_map(|file| self.files.get(*file as usize));
         let formats = files.map(|file| (file.partition, 1)).collect();
         PartitionFiles::of(&self.files, self.described_by.acid(), &formats)
