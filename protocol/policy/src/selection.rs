@@ -25,7 +25,7 @@ pub struct Source {
     /// Selects the tables that match at least one of these patterns.
     #[schemars(length(min = 1))]
     pub include: Vec<Glob>,
-    /// Tables to leave out, even if `include` selects them. The policy's own targets and tables of rejects are always
+    /// Tables to leave out, even if `include` selects them. The policy's own targets and tables of rejects are
     /// left out.
     #[serde(default)]
     pub exclude: Vec<Glob>,

@@ -19,7 +19,7 @@ pub struct PolicyOutputs {
 }
 
 impl PolicyOutputs {
-    /// The outputs that the policy has, and the existing tables that it would change for the `selected` sources.
+    /// The outputs that the policy has, and those that it would change or merge into for the `selected` sources.
     ///
     /// A target with the name of its only source is not among them. It is usually in another catalog, and otherwise its plan is
     /// refused, which tells the user more than an empty selection.
@@ -46,14 +46,32 @@ impl PolicyOutputs {
                 outputs.names.extend(policy.spec.rejects.iter().map(|rejects| rejects.name_for(&migration.target)));
             }
         }
-        if policy.spec.target.change_mode().is_some() {
+        if policy.spec.target.change_mode().is_some() || policy.spec.strategy == Strategy::Merge {
             for source in selected {
                 let target = policy.spec.target.name.render(source);
                 if target != *source {
+                    outputs.names.extend(policy.spec.rejects.iter().map(|rejects| rejects.name_for(&target)));
                     outputs.names.insert(target);
                 }
             }
         }
         outputs
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_planner::samples::policy;
+
+    use super::*;
+
+    #[test]
+    fn a_merge_knows_its_outputs_without_the_ledger() {
+        let merge = policy(
+            "  strategy: merge\n  target: { connection: lake, name: music.all }\n  rejects: { maxPercent: 1 }\n",
+        );
+        let selected = ["plays", "all", "all_rejects"].map(|table| TableName::new("music", table));
+        let outputs = PolicyOutputs::of(&State::default(), &merge, &selected);
+        assert_eq!(outputs.names, selected[1..].iter().cloned().collect());
     }
 }
