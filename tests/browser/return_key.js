@@ -33,6 +33,7 @@ export function returnKey(site) {
         if (left) await page.goto(address);
         left = false;
         const field = page.locator(FIELDS).nth(at);
+        await field.evaluate(unfold);
         if (!(await field.isVisible())) continue;
         left = await field.evaluate(({ form }) => !form.querySelector('button').disabled);
         await field.press('Enter');
@@ -45,6 +46,11 @@ export function returnKey(site) {
     assert.deepEqual(await latest(site), before);
     await adam.leave();
   });
+}
+
+/** Opens the collapsed sections around a field. */
+function unfold(field) {
+  for (let section = field.closest('details'); section; section = section.parentElement.closest('details')) section.open = true;
 }
 
 /** The newest record of who changed what. */
