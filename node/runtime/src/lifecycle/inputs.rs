@@ -396,6 +396,9 @@ pub(super) async fn tried(
     if let (None, Some(change)) = (&problem, &plan.change) {
         problem = Box::pin(super::others::repeated_load(core, &plan, &change.base)).await?;
     }
+    if problem.is_none() {
+        problem = Box::pin(super::others::repeated_source(core, &plan)).await?;
+    }
     let mut warnings = Vec::new();
     if problem.is_none() {
         match check_folders(core, &plan).await? {

@@ -1,10 +1,12 @@
 //! Gathers the facts from which `skein_decisions::lifecycle::{others, loads}` judge the commits of other writers.
 
+use futures::future::join_all;
 use skein_decisions::lifecycle::others::{Accepted, Changes, JudgedTable, RowSearch, is_round_ahead};
 use skein_decisions::lifecycle::{TableIndex, loads};
 use skein_ledger::Migration;
 use skein_ledger::fold::Fold;
-use skein_model::data_plane::{Failure, FileReadings, FindRowsRequest, Survey};
+use skein_model::connection::Connection;
+use skein_model::data_plane::{Class, Failure, FileReadings, FindRowsRequest, Survey};
 use skein_model::ids::MigrationId;
 use skein_model::lifecycle::{Output, TargetHead};
 use skein_model::plan::Plan;
@@ -12,6 +14,7 @@ use skein_model::plan::rejects::PlannedRejects;
 use skein_model::problem::Problem;
 use skein_wire::Format;
 
+use super::MERGED_AT_ONCE;
 use super::published::{Published, read_files};
 use crate::core::{Core, DocumentError};
 
@@ -181,6 +184,33 @@ pub(crate) async fn repeated_load(
         let index = published.index_with_open_round(core, &other, head).await?;
         if let Err(problem) = loads::check_known_load(plan, &index, &head.ownership) {
             return Ok(Some(problem));
+        }
+    }
+    Ok(None)
+}
+
+/// The problem of a merge of Iceberg tables of which one was loaded from another.
+pub(crate) async fn repeated_source(core: &Core, plan: &Plan) -> Result<Option<Problem>, Failure> {
+    let is_iceberg = matches!(core.config.connections.get(&plan.source.connection), Some(Connection::Iceberg(_)));
+    if !is_iceberg || plan.source.files.is_empty() {
+        return Ok(None);
+    }
+    for part in plan.merged.chunks(MERGED_AT_ONCE) {
+        let mut heads = Vec::new();
+        for source in part {
+            heads.push(core.act(|plane| plane.target_head(plan.source.connection.clone(), source.dataset.clone())));
+        }
+        for (source, head) in part.iter().zip(join_all(heads).await) {
+            let head = match head {
+                Ok(Some(head)) => head,
+                Ok(None) => continue,
+                // The plan has just read this table. Only old forms of metadata have no head, and Skein loads into none of those.
+                Err(failure) if failure.class == Class::Permanent => continue,
+                Err(failure) => return Err(failure),
+            };
+            if let Err(problem) = loads::check_merged_source(plan, source, &head.ownership) {
+                return Ok(Some(problem));
+            }
         }
     }
     Ok(None)

@@ -222,3 +222,24 @@ fn a_table_is_not_published_in_a_folder_that_got_other_data_after_the_plan() {
     node.cli.act("resume", "a.first");
     world.agrees(&["a.first"], &[]);
 }
+
+#[test]
+fn a_merge_does_not_read_an_earlier_merge_of_its_sources() {
+    let world = World::with(&[("a.db/t_de/x", FEW), ("a.db/t_fr/x", FEW)]);
+    let run = |line: &str, code| without_node(&world, line, code).split_whitespace().collect::<Vec<_>>().join(" ");
+    let merge = |excluded: &str, name: &str, code| {
+        let policy = format!("{{strategy: merge, source: {{exclude: [{excluded}]}}, target: {{name: a.{name}}}}}");
+        run(&format!("skein copy new/catalog.db new --include 'a.t_*' --state {name} --policy - <<<'{policy}'"), code)
+    };
+    run("skein copy legacy/warehouse new", 0);
+    assert!(merge("", "t_all", 0).contains("6 rows"));
+
+    let refused = merge("", "again", 3);
+    assert!(refused.contains("a.t_all was itself loaded from its source a.t_de"), "{refused}");
+    assert!(merge("a.t_all", "again", 0).contains("6 rows"));
+
+    // A later merge would join the sources of a published one at its next sync.
+    assert!(merge("a.t_all", "t_third", 0).contains("6 rows"));
+    let refused = merge("a.t_all", "again", 3);
+    assert!(refused.contains("a.t_third was itself loaded from"), "{refused}");
+}

@@ -24,7 +24,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;
 use skein_model::lifecycle::{LocationKey, Ownership, TargetFile};
 use skein_model::plan::change::{ChangeMode, MARKER_PREFIX, marker_property};
-use skein_model::plan::{Plan, PlanKind, Rule, loaded_from};
+use skein_model::plan::{Plan, PlanKind, PlanSource, Rule, loaded_from};
 use skein_model::problem::{Code, Problem};
 
 use super::TableIndex;
@@ -154,15 +154,54 @@ pub fn check_known_load(plan: &Plan, other: &TableIndex, table: &Ownership) -> R
             return Ok(());
         }
     }
-    let why = format!(
-        "policy {} has already loaded some of the same partitions of {} into it, so this load could double rows",
+    let loaded = format!(
+        "policy {} has already loaded some of the same partitions of {} into it",
         other.rules.policy, shared.location
     );
+    let (theirs, own) = (filters_of(&other.rules).join(" and "), filters_of(plan).join(" and "));
+    if theirs.is_empty() || own.is_empty() || theirs == own {
+        let next =
+            "continue with that policy, or roll it back and retry. If you have changed this policy, undo that change";
+        return Err(collision(plan, format!("{loaded}, so this load could double rows"), next.to_owned()));
+    }
+    // The rows in the table have passed the filter of the index, whatever the other policy says by now.
+    let why = format!(
+        "{loaded}. Those rows passed the filter [{theirs}], and this load has the filter [{own}]. A row that passes both would \
+         be doubled"
+    );
     let next = format!(
-        "continue with that policy, or roll it back and retry. If the two policies never write the same row, for example because \
-         their filters exclude each other, set the table's property {statement} to `true`, then retry or resume"
+        "if no row can pass both of the filters that are quoted here, set the table's property {statement} to `true`, then retry \
+         or resume. Otherwise change this filter, or first remove those rows: narrow the other policy's filter and sync it, or \
+         roll that policy back"
     );
     Err(collision(plan, why, next))
+}
+
+/// Refuses a merge if one of its sources, which has the properties `table`, was itself loaded from another of them. That happens
+/// when the policy's pattern also matches the result of an earlier merge.
+///
+/// # Errors
+/// `TARGET_COLLISION`, with both sources.
+pub fn check_merged_source(plan: &Plan, source: &PlanSource, table: &Ownership) -> Result<(), Problem> {
+    for load in creator(table).into_iter().chain(guests(table, &[])) {
+        let property = loaded_from::property(load);
+        let (_, locations) = loaded_from::split(table.properties.get(&property).map_or("", String::as_str));
+        for other in plan.merged.iter().filter(|other| other.dataset != source.dataset) {
+            if locations.iter().any(|location| overlap(location, &other.location)) {
+                let why = format!(
+                    "its source {} was itself loaded from its source {}, so the merge would have their rows twice",
+                    source.dataset, other.dataset
+                );
+                let next = format!(
+                    "leave one of the two out, with the policy's source.exclude. If they have different rows, set the property \
+                     {property} of {} to `{NONE}`, then retry",
+                    source.dataset
+                );
+                return Err(collision(plan, why, next));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// The property that lets two loads share source partitions. Its name stands for both policies and their filters, so the
@@ -274,13 +313,14 @@ pub fn rival(state: &State, rules: &Plan, table: &Ownership, new: &[TargetFile])
 }
 
 fn overlaps_a_source(plan: &Plan, location: &str) -> bool {
-    let loaded = LocationKey::of(location);
-    let loaded: &str = loaded.borrow();
-    plan.sources().iter().any(|source| {
-        let source = LocationKey::of(&source.location);
-        let source: &str = source.borrow();
-        source.starts_with(loaded) || loaded.starts_with(source)
-    })
+    plan.sources().iter().any(|source| overlap(location, &source.location))
+}
+
+/// Whether one of two locations contains the other.
+fn overlap(one: &str, other: &str) -> bool {
+    let (one, other) = (LocationKey::of(one), LocationKey::of(other));
+    let (one, other): (&str, &str) = (one.borrow(), other.borrow());
+    one.starts_with(other) || other.starts_with(one)
 }
 
 fn collision(plan: &Plan, why: String, next: String) -> Problem {

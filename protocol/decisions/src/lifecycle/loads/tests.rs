@@ -154,6 +154,19 @@ fn a_partition_that_a_known_load_has_is_not_appended_again_under_any_filter() {
 }
 
 #[test]
+fn a_refusal_offers_the_statement_only_beside_the_two_filters_that_it_is_about() {
+    let known = index_of_known_load(&filtered("first", Some("i < 5")));
+    let refusal = |sql| check_known_load(&filtered("second", sql), &known, &table(&[])).unwrap_err();
+    let other_filter = refusal(Some("i > 3"));
+    assert!(other_filter.why.contains("[i < 5]"));
+    assert!(other_filter.why.contains("[i > 3]"));
+    assert!(other_filter.next.contains("skein.disjoint."));
+    for sql in [None, Some("i < 5")] {
+        assert!(!refusal(sql).next.contains("skein.disjoint."), "{sql:?}");
+    }
+}
+
+#[test]
 fn a_statement_that_two_loads_share_no_row_holds_only_for_those_policies_and_filters() {
     let low = filtered("low", Some("i < 5"));
     let high = filtered("high", Some("i >= 5"));

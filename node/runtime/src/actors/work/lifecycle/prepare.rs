@@ -19,6 +19,7 @@ use crate::actors::work::{WorkError, Worker, defect};
 use crate::core::DocumentError;
 use crate::lifecycle::inputs::Reach;
 use crate::lifecycle::masks;
+use crate::lifecycle::others::repeated_source;
 use crate::lifecycle::published::Published;
 use crate::lifecycle::published::pages::with_sections;
 use crate::lifecycle::second_node::SecondView;
@@ -180,6 +181,9 @@ impl Worker {
                     if let Some(refusal) = Box::pin(masks::missing_in_round(&self.core, &planner.policy, &plan)).await?
                     {
                         return Ok(RoundPlanning::Refused(refusal));
+                    }
+                    if let Some(problem) = Box::pin(repeated_source(&self.core, &plan)).await? {
+                        return Ok(RoundPlanning::Paused(problem));
                     }
                     return match self.confirm_rewrite(&planner, sources, &listing, &plan).await? {
                         // A stale mount that was repaired looks like a writer, and its plan would remove rows. The mount is
