@@ -80,7 +80,7 @@ pub(crate) struct Waiting {
 /// A page, or why there is none.
 type Page = Result<Markup, ErrorPage>;
 
-/// The console, for [`skein_node::Node::start_with`].
+/// The console, for `skein_node::Node::start_with`.
 pub const CONSOLE: Frontend = Frontend { pages: router, routes: page_routes };
 
 /// Routes of the API that are made here because they hold pages.

@@ -194,7 +194,7 @@ pub struct PlannedVerification {
     pub probe: Option<Probe>,
 }
 
-/// Asks a batch for the [details](RowDetails) of some partitions.
+/// Asks a batch for the details of the rows of some partitions.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct Probe {
     /// Iceberg partitions, as [`TargetFile::partition`].

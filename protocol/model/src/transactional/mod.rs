@@ -1,6 +1,7 @@
 //! Hive's transactional tables: which writes count, and which folders hold their rows.
 //!
-//! In: what a metastore says of write ids, the names in a partition's folder. Out: [`Choice`]; [`AcidSnapshot`], which a plan keeps.
+//! From a metastore's write ids and the names in a partition's folder, it makes a [`Choice`], and the
+//! [`AcidSnapshot`](crate::source::AcidSnapshot) that a plan keeps.
 //! Not here: asking, listing and reading (the engine).
 
 mod choice;
