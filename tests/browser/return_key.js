@@ -53,8 +53,10 @@ function unfold(field) {
   for (let section = field.closest('details'); section; section = section.parentElement.closest('details')) section.open = true;
 }
 
-/** The newest record of who changed what. */
+/** The newest record of who changed what. A check shows a preview, which is recorded too but changes nothing. */
 async function latest(site) {
-  const { items } = await site.call('GET', '/v1/audit?limit=1');
-  return items[0];
+  const { items } = await site.call('GET', '/v1/audit?limit=200');
+  const change = items.find(({ action }) => action !== 'rows_read');
+  assert.ok(change, 'the audit log has only previews');
+  return change;
 }
