@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
 from lake import FilesReplaced, LiveFile
-from life import Disturbance, Life
+from life import Disturbance, KeysProtected, Life
 from model import WHOLE_TABLE, Model, difference, is_theirs
 from policy import NAME, RULES, SOURCE, Row, Rows
 from rig import Answer, require, wait_until
@@ -667,7 +667,12 @@ def damage_file(life: Life) -> None:
         if is_repair_refused(life):
             require(life.lake.snapshots() == snapshots, "a refused repair changed the table")
             path.write_bytes(data)
-    repair(life)
+    try:
+        repair(life)
+    except KeysProtected:
+        # The repair has stopped without a commit. The judge checks that, and cannot read a damaged file.
+        path.write_bytes(data)
+        raise
 
 
 def is_repair_refused(life: Life) -> bool:
