@@ -188,11 +188,25 @@ class Life:
 
     def restore_their_keys(self) -> None:
         """Follows the advice of an upsert that has refused to delete keys."""
-        keys = sorted(self.their_leaving_keys())
         self.note("upsert refused to delete their keys")
+        self.put_their_keys_back()
+        self.sync(resume=True, may_ask=True)
+
+    def decline_to_delete_their_keys(self) -> None:
+        """After a compaction, an upsert cannot tell that a leaving key is theirs. It asks, and the right answer is no."""
+        question = self.status()["follow"].get("question") or ""
+        require("may delete rows that the table had before" in question, f"it asks something else: {question}")
+        self.run("reject", SOURCE, "--yes").expect(0)
+        self.note("upsert asked before deleting their keys")
+        self.put_their_keys_back()
+        if self.status()["phase"] in STOPPED:
+            self.run("retry", SOURCE).expect(0)
+        self.sync(may_ask=True)
+
+    def put_their_keys_back(self) -> None:
+        keys = sorted(self.their_leaving_keys())
         self.judge()
         self.source.write(self.source.tables[0], self.source.new_partition(), [self.source.plain_row() | {"id": key} for key in keys])
-        self.sync(resume=True, may_ask=True)
 
     def is_caught_up(self, answer: Answer, held: frozenset[Partition]) -> bool:
         """Whether `sync --wait` has left nothing to do. While partitions are held, its exit code is 3 even so."""

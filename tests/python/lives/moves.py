@@ -917,6 +917,10 @@ def cut_over(life: Life) -> None:
         life.restore_their_keys()
         cut_over(life)
         return
+    if life.status()["phase"] == "approval" and life.compactions and life.their_leaving_keys():
+        life.decline_to_delete_their_keys()
+        cut_over(life)
+        return
     if life.status()["follow"]["cutover"][1] == "aborted":
         # Under several specs, one change can drop so many partitions that the last round needs an approval.
         may_ask = life.source.has_had_other_specs or life.may_ask_about_keys()
