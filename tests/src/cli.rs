@@ -189,11 +189,16 @@ impl Cli {
         assert_eq!(found, wanted, "{dataset}: {:#}", self.show(dataset));
     }
 
-    /// Approves the present plan of one migration and waits.
+    /// Approves the present plan of one migration, and waits for that first copy or round.
     #[track_caller]
     pub fn approve(&self, dataset: &str) {
         self.run(&["approve", dataset, "--yes"]).ended_with(0);
         self.rest();
+        // A table stays in the phase `committed` during a round, so `rest` does not wait for the round.
+        until("the approved round has ended", || {
+            let row = self.show(dataset)["row"].take();
+            (row["phase"] != "committed" || row["follow"]["step"].is_null()).then_some(())
+        });
     }
 
     /// Verifies a table, cuts it over and retires its source. Its policy must have a probation of one second.
