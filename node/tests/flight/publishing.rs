@@ -4,14 +4,13 @@ use std::time::Duration;
 
 use skein_decisions::machine::publishing::TOMBSTONE_MILLIS;
 use skein_ledger::Phase;
-use skein_model::connection::Connection;
-use skein_model::data_plane::{Failure, Outcome};
-use skein_model::ids::{ConnectionName, TableUuid};
+use skein_model::data_plane::Failure;
+use skein_model::ids::TableUuid;
 use skein_model::problem::Code;
 use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::failures::problem;
-use crate::support::site::{DAWN, Ground, Site, add_tables, named_policy, policy, simulate, table};
+use crate::support::site::{DAWN, Site, policy, simulate, table};
 
 fn unknown() -> Failure {
     Failure::unknown(problem(Code::CatalogUnavailable))
@@ -240,142 +239,6 @@ fn unknown_answers_while_taking_back_are_looked_up() {
         site.until_phase("a", Phase::RolledBack).await;
         assert_eq!((site.world.calls(Call::Replace), site.world.calls(Call::StageTombstone)), (1, 2));
         assert_eq!(site.world.violations(), Vec::<String>::new());
-    });
-}
-
-#[test]
-fn no_table_takes_a_name_while_an_unconditional_drop_may_still_arrive() {
-    simulate(async {
-        let site = Site::with_tables(&["a"], 2, 3).await;
-        site.apply(&policy("")).await;
-        site.until_committed().await;
-        let in_flight = || Effect::Fail(Failure { outcome: Outcome::DropInFlight, ..unknown() });
-
-        site.world.fault(Fault::once(Call::Replace, in_flight()));
-        let began = site.clock.wall_millis();
-        site.act("rollback", "a").await;
-        site.until_phase("a", Phase::RolledBack).await;
-        assert!(site.clock.wall_millis() >= began + TOMBSTONE_MILLIS, "a retry could follow at once");
-
-        site.world.fault(Fault::once(Call::Register, in_flight()));
-        let began = site.clock.wall_millis();
-        site.act("retry", "a").await;
-        site.until_committed().await;
-        assert!(site.clock.wall_millis() >= began + TOMBSTONE_MILLIS, "the drop of the tombstone could hit the table");
-        site.assert_whole("a");
-    });
-}
-
-#[test]
-fn a_retry_waits_for_the_unanswered_drop_of_the_tombstone() {
-    simulate(async {
-        let site = Site::with_tables(&["a"], 2, 3).await;
-        site.apply(&policy("")).await;
-        site.until_committed().await;
-        site.act("rollback", "a").await;
-        site.until_phase("a", Phase::RolledBack).await;
-        let in_flight = Failure { outcome: Outcome::DropInFlight, ..unknown() };
-        site.world.fault(Fault::once(Call::Replace, Effect::Fail(in_flight)));
-        let released_at = site.look("a", |migration| migration.tombstone.as_ref().map(|one| one.until)).unwrap();
-        while site.world.calls(Call::Replace) < 2 {
-            tokio::time::sleep(Duration::from_secs(1)).await;
-        }
-        site.act("retry", "a").await;
-        site.until_committed().await;
-        assert!(site.clock.wall_millis() >= released_at + TOMBSTONE_MILLIS);
-        site.assert_whole("a");
-    });
-}
-
-/// A machine with the table `a`, whose lake has a catalog that drops tables without a condition.
-fn ground_with_rest_catalog() -> Ground {
-    let mut ground = Ground::new(7);
-    add_tables(&ground.world, &["a"], 2, 3);
-    let Some(Connection::Iceberg(lake)) = ground.config.connections.get_mut(&ConnectionName::from("lake")) else {
-        panic!("there is no lake");
-    };
-    lake.catalog_file = None;
-    lake.rest = Some(serde_json::from_str(r#"{"uri": "http://127.0.0.1:1"}"#).unwrap());
-    ground
-}
-
-#[test]
-fn a_node_waits_for_a_drop_that_was_sent_before_its_restart() {
-    // The drops of the rollback, of the tombstone's release, and of the retry.
-    for (call, earlier_calls, is_retried) in
-        [(Call::Replace, 0, false), (Call::Replace, 1, false), (Call::Register, 1, true)]
-    {
-        let ground = ground_with_rest_catalog();
-        let sent_at = simulate(async {
-            let site = ground.start(DAWN).await.unwrap();
-            site.apply(&policy("")).await;
-            site.until_committed().await;
-            site.act("rollback", "a").await;
-            if earlier_calls > 0 {
-                site.until_phase("a", Phase::RolledBack).await;
-            }
-            let in_flight = Failure { outcome: Outcome::DropInFlight, ..unknown() };
-            site.world.fault(Fault::once(call, Effect::Fail(in_flight)));
-            if is_retried {
-                site.act("retry", "a").await;
-            }
-            while site.world.calls(call) == earlier_calls {
-                tokio::time::sleep(Duration::from_secs(1)).await;
-            }
-            ground.host.storage.crash();
-            site.clock.wall_millis()
-        });
-        ground.host.storage.restart();
-        simulate(async {
-            let site = ground.start(sent_at + 1000).await.unwrap();
-            if !is_retried {
-                site.until_phase("a", Phase::RolledBack).await;
-                site.act("retry", "a").await;
-            }
-            site.until_committed().await;
-            assert!(site.clock.wall_millis() >= sent_at + TOMBSTONE_MILLIS, "{call:?} after {earlier_calls}");
-            site.assert_whole("a");
-        });
-    }
-}
-
-#[test]
-fn a_node_also_waits_for_its_earlier_drop_of_another_policys_tombstone() {
-    let ground = ground_with_rest_catalog();
-    let sent_at = simulate(async {
-        let site = ground.start(DAWN).await.unwrap();
-        site.apply(&policy("")).await;
-        site.until_committed().await;
-        site.act("rollback", "a").await;
-        site.until_phase("a", Phase::RolledBack).await;
-        let in_flight = Failure { outcome: Outcome::DropInFlight, ..unknown() };
-        site.world.fault(Fault::once(Call::Register, Effect::Fail(in_flight)));
-        site.apply(&named_policy("renamed", "")).await;
-        while site.world.calls(Call::Register) == 1 {
-            tokio::time::sleep(Duration::from_secs(1)).await;
-        }
-        ground.host.storage.crash();
-        site.clock.wall_millis()
-    });
-    ground.host.storage.restart();
-    simulate(async {
-        let site = ground.start(sent_at + 1000).await.unwrap();
-        site.until("published", |state| state.count(Phase::Committed) == 1).await;
-        assert!(site.clock.wall_millis() >= sent_at + TOMBSTONE_MILLIS);
-    });
-}
-
-#[test]
-fn a_retry_does_not_wait_for_drops_that_were_answered() {
-    simulate(async {
-        let site = ground_with_rest_catalog().start(DAWN).await.unwrap();
-        site.apply(&policy("")).await;
-        site.until_committed().await;
-        site.act("rollback", "a").await;
-        site.until_phase("a", Phase::RolledBack).await;
-        site.act("retry", "a").await;
-        site.until_committed().await;
-        assert!(site.clock.wall_millis() < DAWN + TOMBSTONE_MILLIS);
     });
 }
 

@@ -38,20 +38,58 @@ pub fn empty_until(migration: &Migration, now: u64, millis: u64) -> Option<u64> 
     withdrawing.then(|| tombstone_until(migration.committed_at, true, now, millis)).filter(|until| *until > now)
 }
 
-/// Whether the owner of a migration in this state can have sent a drop. It cannot before the first plan, or between the
-/// publication and the tombstone of a rollback.
+/// Whether the owner of a migration in this state can have sent a drop of its target or of its table of rejects.
 #[must_use]
 pub fn may_be_dropping(migration: &Migration) -> bool {
     let is_new = migration.run == Run(1) && migration.plan.is_none();
-    migration.tombstone.is_some() || migration.committed_at.is_none() && !is_new
+    // The rollback of a change records no tombstone before it drops the table of rejects.
+    let is_undoing = migration.withdrawing.is_some() && migration.is_change();
+    migration.tombstone.is_some() || is_undoing || !is_new && !has_finished_publishing(migration)
 }
 
-/// Whether a migration's owner may be dropping its tombstone now. A drop that is denied is repeated for ever, so this ends
-/// three periods of `millis` after the tombstone was due.
+/// Whether the first copy and every round with an intent have been published. A publication ends only when its drops have arrived.
+/// A round sends a drop when it replaces the table of rejects that an earlier round created in vain.
 #[must_use]
-pub fn is_being_released(migration: &Migration, now: u64, millis: u64) -> bool {
-    let placed = migration.tombstone.as_ref().filter(|tombstone| tombstone.placed);
-    placed.is_some_and(|tombstone| (tombstone.until..tombstone.until.saturating_add(3 * millis)).contains(&now))
+pub fn has_finished_publishing(migration: &Migration) -> bool {
+    let is_publishing_round = migration.round().is_some() && migration.intent.is_some();
+    migration.committed_at.is_some() && !is_publishing_round
+}
+
+/// The migration that may drop a tombstone which another migration wants to replace.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum DropTurn {
+    /// The migration that placed the tombstone, to free the name.
+    Holder,
+    /// Neither, because a drop of the holder may still arrive.
+    Nobody,
+    /// The migration that has an intent to publish under that name.
+    Successor,
+}
+
+/// Keeps two migrations of one target from both dropping a tombstone, because the later drop could hit the successor's table.
+/// `None` unless the `holder` has a tombstone and the `successor` has an open intent.
+#[must_use]
+pub fn drop_turn(holder: &Migration, successor: &Migration, now: u64, millis: u64) -> Option<DropTurn> {
+    let tombstone = holder.tombstone.as_ref().filter(|tombstone| tombstone.placed)?;
+    let is_open = successor.committed_at.is_none() && !matches!(successor.phase, Phase::RolledBack | Phase::Cancelled);
+    let intent = successor.intent.as_ref().filter(|_| is_open)?;
+    Some(turn_at(tombstone.until, intent.at_millis, now, millis))
+}
+
+/// For example, a tombstone is due at 12:00, and `millis` is five minutes. A successor whose intent is from 11:58 goes ahead at
+/// once. For an intent from 12:30, the holder has until 12:35 to free the name. If it does not, perhaps because it may not drop
+/// tables, the successor goes ahead at 12:40.
+fn turn_at(due: u64, intended_at: u64, now: u64, millis: u64) -> DropTurn {
+    // The holder's node must have learnt of the intent by the time that its own clock shows `due`.
+    let margin = millis / 5;
+    if intended_at.saturating_add(margin) < due {
+        return DropTurn::Successor;
+    }
+    match now.saturating_sub(intended_at) {
+        waited if waited < millis => DropTurn::Holder,
+        waited if waited < 2 * millis => DropTurn::Nobody,
+        _ => DropTurn::Successor,
+    }
 }
 
 /// What the owner of an open intent does after it looked at the target's name.
@@ -184,5 +222,18 @@ mod tests {
         assert_eq!(until(Some(0), false), HOUR + TOMBSTONE_MILLIS, "the tombstone itself may come late");
         assert_eq!(until(None, true), HOUR + TOMBSTONE_MILLIS, "it was never found published");
         assert_eq!(until(Some(2 * HOUR), true), HOUR + TOMBSTONE_MILLIS, "another node's clock is ahead");
+    }
+
+    #[test]
+    fn a_successor_drops_a_tombstone_only_when_no_drop_of_its_holder_can_be_under_way() {
+        let turn = |intended_at, waited: u64| turn_at(HOUR, intended_at, intended_at + waited, TOMBSTONE_MILLIS);
+        for waited in [0, TOMBSTONE_MILLIS, HOUR] {
+            assert_eq!(turn(HOUR - 120_000, waited), DropTurn::Successor);
+        }
+        for intended_at in [HOUR - 1, HOUR, 24 * HOUR] {
+            assert_eq!(turn(intended_at, 0), DropTurn::Holder);
+            assert_eq!(turn(intended_at, TOMBSTONE_MILLIS), DropTurn::Nobody);
+            assert_eq!(turn(intended_at, 2 * TOMBSTONE_MILLIS), DropTurn::Successor);
+        }
     }
 }

@@ -21,7 +21,7 @@ impl Worker {
     pub(super) async fn release_tombstone(&self) -> Result<End, JobError> {
         let fence = self.context.fence;
         if let Some(tombstone) = &self.context.tombstone {
-            if let Err(problem) = self.require_no_inherited_drop() {
+            if let Err(problem) = self.require_no_drop_of_tombstone() {
                 return Ok(End::Later(problem));
             }
             let request = ReplaceRequest {

@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use skein_decisions::machine::publishing::{is_being_released, may_be_dropping};
+use skein_decisions::machine::publishing::{DropTurn, drop_turn, has_finished_publishing, may_be_dropping};
 use skein_ledger::Migration;
 use skein_model::connection::Connection;
 use skein_model::data_plane::{Failure, Outcome};
@@ -53,28 +53,44 @@ impl Worker {
         self.core.drops.inherit(self.context.fence, until);
     }
 
-    /// Refuses to replace or remove what has the name while a drop of an earlier owner may arrive.
-    pub(in crate::actors::work) fn require_no_inherited_drop(&self) -> Result<(), Problem> {
-        if self.core.drops.inherited_until(self.context.id) > self.core.env.clock.monotonic() {
+    /// For a rollback that has changed nothing yet, and so has sent no drop: only an unfinished publication can have left one.
+    pub(super) fn forget_arrived_drops(&self) {
+        if self.core.ledger.read(|state| state.migration(self.context.id).is_some_and(has_finished_publishing)) {
+            self.core.drops.clear_inherited(self.context.fence);
+        }
+    }
+
+    /// Refuses to replace or remove what has the name while a drop of an earlier owner may arrive, or while another migration of
+    /// the target removes its tombstone.
+    pub(super) fn require_no_drop_of_others(&self) -> Result<(), Problem> {
+        self.require_no_other_drop(|own, other| self.turn(other, own).is_some_and(|turn| turn != DropTurn::Successor))
+    }
+
+    /// The same for the removal of the migration's own tombstone, which another migration may be replacing.
+    pub(in crate::actors::work) fn require_no_drop_of_tombstone(&self) -> Result<(), Problem> {
+        self.require_no_other_drop(|own, other| self.turn(own, other).is_some_and(|turn| turn != DropTurn::Holder))
+    }
+
+    fn turn(&self, holder: &Migration, successor: &Migration) -> Option<DropTurn> {
+        drop_turn(holder, successor, self.core.now(), self.core.config.tombstone_millis)
+    }
+
+    /// `must_wait` is asked about this migration and each other migration of its target.
+    fn require_no_other_drop(&self, must_wait: impl Fn(&Migration, &Migration) -> bool) -> Result<(), Problem> {
+        if !self.has_unconditional_drops() {
+            return Ok(());
+        }
+        let (core, context) = (&self.core, &self.context);
+        let is_inherited = core.drops.inherited_until(context.id) > core.env.clock.monotonic();
+        let has_rival = core.ledger.read(|state| {
+            let Some(own) = state.migration(context.id) else { return false };
+            let mut same_target = state.with_target(&context.target_connection, &context.target);
+            same_target.any(|other| other.id != own.id && must_wait(own, other))
+        });
+        if is_inherited || has_rival {
             return Err(self.drop_may_arrive());
         }
         Ok(())
-    }
-
-    /// The same, and also while another migration of the target removes its tombstone.
-    pub(super) fn require_no_drop_of_others(&self) -> Result<(), Problem> {
-        let (core, context) = (&self.core, &self.context);
-        let is_releasing = |other: &Migration| {
-            other.id != context.id && is_being_released(other, core.now(), core.config.tombstone_millis)
-        };
-        if self.has_unconditional_drops()
-            && core
-                .ledger
-                .read(|state| state.with_target(&context.target_connection, &context.target).any(is_releasing))
-        {
-            return Err(self.drop_may_arrive());
-        }
-        self.require_no_inherited_drop()
     }
 
     fn drop_may_arrive(&self) -> Problem {

@@ -37,6 +37,7 @@ impl Goal for Undone {
                 Err(problem) => Entry::WithdrawRefused { fence, problem },
             }));
         }
+        worker.forget_arrived_drops();
         let refused = |why: String| {
             let next =
                 "the table stays as it is; undo the later commits and roll back again, or correct its rows with SQL";

@@ -107,10 +107,7 @@ impl Worker {
         let location = match &self.context.tombstone {
             Some(tombstone) => tombstone.location.clone(),
             None => {
-                if self.context.committed_at.is_some() {
-                    // The publication has outlasted every earlier drop.
-                    self.core.drops.clear_inherited(fence);
-                }
+                self.forget_arrived_drops();
                 let request = self.tombstone_request(self.load_plan().await?);
                 if is_placed(&request.plan.target.location) {
                     request.plan.target.location.clone()
