@@ -282,3 +282,38 @@ fn commands_without_a_node_name_glue_as_a_catalog_and_as_a_source_of_hive_and_ic
         assert_eq!(other.outside(&["count", table, "id > 0"]), rows);
     }
 }
+
+#[test]
+fn a_merge_leaves_out_its_own_target_and_no_source_that_only_has_the_targets_name() {
+    let world = World::empty();
+    let aws = Service::start("moto");
+    call(&aws, "CreateDatabase", json!({ "DatabaseInput": { "Name": "shop" } }));
+    for name in ["orders_de", "orders_fr"] {
+        create(&aws, ("shop", name), &folder(&world.warehouse().join(name)), &[], &[]);
+    }
+    let source = json!({ "kind": "glue", "endpoint": aws.text("url"), "allowedRoots": [world.warehouse()], "storage": aws_keys() });
+    let glue = json!({ "endpoint": aws.text("url") });
+    let same_catalog =
+        json!({ "kind": "iceberg", "glue": glue, "warehouse": world.root().join("same"), "storage": aws_keys() });
+    std::fs::create_dir(world.root().join("same")).unwrap();
+    let node = world.start_with(&Options {
+        legacy: Some(format!("    {source}\n")),
+        further: Some(json!({ "same": same_catalog })),
+        ..Options::default()
+    });
+    let merge = |connection: &str| {
+        policy(connection, "shop.orders*", "strategy: merge\napproval: { required: false }")
+            .replace("connection: lake", &format!("connection: {connection}, name: shop.orders"))
+    };
+
+    for _ in 0..2 {
+        node.cli.apply(&merge("same"));
+        node.cli.run(&["sync", "--policy", "same", "--wait"]).ended_with(0);
+    }
+
+    // For a merge into another catalog, that table is a source which cannot be read.
+    node.cli.apply(&merge("lake"));
+    let stopped = node.cli.run(&["wait", "--policy", "lake"]).ended_with(3);
+    assert!(format!("{stopped:?}").contains("FORMAT_UNSUPPORTED"), "{stopped:?}");
+    assert_eq!(world.names(), Vec::<String>::new());
+}

@@ -45,6 +45,7 @@ use super::findings::{Findings, unsupported};
 use super::hive::HiveSource;
 use super::listing::{self, Listing, described_partitions};
 use super::location::{Located, Roots, unrelated};
+use super::lookup::table_folder;
 use super::seen::Seen;
 use super::seen_files::{Tails, first_magic};
 use text_table::Lines;
@@ -103,6 +104,10 @@ impl Inspector<'_> {
             return views::refuse(self.dataset, table, findings);
         }
         if let Some((keeper, told)) = ManagedFormat::of_table(table).filter(|_| table.acid.is_none()) {
+            // The folder tells whether the entry is a table that a policy has written.
+            if let Some(folder) = table.properties.get("metadata_location").and_then(|file| table_folder(file)) {
+                seen.location = folder;
+            }
             return keeper.refuse(&told, findings);
         }
         let named = declared_format::described(table);

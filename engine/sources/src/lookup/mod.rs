@@ -91,7 +91,7 @@ fn of_catalog(source: &IcebergSource, wanted: &DatabaseScope) -> Result<Vec<Cata
     Ok(tables)
 }
 
-fn table_folder(metadata_file: &str) -> Option<String> {
+pub(crate) fn table_folder(metadata_file: &str) -> Option<String> {
     let (folder, _) = metadata_file.rsplit_once('/')?;
     Some(folder.strip_suffix("/metadata").unwrap_or(folder).to_owned())
 }

@@ -7,6 +7,7 @@ use skein_decisions::lifecycle::outputs::PolicyOutputs;
 use skein_model::connection::Connection;
 use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::{ConnectionName, TableName, TableUuid};
+use skein_model::lifecycle::LocationKey;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_policy::Policy;
 
@@ -44,7 +45,7 @@ async fn is_output(core: &Core, policy: &Policy, outputs: &PolicyOutputs, table:
         return Ok(true);
     }
     if !matches!(core.config.connections.get(source), Some(Connection::Iceberg(_))) {
-        return Ok(has_name_of_output && !was_planned && is_of_other_format(core, source, table).await?);
+        return Ok(has_name_of_output && !was_planned && is_entry_of_target(core, policy, table).await?);
     }
     if !has_name_of_output && (was_planned || outputs.uuids.is_empty()) {
         return Ok(false);
@@ -60,10 +61,20 @@ async fn is_output(core: &Core, policy: &Policy, outputs: &PolicyOutputs, table:
     Ok(outputs.uuids.contains(&uuid) || has_name_of_output && uuid_of(core, target, table).await? == Some(uuid))
 }
 
-/// A metastore that is also the target's catalog lists the new Iceberg tables, and tells neither their uuid nor their location.
-async fn is_of_other_format(core: &Core, connection: &ConnectionName, table: &TableName) -> Result<bool, Failure> {
-    let inspection = readable(core.act(|plane| plane.inspect_alone(connection.clone(), table.clone())).await)?;
-    Ok(inspection.is_some_and(|found| found.problems.iter().any(|problem| problem.code == Code::FormatUnsupported)))
+/// A metastore that is also the target's catalog lists the new Iceberg tables, and tells only their folders. Any other table that
+/// cannot be read must stay selected, or a merge would be published without its rows.
+async fn is_entry_of_target(core: &Core, policy: &Policy, table: &TableName) -> Result<bool, Failure> {
+    let source = &policy.spec.source.connection;
+    let target = &policy.spec.target.connection;
+    let Some(entry) = readable(core.act(|plane| plane.inspect_alone(source.clone(), table.clone())).await)? else {
+        return Ok(false);
+    };
+    if entry.location.is_empty() || !entry.problems.iter().any(|problem| problem.code == Code::FormatUnsupported) {
+        return Ok(false);
+    }
+    let folder = BTreeSet::from([LocationKey::of(&entry.location)]);
+    let loaded = readable(core.act(|plane| plane.load(target.clone(), table.clone())).await)?;
+    Ok(loaded.flatten().is_some_and(|found| LocationKey::of(&found.metadata_location).is_within(&folder)))
 }
 
 async fn uuid_of(core: &Core, connection: &ConnectionName, table: &TableName) -> Result<Option<TableUuid>, Failure> {
