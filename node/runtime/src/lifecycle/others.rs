@@ -189,12 +189,13 @@ pub(crate) async fn repeated_load(
     Ok(None)
 }
 
-/// The problem of a merge of Iceberg tables of which one was loaded from another.
+/// The problem of a merge of Iceberg tables that may have the same rows.
 pub(crate) async fn repeated_source(core: &Core, plan: &Plan) -> Result<Option<Problem>, Failure> {
     let is_iceberg = matches!(core.config.connections.get(&plan.source.connection), Some(Connection::Iceberg(_)));
     if !is_iceberg || plan.source.files.is_empty() {
         return Ok(None);
     }
+    let mut origins = loads::MergedOrigins::of(plan);
     for part in plan.merged.chunks(MERGED_AT_ONCE) {
         let mut heads = Vec::new();
         for source in part {
@@ -208,10 +209,8 @@ pub(crate) async fn repeated_source(core: &Core, plan: &Plan) -> Result<Option<P
                 Err(failure) if failure.class == Class::Permanent => continue,
                 Err(failure) => return Err(failure),
             };
-            if let Err(problem) = loads::check_merged_source(plan, source, &head.ownership) {
-                return Ok(Some(problem));
-            }
+            origins.add_loads(&source.dataset, &head.ownership);
         }
     }
-    Ok(None)
+    Ok(origins.check().err())
 }

@@ -81,3 +81,26 @@ fn two_filters_share_a_partition_only_after_a_person_has_said_that_they_share_no
     assert_refused(cli, "low", "high");
     assert_eq!(rows(), 200);
 }
+
+#[test]
+fn a_rollback_does_not_bring_back_a_partition_that_another_policy_has_appended_since() {
+    let world = World::with(&[("music.db/plays/dt=1/a", HUNDRED_ROWS), ("music.db/plays/dt=2/a", HUNDRED_ROWS)]);
+    let node = world.start();
+    let cli = &node.cli;
+    let rows = || world.outside(&["count", PLAYS, "id >= 0"]);
+
+    cli.apply(&append("first", "dt in ('1', '2')", NO_APPROVAL));
+    let id = cli.show(PLAYS)["row"]["id"].as_str().expect("it has an id").to_owned();
+    cli.apply(&append("first", "dt = '1'", NO_APPROVAL));
+    cli.run(&["sync", &id, "--wait"]).ended_with(3);
+    cli.approve(&id);
+    assert_eq!(rows(), 100);
+    cli.apply(&append("second", "dt = '2'", NO_APPROVAL));
+    assert_eq!(rows(), 200);
+
+    let answer = cli.run(&["rollback", &id, "--round", "1", "--yes"]);
+    assert_eq!(rows(), 200);
+    let refused = answer.ended_with(1).stderr;
+    assert!(refused.contains("TARGET_COLLISION"), "{refused}");
+    cli.run(&["sync", &id, "--wait"]).ended_with(0);
+}

@@ -8,7 +8,9 @@ use skein_decisions::lifecycle::guest::doubled_keys::{self, FilesAfterRollback, 
 use skein_decisions::lifecycle::guest::{self, ChangeFit, MAX_REPLANS};
 use skein_decisions::lifecycle::loads;
 use skein_ledger::Entry;
+use skein_ledger::migration::RunKind;
 use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
+use skein_ledger::tasks::Task;
 use skein_model::data_plane::{Class, Failure, FileDelta};
 use skein_model::lifecycle::{LocationKey, PartitionScope, TargetFile, TargetHead};
 use skein_model::plan::Plan;
@@ -71,10 +73,10 @@ impl Worker {
             (ChangeFit::Fits(mut new), Some(table)) => {
                 // Commits are conditional on this state, so only one of two ledgers that append a source at once gets through.
                 if let Err(problem) = self.core.ledger.read(|state| loads::check(state, plan, &table.head.ownership)) {
-                    return Ok(Err(self.paused(problem)));
+                    return Ok(Err(self.load_refused(problem)));
                 }
                 if let Some(problem) = Box::pin(repeated_load(&self.core, plan, &table.head)).await? {
-                    return Ok(Err(self.paused(problem)));
+                    return Ok(Err(self.load_refused(problem)));
                 }
                 new.retain(|file| !harmless.contains(&file.key()));
                 if new.is_empty() || !self.may_match(plan, change, &new).await? {
@@ -85,6 +87,14 @@ impl Worker {
             }
         };
         Ok(Err(self.overtaken(&why)?))
+    }
+
+    /// The entry for a run that would repeat another load. A rollback that has no intent yet is refused, and the table goes on.
+    pub(super) fn load_refused(&self, problem: Problem) -> Entry {
+        match self.context.kind {
+            RunKind::Task(Task::Restore(_)) if self.context.intent.is_none() => self.task_refused(problem),
+            _ => self.paused(problem),
+        }
     }
 
     /// The entry that plans a run again because of another writer, or pauses it if that keeps happening.

@@ -67,7 +67,7 @@ impl Worker {
         if !is_round && let Some(problem) = plan.outdated() {
             return Err(WorkError::Outdated(problem));
         }
-        // Days can pass between a plan and its approval.
+        // Other data may have arrived since the first batch, and a table without rows has had no batch.
         if !is_round && let Err(problem) = Box::pin(check_folders(&self.core, &plan)).await? {
             return Ok(self.paused(problem));
         }
@@ -256,7 +256,7 @@ impl Worker {
             return Ok(Err(self.replanned("another writer committed to the table")));
         };
         if let Some(problem) = Box::pin(repeated_load(&self.core, plan, &head)).await? {
-            return Ok(Err(self.paused(problem)));
+            return Ok(Err(self.load_refused(problem)));
         }
         Ok(Ok(Some(head)))
     }

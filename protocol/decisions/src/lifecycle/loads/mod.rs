@@ -15,6 +15,8 @@
 //!
 //! If the ledger knows another load of the same source, that load's index names its partitions, and the others can be appended.
 
+mod merged;
+
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,13 +24,14 @@ use skein_ledger::protection::WritingPolicy;
 use skein_ledger::{Migration, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;
-use skein_model::lifecycle::{LocationKey, Ownership, TargetFile};
+use skein_model::lifecycle::{LocationKey, Ownership, Partition, TargetFile};
 use skein_model::plan::change::{ChangeMode, MARKER_PREFIX, marker_property};
-use skein_model::plan::{Plan, PlanKind, PlanSource, Rule, loaded_from};
+use skein_model::plan::{Plan, PlanKind, Rule, loaded_from};
 use skein_model::problem::{Code, Problem};
 
 use super::TableIndex;
 use super::commit::ROLLED_BACK;
+pub use merged::MergedOrigins;
 
 /// Releases before stored format 10 recorded no sources. A person can state those of all such loads in this property.
 const EARLIER_LOADS: &str = "skein.loaded-from.earlier";
@@ -97,11 +100,25 @@ fn check_approval(state: &State, writer: WritingPolicy<'_>, plan: &Plan, table: 
     state.check_writer(writer, &rejects.target.connection, &rejects.target.name, &[]).map_err(of_source)
 }
 
-/// The migrations that have rows in the table, if `plan` copies source files into it beside those rows.
+/// The source partitions whose rows `plan` puts into the table: those that it copies, or those that a rollback brings back.
+fn incoming_partitions(plan: &Plan) -> BTreeSet<&Partition> {
+    match plan.kind() {
+        PlanKind::Rollback { restored, .. } => {
+            restored.iter().flat_map(|group| &group.sources).map(|source| &source.partition).collect()
+        }
+        _ => plan.source.files.partitions(),
+    }
+}
+
+/// The migrations that have rows in the table, if `plan` puts source rows into it beside those rows.
 fn loads_beside(plan: &Plan, table: &Ownership) -> Vec<MigrationId> {
-    let copies_files = !plan.kind().is_round() || matches!(plan.kind(), PlanKind::Update(_));
+    let adds_rows = match plan.kind() {
+        PlanKind::Update(_) => true,
+        PlanKind::Rollback { .. } => !incoming_partitions(plan).is_empty(),
+        kind => !kind.is_round(),
+    };
     match &plan.change {
-        _ if !copies_files => Vec::new(),
+        _ if !adds_rows => Vec::new(),
         None => guests(table, &[]),
         Some(change) if change.mode == ChangeMode::Append => {
             creator(table).into_iter().chain(guests(table, &change.files)).collect()
@@ -136,7 +153,8 @@ pub fn known_loads<'a>(state: &'a State, plan: &Plan, table: &Ownership) -> Vec<
 /// `TARGET_COLLISION`, with the other policy.
 pub fn check_known_load(plan: &Plan, other: &TableIndex, table: &Ownership) -> Result<(), Problem> {
     let is_either_an_append = [plan, &other.rules].iter().any(|one| one.change_mode() == Some(ChangeMode::Append));
-    if !is_either_an_append || plan.source.files.is_empty() {
+    let adds_rows = matches!(plan.kind(), PlanKind::Rollback { .. }) || !plan.source.files.is_empty();
+    if !is_either_an_append || !adds_rows {
         return Ok(());
     }
     let statement = disjoint_property(plan, &other.rules);
@@ -148,7 +166,7 @@ pub fn check_known_load(plan: &Plan, other: &TableIndex, table: &Ownership) -> R
     };
     // Partitions can be compared only between the same tables, and not between a table and its subfolder, or its merge.
     if locations_of(plan) == locations_of(&other.rules) {
-        let own = plan.source.files.partitions();
+        let own = incoming_partitions(plan);
         let mut theirs = other.groups.loaded().iter().flat_map(|group| &group.sources);
         if !theirs.any(|source| own.contains(&source.partition)) {
             return Ok(());
@@ -175,33 +193,6 @@ pub fn check_known_load(plan: &Plan, other: &TableIndex, table: &Ownership) -> R
          roll that policy back"
     );
     Err(collision(plan, why, next))
-}
-
-/// Refuses a merge if one of its sources, which has the properties `table`, was itself loaded from another of them. That happens
-/// when the policy's pattern also matches the result of an earlier merge.
-///
-/// # Errors
-/// `TARGET_COLLISION`, with both sources.
-pub fn check_merged_source(plan: &Plan, source: &PlanSource, table: &Ownership) -> Result<(), Problem> {
-    for load in creator(table).into_iter().chain(guests(table, &[])) {
-        let property = loaded_from::property(load);
-        let (_, locations) = loaded_from::split(table.properties.get(&property).map_or("", String::as_str));
-        for other in plan.merged.iter().filter(|other| other.dataset != source.dataset) {
-            if locations.iter().any(|location| overlap(location, &other.location)) {
-                let why = format!(
-                    "its source {} was itself loaded from its source {}, so the merge would have their rows twice",
-                    source.dataset, other.dataset
-                );
-                let next = format!(
-                    "leave one of the two out, with the policy's source.exclude. If they have different rows, set the property \
-                     {property} of {} to `{NONE}`, then retry",
-                    source.dataset
-                );
-                return Err(collision(plan, why, next));
-            }
-        }
-    }
-    Ok(())
 }
 
 /// The property that lets two loads share source partitions. Its name stands for both policies and their filters, so the
