@@ -6,8 +6,10 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use serde_json::Value;
 use skein_ledger::Phase;
+use skein_model::ids::TableName;
 use skein_model::plan::Planned;
 use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_policy::Policy;
 use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationDetail, MigrationRow, Report};
 
 use super::advice::within_copy;
@@ -28,14 +30,39 @@ pub(super) fn act(client: &Client, action: Action, rows: &[MigrationRow]) -> Res
     Ok(answer)
 }
 
-/// Refuses unless each table can be planned from its source: a published table may be the only copy that is left.
-pub(super) fn check_sources(rows: &[MigrationRow], connections: &Value, document: &str) -> Result<()> {
+/// The sources of a migration that the policy selects. Its row names only the first source of a merge.
+pub(super) fn selected_sources(client: &Client, policy: &Policy, row: &MigrationRow) -> Result<Vec<TableName>> {
+    let mut sources = vec![row.dataset.clone()];
+    // A round that has stopped before its plan leaves the row without a strategy.
+    if row.strategy.as_deref().is_none_or(|strategy| strategy == "merge") {
+        let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+        sources.extend(detail.merged.into_iter().filter(|source| *source != row.dataset));
+    }
+    sources.retain(|source| policy.spec.source.selects(source));
+    Ok(sources)
+}
+
+/// Refuses unless each table can be planned from its sources: a published table may be the only copy that is left.
+pub(super) fn check_sources(
+    client: &Client,
+    rows: &[MigrationRow],
+    connections: &Value,
+    policy: &Policy,
+    document: &str,
+) -> Result<()> {
     let planned = plan_afresh(connections, document)?;
-    let mut missing: BTreeSet<String> = rows.iter().map(|row| row.dataset.to_string()).collect();
+    let mut missing = BTreeSet::new();
+    for row in rows {
+        missing.extend(selected_sources(client, policy, row)?.iter().map(TableName::to_string));
+    }
     let mut problems = Vec::new();
     for one in &planned {
         match &one.planned {
-            Planned::Ready(plan) => _ = missing.remove(&plan.source.dataset.to_string()),
+            Planned::Ready(plan) => {
+                for source in plan.sources() {
+                    missing.remove(&source.dataset.to_string());
+                }
+            }
             Planned::Refused(refusal) => {
                 problems.extend(refusal.problems.first().map(|first| (refusal.dataset.to_string(), first)))
             }

@@ -11,8 +11,8 @@ use skein_model::ids::Generation;
 use skein_policy::Policy;
 use skein_protocol::api::{MigrationRow, PolicyDetail};
 
-use super::file_types;
 use super::result::is_published;
+use super::{file_types, keeps_target};
 use crate::client::Client;
 use crate::commands::status;
 use crate::local::state::settings_of;
@@ -80,6 +80,7 @@ impl KeptRules {
         folder: &Path,
         rows: &[MigrationRow],
         connections: &Value,
+        policy: &Policy,
         document: &str,
     ) -> Result<()> {
         let mut generations: BTreeMap<Generation, Vec<&MigrationRow>> = BTreeMap::new();
@@ -93,10 +94,16 @@ impl KeptRules {
             if earlier == self.text(!self.has_file_types) {
                 with_other_flag.extend(rows);
             } else if earlier != self.text(self.has_file_types) {
-                bail!(OtherRules(format!(
-                    "{} was published with other rules\nnext: pass the same --policy and --file-types as then, or add --anew to copy it from the beginning",
-                    rows[0].target
-                )));
+                let target = &rows[0].target;
+                let next = if keeps_target(policy, rows[0]) {
+                    "pass the same --policy and --file-types as then, or add --anew to copy it from the beginning"
+                        .to_owned()
+                } else {
+                    format!(
+                        "to keep {target} and publish another table, add --state with a new folder. --anew would remove {target}"
+                    )
+                };
+                bail!(OtherRules(format!("{target} was published with other rules\nnext: {next}")));
             }
         }
         if with_other_flag.is_empty() {

@@ -176,7 +176,7 @@ impl CopyJob<'_> {
             (sharing, connections) = self.shared_in(ledger)?;
             node = OwnNode::start(&ledger.path, &connections)?;
         }
-        let (mut published, unpublished): (Vec<_>, Vec<_>) =
+        let (published, unpublished): (Vec<_>, Vec<_>) =
             node.client.migrations(&[], u32::MAX)?.items.into_iter().partition(is_published);
         let names: BTreeSet<&TableName> = published.iter().map(|row| &row.dataset).collect();
         let own = sharing.own.iter().filter(|(table, _)| names.contains(table)).collect();
@@ -195,7 +195,7 @@ impl CopyJob<'_> {
         let recorded = ledger.table_settings()?;
         let otherwise: Vec<_> = sharing.foreign.keys().filter(|table| recorded.get(table) != Some(&settings)).collect();
         let document = overlap::excluding(&document, &otherwise)?;
-        published.retain(|row| policy.spec.source.selects(&row.dataset));
+        let published = with_selected_source(&node.client, &policy, published)?;
 
         let job = CopyJob { connections: &connections, document: &document, policy: &policy, ..self };
         let (rechecks, unused_masks) = job.update(&node.client, ledger, published)?;
@@ -244,8 +244,10 @@ impl CopyJob<'_> {
     ) -> Result<(Rechecks, Vec<UnusedMask>)> {
         let Self { arguments, connections, document, policy, .. } = self;
         if arguments.anew && !published.is_empty() {
-            anew::check_sources(&published, connections, document)?;
-            anew::roll_back(client, &published, "copying anew")?;
+            anew::check_sources(client, &published, connections, policy, document)?;
+            let (same, moved): (Vec<_>, Vec<_>) = published.into_iter().partition(|row| keeps_target(policy, row));
+            anew::roll_back(client, &same, "copying anew")?;
+            anew::roll_back(client, &moved, "rolling back, because the policy now names another target")?;
         } else {
             anew::roll_back(client, &anew::erased(client, published)?, "gone from the target, and copied again")?;
             let kept: Vec<_> = selected(client, policy)?.into_iter().filter(is_published).collect();
@@ -386,13 +388,27 @@ pub(super) fn dry_run(
 }
 
 pub(super) fn selected(client: &Client, policy: &Policy) -> Result<Vec<MigrationRow>> {
-    let all = client.migrations(&[], u32::MAX)?.items.into_iter();
-    let mut rows: Vec<_> =
-        all.filter(|row| policy.spec.source.selects(&row.dataset) && row.phase != Phase::Cancelled).collect();
+    let mut rows = client.migrations(&[], u32::MAX)?.items;
+    rows.retain(|row| row.phase != Phase::Cancelled);
+    let mut rows = with_selected_source(client, policy, rows)?;
     // A migration that was rolled back counts only until another one has taken its place.
     rows.sort_by_key(|row| (row.dataset.clone(), row.phase == Phase::RolledBack, std::cmp::Reverse(row.generation)));
     rows.dedup_by(|later, first| later.dataset == first.dataset && later.phase == Phase::RolledBack);
     Ok(rows)
+}
+
+fn with_selected_source(client: &Client, policy: &Policy, rows: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
+    let mut selected = Vec::new();
+    for row in rows {
+        if policy.spec.source.selects(&row.dataset) || !anew::selected_sources(client, policy, &row)?.is_empty() {
+            selected.push(row);
+        }
+    }
+    Ok(selected)
+}
+
+fn keeps_target(policy: &Policy, row: &MigrationRow) -> bool {
+    policy.spec.target.name.render(&row.dataset) == row.target
 }
 
 /// Discards the rounds that an earlier command left stopped or waiting for an approval: the source may have changed since.
@@ -418,7 +434,7 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
     let folder = &ledger.path;
     let before = selected(client, policy)?;
     let rules = KeptRules::of(policy)?;
-    rules.check(folder, &before, connections, document)?;
+    rules.check(folder, &before, connections, policy, document)?;
     let document = &kept_rules::with_earlier_limit(client, document)?;
     let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "skein copy")], document, None)?;
     rules.record(folder, applied.generation)?;

@@ -145,7 +145,7 @@ pub(super) fn show(
     format: Format,
 ) -> Result<Exit> {
     let (done, stopped): (Vec<_>, Vec<_>) = tables.iter().partition(|table| table.is_done());
-    let exit = if stopped.is_empty() { Exit::Success } else { Exit::NotCommitted };
+    let exit = if stopped.is_empty() && !done.is_empty() { Exit::Success } else { Exit::NotCommitted };
     let removals: Vec<TableRemoval> = tables.iter().flat_map(CopiedTable::removals).collect();
     let masked_nothing =
         unused_masks.iter().map(|mask| format!("The mask of {} masked nothing: {}.", mask.column, mask.reason()));
