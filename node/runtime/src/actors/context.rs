@@ -24,6 +24,8 @@ use super::job::Job;
 pub(super) struct RunCells {
     /// Set once the catalog has created the run's tables, so that only one batch asks.
     pub(super) reserved: OnceCell<()>,
+    /// Set once the folders of the run's new tables were found free, so that only one batch lists them.
+    pub(super) folders_checked: OnceCell<()>,
     /// Set once the run's change has passed the guard.
     pub(super) is_guarded: AtomicBool,
 }

@@ -206,21 +206,36 @@ fn a_table_is_not_copied_into_the_folder_of_another_hive_table() {
 }
 
 #[test]
-fn a_table_is_not_published_in_a_folder_that_got_other_data_after_the_plan() {
+fn nothing_is_written_to_a_folder_that_got_other_data_after_the_plan() {
     let world = World::with(&[("a.db/first/dt=1/x", FEW)]);
     let node = world.start();
     node.cli.apply(&policy("first", "a.first", ""));
-    let foreign = world.lake().join("a/first/000000_0");
-    std::fs::create_dir_all(foreign.parent().unwrap()).unwrap();
+    let folder = world.lake().join("a/first");
+    let foreign = folder.join("000000_0");
+    std::fs::create_dir_all(&folder).unwrap();
     std::fs::write(&foreign, "a row").unwrap();
 
     node.cli.approve("a.first");
-    node.cli.expect("a.first", "paused", "LOCATION_FORBIDDEN");
-    assert_eq!(world.names(), Vec::<String>::new());
+    node.cli.expect("a.first", "quarantined", "LOCATION_FORBIDDEN");
+    assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1);
 
     std::fs::remove_file(foreign).unwrap();
-    node.cli.act("resume", "a.first");
+    node.cli.act("retry", "a.first");
     world.agrees(&["a.first"], &[]);
+}
+
+#[test]
+fn a_table_is_not_published_in_a_folder_that_got_other_data_after_the_copy() {
+    let world = World::with(&[("a.db/first/dt=1/x", FEW)]);
+    let node = world.start();
+    // The failing check stops the table between its copy and its publication.
+    node.cli.migrate(&policy("first", "a.first", "validate: { checks: [{ name: never, sql: count(*) < 0 }] }"));
+    node.cli.expect("a.first", "paused", "CHECK_FAILED");
+    std::fs::write(world.lake().join("a/first/000000_0"), "a row").unwrap();
+
+    node.cli.act("resume", "a.first");
+    node.cli.expect("a.first", "paused", "LOCATION_FORBIDDEN");
+    assert_eq!(world.names(), Vec::<String>::new());
 }
 
 #[test]
@@ -235,11 +250,74 @@ fn a_merge_does_not_read_an_earlier_merge_of_its_sources() {
     assert!(merge("", "t_all", 0).contains("6 rows"));
 
     let refused = merge("", "again", 3);
-    assert!(refused.contains("a.t_all was itself loaded from its source a.t_de"), "{refused}");
+    assert!(refused.contains("a.t_all was loaded from"), "{refused}");
+    assert!(refused.contains("a.t_de is stored in"), "{refused}");
     assert!(merge("a.t_all", "again", 0).contains("6 rows"));
 
     // A later merge would join the sources of a published one at its next sync.
     assert!(merge("a.t_all", "t_third", 0).contains("6 rows"));
     let refused = merge("a.t_all", "again", 3);
-    assert!(refused.contains("a.t_third was itself loaded from"), "{refused}");
+    assert!(refused.contains("a.t_third was loaded from"), "{refused}");
+}
+
+#[test]
+fn a_merge_does_not_read_two_copies_of_one_hive_table() {
+    let world = World::with(&[("a.db/t_de/x", FEW), ("a.db/t_fr/x", FEW)]);
+    let run = |line: &str, code| without_node(&world, line, code).split_whitespace().collect::<Vec<_>>().join(" ");
+    let merge = |source: &str, name: &str, code| {
+        let policy = format!("{{strategy: merge, target: {{name: a.{name}}}}}");
+        run(&format!("skein copy {source} new --include 'a.t_*' --state {name} --policy - <<<'{policy}'"), code)
+    };
+    run("skein copy legacy/warehouse new", 0);
+    assert!(merge("legacy/warehouse", "t_all", 0).contains("6 rows"));
+
+    let refused = merge("new/catalog.db", "again", 3);
+    assert!(refused.contains("a.t_all was loaded from"), "{refused}");
+    assert!(refused.contains("a.t_de was loaded from"), "{refused}");
+}
+
+#[test]
+fn copies_of_one_table_are_merged_once_each_is_stated_to_share_no_row() {
+    let world = World::with(&[("a.db/t/x", "SELECT i AS id FROM range(10) t(i)")]);
+    let node = world.start();
+    let cli = &node.cli;
+    let into = |name: &str, include: &str, more: &str| {
+        policy(name, include, &format!("approval: {{ required: false }}\n{more}"))
+            .replace("target: { connection: lake", &format!("target: {{ connection: lake, name: b.{name}"))
+    };
+    cli.apply(&into("low", "a.t", "filter: id < 5"));
+    cli.apply(&into("high", "a.t", "filter: id >= 5"));
+    cli.apply(&into("all", "b.*", "strategy: merge").replace("connection: legacy", "connection: lake"));
+    for table in ["b.low", "b.high"] {
+        let refusal = cli.run(&["wait", "--policy", "all"]).ended_with(3);
+        let said = format!("{}{}", refusal.stdout, refusal.stderr);
+        let property = said.split_whitespace().find(|word| word.starts_with("skein.disjoint.")).expect("it names one");
+        let statement = format!("table.transaction().set_properties({{'{property}': 'true'}})");
+        world.outside(&["eval", table, &format!("{statement}.commit_transaction() and None")]);
+        cli.run(&["retry", "--policy", "all", "--yes"]).ended_with(0);
+    }
+    cli.run(&["wait", "--policy", "all"]).ended_with(0);
+    assert_eq!(world.tables()["b.all"]["rows"], 10);
+}
+
+#[test]
+fn a_command_finds_an_earlier_merge_by_any_of_its_sources() {
+    let world = World::with(&[("a.db/de/x", FEW), ("a.db/fr/x", FEW), ("a.db/it/x", FEW)]);
+    let run = |line: &str, code| without_node(&world, line, code).split_whitespace().collect::<Vec<_>>().join(" ");
+    let merge = |options: &str, name: &str, code| {
+        let policy = format!("{{strategy: merge, target: {{name: b.{name}}}}}");
+        run(&format!("skein copy legacy/warehouse new {options} --policy - <<<'{policy}'"), code)
+    };
+    assert!(merge("", "all", 0).contains("9 rows"));
+
+    for sources in ["a.de,a.fr", "a.fr,a.it"] {
+        let refused = merge(&format!("--include {sources}"), "some", 1);
+        assert!(refused.contains("--anew would remove b.all"), "{refused}");
+    }
+    assert!(merge("--include a.fr,a.it --state other", "some", 0).contains("6 rows"));
+
+    run("rm -r legacy/warehouse/a.db/it", 0);
+    let refused = merge("--anew", "all", 1);
+    assert!(refused.contains("nothing was rolled back, because the source of a.it is gone"), "{refused}");
+    assert!(merge("--anew --include a.de,a.fr", "all", 0).contains("6 rows"));
 }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use skein_decisions::machine::outcome;
 use skein_decisions::packing;
-use skein_ledger::Entry;
 use skein_ledger::outage::BlockedJob;
+use skein_ledger::Entry;
 use skein_model::data_plane::{BatchRequest, BatchResult, Failure};
 use skein_model::ids::BatchId;
 use skein_model::plan::pack::PackMode;
@@ -18,6 +18,7 @@ use skein_model::problem::{Code, Problem};
 use super::super::job::{End, JobError, sort};
 use super::{WorkError, Worker};
 use crate::core::DocumentError;
+use crate::lifecycle::inputs::check_folders;
 
 impl Worker {
     pub(super) async fn batch(&self, batch: BatchId) -> Result<End, JobError> {
@@ -67,6 +68,7 @@ impl Worker {
             return Err(BatchError::Outdated(problem));
         }
         if !self.context.kind.seeks_verdict() {
+            self.require_free_folders(&plan).await?;
             self.reserve_tables(&plan).await.map_err(|error| match error {
                 WorkError::Failed(failure) => BatchError::Failed(failure),
                 WorkError::Document(error) => BatchError::Document(error),
@@ -91,6 +93,16 @@ impl Worker {
         }
         let (document, result) = self.core.store(result).await?;
         Ok(outcome::batch_ended(self.context.fence, (batch, self.attempt), &plan, &result, document))
+    }
+
+    /// A plan can wait for days, for its approval or for a slot. Files in the folder of another table would become rows of that table.
+    async fn require_free_folders(&self, plan: &Plan) -> Result<(), Failure> {
+        if plan.kind().is_round() {
+            return Ok(());
+        }
+        let check = || async { check_folders(&self.core, plan).await?.map(drop).map_err(Failure::permanent) };
+        Box::pin(self.run_cells.folders_checked.get_or_try_init(check)).await?;
+        Ok(())
     }
 
     async fn run_here(&self, plan: Arc<Plan>, batch: BatchId) -> Result<BatchResult, BatchError> {
