@@ -220,6 +220,29 @@ fn resuming_a_replaced_partition_asks_before_it_displaces_later_rows_of_others()
 }
 
 #[test]
+fn damage_to_the_rows_that_an_upsert_carried_over_is_a_difference_that_no_quick_verification_clears() {
+    let (world, node) = stock(&[("day=1", "(1, 3)")]);
+    let id = applied(&node.cli, &into("news", "shop.news", &format!("name: {TABLE}, {UPSERT}"), ""), "committed", "");
+    let files = world.tables()[TABLE]["data_files"].take();
+    let files = files.as_array().unwrap().iter().map(|file| file.as_str().unwrap());
+    let written: Vec<_> =
+        files.filter(|file| file.contains(&id)).map(|file| (file, std::fs::read(file).unwrap())).collect();
+    assert_eq!(written.len(), 2, "one file has the new row, and one the other rows of the file that it replaced");
+
+    for (file, intact) in written {
+        let mut damaged = intact.clone();
+        damaged[4..44].fill(0xFF);
+        std::fs::write(file, damaged).unwrap();
+        node.cli.run(&["verify", &id]).ended_with(3);
+        node.cli.run(&["verify", &id, "--quick"]).ended_with(3);
+        assert_eq!(node.cli.phase(&id), "paused");
+
+        std::fs::write(file, intact).unwrap();
+        node.cli.run(&["verify", &id]).ended_with(0);
+    }
+}
+
+#[test]
 fn a_verification_leaves_a_table_paused_whose_owners_have_changed_its_partitioning() {
     let (world, node) = stock(&[("day=3", "(7, 1)")]);
     let id = applied(

@@ -7,9 +7,11 @@ use std::sync::Arc;
 
 use skein_decisions::machine::outcome;
 use skein_decisions::packing;
+use skein_ledger::migration::RunKind;
 use skein_ledger::outage::BlockedJob;
-use skein_ledger::Entry;
-use skein_model::data_plane::{BatchRequest, BatchResult, Failure};
+use skein_ledger::tasks::Task;
+use skein_ledger::{Entry, Migration};
+use skein_model::data_plane::{BatchRequest, BatchResult, Class, Failure};
 use skein_model::ids::BatchId;
 use skein_model::plan::pack::PackMode;
 use skein_model::plan::{BatchKind, Plan};
@@ -49,6 +51,10 @@ impl Worker {
                 self.close(Entry::BatchReturned { fence: self.context.fence, batch, attempt: self.attempt }).await?;
                 return Ok(End::Later(failure.problem));
             }
+            Err(BatchError::Failed(Failure { problem, class: Class::Permanent, .. })) if self.may_meet_damage() => {
+                let why = format!("{}: {}", problem.what, problem.why);
+                Entry::Replanned { fence: self.context.fence, batch: Some((batch, self.attempt)), why }
+            }
             Err(BatchError::Failed(failure)) => self.batch_failure(batch, &failure),
             Err(BatchError::Document(error)) => self.batch_failure(batch, &Failure::permanent(sort(error)?)),
         };
@@ -57,6 +63,16 @@ impl Worker {
             _ => stats.batches_ended += 1,
         });
         self.close(entry).await
+    }
+
+    /// Whether this is the first run of a verification of a table that existed before. Its batches can read the table's files as
+    /// their input, and then fail on a damaged one. The second run reads those files first, so that the damage becomes the verdict.
+    fn may_meet_damage(&self) -> bool {
+        let is_verification = matches!(self.context.kind, RunKind::Task(Task::Verify { .. }));
+        let is_first_run = |migration: &Migration| migration.earlier.is_none();
+        is_verification
+            && self.context.is_change
+            && self.core.ledger.read(|state| state.migration(self.context.id).is_some_and(is_first_run))
     }
 
     async fn run_batch(&self, batch: BatchId) -> Result<Entry, BatchError> {

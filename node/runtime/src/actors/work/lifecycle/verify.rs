@@ -55,6 +55,14 @@ impl Worker {
         if let Some(refusal) = self.prepare_swap(migration, published, index).await? {
             return Ok(refusal);
         }
+        if depth == Depth::Full && planner.is_upsert() && migration.earlier.is_some() {
+            // A batch of the earlier run may have failed on a damaged file of the table.
+            let mut of_files = Findings::new(index.clone(), planner.base.version);
+            self.read_table(&planner, survey, FileReadings::new(), &mut of_files).await?;
+            if of_files.has_difference() {
+                return self.verified(migration, of_files, depth).await;
+            }
+        }
         let mut staging = None;
         // The source is listed after the files are read, so that a write during a long reading is seen.
         if depth == Depth::Final {
