@@ -22,7 +22,7 @@ const COMMIT: OptionalStep = OptionalStep {
     present: "takes commits",
     missing: "The catalog takes no commits",
     next: "Tables cannot be followed, synced, repaired or cut over. Grant the right to change tables, or use another catalog. \
-           SeaweedFS's catalog needs rest.managedLocations",
+           SeaweedFS's catalog needs rest.managedLocations, and shows its readers empty tables without that",
 };
 const TAG: OptionalStep = OptionalStep {
     name: "tag",

@@ -12,6 +12,9 @@ use super::endpoints::Endpoint;
 use crate::iceberg::catalog::metadata;
 use crate::iceberg::catalog::trial::{SCRATCH, TAGS_IN_S3_TABLES, scratch_schema};
 
+pub(super) const OTHER_METADATA: &str = "it keeps other metadata for a registered table than the table's file has, so its \
+    readers may find the table empty. For SeaweedFS, roll the table back and set rest.managedLocations";
+
 pub(super) fn ask(
     catalog: &RestCatalog,
     name: &TableName,
@@ -96,7 +99,7 @@ fn commits(catalog: &RestCatalog, name: &TableName) -> Result<Ability, Failure> 
         && let Some(location) = loaded["metadata-location"].as_str()
         && metadata(&catalog.files, location)?.uuid().to_string() != uuid
     {
-        return Ok(Ability::Missing("it gives the table another uuid than its metadata file has".to_owned()));
+        return Ok(Ability::Missing(OTHER_METADATA.to_owned()));
     }
     Ok(match impossible_commit(client, name, Effect::Probe) {
         Ok(Answer::Ok(_) | Answer::Conflict(_)) => Ability::Present,

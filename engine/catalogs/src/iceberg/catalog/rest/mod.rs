@@ -302,10 +302,9 @@ impl Catalog for RestCatalog {
         let path = ["namespaces", &commit.name.database, "tables", &commit.name.table];
         match self.client.post(&path, &commit.request, Effect::Changes)? {
             Answer::Ok(_) => Ok(true),
-            Answer::Conflict(_) if self.has_other_account(commit)? => Err(self.client.refused(
-                "it keeps other metadata for a registered table than the table's file has, so it cannot commit to it; \
-                tables in it cannot be followed or synced",
-            )),
+            Answer::Conflict(_) if self.has_other_account(commit)? => {
+                Err(self.client.refused(abilities::OTHER_METADATA))
+            }
             // The caller loads the table next. If nobody else has committed, this is the only clue.
             Answer::NotFound(why) | Answer::Conflict(why) => Err(Failure::unknown(self.client.unavailable(&why))),
         }
