@@ -3,35 +3,28 @@
 //! For example, Skein has copied `/hive/de` to `t_de` and `/hive/fr` to `t_fr`. It has also merged either those two folders or
 //! those two tables into `t_all`. A merge of `t_*` is refused, because an origin of `t_all` is also an origin of `t_de`.
 
+use std::collections::BTreeSet;
+
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::lifecycle::{LocationKey, Ownership};
 use skein_model::plan::{Plan, loaded_from};
 use skein_model::problem::Problem;
 
-use super::{NONE, collision, creator, guests, overlap};
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum OriginKind {
-    /// The source is stored there.
-    Own,
-    /// Skein has loaded the source from there.
-    Loaded,
-    /// The same, and a person has stated that the source shares no row with the merge's other sources.
-    Disjoint,
-}
+use super::{DISJOINT, NONE, collision, creator, guests, overlap};
 
 /// A location whose rows one source of the merge may have.
 #[derive(Debug)]
 struct Origin {
     dataset: TableName,
     location: String,
-    kind: OriginKind,
+    /// Whether Skein has loaded the source from there. Otherwise the source is stored there.
+    is_loaded: bool,
 }
 
 impl Origin {
     fn describe(&self) -> String {
-        let how = if self.kind == OriginKind::Own { "is stored in" } else { "was loaded from" };
+        let how = if self.is_loaded { "was loaded from" } else { "is stored in" };
         format!("{} {how} {}", self.dataset, self.location)
     }
 }
@@ -41,6 +34,8 @@ impl Origin {
 pub struct MergedOrigins<'a> {
     plan: &'a Plan,
     origins: Vec<Origin>,
+    /// The statements that a person has set to `true`, each with its source.
+    stated: BTreeSet<(TableName, String)>,
 }
 
 impl<'a> MergedOrigins<'a> {
@@ -50,20 +45,23 @@ impl<'a> MergedOrigins<'a> {
         let mut origins = Vec::new();
         for source in &plan.merged {
             let location = source.location.clone();
-            origins.push(Origin { dataset: source.dataset.clone(), location, kind: OriginKind::Own });
+            origins.push(Origin { dataset: source.dataset.clone(), location, is_loaded: false });
         }
-        Self { plan, origins }
+        Self { plan, origins, stated: BTreeSet::new() }
     }
 
     /// Adds the loads that the source `dataset` has recorded in its properties.
     pub fn add_loads(&mut self, dataset: &TableName, table: &Ownership) {
-        let is_stated = table.properties.get(&self.statement()).is_some_and(|value| value == "true");
-        let kind = if is_stated { OriginKind::Disjoint } else { OriginKind::Loaded };
+        for (name, value) in &table.properties {
+            if name.starts_with(DISJOINT) && value == "true" {
+                self.stated.insert((dataset.clone(), name.clone()));
+            }
+        }
         for load in creator(table).into_iter().chain(guests(table, &[])) {
             let recorded = table.properties.get(&loaded_from::property(load));
             let Some(recorded) = recorded.filter(|recorded| *recorded != NONE) else { continue };
             for location in loaded_from::split(recorded).1 {
-                self.origins.push(Origin { dataset: dataset.clone(), location: location.to_owned(), kind });
+                self.origins.push(Origin { dataset: dataset.clone(), location: location.to_owned(), is_loaded: true });
             }
         }
     }
@@ -79,26 +77,36 @@ impl<'a> MergedOrigins<'a> {
         for origin in &self.origins {
             enclosing.retain(|outer| overlap(&outer.location, &origin.location));
             for outer in enclosing.iter().filter(|outer| outer.dataset != origin.dataset) {
-                if outer.kind == OriginKind::Loaded {
-                    return Err(self.shared_rows(outer, origin));
-                }
-                if origin.kind == OriginKind::Loaded {
-                    return Err(self.shared_rows(origin, outer));
-                }
+                self.require_statement(outer, origin)?;
+                self.require_statement(origin, outer)?;
             }
             enclosing.push(origin);
         }
         Ok(())
     }
 
-    /// The property of a source that lets it into this merge, and into no other.
-    fn statement(&self) -> String {
-        let merge = format!("{}\0{}", self.plan.policy, self.plan.target.name);
-        format!("skein.disjoint.{}", Hash256::of(merge.as_bytes()).short())
+    fn require_statement(&self, origin: &Origin, other: &Origin) -> Result<(), Problem> {
+        if !origin.is_loaded {
+            return Ok(());
+        }
+        let statement = self.statement(origin, other);
+        if self.stated.contains(&(origin.dataset.clone(), statement.clone())) {
+            return Ok(());
+        }
+        Err(self.shared_rows(origin, other, &statement))
+    }
+
+    /// The property by which a person states that an overlap doubles no row. Its name stands for this merge and these two origins,
+    /// so it does not extend to a later load, or to the table that was copied. All copies of one table need the same property.
+    fn statement(&self, one: &Origin, other: &Origin) -> String {
+        let mut origins = [one, other].map(|origin| format!("{}\0{}\0", origin.location, origin.is_loaded));
+        origins.sort();
+        let overlap = format!("{}\0{}\0{}", self.plan.policy, self.plan.target.name, origins.concat());
+        format!("{DISJOINT}{}", Hash256::of(overlap.as_bytes()).short())
     }
 
     /// The refusal says "may": two loads can have different filters, and a large merge records only the folder above its sources.
-    fn shared_rows(&self, loaded: &Origin, other: &Origin) -> Problem {
+    fn shared_rows(&self, loaded: &Origin, other: &Origin, statement: &str) -> Problem {
         let why = format!(
             "two of its sources may have the same rows, which the merge would then have twice: {}, and {}",
             loaded.describe(),
@@ -109,14 +117,14 @@ impl<'a> MergedOrigins<'a> {
         } else {
             "leave one of the two out"
         };
-        let tables = match other.kind {
-            OriginKind::Loaded => format!("{} and of {}", loaded.dataset, other.dataset),
-            OriginKind::Own | OriginKind::Disjoint => loaded.dataset.to_string(),
+        let tables = if other.is_loaded {
+            format!("{} and of {}", loaded.dataset, other.dataset)
+        } else {
+            loaded.dataset.to_string()
         };
         let next = format!(
-            "{leave_out}, with the policy's source.exclude. If the sources share no row, set the property {} of {tables} to \
-             `true`, then retry",
-            self.statement()
+            "{leave_out}, with the policy's source.exclude. If the two share no row, set the property {statement} of {tables} to \
+             `true`, then retry"
         );
         collision(self.plan, why, next)
     }

@@ -37,6 +37,8 @@ pub use merged::MergedOrigins;
 const EARLIER_LOADS: &str = "skein.loaded-from.earlier";
 /// The value by which a person says that a load has no rows in common with any other.
 const NONE: &str = "none";
+/// The prefix of the properties by which a person says so of two particular loads.
+const DISJOINT: &str = "skein.disjoint.";
 
 /// The property that a commit of `plan` sets, unless the table has it already.
 #[must_use]
@@ -200,7 +202,7 @@ pub fn check_known_load(plan: &Plan, other: &TableIndex, table: &Ownership) -> R
 fn disjoint_property(one: &Plan, other: &Plan) -> String {
     let mut loads = [one, other].map(|plan| format!("{}\0{}\0", plan.policy, filters_of(plan).join("\0")));
     loads.sort();
-    format!("skein.disjoint.{}", Hash256::of(loads.concat().as_bytes()).short())
+    format!("{DISJOINT}{}", Hash256::of(loads.concat().as_bytes()).short())
 }
 
 fn filters_of(plan: &Plan) -> Vec<&str> {
