@@ -30,15 +30,14 @@ pub(super) fn act(client: &Client, action: Action, rows: &[MigrationRow]) -> Res
     Ok(answer)
 }
 
-/// The sources of a migration that the policy selects. Its row names only the first source of a merge.
-pub(super) fn selected_sources(client: &Client, policy: &Policy, row: &MigrationRow) -> Result<Vec<TableName>> {
+/// The sources of a migration. Its row names only the first source of a merge.
+pub(super) fn sources_of(client: &Client, row: &MigrationRow) -> Result<Vec<TableName>> {
     let mut sources = vec![row.dataset.clone()];
     // A round that has stopped before its plan leaves the row without a strategy.
     if row.strategy.as_deref().is_none_or(|strategy| strategy == "merge") {
         let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
         sources.extend(detail.merged.into_iter().filter(|source| *source != row.dataset));
     }
-    sources.retain(|source| policy.spec.source.selects(source));
     Ok(sources)
 }
 
@@ -50,11 +49,21 @@ pub(super) fn check_sources(
     policy: &Policy,
     document: &str,
 ) -> Result<()> {
-    let planned = plan_afresh(connections, document)?;
     let mut missing = BTreeSet::new();
     for row in rows {
-        missing.extend(selected_sources(client, policy, row)?.iter().map(TableName::to_string));
+        let (selected, others): (Vec<_>, Vec<_>) =
+            sources_of(client, row)?.into_iter().partition(|source| policy.spec.source.selects(source));
+        if !others.is_empty() {
+            bail!(
+                "nothing was rolled back, because {} also has the rows of {}, which this command does not select\n\
+                 next: select all of its sources, or publish a table of another name with a new --state folder",
+                row.target,
+                output::some_of(&Vec::from_iter(others.iter().map(TableName::to_string)))
+            );
+        }
+        missing.extend(selected.iter().map(TableName::to_string));
     }
+    let planned = plan_afresh(connections, document)?;
     let mut problems = Vec::new();
     for one in &planned {
         match &one.planned {

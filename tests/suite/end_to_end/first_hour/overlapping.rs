@@ -285,9 +285,11 @@ fn copies_of_one_table_are_merged_once_each_is_stated_to_share_no_row() {
         policy(name, include, &format!("approval: {{ required: false }}\n{more}"))
             .replace("target: { connection: lake", &format!("target: {{ connection: lake, name: b.{name}"))
     };
-    cli.apply(&into("low", "a.t", "filter: id < 5"));
-    cli.apply(&into("high", "a.t", "filter: id >= 5"));
-    cli.apply(&into("all", "b.*", "strategy: merge").replace("connection: legacy", "connection: lake"));
+    let within_lake = |name: &str, include: &str, more: &str| into(name, include, more).replace("legacy", "lake");
+    cli.apply(&policy("whole", "a.t", "approval: { required: false }"));
+    cli.apply(&within_lake("low", "a.t", "filter: id < 5"));
+    cli.apply(&within_lake("high", "a.t", "filter: id >= 5"));
+    cli.apply(&within_lake("all", "b.*", "strategy: merge"));
     for table in ["b.low", "b.high"] {
         let refusal = cli.run(&["wait", "--policy", "all"]).ended_with(3);
         let said = format!("{}{}", refusal.stdout, refusal.stderr);
@@ -297,6 +299,13 @@ fn copies_of_one_table_are_merged_once_each_is_stated_to_share_no_row() {
         cli.run(&["retry", "--policy", "all", "--yes"]).ended_with(0);
     }
     cli.run(&["wait", "--policy", "all"]).ended_with(0);
+    assert_eq!(world.tables()["b.all"]["rows"], 10);
+
+    // The statements are not about the table that the two were copied from.
+    cli.apply(&within_lake("all", "*.*", "strategy: merge"));
+    cli.run(&["sync", "--policy", "all", "--wait"]).ended_with(3);
+    let stopped = cli.run(&["wait", "--policy", "all"]).ended_with(3);
+    assert!(format!("{stopped:?}").contains("TARGET_COLLISION"), "{stopped:?}");
     assert_eq!(world.tables()["b.all"]["rows"], 10);
 }
 
@@ -319,5 +328,8 @@ fn a_command_finds_an_earlier_merge_by_any_of_its_sources() {
     run("rm -r legacy/warehouse/a.db/it", 0);
     let refused = merge("--anew", "all", 1);
     assert!(refused.contains("nothing was rolled back, because the source of a.it is gone"), "{refused}");
-    assert!(merge("--anew --include a.de,a.fr", "all", 0).contains("6 rows"));
+    for sources in ["a.de,a.fr", "a.fr"] {
+        let refused = merge(&format!("--anew --include {sources}"), "all", 1);
+        assert!(refused.contains("a.it, which this command does not select"), "{refused}");
+    }
 }

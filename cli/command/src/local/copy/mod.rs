@@ -398,9 +398,10 @@ pub(super) fn selected(client: &Client, policy: &Policy) -> Result<Vec<Migration
 }
 
 fn with_selected_source(client: &Client, policy: &Policy, rows: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
+    let is_selected = |source: &TableName| policy.spec.source.selects(source);
     let mut selected = Vec::new();
     for row in rows {
-        if policy.spec.source.selects(&row.dataset) || !anew::selected_sources(client, policy, &row)?.is_empty() {
+        if is_selected(&row.dataset) || anew::sources_of(client, &row)?.iter().any(is_selected) {
             selected.push(row);
         }
     }
