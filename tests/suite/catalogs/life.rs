@@ -45,7 +45,7 @@ pub(crate) fn a_table_lives_from_its_copy_to_its_handover(place: &Place, lacks: 
     } else {
         let refusal = cli.run(&["cutover", "--policy", "music", "--yes"]).ended_with(1);
         let said = refusal.stdout + &refusal.stderr;
-        assert!(said.contains("uuid"), "it is refused before the writers stop: {said}");
+        assert!(said.contains("other metadata"), "it is refused before the writers stop: {said}");
     }
     place.assert_agrees(&COMPARED);
     let log = node.log();
