@@ -9,8 +9,8 @@ import { basename, join } from 'node:path';
 import { until } from './until.js';
 
 const PROGRAM = process.env.SKEIN_TEST_NODE;
-/** Batches that a node runs at once: what the store keeps waiting takes some of them. */
-const SLOTS = 4;
+/** Jobs that a node runs at once. The tables of `royalties` and `masters` block four, and one node may own them all. */
+const SLOTS = 5;
 
 /** An answer of the API that is an error. */
 export class Refused extends Error {

@@ -110,7 +110,7 @@ export const groups = [
     // Their catalog is locked in the end: some are about to be published, the others about to be taken back.
     database: 'royalties',
     last: true,
-    tables: 4,
+    tables: 2,
     name: numbered('statement'),
     async bring(site) {
       await site.apply('royalties', 'team-finance', 'royalties', { target: 'vault', run: { attempts: 100 } }, { tier: 'gold' });
@@ -131,7 +131,7 @@ export const groups = [
     // lists the others.
     database: 'masters',
     last: true,
-    tables: 4,
+    tables: 2,
     cold: true,
     name: numbered('recording'),
     async bring(site, tables) {
