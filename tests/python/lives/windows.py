@@ -21,7 +21,7 @@ def draw_first_window(random: Random) -> Window:
 def rows_across_border(life: Life, table: str) -> Rows:
     """Rows that would replace or repeat rows inside the window, if a rule could see them."""
     random = life.window_random
-    inside = [file.rows[0] for file in life.source.files if file.table == table]
+    inside = [file.rows[0] for file in life.source.files if file.table == table and file.rows]
     repeated = random.sample(inside, min(2, len(inside)))
     rows = life.source.draw_rows(random) + [life.source.plain_row() | {"id": row["id"]} for row in repeated]
     # A checksum decides between equal rows of one key, and the model has none.
