@@ -13,7 +13,7 @@ export async function findsBottleneck(viewer) {
     // On an idle machine, the stalled source, the locked catalog and the approvals each explain a third of the slots.
     await viewer.sees(/^(Waiting for the (source cold|catalog of vault)|\d+ tables wait for (approval|connection)).*;/);
     await viewer.page.getByText('Where the time went').click();
-    await viewer.seesRow('Time of 12 slots', /^source cold \d+ %/);
+    await viewer.seesRow('Time of 15 slots', /^source cold \d+ %/);
     await viewer.seesRow('Tables that wait now', /approv/i);
   });
   // Only the source holds up this policy, whatever the machine's load.
