@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use skein_model::hash::Hash256;
-use skein_model::ids::TableName;
+use skein_model::ids::{MigrationId, TableName};
 use skein_model::lifecycle::{LocationKey, Ownership};
 use skein_model::plan::{Plan, loaded_from};
 use skein_model::problem::Problem;
@@ -20,9 +20,16 @@ struct Origin {
     location: String,
     /// Whether Skein has loaded the source from there. Otherwise the source is stored there.
     is_loaded: bool,
+    /// The load, unless it is the one that created the source.
+    later_load: Option<MigrationId>,
 }
 
 impl Origin {
+    fn key(&self) -> String {
+        let load = self.later_load.map(|load| load.to_string()).unwrap_or_default();
+        format!("{}\0{}\0{load}", self.location, self.is_loaded)
+    }
+
     fn describe(&self) -> String {
         let how = if self.is_loaded { "was loaded from" } else { "is stored in" };
         format!("{} {how} {}", self.dataset, self.location)
@@ -45,7 +52,7 @@ impl<'a> MergedOrigins<'a> {
         let mut origins = Vec::new();
         for source in &plan.merged {
             let location = source.location.clone();
-            origins.push(Origin { dataset: source.dataset.clone(), location, is_loaded: false });
+            origins.push(Origin { dataset: source.dataset.clone(), location, is_loaded: false, later_load: None });
         }
         Self { plan, origins, stated: BTreeSet::new() }
     }
@@ -60,8 +67,10 @@ impl<'a> MergedOrigins<'a> {
         for load in creator(table).into_iter().chain(guests(table, &[])) {
             let recorded = table.properties.get(&loaded_from::property(load));
             let Some(recorded) = recorded.filter(|recorded| *recorded != NONE) else { continue };
+            let later_load = if creator(table) == Some(load) { None } else { Some(load) };
             for location in loaded_from::split(recorded).1 {
-                self.origins.push(Origin { dataset: dataset.clone(), location: location.to_owned(), is_loaded: true });
+                let location = location.to_owned();
+                self.origins.push(Origin { dataset: dataset.clone(), location, is_loaded: true, later_load });
             }
         }
     }
@@ -99,7 +108,7 @@ impl<'a> MergedOrigins<'a> {
     /// The property by which a person states that an overlap doubles no row. Its name stands for this merge and these two origins,
     /// so it does not extend to a later load, or to the table that was copied. All copies of one table need the same property.
     fn statement(&self, one: &Origin, other: &Origin) -> String {
-        let mut origins = [one, other].map(|origin| format!("{}\0{}\0", origin.location, origin.is_loaded));
+        let mut origins = [one, other].map(Origin::key);
         origins.sort();
         let overlap = format!("{}\0{}\0{}", self.plan.policy, self.plan.target.name, origins.concat());
         format!("{DISJOINT}{}", Hash256::of(overlap.as_bytes()).short())
@@ -127,5 +136,46 @@ impl<'a> MergedOrigins<'a> {
              `true`, then retry"
         );
         collision(self.plan, why, next)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_model::plan::change::marker_property;
+
+    use super::*;
+    use crate::lifecycle::fixture;
+
+    fn load(name: &str) -> MigrationId {
+        fixture::migration().in_ledger(&Hash256::of(name.as_bytes()))
+    }
+
+    fn copy_of_t(creator: MigrationId) -> Ownership {
+        let mut table = Ownership::default();
+        table.properties.insert("skein.migration".to_owned(), creator.to_string());
+        table.properties.insert(loaded_from::property(creator), "/hive/t".to_owned());
+        table
+    }
+
+    #[test]
+    fn a_statement_does_not_extend_to_a_later_load_of_the_same_location() {
+        let plan = fixture::plan(None);
+        let check = |low: &Ownership, high: &Ownership| {
+            let mut origins = MergedOrigins::of(&plan);
+            origins.add_loads(&TableName::new("b", "low"), low);
+            origins.add_loads(&TableName::new("b", "high"), high);
+            origins.check()
+        };
+        let mut low = copy_of_t(load("low"));
+        let mut high = copy_of_t(load("high"));
+        let advice = check(&low, &high).unwrap_err().next;
+        let statement = advice.split(' ').find(|word| word.starts_with(DISJOINT)).unwrap();
+        low.properties.insert(statement.to_owned(), "true".to_owned());
+        high.properties.insert(statement.to_owned(), "true".to_owned());
+        assert_eq!(check(&low, &high), Ok(()));
+
+        low.properties.insert(marker_property(load("later")), "1".to_owned());
+        low.properties.insert(loaded_from::property(load("later")), "/hive/t".to_owned());
+        assert!(check(&low, &high).is_err());
     }
 }
