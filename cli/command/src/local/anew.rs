@@ -80,7 +80,8 @@ pub(super) fn check_sources(
     if !missing.is_empty() {
         problems.retain(|(name, _)| missing.contains(name));
         bail!(
-            "nothing was rolled back, because the source of {} is gone or refused\n{}next: mend that, or select the other tables with --include",
+            "nothing was rolled back, because the source of {} is gone or refused\n{}next: mend that, or select the other tables with --include. \
+             To publish a merge without that source, give it another name and a new --state folder",
             output::some_of(&Vec::from_iter(missing)),
             output::by_cause("refused", problems)
         );
