@@ -48,9 +48,9 @@ impl Worker {
                 Entry::Replanned { fence: self.context.fence, batch: Some((batch, self.attempt)), why }
             }
             Err(BatchError::Failed(failure)) if outcome::is_of_the_fleet(&failure) => {
-                self.close(Entry::BatchReturned { fence: self.context.fence, batch, attempt: self.attempt }).await?;
-                return Ok(End::Later(failure.problem));
+                return self.postpone(batch, failure.problem).await;
             }
+            Err(BatchError::Later(problem)) => return self.postpone(batch, problem).await,
             Err(BatchError::Failed(Failure { problem, class: Class::Permanent, .. })) if self.may_meet_damage() => {
                 let why = format!("{}: {}", problem.what, problem.why);
                 Entry::Replanned { fence: self.context.fence, batch: Some((batch, self.attempt)), why }
@@ -63,6 +63,11 @@ impl Worker {
             _ => stats.batches_ended += 1,
         });
         self.close(entry).await
+    }
+
+    async fn postpone(&self, batch: BatchId, problem: Problem) -> Result<End, JobError> {
+        self.close(Entry::BatchReturned { fence: self.context.fence, batch, attempt: self.attempt }).await?;
+        Ok(End::Later(problem))
     }
 
     /// Whether this is the first run of a verification of a table that existed before. Its batches can read the table's files as
@@ -92,7 +97,7 @@ impl Worker {
                     BatchError::Failed(Failure::permanent(crate::lifecycle::inputs::unexpected_deferral()))
                 }
                 WorkError::Outdated(problem) => BatchError::Outdated(problem),
-                WorkError::Later(problem) => BatchError::Returned(problem.why),
+                WorkError::Later(problem) => BatchError::Later(problem),
                 WorkError::Superseded => BatchError::Returned("its run is over".to_owned()),
             })?;
         }
@@ -147,6 +152,8 @@ impl Worker {
 pub(super) enum BatchError {
     /// The other node did not take it.
     Returned(String),
+    /// It cannot begin yet. It is tried again after a back-off, and that counts as no failure.
+    Later(Problem),
     Outdated(Problem),
     Failed(Failure),
     Document(DocumentError),
