@@ -119,8 +119,7 @@ class PyIcebergTables:
     def load(self, entry: Entry):
         """The pyiceberg table of an entry."""
         stored = properties(self.file)
-        if stored is not None and stored["type"] == "rest":
-            # Through the file that the catalog names: SeaweedFS gives an account of its own of a registered table.
+        if stored is not None and "tests.open-by-file" in stored:
             return StaticTable.from_metadata(entry.metadata_location, stored)
         if entry.catalog not in self.catalogs:
             options = {"uri": f"sqlite:///{self.file}", "init_catalog_tables": "false"}

@@ -65,7 +65,8 @@ impl Store {
     /// The section of a target connection that names the REST catalog over it.
     #[must_use]
     pub fn rest(&self) -> Value {
-        json!({ "uri": self.service.text("rest"), "warehouse": OWNED, "credential": self.credential() })
+        let uri = self.service.text("rest");
+        json!({ "uri": uri, "warehouse": OWNED, "credential": self.credential(), "managedLocations": true })
     }
 
     /// The target connection to its REST catalog.

@@ -484,12 +484,7 @@ impl TargetCatalog for PacedPlane {
         self.call(json!({ "call": "load", "target": name.to_string() }), move |parts| {
             let Some(metadata_location) = parts.points_at(&name)? else { return Ok(None) };
             let (metadata, _) = parts.metadata(&metadata_location)?;
-            Ok(Some(LoadedTable {
-                uuid: metadata.uuid,
-                metadata_location,
-                tombstone: metadata.tombstone,
-                placement: None,
-            }))
+            Ok(Some(LoadedTable { tombstone: metadata.tombstone, ..LoadedTable::at(metadata.uuid, metadata_location) }))
         })
         .await
     }
@@ -509,6 +504,7 @@ impl TargetCatalog for PacedPlane {
             last_field_id: 1,
             marker: None,
             ownership: Default::default(),
+            is_misreported: false,
         }))
     }
 

@@ -328,7 +328,7 @@ impl Model<'_> {
         let migration = self.state.migration(id)?;
         let table = &migration.intent.as_ref()?.table;
         let metadata_location = if ours { table.metadata_location.clone() } else { "another".to_owned() };
-        let found = LoadedTable { uuid: table.uuid, metadata_location, tombstone: false, placement: None };
+        let found = LoadedTable::at(table.uuid, metadata_location);
         match publish_verdict(table, migration.tombstone.as_deref(), &migration.target, Some(&found)) {
             PublishVerdict::Committed => {
                 Some(Entry::Committed { fence, metadata_location: table.metadata_location.clone() })

@@ -15,22 +15,19 @@ const COMPARED: [&str; 3] = ["--add", "description=''", "--distinct"];
 /// A tombstone stands longer than anything late takes.
 const TOMBSTONE_SECONDS: u64 = 2;
 
-/// `lacks` are the steps of the check that warn: `commit`, `tag`, `format3`.
+/// `lacks` are the steps of the check that warn: `tag`, `format3`.
 pub(crate) fn a_table_lives_from_its_copy_to_its_handover(place: &Place, lacks: &[&str]) {
     let lake = Some(place.connection());
     let options = Options { lake, tombstone_seconds: Some(TOMBSTONE_SECONDS), ..Options::default() };
     let node = place.world.start_with(&options);
     let cli = &node.cli;
     let table = format!("{}.t", place.database);
-    let takes_commits = !lacks.contains(&"commit");
     check_and_plan(place, cli, lacks);
 
     cli.apply(&policy("music", &table, RULES));
     cli.expect(&table, "committed", "");
-    if takes_commits {
-        add_day(place, 3);
-        cli.run(&["sync", &table, "--wait"]).ended_with(0);
-    }
+    add_day(place, 3);
+    cli.run(&["sync", &table, "--wait"]).ended_with(0);
     cli.run(&["verify", &table]).ended_with(0);
     copy_by_address(place, &table);
     place.assert_agrees(&COMPARED);
@@ -40,18 +37,38 @@ pub(crate) fn a_table_lives_from_its_copy_to_its_handover(place: &Place, lacks: 
     cli.act("retry", &table);
     cli.expect(&table, "committed", "");
 
-    if takes_commits {
-        hand_over(place, cli);
-    } else {
-        let refusal = cli.run(&["cutover", "--policy", "music", "--yes"]).ended_with(1);
-        let said = refusal.stdout + &refusal.stderr;
-        assert!(said.contains("other metadata"), "it is refused before the writers stop: {said}");
-    }
+    hand_over(place, cli);
     place.assert_agrees(&COMPARED);
     let log = node.log();
     for secret in place.secrets() {
         assert!(!log.contains(&secret), "a secret is in the log");
     }
+    node.stop();
+}
+
+#[test]
+fn a_table_that_seaweedfs_shows_empty_is_paused_until_the_catalog_creates_it() {
+    let mut place = Place::placing_rest_on_s3();
+    let table = format!("{}.t", place.database);
+    let start = |place: &mut Place, managed_locations| {
+        place.target.rest.as_mut().expect("it is a REST catalog").managed_locations = managed_locations;
+        let lake = Some(place.connection());
+        place.world.start_with(&Options { lake, tombstone_seconds: Some(TOMBSTONE_SECONDS), ..Options::default() })
+    };
+    let node = start(&mut place, false);
+    check_and_plan(&place, &node.cli, &["commit", "tag"]);
+    node.cli.apply(&policy("music", &table, RULES));
+    node.cli.expect(&table, "paused", "DIFFERENCE");
+    let shown = node.cli.run(&["show", &table]).stdout;
+    assert!(shown.contains("rest.managedLocations"), "{shown}");
+    node.cli.act("cancel", &table);
+    node.cli.expect(&table, "cancelled", "");
+    node.stop();
+
+    let node = start(&mut place, true);
+    node.cli.act("retry", &table);
+    node.cli.expect(&table, "committed", "");
+    place.assert_agrees(&COMPARED);
     node.stop();
 }
 
@@ -131,5 +148,5 @@ lives! {
     glue_on_s3: [],
     ministack_on_disk: [],
     java_rest_on_disk: [],
-    rest_on_s3: ["commit", "tag"],
+    placing_rest_on_s3: [],
 }

@@ -164,7 +164,16 @@ impl Place {
         Self::empty().on_s3().postgres()
     }
 
+    /// SeaweedFS's catalog with tables that Skein registers. It misreports those, so the readers open their metadata files.
     pub(crate) fn rest_on_s3() -> Self {
+        let mut place = Self::placing_rest_on_s3();
+        place.target.rest.as_mut().expect("it is a REST catalog").managed_locations = false;
+        place.properties.insert("tests.open-by-file".to_owned(), "true".to_owned());
+        place
+    }
+
+    /// SeaweedFS's catalog as the manual configures it.
+    pub(crate) fn placing_rest_on_s3() -> Self {
         // A table bucket of this catalog has its databases at the top.
         let mut place = Self::empty().on_s3();
         let Connection::Iceberg(target) = serde_json::from_value(STORE.lake()).expect("it is a connection") else {
@@ -176,7 +185,7 @@ impl Place {
         place
     }
 
-    /// The same, but the node has no key of the store: the catalog gives out one for each table.
+    /// Like `rest_on_s3`, but the node has no key of the store: the catalog gives out one for each table.
     pub(crate) fn vended_rest_on_s3() -> Self {
         let mut place = Self::rest_on_s3();
         // If the catalog named no endpoint, the client would call Amazon. The closed proxy keeps it on this machine.

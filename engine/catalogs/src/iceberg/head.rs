@@ -30,7 +30,24 @@ struct Head {
     partition_specs: Vec<IgnoredAny>,
 }
 
+/// What a REST catalog's response tells readers about a table.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Reported {
+    pub(crate) uuid: Uuid,
+    pub(crate) snapshot: Option<i64>,
+}
+
 impl Head {
+    /// Whether readers of the response see another table. The same snapshot has the same rows under any uuid, but tables without
+    /// a snapshot can only be told apart by their uuids.
+    fn contradicts(&self, reported: Reported) -> bool {
+        let present = |snapshot: Option<i64>| snapshot.filter(|id| *id != -1);
+        match (present(self.current_snapshot_id), present(reported.snapshot)) {
+            (None, None) => self.table_uuid.is_some_and(|uuid| uuid != reported.uuid),
+            (in_file, in_response) => in_file != in_response,
+        }
+    }
+
     /// An empty table whose columns or partitions another writer has changed is no longer a reservation.
     fn placement(&self, uuid: Uuid) -> Option<Placement> {
         match placed::placement(uuid, &self.properties, &self.heads())? {
@@ -53,6 +70,15 @@ impl Head {
 /// # Errors
 /// When the file is there and cannot be read.
 pub fn load(files: &Files, metadata_location: String) -> Result<LoadedTable, Failure> {
+    load_reported(files, metadata_location, None)
+}
+
+/// Like [`load`], and compares the file with what the catalog has `reported` of it.
+pub(crate) fn load_reported(
+    files: &Files,
+    metadata_location: String,
+    reported: Option<Reported>,
+) -> Result<LoadedTable, Failure> {
     let head = match table_place(&metadata_location) {
         Ok(place) => match files.read_metadata(&place) {
             Ok(bytes) => super::metadata::file::parse::<Head>(&bytes).ok(),
@@ -69,9 +95,10 @@ pub fn load(files: &Files, metadata_location: String) -> Result<LoadedTable, Fai
     let uuid = head.as_ref().and_then(|head| head.table_uuid).unwrap_or(Uuid::nil());
     let placement = head.as_ref().and_then(|head| head.placement(uuid));
     let uuid = placed::known_uuid(uuid, head.as_ref().and_then(|head| head.properties.get(placed::STAGED)));
+    let is_misreported = head.as_ref().zip(reported).is_some_and(|(head, reported)| head.contradicts(reported));
     let tombstone = matches!(placement, Some(Placement::Reserved(_)))
         || head.is_some_and(|head| head.properties.get(TOMBSTONE_PROPERTY).is_some_and(|mark| mark == "true"));
-    Ok(LoadedTable { uuid, metadata_location, tombstone, placement })
+    Ok(LoadedTable { uuid, metadata_location, tombstone, placement, is_misreported })
 }
 
 #[cfg(test)]
@@ -80,6 +107,25 @@ mod tests {
     use skein_model::hash::Hash256;
 
     use super::*;
+
+    #[test]
+    fn a_response_contradicts_a_file_by_its_snapshot_or_else_by_its_uuid() {
+        let (same, other) = (Uuid::nil(), Uuid::max());
+        for (in_file, uuid, snapshot, expected) in [
+            (Some(7), same, Some(7), false),
+            (Some(7), other, Some(7), false),
+            (Some(7), same, Some(6), true),
+            (Some(7), other, None, true),
+            (None, same, Some(7), true),
+            (Some(-1), same, None, false),
+            (None, same, Some(-1), false),
+            (None, other, None, true),
+        ] {
+            let head: Head =
+                serde_json::from_value(json!({"table-uuid": same, "current-snapshot-id": in_file})).unwrap();
+            assert_eq!(head.contradicts(Reported { uuid, snapshot }), expected, "{in_file:?} {uuid} {snapshot:?}");
+        }
+    }
 
     #[test]
     fn a_reservation_ends_when_another_writer_changes_its_columns() {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use skein_decisions::lifecycle::first::{self, Readiness};
 use skein_decisions::lifecycle::{SourceTables, guest};
+use skein_decisions::machine::misreported::Misreported;
 use skein_ledger::entry::RulesApproval;
 use skein_model::connection::Connection;
 use skein_model::data_plane::{Class, Failure, InspectRequest};
@@ -139,8 +140,12 @@ async fn comparison(
     skein_planner::check_target_name(&dataset, &target)
         .and_then(|()| core.check_table(&policy.metadata.owner, connection, &target))
         .map_err(Failure::permanent)?;
-    if core.act(|plane| plane.load(connection.clone(), target.clone())).await?.is_none_or(|table| table.tombstone) {
-        return Ok(skein_planner::comparison::missing(&dataset, &target));
+    match core.act(|plane| plane.load(connection.clone(), target.clone())).await?.filter(|table| !table.tombstone) {
+        None => return Ok(skein_planner::comparison::missing(&dataset, &target)),
+        Some(table) if table.is_misreported => {
+            return Err(Failure::permanent(Misreported::Existing.problem(&target)).into());
+        }
+        Some(_) => {}
     }
     let table = match skein_planner::comparison::window_of_table(&policy, &dataset) {
         None => core.act(|plane| plane.inspect_alone(connection.clone(), target.clone())).await?,

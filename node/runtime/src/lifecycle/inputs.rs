@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use skein_decisions::lifecycle::{loads, staging};
+use skein_decisions::machine::misreported::Misreported;
 use skein_ledger::Migration;
 use skein_model::data_plane::{BatchResult, Class, Failure, FolderContents, InspectRequest, is_placed};
 use skein_model::hash::Hash256;
@@ -240,6 +241,9 @@ impl Subject {
         };
         for _ in 0..TARGET_READS {
             let Some(table) = core.act(|plane| plane.existing_table(request.clone())).await? else { break };
+            if table.head.is_misreported {
+                return Err(Failure::permanent(Misreported::Existing.problem(&self.target)).into());
+            }
             if mode == ChangeMode::Upsert && !is_preview {
                 let Some(rows) = inspect_rivals(core, connection, &self.target, &table).await? else { continue };
                 inspection.inputs.existing_rows = rows;

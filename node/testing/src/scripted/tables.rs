@@ -237,6 +237,7 @@ pub(super) fn load(inner: &Inner, name: &Name) -> Result<Option<LoadedTable>, Fa
         metadata_location: location.clone(),
         tombstone: table.tombstone,
         placement,
+        is_misreported: inner.misreports,
     }))
 }
 

@@ -111,6 +111,11 @@ impl World {
         self.lock().places_tables = true;
     }
 
+    /// Sets whether the catalog describes other tables to its readers than the metadata files do.
+    pub fn misreport_tables(&self, misreports: bool) {
+        self.lock().misreports = misreports;
+    }
+
     /// Changes a source, as somebody else would; whether that did anything.
     pub fn change(&self, table: &TableName, change: &Change) -> bool {
         let mut inner = self.lock();

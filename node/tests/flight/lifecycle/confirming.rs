@@ -1,4 +1,4 @@
-//! Other writers commit between Skein's commit and its next reading of the table.
+//! Readers do not find what Skein has committed: other writers commit right after it, or the catalog misreports the table.
 
 use ForeignCommit::{Append, Compact, Expire, Reset, Update};
 use skein_ledger::Phase;
@@ -88,4 +88,64 @@ fn a_marker_without_its_rows_is_no_publication_even_after_a_refused_cancellation
         assert_eq!(site.phase("a"), Phase::Paused);
         assert_eq!(site.look("a", |migration| migration.committed_at), None);
     });
+}
+
+#[test]
+fn a_table_that_its_catalog_misreports_is_neither_published_nor_loaded() {
+    simulate(async {
+        let site = ground(2).start(DAWN).await.unwrap();
+        site.world.misreport_tables(true);
+        site.apply(&policy("")).await;
+        site.until_at_rest().await;
+        assert_eq!(site.phase("a"), Phase::Paused);
+        assert_eq!(site.problem("a"), "DIFFERENCE");
+        assert_eq!(site.look("a", |migration| migration.committed_at), None);
+
+        site.act("cancel", "a").await;
+        site.until_phase("a", Phase::Cancelled).await;
+        site.world.misreport_tables(false);
+        site.act("retry", "a").await;
+        site.until_phase("a", Phase::Committed).await;
+        site.assert_whole("a");
+    });
+    simulate(async {
+        let ground = ground(2);
+        ground.world.add_existing(
+            &table("a"),
+            "00000000-0000-0000-0000-000000000001".parse().unwrap(),
+            &[vec![100]],
+            0,
+        );
+        ground.world.misreport_tables(true);
+        let site = ground.start(DAWN).await.unwrap();
+        site.apply(&policy("").replace("connection: lake", "connection: lake, ifExists: append")).await;
+        site.until_at_rest().await;
+        assert_eq!(site.problem("a"), "DIFFERENCE");
+        assert_eq!(site.world.calls(Call::Replace), 0);
+    });
+}
+
+/// An earlier release may have published such a table.
+#[test]
+fn a_published_table_that_its_catalog_misreports_is_paused_by_a_poll_a_sync_or_a_verification() {
+    for action in [None, Some("sync"), Some("verify")] {
+        simulate(async {
+            let site = if action.is_none() { followed(ground(2)).await } else { published_once().await };
+            site.world.misreport_tables(true);
+            if let Some(action) = action {
+                site.act(action, "a").await;
+            }
+            site.until_phase("a", Phase::Paused).await;
+            assert_eq!(site.problem("a"), "DIFFERENCE", "{action:?}");
+            site.act("rollback", "a").await;
+            site.until_phase("a", Phase::RolledBack).await;
+        });
+    }
+}
+
+async fn published_once() -> Site {
+    let site = ground(2).start(DAWN).await.unwrap();
+    site.apply(&policy("")).await;
+    site.until_committed().await;
+    site
 }

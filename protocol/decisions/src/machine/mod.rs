@@ -5,6 +5,7 @@
 //! where the record ends. Not here: doing anything (the node), which migration gets a slot (`schedule`).
 
 mod giving_up;
+pub mod misreported;
 pub mod outage;
 pub mod outcome;
 mod precondition;

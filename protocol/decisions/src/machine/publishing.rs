@@ -9,6 +9,8 @@ use skein_model::defects::{self, Defect};
 use skein_model::ids::{Run, TableName};
 use skein_model::problem::{Code, Problem};
 
+use super::misreported::Misreported;
+
 /// How long a registration can be under way that nobody waits for any more, milliseconds: the longest that a call to a catalog may
 /// take (two minutes, to a metastore), as long again for a catalog that goes on without its caller, and a minute for clocks that differ.
 pub const TOMBSTONE_MILLIS: u64 = tombstone_millis(120);
@@ -102,7 +104,7 @@ pub enum PublishVerdict {
         /// The tombstone's metadata file, if one stands there.
         replacing: Option<String>,
     },
-    /// Something else stands there; it stays.
+    /// Readers find something else under the name; it stays.
     Taken(Problem),
 }
 
@@ -116,6 +118,9 @@ pub fn publish_verdict(
     found: Option<&LoadedTable>,
 ) -> PublishVerdict {
     let Some(found) = found else { return PublishVerdict::Register { replacing: None } };
+    if found.uuid == intended.uuid && found.is_misreported {
+        return PublishVerdict::Taken(Misreported::Intended.problem(target));
+    }
     if found.uuid == intended.uuid && found.shows(&intended.metadata_location) {
         return PublishVerdict::Committed;
     }

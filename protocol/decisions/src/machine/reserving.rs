@@ -17,9 +17,12 @@ pub enum ReserveVerdict {
     Create,
     /// An earlier run has left an empty table that does not fit, with this metadata file.
     Drop(String),
+    /// The migration's own tombstone must keep the name for now.
+    Wait(Problem),
 }
 
-/// Judges the name of a new table before its first file is written.
+/// Judges the name of a new table before its first file is written. `earlier` is the migration's tombstone. It has the name if an
+/// earlier run registered its table, before `managedLocations` was set.
 ///
 /// # Errors
 /// When the name has a table that must stay.
@@ -27,10 +30,19 @@ pub fn reserve_verdict(
     wanted: &Reservation,
     name: &TableName,
     found: Option<&LoadedTable>,
+    earlier: Option<&Tombstone>,
+    now: u64,
 ) -> Result<ReserveVerdict, Failure> {
     let Some(found) = found else { return Ok(ReserveVerdict::Create) };
     let location = &found.metadata_location;
     let taken = |why: String, next| Problem::new(Code::TargetTaken, format!("target {name}"), why, next);
+    if let Some(tombstone) = earlier.filter(|tombstone| tombstone.placed && tombstone.location == *location) {
+        if tombstone.until <= now {
+            return Ok(ReserveVerdict::Drop(location.clone()));
+        }
+        let why = "an empty table keeps the name until no registration of the earlier run can arrive".to_owned();
+        return Ok(ReserveVerdict::Wait(taken(why, "nothing: it is retried after node.tombstoneSeconds")));
+    }
     match found.reservation().filter(|present| present.belongs_to(wanted.migration, wanted.created_at, wanted.run)) {
         Some(present) if present.shape == wanted.shape => Ok(ReserveVerdict::Ready),
         Some(_) => Ok(ReserveVerdict::Drop(location.clone())),
@@ -92,21 +104,30 @@ mod tests {
         let name = TableName::new("d", "t");
         let verdict = |present: Option<Reservation>| {
             let found = LoadedTable {
-                uuid: TableUuid(Uuid::max()),
-                metadata_location: "m".to_owned(),
                 tombstone: present.is_some(),
                 placement: present.map(Placement::Reserved),
+                ..LoadedTable::at(TableUuid(Uuid::max()), "m".to_owned())
             };
-            reserve_verdict(&wanted, &name, Some(&found)).map_err(|failure| failure.class)
+            reserve_verdict(&wanted, &name, Some(&found), None, 0).map_err(|failure| failure.class)
         };
         let earlier = Reservation { run: Run(1), ..wanted };
         let shape = Hash256::of(b"other");
-        assert_eq!(reserve_verdict(&wanted, &name, None), Ok(ReserveVerdict::Create));
+        assert_eq!(reserve_verdict(&wanted, &name, None, None, 0), Ok(ReserveVerdict::Create));
         assert_eq!(verdict(Some(earlier)), Ok(ReserveVerdict::Ready));
         assert_eq!(verdict(Some(Reservation { shape, ..earlier })), Ok(ReserveVerdict::Drop("m".to_owned())));
         assert_eq!(verdict(Some(Reservation { run: Run(3), shape, ..wanted })), Err(Class::Transient));
         assert_eq!(verdict(Some(Reservation { migration: MigrationId(Uuid::max()), ..wanted })), Err(Class::Transient));
         assert_eq!(verdict(Some(Reservation { created_at: 2, ..wanted })), Err(Class::Transient));
         assert_eq!(verdict(None), Err(Class::Permanent));
+
+        let uuid = TableUuid(Uuid::max());
+        let own = Tombstone { location: "own".to_owned(), uuid, placed: true, until: 10 };
+        let beside_tombstone = |location: &str, now| {
+            let found = LoadedTable { tombstone: true, ..LoadedTable::at(uuid, location.to_owned()) };
+            reserve_verdict(&wanted, &name, Some(&found), Some(&own), now).map_err(|failure| failure.class)
+        };
+        assert!(matches!(beside_tombstone("own", 9), Ok(ReserveVerdict::Wait(_))));
+        assert_eq!(beside_tombstone("own", 10), Ok(ReserveVerdict::Drop("own".to_owned())));
+        assert_eq!(beside_tombstone("another", 10), Err(Class::Transient));
     }
 }

@@ -396,16 +396,26 @@ pub struct LoadedTable {
     /// Present if its catalog placed it for Skein, until it gets a further snapshot or reference.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub placement: Option<Placement>,
+    /// Whether the catalog describes another table to its readers than the metadata file does. Only a REST catalog can, because
+    /// its readers take the metadata from its response.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_misreported: bool,
 }
 
 impl LoadedTable {
     const NO_METADATA: &str = "(none: ";
 
+    /// An ordinary table with this metadata file.
+    #[must_use]
+    pub fn at(uuid: TableUuid, metadata_location: String) -> Self {
+        Self { uuid, metadata_location, tombstone: false, placement: None, is_misreported: false }
+    }
+
     /// A catalog's entry that is no Iceberg table, but `what`.
     #[must_use]
     pub fn of_other_kind(what: &str) -> Self {
         let metadata_location = format!("{}it is {what})", Self::NO_METADATA);
-        Self { uuid: TableUuid(uuid::Uuid::nil()), metadata_location, tombstone: false, placement: None }
+        Self::at(TableUuid(uuid::Uuid::nil()), metadata_location)
     }
 
     /// Whether it has a metadata file.

@@ -47,6 +47,9 @@ pub struct TargetHead {
     /// Empty in a head that was stored with a plan or a record: only a fresh one can tell.
     #[serde(skip)]
     pub ownership: Ownership,
+    /// Whether the catalog describes another table to its readers. False in a stored head.
+    #[serde(skip)]
+    pub is_misreported: bool,
 }
 
 /// Signs that a table is no longer Skein's alone, which its [version](TargetVersion) does not show.
@@ -85,6 +88,7 @@ impl TargetHead {
             last_field_id: 0,
             marker: None,
             ownership: Ownership::default(),
+            is_misreported: false,
         }
     }
 

@@ -26,12 +26,6 @@ pub struct TableCommit<'a> {
 }
 
 impl TableCommit<'_> {
-    /// The table's uuid.
-    #[must_use]
-    pub fn uuid(&self) -> Uuid {
-        self.next.uuid()
-    }
-
     /// A property of the table.
     #[must_use]
     pub fn property(&self, name: &str) -> Option<&str> {

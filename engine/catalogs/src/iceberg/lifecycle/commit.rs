@@ -24,13 +24,11 @@ const SNAPSHOTS_KEPT: usize = 100;
 /// `STAGED_FILE_CHANGED` if it can never be sent; when the catalog refuses, or nobody knows whether it applied the commit.
 pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> Result<(), Failure> {
     let staged = &request.staged;
-    let Some(base) = catalog.load_from(&request.name, MetadataSource::Cache)?.map(|table| table.metadata_location)
-    else {
-        return Ok(());
-    };
+    let Some(table) = catalog.load_from(&request.name, MetadataSource::Cache)? else { return Ok(()) };
+    let base = table.metadata_location.clone();
     let bytes = read(&files.with_metadata_from(MetadataSource::Cache), &base)?;
     let head: Head = parse(&base, &bytes)?;
-    if !head.at(&base).accepts_commit_on(&staged.base) {
+    if !head.of(&table).accepts_commit_on(&staged.base) {
         return Ok(());
     }
     let metadata: TableMetadata = parse(&base, &bytes)?;

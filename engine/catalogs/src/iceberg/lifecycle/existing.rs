@@ -26,12 +26,10 @@ pub fn existing_table(
     warehouse: &str,
     request: &ExistingRequest,
 ) -> Result<Option<ExistingTable>, Failure> {
-    let Some(location) = super::ask_catalog(catalog, &request.name)?
-        .filter(|table| !table.tombstone)
-        .map(|table| table.metadata_location)
-    else {
+    let Some(loaded) = super::ask_catalog(catalog, &request.name)?.filter(|table| !table.tombstone) else {
         return Ok(None);
     };
+    let location = loaded.metadata_location.clone();
     let bytes = read(files, &location)?;
     let metadata = parse_for_reading(&location, &bytes)?;
     // The first format may lack fields of a head. Nothing is written to such a table.
@@ -41,7 +39,7 @@ pub fn existing_table(
         }
         head => head?,
     }
-    .at(&location);
+    .of(&loaded);
     let is_own = metadata.properties().get("skein.migration") == Some(&request.migration.to_string());
     let mut layout = if is_own && head.ownership.handed_over(None).is_some() {
         Err("this migration has published it and handed it over already".to_owned())

@@ -31,6 +31,11 @@ pub fn live_table(
     if !loaded.uuid.0.is_nil() {
         read_snapshot(files, &loaded.metadata_location, target, &mut table)?;
     }
+    if loaded.is_misreported {
+        table
+            .damaged
+            .push(format!("{}, for which the catalog gives its readers other metadata", loaded.metadata_location));
+    }
     // Its owners may have compacted it and expired this snapshot meanwhile.
     if (loaded.uuid.0.is_nil() || !table.damaged.is_empty())
         && super::ask_catalog(catalog, name)?.as_ref() != Some(&loaded)

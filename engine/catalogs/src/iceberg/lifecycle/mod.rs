@@ -17,8 +17,8 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::Value;
 use skein_engine_storage::files::{Files, MetadataSource};
-use skein_model::data_plane::Failure;
 use skein_model::data_plane::activity::Activity;
+use skein_model::data_plane::{Failure, LoadedTable};
 use skein_model::ids::TableName;
 use skein_model::lifecycle::{Ownership, TargetHead, TargetVersion};
 use uuid::Uuid;
@@ -57,16 +57,17 @@ struct Head {
 }
 
 impl Head {
-    fn at(&self, metadata_location: &str) -> TargetHead {
+    fn of(&self, table: &LoadedTable) -> TargetHead {
         let snapshot = self.current_snapshot_id.filter(|id| *id != -1);
         TargetHead {
             uuid: known_uuid(self.table_uuid, self.properties.get(STAGED)),
-            metadata_location: metadata_location.to_owned(),
+            metadata_location: table.metadata_location.clone(),
             version: TargetVersion { snapshot, schema: self.current_schema_id, spec: self.default_spec_id },
             sequence: self.last_sequence_number,
             last_field_id: self.last_column_id,
             marker: self.properties.get(MARKER).cloned(),
             ownership: self.ownership(),
+            is_misreported: table.is_misreported,
         }
     }
 
@@ -87,17 +88,13 @@ impl Head {
 /// # Errors
 /// When the catalog or the metadata file cannot be read. That says nothing about whose table it is.
 pub fn head(files: &Files, catalog: &dyn Catalog, name: &TableName) -> Result<Option<TargetHead>, Failure> {
-    let Some(location) = catalog.load_from(name, MetadataSource::Cache)?.map(|table| table.metadata_location) else {
-        return Ok(None);
-    };
-    Ok(Some(read_decoded(files, &location, |bytes| parse::<Head>(&location, bytes))?.at(&location)))
+    let Some(table) = catalog.load_from(name, MetadataSource::Cache)? else { return Ok(None) };
+    let location = &table.metadata_location;
+    Ok(Some(read_decoded(files, location, |bytes| parse::<Head>(location, bytes))?.of(&table)))
 }
 
 /// Loads a table within a call whose other waits count for the store.
-fn ask_catalog(
-    catalog: &dyn Catalog,
-    name: &TableName,
-) -> Result<Option<skein_model::data_plane::LoadedTable>, Failure> {
+fn ask_catalog(catalog: &dyn Catalog, name: &TableName) -> Result<Option<LoadedTable>, Failure> {
     let _asking = Activity::Catalog.begin();
     catalog.load(name)
 }

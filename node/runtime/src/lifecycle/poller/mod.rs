@@ -196,7 +196,9 @@ impl Poll {
             self.published.require_metadata(core, head).await?;
         }
         let is_target_known = head.is_some_and(|head| {
-            self.published.is_as_recorded(&head) && self.published.forgotten_handover(core, &head).is_none()
+            self.published.is_as_recorded(&head)
+                && !head.is_misreported
+                && self.published.forgotten_handover(core, &head).is_none()
         });
         if !is_target_known {
             core.require_lake(&self.published.connection).await?;

@@ -52,6 +52,7 @@ pub(in crate::scripted) fn head(inner: &Inner, name: &Name) -> Option<TargetHead
             refs: history.tags.clone(),
             has_commits: history.commit != Commit::Creation,
         },
+        is_misreported: inner.misreports,
     })
 }
 

@@ -17,6 +17,7 @@ use skein_model::plan::change::marker_property;
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::problem::{Code, Problem};
 
+use crate::machine::misreported::Misreported;
 use crate::machine::publishing::unreadable;
 
 pub(super) const ROLLED_BACK: &str = " rolled back";
@@ -135,6 +136,9 @@ pub fn rejects_verdict(
         RejectsVerdict::Taken(Problem::new(code, format!("table of rejects {name}"), why, next))
     };
     match found.uuid == PlannedRejects::uuid(migration) {
+        _ if found.shows(intended) && found.is_misreported => {
+            RejectsVerdict::Taken(Misreported::Intended.problem(name))
+        }
         _ if found.shows(intended) => RejectsVerdict::Published,
         true if has_commits => taken(
             Code::TargetModified,

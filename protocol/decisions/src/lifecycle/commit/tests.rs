@@ -71,7 +71,7 @@ fn a_run_in_an_existing_table_is_never_sent_after_its_own_mark_a_rollback_or_a_l
 fn a_new_table_of_rejects_replaces_only_a_tombstone_or_an_untouched_table_of_its_own() {
     let own = PlannedRejects::uuid(migration());
     let verdict = |uuid: TableUuid, location: &str, tombstone, has_commits| {
-        let found = LoadedTable { uuid, metadata_location: location.to_owned(), tombstone, placement: None };
+        let found = LoadedTable { tombstone, ..LoadedTable::at(uuid, location.to_owned()) };
         match rejects_verdict(migration(), &TableName::new("d", "r"), "new", Some(&found), has_commits) {
             RejectsVerdict::Taken(problem) => Err(problem.code),
             verdict => Ok(verdict),
@@ -82,6 +82,15 @@ fn a_new_table_of_rejects_replaces_only_a_tombstone_or_an_untouched_table_of_its
     assert_eq!(verdict(own, "old", false, true), Err(Code::TargetModified));
     assert_eq!(verdict(uuid(2), "old", true, false), Ok(RejectsVerdict::Register(Some("old".to_owned()))));
     assert_eq!(verdict(uuid(2), "old", false, false), Err(Code::TargetTaken));
+}
+
+#[test]
+fn a_table_of_rejects_that_its_catalog_misreports_is_not_published() {
+    let own = LoadedTable::at(PlannedRejects::uuid(migration()), "new".to_owned());
+    let found = LoadedTable { is_misreported: true, ..own };
+    let name = TableName::new("d", "r");
+    let verdict = rejects_verdict(migration(), &name, "new", Some(&found), false);
+    assert_eq!(verdict, RejectsVerdict::Taken(Misreported::Intended.problem(&name)));
 }
 
 #[test]

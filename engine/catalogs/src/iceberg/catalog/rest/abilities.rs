@@ -9,7 +9,7 @@ use skein_model::problem::ProblemKind;
 use super::RestCatalog;
 use super::client::{Answer, Client, Effect};
 use super::endpoints::Endpoint;
-use crate::iceberg::catalog::metadata;
+use crate::iceberg::catalog::Catalog;
 use crate::iceberg::catalog::trial::{SCRATCH, TAGS_IN_S3_TABLES, scratch_schema};
 
 pub(super) const OTHER_METADATA: &str = "it keeps other metadata for a registered table than the table's file has, so its \
@@ -90,16 +90,10 @@ fn format_3(client: &Client, database: &str) -> Result<Ability, Failure> {
 
 fn commits(catalog: &RestCatalog, name: &TableName) -> Result<Ability, Failure> {
     let client = &catalog.client;
-    let path = ["namespaces", &name.database, "tables", &name.table];
-    let loaded: Value = match client.get(&path)? {
-        Answer::Ok(body) => client.parsed(&body)?,
-        Answer::NotFound(why) | Answer::Conflict(why) => return Ok(Ability::Unknown(why)),
-    };
-    if let Some(uuid) = loaded["metadata"]["table-uuid"].as_str()
-        && let Some(location) = loaded["metadata-location"].as_str()
-        && metadata(&catalog.files, location)?.uuid().to_string() != uuid
-    {
-        return Ok(Ability::Missing(OTHER_METADATA.to_owned()));
+    match catalog.load(name)? {
+        None => return Ok(Ability::Unknown("the catalog does not have the table".to_owned())),
+        Some(table) if table.is_misreported => return Ok(Ability::Missing(OTHER_METADATA.to_owned())),
+        Some(_) => {}
     }
     Ok(match impossible_commit(client, name, Effect::Probe) {
         Ok(Answer::Ok(_) | Answer::Conflict(_)) => Ability::Present,
@@ -127,7 +121,7 @@ fn of_failure(failure: Failure) -> Ability {
 mod tests {
     use std::mem::discriminant;
 
-    use super::super::tests::{CONFIG, Reply, stand_in};
+    use super::super::tests::{CONFIG, LOADED, Reply, stand_in};
     use super::*;
 
     const MISSING: Ability = Ability::Missing(String::new());
@@ -156,7 +150,7 @@ mod tests {
     #[test]
     fn a_missing_right_is_told_from_a_probe_that_the_catalog_does_not_understand() {
         for (status, expected) in [(200, Ability::Present), (403, MISSING), (400, UNKNOWN)] {
-            let commits = asked(vec![CONFIG, VERSION_2, Reply::Answer(status, "")], None).commits;
+            let commits = asked(vec![CONFIG, Reply::Answer(200, LOADED), Reply::Answer(status, "")], None).commits;
             let create = asked(vec![CONFIG, Reply::Answer(status, "")], Some(2)).create;
             assert_eq!([&commits, &create].map(discriminant), [discriminant(&expected); 2], "{status}");
         }

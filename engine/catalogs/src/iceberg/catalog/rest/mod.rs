@@ -21,10 +21,11 @@ use skein_model::data_plane::{
 };
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
+use uuid::Uuid;
 
 use super::{Catalog, Known, Listed};
 use crate::glue::Glue;
-use crate::iceberg::head;
+use crate::iceberg::head::{self, Reported};
 use crate::iceberg::names::table_place;
 use client::{Answer, Client, Effect};
 use endpoints::Endpoint;
@@ -64,7 +65,16 @@ pub(super) struct RestCatalog {
 struct Loaded {
     metadata_location: Option<String>,
     #[serde(default)]
-    metadata: Located,
+    metadata: LoadedMetadata,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct LoadedMetadata {
+    table_uuid: Option<Uuid>,
+    current_snapshot_id: Option<i64>,
+    #[serde(flatten)]
+    located: Located,
 }
 
 impl RestCatalog {
@@ -154,12 +164,8 @@ impl RestCatalog {
         }
     }
 
-    /// Whether the catalog names the commit's base file, and gives the table another uuid than that file does.
-    fn has_other_account(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
-        let path = ["namespaces", &commit.name.database, "tables", &commit.name.table];
-        let Answer::Ok(body) = self.client.get(&path)? else { return Ok(false) };
-        let loaded: serde_json::Value = self.client.parsed(&body)?;
-        Ok(loaded["metadata-location"] == commit.base && loaded["metadata"]["table-uuid"] != commit.uuid().to_string())
+    fn misreports(&self, name: &TableName) -> Result<bool, Failure> {
+        Ok(self.load(name)?.is_some_and(|table| table.is_misreported))
     }
 
     fn found(&self, name: &TableName) -> Result<Option<String>, Failure> {
@@ -172,13 +178,14 @@ impl Catalog for RestCatalog {
         match self.client.get(&["namespaces", &name.database, "tables", &name.table])? {
             Answer::Ok(body) => {
                 let loaded: Loaded = self.client.parsed(&body)?;
-                for folder in loaded.metadata.folders() {
+                for folder in loaded.metadata.located.folders() {
                     self.files.note_table(name, folder, self.aws_storage.as_ref());
                 }
-                // The file tells whose table it is, as in every other catalog: what the answer says of it beyond the
-                // location is the catalog's own account, and not every catalog gives it right.
-                head::load(&self.files.with_metadata_from(source), loaded.metadata_location.unwrap_or_default())
-                    .map(Some)
+                // The file tells whose table it is, as in every other catalog. Readers believe the response instead.
+                let snapshot = loaded.metadata.current_snapshot_id;
+                let reported = loaded.metadata.table_uuid.map(|uuid| Reported { uuid, snapshot });
+                let location = loaded.metadata_location.unwrap_or_default();
+                head::load_reported(&self.files.with_metadata_from(source), location, reported).map(Some)
             }
             Answer::NotFound(_) => Ok(None),
             Answer::Conflict(why) => Err(self.client.refused(&why)),
@@ -302,9 +309,7 @@ impl Catalog for RestCatalog {
         let path = ["namespaces", &commit.name.database, "tables", &commit.name.table];
         match self.client.post(&path, &commit.request, Effect::Changes)? {
             Answer::Ok(_) => Ok(true),
-            Answer::Conflict(_) if self.has_other_account(commit)? => {
-                Err(self.client.refused(abilities::OTHER_METADATA))
-            }
+            Answer::Conflict(_) if self.misreports(commit.name)? => Err(self.client.refused(abilities::OTHER_METADATA)),
             // The caller loads the table next. If nobody else has committed, this is the only clue.
             Answer::NotFound(why) | Answer::Conflict(why) => Err(Failure::unknown(self.client.unavailable(&why))),
         }

@@ -82,7 +82,7 @@ fn request(stream: &TcpStream) -> String {
 
 pub(super) const CONFIG: Reply =
     Reply::Answer(200, r#"{"defaults": {"prefix": "no"}, "overrides": {"prefix": "a/b"}}"#);
-const LOADED: &str = r#"{"metadata-location": "s3://w/db/t/metadata/1.json", "metadata": {}}"#;
+pub(super) const LOADED: &str = r#"{"metadata-location": "s3://w/db/t/metadata/1.json", "metadata": {}}"#;
 const TAKEN: Reply =
     Reply::Answer(409, r#"{"error": {"message": "taken", "type": "AlreadyExistsException", "code": 409}}"#);
 const MISSING: Reply =

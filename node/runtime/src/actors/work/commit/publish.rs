@@ -194,7 +194,7 @@ impl Goal for NewTable<'_> {
         Ok(match publish_verdict(table, earlier.as_ref(), &context.target, found.as_ref()) {
             PublishVerdict::Committed => Verdict::End(Ok(())),
             PublishVerdict::Taken(problem) => {
-                let is_own = found.is_some_and(|found| found.uuid == table.uuid);
+                let is_own = found.is_some_and(|found| found.uuid == table.uuid && !found.is_misreported);
                 let is_confirmed = is_own && Box::pin(worker.confirm_new_table()).await?;
                 Verdict::End(if is_confirmed { Ok(()) } else { Err(worker.paused(problem)) })
             }

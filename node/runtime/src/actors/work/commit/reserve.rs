@@ -73,7 +73,8 @@ impl Goal for Reserved {
     async fn judge(&mut self, worker: &Worker, _: &Sent) -> Result<Verdict<()>, WorkError> {
         let table = &self.0.plan.target;
         let found = worker.load_table(table).await?;
-        Ok(match reserve_verdict(&self.0.reservation, &table.name, found.as_ref())? {
+        let earlier = worker.context.tombstone.as_ref();
+        Ok(match reserve_verdict(&self.0.reservation, &table.name, found.as_ref(), earlier, worker.core.now())? {
             ReserveVerdict::Ready => {
                 if let Some(found) = found {
                     let plan = &self.0.plan;
@@ -84,6 +85,7 @@ impl Goal for Reserved {
             }
             ReserveVerdict::Create => Verdict::Send(Effect::Reserve(self.0.clone())),
             ReserveVerdict::Drop(expected) => drop_table(table, expected),
+            ReserveVerdict::Wait(problem) => return Err(WorkError::Later(problem)),
         })
     }
 }

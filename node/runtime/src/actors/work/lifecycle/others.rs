@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use skein_decisions::lifecycle::others::problems::{table_dropped, target_modified};
 use skein_decisions::lifecycle::verify::{self, Verification};
 use skein_decisions::lifecycle::{RoundPlanner, Settled};
+use skein_decisions::machine::misreported::Misreported;
 use skein_ledger::Migration;
 use skein_ledger::tasks::Depth;
 use skein_model::data_plane::{Failure, Survey};
@@ -24,8 +25,23 @@ pub(super) struct Others {
 }
 
 impl Others {
-    /// The problem of changes that were not accepted.
+    /// The problem of an output whose rows the readers of its catalog do not see.
+    pub(super) fn misreported(&self, planner: &RoundPlanner) -> Option<Problem> {
+        let rules = &planner.index.rules;
+        if planner.base.is_misreported {
+            return Some(Misreported::Published.problem(&rules.target.name));
+        }
+        if self.rejects.head()?.is_misreported {
+            return Some(Misreported::Published.problem(&rules.table(Output::Rejects)?.name));
+        }
+        None
+    }
+
+    /// The problem of a misreported output, or of changes that were not accepted.
     pub(super) fn problem(&self, planner: &RoundPlanner) -> Option<Problem> {
+        if let Some(problem) = self.misreported(planner) {
+            return Some(problem);
+        }
         let rules = &planner.index.rules;
         let of_target = self.target.accepted.refusal.as_ref().map(|why| target_modified(&rules.target.name, why));
         of_target.or_else(|| Some(target_modified(&rules.table(Output::Rejects)?.name, self.rejects.refusal()?)))

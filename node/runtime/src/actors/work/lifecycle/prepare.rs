@@ -53,6 +53,9 @@ impl Worker {
         let closed =
             |behind| Ok(Entry::RoundClosed { fence: self.context.fence, recorded: None, behind: Some(behind) });
         if let Some(Task::Repair(_)) = task {
+            if let Some(problem) = others.misreported(&planner) {
+                return Ok(self.task_refused(problem));
+            }
             if let Some(why) = self.mark_broken(migration, &mut planner, others).await? {
                 let next = "undo the commits of others (in Spark: CALL system.rollback_to_snapshot), then verify again";
                 return Ok(self.task_refused(Problem::new(Code::TargetModified, "the repair", why, next)));

@@ -45,6 +45,11 @@ impl Worker {
         }
         let (index, Judgement { survey, accepted }) = (&planner.index, &others.target);
         let mut findings = Findings::new(index.clone(), planner.base.version);
+        if let Some(problem) = others.misreported(&planner) {
+            // The verdict "differs" would recommend a repair, which cannot help.
+            findings.add(Comparison::Unknown, format!("{}: {}", problem.what, problem.why));
+            return self.end_verification(migration, findings, depth, Some(problem)).await;
+        }
         if let Some(objection) = &survey.objection {
             // In an open table, a delete file may be about the rows of others alone.
             findings.add(if accepted.is_open { Comparison::Unknown } else { Comparison::Differs }, objection);
