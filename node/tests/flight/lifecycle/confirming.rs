@@ -1,7 +1,9 @@
 //! Readers do not find what Skein has committed: other writers commit right after it, or the catalog misreports the table.
 
 use ForeignCommit::{Append, Compact, Expire, Reset, Update};
+use serde_json::json;
 use skein_ledger::Phase;
+use skein_ledger::tasks::Comparison;
 use skein_model::ids::TableUuid;
 use skein_model::plan::change::ChangeMode;
 use skein_testing::scripted::{Arrival, Call, Change, ForeignCommit};
@@ -128,19 +130,37 @@ fn a_table_that_its_catalog_misreports_is_neither_published_nor_loaded() {
 /// An earlier release may have published such a table.
 #[test]
 fn a_published_table_that_its_catalog_misreports_is_paused_by_a_poll_a_sync_or_a_verification() {
-    for action in [None, Some("sync"), Some("verify")] {
+    for route in [None, Some("/v1/sync"), Some("/v1/verify")] {
         simulate(async {
-            let site = if action.is_none() { followed(ground(2)).await } else { published_once().await };
+            let site = if route.is_none() { followed(ground(2)).await } else { published_once().await };
             site.world.misreport_tables(true);
-            if let Some(action) = action {
-                site.act(action, "a").await;
+            if let Some(route) = route {
+                site.post(route, json!({ "migrations": [site.id("a")] }).to_string()).await;
             }
             site.until_phase("a", Phase::Paused).await;
-            assert_eq!(site.problem("a"), "DIFFERENCE", "{action:?}");
+            assert_eq!(site.problem("a"), "DIFFERENCE", "{route:?}");
+            let advice = site.look("a", |migration| migration.problem.as_ref().unwrap().next.clone());
+            assert!(advice.contains("managedLocations"), "{advice}");
             site.act("rollback", "a").await;
             site.until_phase("a", Phase::RolledBack).await;
         });
     }
+}
+
+#[test]
+fn neither_a_repair_nor_a_resume_clears_the_verdict_on_a_misreported_table() {
+    simulate(async {
+        let site = published_once().await;
+        site.world.misreport_tables(true);
+        let before = site.world.points_at(&table("a"));
+        site.post("/v1/verify", json!({ "migrations": [site.id("a")], "repair": true }).to_string()).await;
+        site.until_at_rest().await;
+        site.try_to("resume", "a").await;
+        site.until_at_rest().await;
+        let verdict = site.look("a", |migration| migration.verified().map(|verified| verified.result));
+        assert_eq!(verdict, Some(Comparison::Differs));
+        assert_eq!(site.world.points_at(&table("a")), before);
+    });
 }
 
 async fn published_once() -> Site {

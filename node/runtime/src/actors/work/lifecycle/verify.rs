@@ -12,7 +12,7 @@ use skein_ledger::tasks::{Comparison, Depth, TaskEnd, Verified};
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Failure, FileReadings, Survey};
 use skein_model::lifecycle::{Output, PartitionScope, TargetVersion};
-use skein_model::problem::Problem;
+use skein_model::problem::{Code, Problem};
 
 use super::verify_source::unreadable_source;
 use crate::actors::work::{WorkError, Worker};
@@ -46,8 +46,7 @@ impl Worker {
         let (index, Judgement { survey, accepted }) = (&planner.index, &others.target);
         let mut findings = Findings::new(index.clone(), planner.base.version);
         if let Some(problem) = others.misreported(&planner) {
-            // The verdict "differs" would recommend a repair, which cannot help.
-            findings.add(Comparison::Unknown, format!("{}: {}", problem.what, problem.why));
+            findings.add(Comparison::Differs, format!("{}: {}", problem.what, problem.why));
             return self.end_verification(migration, findings, depth, Some(problem)).await;
         }
         if let Some(objection) = &survey.objection {
@@ -200,7 +199,11 @@ impl Worker {
         }
         let (document, stored) = self.core.store(verification).await?;
         let report = stored.report;
-        let problem = verify::problem(&report, &migration.target).or(obstacle);
+        let problem = match obstacle {
+            // Such a difference has its own advice, because a repair cannot mend it.
+            Some(obstacle) if obstacle.code == Code::Difference => Some(obstacle),
+            obstacle => verify::problem(&report, &migration.target).or(obstacle),
+        };
         let (result, summary, behind, version) =
             (report.result, report.summary, report.behind, stored.suspects.version);
         Ok(self.task_ended(TaskEnd::Verified(
