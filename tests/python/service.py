@@ -52,13 +52,17 @@ PATIENCE_SECONDS = 120
 
 
 def free_ports(number: int) -> list[int]:
-    """Ports of the loopback interface that are free, all different."""
-    held = [socket.socket() for _ in range(number)]
-    for one in held:
-        one.bind(("127.0.0.1", 0))
-    ports = [one.getsockname()[1] for one in held]
-    for one in held:
-        one.close()
+    """Different ports of the loopback interface, for a server that sets SO_REUSEADDR.
+
+    They stay bound until this process ends. Otherwise the kernel could give one to another test while the server starts.
+    """
+    ports = []
+    for _ in range(number):
+        held = socket.socket()
+        held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        held.bind(("127.0.0.1", 0))
+        ports.append(held.getsockname()[1])
+        held.detach()
     return ports
 
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import socket
 import subprocess
 import sys
 import threading
@@ -83,6 +84,12 @@ class Front(BaseHTTPRequestHandler):
         pass
 
 
+def is_listening() -> bool:
+    """Gitea logs its start before it listens, so only a connection tells."""
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", PORT)) == 0
+
+
 def main(folder: Path) -> None:
     (folder / "app.ini").write_text(f"""WORK_PATH = {folder}
 I_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true
@@ -109,7 +116,7 @@ ENABLED = false
     with open(log, "wb") as file:
         child = subprocess.Popen([*gitea, "web"], env=environment, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
     try:
-        while b"Starting new Web server" not in log.read_bytes():
+        while not is_listening():
             if child.poll() is not None:
                 sys.exit("Gitea does not come up:\n" + log.read_text(errors="replace")[-4000:])
             time.sleep(0.1)

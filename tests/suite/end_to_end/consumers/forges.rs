@@ -32,11 +32,12 @@ fn commit(repository: &str, branch: &str, file: &str, text: &str) {
 /// Makes repositories with a writer, and gives their URLs at `front`.
 fn repositories(front: &str, prefix: &str, count: usize) -> String {
     let url = |number: usize| {
-        call(
+        let created = call(
             "POST",
             "user/repos",
             &json!({ "name": format!("{prefix}{number}"), "private": true, "auto_init": true, "default_branch": "trunk" }),
         );
+        assert!(created["id"].is_number(), "{created}");
         commit(&format!("{prefix}{number}"), "trunk", "load.sql", WRITER);
         format!("{}/team/{prefix}{number}.git", GITEA.text(front))
     };
