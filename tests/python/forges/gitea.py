@@ -112,7 +112,9 @@ ENABLED = false
     user = ["--username", "team"]
     for arguments in (["migrate"], ["admin", "user", "create", *user, "--random-password", "--email", "team@example.org", "--must-change-password=false"],
                       ["admin", "user", "generate-access-token", *user, "--scopes", "all", "--raw"]):
-        token = subprocess.check_output([*gitea, *arguments], env=environment, text=True).strip().rpartition("\n")[2]
+        printed = subprocess.check_output([*gitea, *arguments], env=environment, text=True)
+    # Gitea's log is on standard output too, and its lines can come before or after the token.
+    (token,) = re.findall(r"^[0-9a-f]{40}$", printed, re.MULTILINE)
     with open(log, "wb") as file:
         child = subprocess.Popen([*gitea, "web"], env=environment, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
     try:
