@@ -84,6 +84,24 @@ fn a_table_lives_where_lakekeeper_places_it() {
     a_table_lives_from_its_copy_to_its_handover(&place, &[]);
 }
 
+/// SeaweedFS numbers the nested fields before the partition column that follows them.
+#[test]
+fn a_partitioned_table_with_nested_columns_is_published_and_synced_in_seaweedfs() {
+    let place = Place::placing_rest_on_s3();
+    let table = format!("{}.t", place.database);
+    let write = |day: u8| place.world.write(&[(&format!("{}.db/t/dt=2024-01-0{day}/part-0", place.database), ROWS)]);
+    write(1);
+    write(2);
+    let node = place.world.start_with(&Options { lake: Some(place.connection()), ..Options::default() });
+    node.cli.migrate(&policy("music", &table, RULES));
+    node.cli.expect(&table, "committed", "");
+    write(3);
+    node.cli.run(&["sync", &table, "--wait"]).ended_with(0);
+    node.cli.run(&["verify", &table]).ended_with(0);
+    place.assert_agrees(&["--sql", "SELECT * FROM source WHERE id > 0"]);
+    node.stop();
+}
+
 #[test]
 fn a_table_and_its_rejects_are_empty_until_their_commit_and_outlast_a_crash() {
     let (place, catalog) = Place::placed_by("unity");

@@ -67,6 +67,33 @@ pub(crate) fn creation(request: &ReserveRequest) -> Result<Value, Failure> {
     }))
 }
 
+/// Whether it matters how a catalog numbers the fields of this [`creation`]. Its partitioning and sort order keep the catalog's
+/// ids for good, and a nested column can shift the ids of the columns after it.
+pub(crate) fn depends_on_numbering(creation: &Value) -> bool {
+    let names_columns =
+        ["partition-spec", "write-order"].iter().any(|key| items(&creation[key]["fields"]).next().is_some());
+    names_columns && items(&creation["schema"]["fields"]).any(|field| field["type"].is_object())
+}
+
+/// Whether the `table` that a catalog makes of this [`creation`] has other ids for the columns.
+pub(crate) fn is_renumbered(creation: &Value, table: &Value) -> bool {
+    let created = entry(table, "schemas", "schema-id", "current-schema-id");
+    items(&creation["schema"]["fields"]).zip(items(&created["fields"])).any(|(ours, theirs)| ours["id"] != theirs["id"])
+}
+
+/// Makes each nested column of a [`creation`] a string, so that any catalog gives the columns the ids that Skein does. The commit
+/// that fills the table sets the real schema.
+///
+/// For example, Skein numbers `tags list<string>, day date` as 1 and 2, and the list's element as 3. SeaweedFS would give the
+/// element 2 and `day` 3, so the table would be partitioned by Skein's element.
+pub(crate) fn flatten(creation: &mut Value) {
+    for field in creation["schema"]["fields"].as_array_mut().into_iter().flatten() {
+        if field["type"].is_object() {
+            field["type"] = json!("string");
+        }
+    }
+}
+
 /// The commit that gives the table `present` exactly the rows of `staged`, which is stored at `location`; or why it cannot.
 pub(super) fn filling(present: &Value, staged: &Value, location: &str) -> Result<Value, String> {
     let spec = |table| entry(table, "partition-specs", "spec-id", "default-spec-id");

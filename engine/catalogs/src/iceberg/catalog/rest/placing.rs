@@ -1,24 +1,43 @@
 //! Publishing in a REST catalog that chooses its tables' locations: create, then commit.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use skein_engine_storage::failure::{internal, of_io};
-use skein_model::data_plane::{Failure, RegisterRequest, Registered, ReserveRequest};
+use skein_model::data_plane::{Class, Failure, RegisterRequest, Registered, ReserveRequest};
 use skein_model::ids::TableName;
 
 use super::RestCatalog;
 use super::client::{Answer, Effect};
 use super::namespace::make_namespace;
 use crate::iceberg::catalog::Catalog;
+use crate::iceberg::catalog::trial::SCRATCH;
 use crate::iceberg::metadata::file;
 use crate::iceberg::names::{lost_reservation, table_place};
-use crate::iceberg::placed::{creation, filling};
+use crate::iceberg::placed::{creation, depends_on_numbering, filling, flatten, is_renumbered};
 use crate::iceberg::table::spelt;
 
 impl RestCatalog {
     pub(super) fn create(&self, request: &ReserveRequest) -> Result<(), Failure> {
         let database = &request.plan.target.name.database;
         make_namespace(&self.client, database)?;
-        self.change(&["namespaces", database, "tables"], &creation(request)?)
+        let mut body = creation(request)?;
+        if depends_on_numbering(&body) && self.renumbers_columns(database, &body)? {
+            flatten(&mut body);
+        }
+        self.change(&["namespaces", database, "tables"], &body)
+    }
+
+    /// Stages the creation, which creates nothing. If the catalog does not tell, `filling` still refuses another partitioning.
+    fn renumbers_columns(&self, database: &str, creation: &Value) -> Result<bool, Failure> {
+        let mut body = creation.clone();
+        body["name"] = json!(SCRATCH);
+        body["stage-create"] = json!(true);
+        match self.client.post(&["namespaces", database, "tables"], &body, Effect::Probe) {
+            Ok(Answer::Ok(staged)) => Ok(is_renumbered(creation, &self.client.parsed::<Value>(&staged)?["metadata"])),
+            Ok(Answer::NotFound(_) | Answer::Conflict(_)) => Ok(false),
+            // Not every catalog stages tables.
+            Err(failure) if failure.class == Class::Permanent => Ok(false),
+            Err(failure) => Err(failure),
+        }
     }
 
     /// A free name stays free: the staged files belong to the folder of a table that was dropped.
