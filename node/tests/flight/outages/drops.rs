@@ -123,6 +123,22 @@ fn a_retry_waits_for_the_unanswered_drop_of_the_tombstone() {
 }
 
 #[test]
+fn a_retry_waits_for_a_drop_whose_job_it_has_ended() {
+    simulate(async {
+        let site = ground_with_rest_catalog().start(DAWN).await.unwrap();
+        publish(&site, &policy("")).await;
+        roll_back(&site).await;
+        let mut dropping = site.world.hold(Call::Replace, None);
+        dropping.entered(1).await;
+        let sent_at = site.clock.wall_millis();
+        site.world.heal();
+        retry(&site).await;
+        assert!(site.clock.wall_millis() >= sent_at + TOMBSTONE_MILLIS);
+        site.assert_whole("a");
+    });
+}
+
+#[test]
 fn a_retry_does_not_wait_for_drops_that_were_answered() {
     simulate(async {
         let site = ground_with_rest_catalog().start(DAWN).await.unwrap();

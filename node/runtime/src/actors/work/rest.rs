@@ -30,7 +30,8 @@ impl Worker {
                 expected: tombstone.location.clone(),
                 replacement: None,
             };
-            match self.outlast_drop(self.core.act(|plane| plane.replace(request)).await).await {
+            let result = self.send_drop(self.core.act(|plane| plane.replace(request))).await;
+            match self.outlast_drop(result).await {
                 // Some catalogs refuse a change for their own reasons: then it stands there as before.
                 Ok(Replaced::Differs { found: Some(found) }) if found == tombstone.location => {
                     return Ok(End::Later(self.still_there(&found)));

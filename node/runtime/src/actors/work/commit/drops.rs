@@ -16,13 +16,38 @@ use skein_model::problem::{Code, Problem};
 
 use crate::actors::work::Worker;
 
+/// Notes a drop if its job is aborted during the call, for example by a cancellation. The request travels on without the job.
+struct DropUnderWay<'a> {
+    worker: &'a Worker,
+    has_returned: bool,
+}
+
+impl Drop for DropUnderWay<'_> {
+    fn drop(&mut self) {
+        if !self.has_returned && self.worker.has_unconditional_drops() {
+            self.worker.note_drop();
+        }
+    }
+}
+
 impl Worker {
+    /// Makes a call that drops a name.
+    pub(in crate::actors::work) async fn send_drop<T>(&self, call: impl Future<Output = T>) -> T {
+        let mut under_way = DropUnderWay { worker: self, has_returned: false };
+        let result = call.await;
+        under_way.has_returned = true;
+        result
+    }
+
+    fn note_drop(&self) {
+        self.core.drops.note(&self.context.target_connection, &self.context.target, self.latest_arrival());
+    }
+
     /// Returns a call's result once a drop that it left unanswered can no longer arrive.
     pub(in crate::actors::work) async fn outlast_drop<T>(&self, result: Result<T, Failure>) -> Result<T, Failure> {
         match result {
             Err(failure) if failure.outcome == Outcome::DropInFlight => {
-                let context = &self.context;
-                self.core.drops.note(&context.target_connection, &context.target, self.latest_arrival());
+                self.note_drop();
                 self.await_drops().await;
                 Err(Failure { outcome: Outcome::Unknown, ..failure })
             }

@@ -68,11 +68,14 @@ impl Worker {
                 Verdict::End(end) => return Ok(end),
                 Verdict::Send(effect) => effect,
             };
-            if self.frees_name(&effect).await? {
+            let result = if self.frees_name(&effect).await? {
                 self.require_no_drop_of_others().map_err(WorkError::Later)?;
-            }
+                self.send_drop(Box::pin(self.send(effect))).await
+            } else {
+                self.send(effect).await
+            };
             sent.unsendable = None;
-            match self.outlast_drop(self.send(effect).await).await {
+            match self.outlast_drop(result).await {
                 Ok(()) => {}
                 Err(failure) if failure.code() == Code::StagedFileChanged => sent.unsendable = Some(failure),
                 Err(failure) if failure.outcome == Outcome::NotDone => return Err(failure.into()),
