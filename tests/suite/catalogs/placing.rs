@@ -97,6 +97,14 @@ fn a_partitioned_table_with_nested_columns_is_published_and_synced_in_seaweedfs(
     node.cli.expect(&table, "committed", "");
     write(3);
     node.cli.run(&["sync", &table, "--wait"]).ended_with(0);
+    place.assert_agrees(&["--sql", "SELECT * FROM source WHERE id > 0"]);
+
+    // A new column must not get the id of a nested field.
+    let wider = format!("SELECT *, 'new' AS remark FROM ({ROWS})");
+    place.world.write(&[(&format!("{}.db/t/dt=2024-01-04/part-0", place.database), &wider)]);
+    node.cli.run(&["sync", &table, "--wait"]).ended_with(3);
+    node.cli.run(&["approve", &table, "--yes"]).ended_with(0);
+    node.cli.run(&["sync", &table, "--wait"]).ended_with(0);
     node.cli.run(&["verify", &table]).ended_with(0);
     place.assert_agrees(&["--sql", "SELECT * FROM source WHERE id > 0"]);
     node.stop();

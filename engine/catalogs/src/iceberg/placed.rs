@@ -105,6 +105,11 @@ pub(super) fn filling(present: &Value, staged: &Value, location: &str) -> Result
             return Err(format!("its {what} is {found}, expected {expected}"));
         }
     }
+    // A catalog may ignore a sort order, but must not tie it to other columns.
+    let found = sorted_by(present);
+    if !found.is_empty() && found != sorted_by(staged) {
+        return Err(format!("it is sorted by the field ids {found:?}, expected {:?}", sorted_by(staged)));
+    }
     let mut updates = Vec::new();
     let mut snapshot = staged["snapshots"][0].clone();
     snapshot["schema-id"] = adopt_schema(present, &staged["schemas"][0], &mut updates);
@@ -140,6 +145,11 @@ pub(super) fn filling(present: &Value, staged: &Value, location: &str) -> Result
     Ok(json!({"requirements": requirements, "updates": updates}))
 }
 
+fn sorted_by(table: &Value) -> Vec<i64> {
+    let order = entry(table, "sort-orders", "order-id", "default-sort-order-id");
+    items(&order["fields"]).filter_map(|field| field["source-id"].as_i64()).collect()
+}
+
 /// Makes `schema` the current one, and returns its id. Catalogs number the nested fields of a new table in their own order.
 fn adopt_schema(present: &Value, schema: &Value, updates: &mut Vec<Value>) -> Value {
     if let Some(known) = items(&present["schemas"]).find(|known| known["fields"] == schema["fields"]) {
@@ -163,4 +173,27 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 /// The item of a table's `list` whose `id` is the table's `chosen`.
 fn entry<'a>(table: &'a Value, list: &str, id: &str, chosen: &str) -> &'a Value {
     items(&table[list]).find(|item| item[id] == table[chosen]).unwrap_or(&Value::Null)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn table_sorted_by(ids: &[i64]) -> Value {
+        let fields: Vec<Value> = ids.iter().map(|id| json!({"source-id": id})).collect();
+        json!({
+            "default-sort-order-id": 1,
+            "sort-orders": [{"order-id": 1, "fields": fields}],
+            "schemas": [{"schema-id": 0, "fields": []}],
+            "snapshots": [{"snapshot-id": 7}],
+        })
+    }
+
+    #[test]
+    fn a_table_whose_sort_order_names_other_fields_is_not_filled() {
+        for (in_catalog, is_filled) in [(&[2][..], true), (&[], true), (&[3], false)] {
+            let filled = filling(&table_sorted_by(in_catalog), &table_sorted_by(&[2]), "staged");
+            assert_eq!(filled.is_ok(), is_filled, "{in_catalog:?}");
+        }
+    }
 }

@@ -26,7 +26,7 @@ impl RestCatalog {
         self.change(&["namespaces", database, "tables"], &body)
     }
 
-    /// Stages the creation, which creates nothing. If the catalog does not tell, `filling` still refuses another partitioning.
+    /// Stages the creation, which creates nothing. If the catalog does not tell, `filling` refuses ids that have moved.
     fn renumbers_columns(&self, database: &str, creation: &Value) -> Result<bool, Failure> {
         let mut body = creation.clone();
         body["name"] = json!(SCRATCH);
