@@ -249,3 +249,18 @@ fn a_wave_of_retirements_reads_each_connection_once_however_long_that_takes() {
         assert_eq!(site.world.calls(Call::Select) - before, 6, "a new request must see tables that were created since");
     });
 }
+
+#[test]
+fn a_verification_is_not_refused_by_a_round_that_finds_the_same_change() {
+    simulate(async {
+        let site = followed(ground(2)).await;
+        let mut reading = site.world.hold(Call::ReadStaged, None);
+        site.world.commit(&table("a"), ForeignCommit::Update);
+        reading.entered(1).await;
+        site.post("/v1/verify", json!({ "migrations": [site.id("a")] }).to_string()).await;
+        site.world.heal();
+        reading.release();
+        site.until_phase("a", Phase::Paused).await;
+        assert!(site.look("a", |migration| migration.verified().is_some()));
+    });
+}

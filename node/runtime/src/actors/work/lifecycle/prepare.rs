@@ -61,8 +61,9 @@ impl Worker {
                 return Ok(self.task_refused(Problem::new(Code::TargetModified, "the repair", why, next)));
             }
         } else if let Some(problem) = others.problem(&planner) {
-            // A verification that waits for this round finds the same, and may repair it.
-            let is_verified_next = matches!(migration.task(), Some(Task::Verify { .. }));
+            // A verification that waits for this round finds the same, and may repair it. The ledger is read again,
+            // because the request may have come while this round read the table.
+            let is_verified_next = matches!(self.migration()?.task(), Some(Task::Verify { .. }));
             return if is_verified_next { closed(planner.behind.max(1)) } else { Ok(self.paused(problem)) };
         }
         if task == Some(&Task::Release) {
