@@ -30,7 +30,7 @@ struct Head {
     partition_specs: Vec<IgnoredAny>,
 }
 
-/// What a REST catalog's response tells readers about a table.
+/// The uuid and current snapshot of a table, as a REST catalog's response gives them to readers.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Reported {
     pub(crate) uuid: Uuid,
