@@ -49,6 +49,9 @@ pub enum OmissionKind {
     SkippedText,
     /// Partitions that the policy's window leaves out. The detail is the window.
     OutsideWindow,
+    /// Data files that are not read because they probably repeat rows: their writer's list lacks them, or they are
+    /// compressed copies of other files. The detail says which.
+    LeftoverFiles,
     /// Anything else, and every kind of a later release.
     #[serde(other)]
     Other,
@@ -65,6 +68,7 @@ impl OmissionKind {
                 | Self::UncommittedFiles
                 | Self::FilesBesideTables
                 | Self::UnknownMarkers
+                | Self::LeftoverFiles
         )
     }
 }
@@ -238,6 +242,7 @@ impl Omission {
             OmissionKind::UncommittedFiles => {
                 format!("Uncommitted or replaced files are not migrated{aside}: {files}.")
             }
+            OmissionKind::LeftoverFiles => format!("Files that look like leftovers are not migrated{aside}: {files}."),
             OmissionKind::FilesBesideTables => {
                 format!("Files that belong to no table are not migrated{aside}: {files}.")
             }

@@ -25,6 +25,7 @@ static LAYOUTS: [LazyLock<Layout>; (Format::NEWEST.0 - Format::OLDEST.0 + 1) as 
     LazyLock::new(|| parse(include_str!("../../formats/8.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/9.json"))),
     LazyLock::new(|| parse(include_str!("../../formats/10.json"))),
+    LazyLock::new(|| parse(include_str!("../../formats/11.json"))),
 ];
 
 fn parse(file: &str) -> Layout {
@@ -188,7 +189,7 @@ impl Format {
     /// The oldest one that this build reads and writes.
     pub const OLDEST: Self = Self(2);
     /// The newest one: today's types as they are.
-    pub const NEWEST: Self = Self(10);
+    pub const NEWEST: Self = Self(11);
 
     /// The format of a frame, if this build knows it.
     ///
