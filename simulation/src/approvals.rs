@@ -9,7 +9,6 @@ use skein_ledger::fold::{Fold, Proposal};
 use skein_ledger::{Answer, Entry, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, PolicyName};
-use skein_wire::Format;
 
 /// The approvals of all policies' versions.
 #[derive(Debug, Default)]
@@ -56,7 +55,7 @@ impl VersionApprovals {
                 if account.hash == record.policy.hash {
                     continue;
                 }
-                if state.format() >= Format::POLICY_VERSIONS && !account.allows(&substance(&record.policy.document)) {
+                if !account.allows(&substance(&record.policy.document)) {
                     let why = format!(
                         "generation {} of policy {name} is in force, written by {:?} and approved by {:?}",
                         record.generation, account.authors, account.approvers

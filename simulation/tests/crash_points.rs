@@ -59,7 +59,7 @@ fn a_majority_of_the_voters_holds_every_document_whichever_node_dies_during_a_ch
     let arguments: &[&str] = size::sized(&["--voters"][..], &["--voters", "--all"][..]);
     let (well, text) = run(arguments);
     assert!(well, "{text}");
-    for cause in ["growth", "old-growth", "death", "drain", "removal"] {
+    for cause in ["growth", "death", "drain", "removal"] {
         let row =
             text.lines().find_map(|line| line.strip_prefix(&format!("{cause}: "))).expect("each cause has a line");
         let points: u64 = row.split(' ').next().and_then(|word| word.parse().ok()).expect("a number comes first");

@@ -21,10 +21,6 @@ pub enum Program {
     Node,
     /// The node whose batches take a stated time.
     PacedNode,
-    /// The node of the last release, where `SKEIN_RELEASED_NODE` says.
-    ReleasedNode,
-    /// The command line of a release, where `SKEIN_RELEASED_CLI` says.
-    ReleasedCommandLine,
     /// The simulator.
     Simulator,
 }
@@ -46,10 +42,6 @@ impl Program {
             Self::Node => SHIPPED.get_or_init(|| folder_of(SHIPPED_NAMES)).join("skein-node"),
             Self::PacedNode => PACED.get_or_init(|| folder_of(&["skein-paced-node"])).join("skein-paced-node"),
             Self::Simulator => SIMULATOR.get_or_init(|| folder_of(&["skein-sim"])).join("skein-sim"),
-            Self::ReleasedNode => std::env::var_os("SKEIN_RELEASED_NODE").expect("SKEIN_RELEASED_NODE names it").into(),
-            Self::ReleasedCommandLine => {
-                std::env::var_os("SKEIN_RELEASED_CLI").expect("SKEIN_RELEASED_CLI names it").into()
-            }
         }
     }
 }

@@ -44,7 +44,6 @@ use refusals::RefusalLog;
 use request::attempts::Attempts;
 pub use request::auth::TOKEN_FILE;
 use request::auth::{Tokens, Uses};
-use request::compatibility::{self, AnswerType};
 use request::middleware::{self, Guard};
 pub use server::certificate::entrance;
 pub use server::serve::Server;
@@ -136,8 +135,7 @@ pub async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<Rout
                 dated.layer(from_fn_with_state(guard, middleware::authorize))
             }
         };
-        let answers = route.answer.documents().map(AnswerType::new);
-        all = all.route(route.path, handler.layer(from_fn_with_state(answers, compatibility::adapt)));
+        all = all.route(route.path, handler.layer(from_fn(request::compatibility::identify)));
     }
     let all = all.merge((frontend.pages)(&api));
     let all = all.layer(from_fn_with_state(api.clone(), middleware::handle)).layer(from_fn(request::headers::guarded));

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use skein_ledger::fold::Fold;
 use skein_ledger::migration::BatchState;
 use skein_ledger::outage::Outage;
 use skein_ledger::policies::PolicyRecord;
@@ -90,7 +89,7 @@ pub fn migration_detail(state: &State, config: &Config, migration: &Migration, n
     MigrationDetail {
         merged: migration.merged.clone(),
         engine: migration.plan.as_ref().and_then(|plan| plan.spark).map(|role| role.description().to_owned()),
-        without_rounds: migration.without_rounds(state.format()).map(str::to_owned),
+        without_rounds: None,
         row,
         owner: migration.owner,
         epoch: migration.epoch,

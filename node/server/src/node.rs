@@ -422,12 +422,6 @@ impl NodeHandle {
         self.core.fleet.gossip.live().into_keys().collect()
     }
 
-    /// The number of the format in which this node stores and sends.
-    #[must_use]
-    pub fn format_in_use(&self) -> u8 {
-        self.core.fleet.peers.format().get().0
-    }
-
     /// A digest of the state and the index that it is of.
     ///
     /// # Errors

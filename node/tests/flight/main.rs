@@ -23,5 +23,6 @@ mod sign_in;
 mod spark;
 mod support;
 mod turnover;
+mod upgrade;
 mod weather;
 mod whole;

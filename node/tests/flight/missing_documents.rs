@@ -13,7 +13,6 @@ use skein_model::ids::TableName;
 use skein_node::recovery::recover;
 use skein_node_runtime::config::Config;
 use skein_testing::scripted::{Call, Change, LEGACY, connections};
-use skein_wire::Format;
 use tokio::time::sleep;
 
 use crate::support::company::Company;
@@ -224,9 +223,9 @@ fn an_unpublished_table_is_planned_again() {
 }
 
 #[test]
-fn work_that_lacks_a_document_stops_visibly_while_the_fleet_has_the_format_of_release_0_4() {
+fn work_that_lacks_a_document_stops_visibly() {
     simulate(async {
-        let company = Company::with(1, |_, config| config.reads = Format(8)).await;
+        let company = Company::of(1).await;
         company.world.add_partitioned(&table("a"), &[vec![1, 2], vec![10, 11]], 2);
         company.world.expect(&table("a"), &table("a"), Default::default());
         let site = &company.sites[0];

@@ -9,7 +9,6 @@ use skein_model::hash::canonical_json;
 use skein_model::plan::{Dialect, Plan, Planned};
 use skein_node_cluster::ledger::Ledger;
 use skein_testing::scripted::Call;
-use skein_wire::Format;
 
 use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate};
 
@@ -121,18 +120,4 @@ fn a_plan_of_a_later_release_runs_no_batch_and_a_retry_plans_again() {
             site.until_phase("a", Phase::Approval).await;
         });
     }
-}
-
-#[test]
-fn no_plan_is_recorded_that_a_node_of_the_fleet_would_misread() {
-    simulate(async {
-        let mut ground = Ground::new(7);
-        ground.config.reads = Format::OLDEST;
-        add_tables(&ground.world, &["a"], 4, 3);
-        let site = ground.start(DAWN).await.unwrap();
-        site.apply(&policy("  filter: id >= 0")).await;
-        site.until_phase("a", Phase::Quarantined).await;
-        let problem = site.look("a", |one| one.problem.clone().unwrap());
-        assert!(problem.why.contains("needs format 3 for its expressions"), "{problem}");
-    });
 }

@@ -103,6 +103,16 @@ pub trait Fold: Default + Clone + Send + Sync + Serialize + DeserializeOwned + '
         Format::NEWEST
     }
 
+    /// Names the members that keep the state from the newest format, and the remedy.
+    fn pending_upgrade(&self) -> Option<String> {
+        None
+    }
+
+    /// Whether `entry` may be proposed before the state has the newest format.
+    fn precedes_upgrade(_entry: &Self::Entry) -> bool {
+        false
+    }
+
     /// The blobs that the state refers to.
     fn blobs(&self) -> Vec<Hash256> {
         Vec::new()

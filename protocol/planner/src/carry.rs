@@ -21,7 +21,7 @@ pub fn keep_batches(
     earlier: &Plan,
     results: &[Option<(Hash256, BatchTotals)>],
     may_pack: bool,
-    sizes: Option<&Granularity>,
+    sizes: &Granularity,
 ) -> Vec<KeptBatch> {
     let Some(batches) = earlier.stages.last().map(|stage| &stage.batches).filter(|_| does_the_same(plan, earlier))
     else {

@@ -8,7 +8,6 @@ use std::collections::{HashMap, HashSet};
 use skein_model::expr::ColumnRef;
 use skein_model::glob::Glob;
 use skein_model::partitioning::Transform;
-use skein_wire::Format;
 
 use super::clean::{CleanRule, KeepOne};
 use super::criteria::BatchComparison;
@@ -207,8 +206,8 @@ impl Finder<'_> {
             } else if let Some(own) = kind.key_of_add.filter(|_| self.columns.added.contains(&known)) {
                 let hint = format!("rules name the source's columns; give the added column its {own} at once");
                 self.say(path, format!("column `{name}` is added and {done}"), Some(&hint));
-            } else if let Some(from) = old_name.filter(|_| key == "cast" || kind.since >= Format::TRANSFORMS) {
-                // Released rules but `cast` may name a column that another one replaces.
+            } else if let Some(from) = old_name.filter(|_| matches!(key, "cast" | "compute" | "mask" | "order")) {
+                // The other rules may name a column that another one replaces.
                 let message = format!("`{name}` is a new name, and rules name the source's columns");
                 self.say(path, message, Some(&format!("name it `{from}`")));
             }

@@ -6,7 +6,6 @@
 //! A document passes three steps. `yaml::tree` parses it and keeps the positions, `yaml::decode` gives it types, and
 //! `contradictions` finds keys that cannot be meant together.
 
-mod additions;
 mod changes;
 mod clean;
 mod contradictions;

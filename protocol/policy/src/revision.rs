@@ -131,12 +131,11 @@ mod tests {
     }
 
     #[test]
-    fn a_window_changes_every_plan_and_needs_format_10() {
+    fn a_window_changes_every_plan() {
         let table = TableName::new("d", "a");
         let mut windowed = policy("", "");
         windowed.spec.source.partitions = Some("dt >= '2025' ".parse().unwrap());
         assert_ne!(Revision::key(&windowed, &table), Revision::key(&policy("", ""), &table));
-        assert_eq!(windowed.newer_than(skein_wire::Format(9)).as_deref(), Some("policy key source.partitions"));
         let document = serde_json::to_string(&windowed).unwrap();
         assert_eq!(crate::window_of_document(&document).as_deref(), Some("dt >= '2025'"));
         assert!(!Revision::of(policy("", ""), windowed).leaves(&table));
@@ -157,14 +156,12 @@ mod tests {
         assert_eq!(leaves("", spark), [false, true]);
         let key = |spec: &str| Revision::key(&policy("", spec), &TableName::new("d", "a"));
         assert_eq!(key(spark), key(""));
-        assert_eq!(policy("", spark).newer_than(skein_wire::Format(7)).as_deref(), Some("policy key spark"));
     }
 
     #[test]
-    fn a_limit_for_removals_changes_no_plan_and_needs_format_10() {
+    fn a_limit_for_removals_changes_no_plan() {
         let limit = "  approval: { maxRemovedPercent: 10 }\n";
         assert_eq!(leaves("", limit), [true; 2]);
-        assert!(policy("", limit).newer_than(skein_wire::Format(9)).is_some());
     }
 
     #[test]

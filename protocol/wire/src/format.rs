@@ -55,134 +55,39 @@ impl Payload {
     }
 }
 
-/// The gates: a feature is used only when the fleet has its format.
+/// The formats with which the ledger began to behave differently. An old log must replay to the state that it once gave, and a
+/// fleet still exchanges frames in its earlier format until its last node is upgraded.
 impl Format {
-    /// Expressions mean what they mean in Hive.
-    pub const HIVE_EXPRESSIONS: Self = Self(3);
-    /// The legacy engine as a witness, and `onlyNulls`.
-    pub const WITNESS: Self = Self(3);
-    /// The fleet records its wanted size.
-    pub const SCALING: Self = Self(4);
-    /// Nodes record their names.
-    pub const NODE_NAMES: Self = Self(5);
-    /// The outbox of messages to people.
-    pub const MESSAGES: Self = Self(5);
-    /// Readers that follow Hive's versions; containers and transactional tables.
-    pub const HIVE_READERS: Self = Self(5);
-    /// The tolerance for strings that are not UTF-8.
-    pub const AGED_TABLES: Self = Self(6);
     /// Approvals recognise one person behind several names.
     pub const SAME_PERSON: Self = Self(6);
-    /// Further SerDes and encodings, partitions with other types, and `source.read`.
-    pub const EXTENDED_READERS: Self = Self(7);
-    /// Following, tasks and cut-overs, and the other policy keys that came with them.
-    pub const ROUNDS: Self = Self(7);
     /// A retry keeps finished batches.
     pub const KEPT_BATCHES: Self = Self(7);
-    /// Computed and masked columns with their functions, merges, rejects, changes of existing tables.
-    pub const TRANSFORMS: Self = Self(7);
-    /// Files are adopted where they are.
-    pub const ADOPTION: Self = Self(7);
-    /// Partitions are scored against the table's history.
-    pub const ANOMALIES: Self = Self(7);
-    /// The agent's proposals.
-    pub const AGENT: Self = Self(7);
-    /// The outboxes of data catalogs.
-    pub const DATA_CATALOGS: Self = Self(7);
-    /// A message that its receiver refuses for good is dropped.
-    pub const DROPPED_MESSAGES: Self = Self(7);
-    /// Nodes read a plan's format, and refuse fields that they do not know.
-    pub const CHECKED_PLANS: Self = Self(8);
-    /// A node that stops asks the others which of its documents they lack.
-    pub const DOCUMENT_HAND_OVER: Self = Self(8);
     /// Data catalogs hear of a table that stays published because its cancellation came too late.
     pub const LATE_CANCELLATIONS: Self = Self(8);
     /// Merges, tables with rejects and changes of existing tables have rounds, and an index knows the files of others.
     pub const ROUNDS_FOR_ALL: Self = Self(8);
     /// Binding readiness, kept instants, late writes, tables that are left out, the priority of cut-overs, and stored assessments.
     pub const PROGRAMME: Self = Self(8);
-    /// Source files with deleted rows.
-    pub const DELETED_ROWS: Self = Self(8);
-    /// Comparisons with tables that other tools have made.
-    pub const COMPARISONS: Self = Self(8);
-    /// Delta tables as sources.
-    pub const DELTA_TABLES: Self = Self(8);
-    /// Proposals that add columns to a key.
-    pub const LONGER_KEYS: Self = Self(8);
-    /// CSV and JSON lines without Hive's rules.
-    pub const PLAIN_TEXT: Self = Self(8);
-    /// Findings about signs, case and usual values, and about missing and repeated partitions.
-    pub const CONTENT_ANOMALIES: Self = Self(8);
-    /// Work that Spark does.
-    pub const SPARK: Self = Self(8);
     /// Plans, indexes and migrations record what the target lacks of its source.
     pub const WHOLE_SOURCE: Self = Self(9);
-    /// Plans and other documents store the kinds of their notes.
-    pub const NOTE_KINDS: Self = Self(9);
-    /// The ledger records which outage a migration waits for.
-    pub const OUTAGES: Self = Self(9);
-    /// Missing documents are recorded. A leader that reads this format gives nodes the documents before they vote.
-    pub const MISSING_DOCUMENTS: Self = Self(9);
-    /// Followed tables move to nodes that have fewer of them.
-    pub const SPREADING: Self = Self(9);
     /// Problems are stored with their kinds, and entries of a history with their events.
     pub const KINDS: Self = Self(9);
     /// Documents may name pages. Documents and snapshots are stored and sent in pieces.
     pub const PAGES: Self = Self(9);
-    /// Stages that shuffle identities and duplicate rows, or merge sorted runs.
-    pub const SHUFFLES: Self = Self(9);
-    /// Iceberg tables with ORC or Avro files, or with the types `time` and `uuid`, are read.
-    pub const ICEBERG_WRITERS: Self = Self(9);
-    /// The side files and special folders of exports are recognised, and JSON objects may share a line.
-    pub const EXPORTS: Self = Self(9);
-    /// A table takes its source's name in Glue.
-    pub const GLUE_NAMES: Self = Self(9);
-    /// Dropped columns of unsupported types are skipped in every kind of source.
-    pub const UNREAD_COLUMNS: Self = Self(9);
-    /// A node that reads this format reports where the time of its slots went.
-    pub const SLOT_TIMES: Self = Self(9);
-    /// Targets keep the identifier fields of Iceberg sources.
-    pub const IDENTIFIER_FIELDS: Self = Self(9);
-    /// The ledger stores imported usage.
-    pub const USAGE: Self = Self(9);
     /// Cancelled and published tables block no other policy, and a policy's new version ends the wait for a source to settle.
     pub const SHORTER_WAITS: Self = Self(9);
-    /// The ledger stores the recent warnings and errors of migrations.
-    pub const STORED_LOGS: Self = Self(9);
     /// The ledger has a random identity, on which the ids of new migrations depend.
     pub const LEDGER_IDENTITY: Self = Self(10);
-    /// Every plan records how its source is read, with or without `follow`.
-    pub const RECORDED_READING: Self = Self(10);
-    /// A policy can limit the share of rows that a round removes.
-    pub const REMOVAL_LIMITS: Self = Self(10);
-    /// The scan of a source's views records which definitions it has seen.
-    pub const VIEW_FINGERPRINTS: Self = Self(10);
-    /// A cut-over drafts its backup in Glue early. Older nodes would take the draft for an unrelated table.
-    pub const DRAFT_BACKUPS: Self = Self(10);
-    /// A comparison checks the partition of each file under that file's own spec.
-    pub const COMPARED_SPECS: Self = Self(10);
-    /// Migrations record the requests and bytes that they cost.
-    pub const TRAFFIC: Self = Self(10);
     /// Raft's calls carry the fleet's time, and the evidence that reveals a restored data folder.
     pub const RAFT_ENVELOPES: Self = Self(10);
     /// A member that has rejoined as a new node records its successor.
     pub const SUCCESSORS: Self = Self(10);
-    /// A node accepts the key of the fleet's authority from another node.
-    pub const SHARED_AUTHORITY: Self = Self(10);
     /// The ledger holds one definition of each connection and masking key.
     pub const DEFINITIONS: Self = Self(10);
     /// A new version of a protected policy waits for its approval.
     pub const POLICY_VERSIONS: Self = Self(10);
-    /// The audit log records who was given rows.
-    pub const ROW_READS: Self = Self(10);
-    /// Readers know further dialects of CSV and JSON, set bad lines aside, and unite the types of files without loss.
-    pub const WHOLE_INPUT: Self = Self(10);
     /// A late write, and its copy, begin a table's probation again.
     pub const NEW_PROBATIONS: Self = Self(10);
-    /// Small tables are planned in more batches.
-    pub const FINER_BATCHES: Self = Self(10);
-    /// A policy can select a window of partitions.
-    pub const WINDOWS: Self = Self(10);
 }
 
 impl Format {

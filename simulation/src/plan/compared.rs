@@ -11,7 +11,7 @@ pub(crate) const SITUATIONS: [&str; 3] = ["compared: equal", "compared: differen
 
 /// Adds a comparison for each policy that has its targets to itself. Some have another filter.
 pub(super) fn apply(plan: &mut Plan, draw: &mut Draw) {
-    // A node of an old format makes the fleet refuse `strategy: compare`.
+    // The plain seeds cover the wait for an upgrade.
     plan.faults.retain(|planned| !matches!(planned.fault, Fault::OtherVersion { .. }));
     plan.policies.iter_mut().for_each(|policy| policy.at /= 4);
     for copy in plan.policies.clone() {

@@ -87,7 +87,7 @@ pub(crate) enum Fault {
     Rot { policy: usize, table: usize },
     /// Somebody else creates a table under a target's name: policy, table.
     Stranger { policy: usize, table: usize },
-    /// A machine's program is of the version before from its next start on; it restarts.
+    /// A machine restarts with the version before, and is upgraded later. A fleet that it has founded does no work meanwhile.
     OtherVersion { machine: usize },
 }
 

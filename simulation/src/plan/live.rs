@@ -54,7 +54,7 @@ const LAST_WRITE_MILLIS: u64 = 16_000;
 
 /// Makes a plan's policies follow their tables, and adds the writers.
 pub(super) fn enliven(plan: &mut Plan, draw: &mut Draw) {
-    // A stranger's table never goes away, and a node of an old format makes the fleet refuse `follow`.
+    // A stranger's table never goes away, and the plain seeds cover the wait for an upgrade.
     plan.faults.retain(|planned| !matches!(planned.fault, Fault::Stranger { .. } | Fault::OtherVersion { .. }));
     plan.faults.iter_mut().for_each(|planned| planned.at *= STRETCH);
     plan.orders.iter_mut().for_each(|order| order.at *= STRETCH);

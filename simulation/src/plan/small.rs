@@ -25,7 +25,7 @@ const LAST_DETACH_MILLIS: u64 = 12_000;
 /// Makes a plan's tables small, and adds adoption, requests to detach, and some that interrupt those.
 pub(super) fn apply(plan: &mut Plan, draw: &mut Draw) {
     plan.has_small_tables = true;
-    // A node of an old format makes the fleet refuse `strategy: adopt`.
+    // The plain seeds cover the wait for an upgrade.
     plan.faults.retain(|planned| !matches!(planned.fault, Fault::OtherVersion { .. }));
     for (policy, planned) in plan.policies.iter_mut().enumerate().step_by(2) {
         (planned.adopts, planned.recipe, planned.at) = (true, Recipe::default(), planned.at / 4);

@@ -44,7 +44,7 @@ pub(crate) const SITUATIONS: [&str; 12] = [
 
 /// Gives all tables to Spark, and adds its faults.
 pub(super) fn apply(plan: &mut Plan, draw: &mut Draw) {
-    // A node of an old format makes the fleet refuse `spark`.
+    // The plain seeds cover the wait for an upgrade.
     plan.faults.retain(|planned| !matches!(planned.fault, Fault::OtherVersion { .. }));
     // In half of the seeds the fleet is well enough to run many statements.
     if draw.chance(50) {

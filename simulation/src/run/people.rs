@@ -9,11 +9,9 @@ use std::time::Duration;
 
 use serde_json::json;
 use skein_ledger::entry::Request;
-use skein_ledger::fold::Fold;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
-use skein_wire::Format;
 
 use super::outside::{Outside, Question};
 use super::{decisions, lifecycle};
@@ -289,12 +287,10 @@ fn contested(policies: &[PolicyPlan], policy: &PolicyPlan) -> bool {
     policy.rivals.is_some() || policies.iter().any(|other| other.rivals == Some(policy.number))
 }
 
-/// Whether a migration waits for a policy that will not finish. Nobody helps it past a cancelled table, unless the fleet's
-/// format still waits for those.
+/// Whether a migration waits for a policy that will not finish. Nobody helps it past a cancelled table.
 fn waits_in_vain(state: &State, migration: &Migration) -> bool {
-    let ignores_cancelled = state.format() >= Format::SHORTER_WAITS;
     let blocks = |one: &Migration| match one.phase {
-        Phase::Cancelled => one.is_rejected() || !ignores_cancelled,
+        Phase::Cancelled => one.is_rejected(),
         phase => phase.is_end() && !phase.is_success(),
     };
     state.awaited_by(&migration.policy).into_iter().any(|name| {

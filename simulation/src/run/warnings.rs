@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use skein_ledger::fold::Fold;
 use skein_ledger::logs::{LINES_PER_MIGRATION, LogLevel, LogLine};
 use skein_node_cluster::host::LogLines;
-use skein_wire::Format;
 
 use crate::fleet::Fleet;
 use crate::machine::Machine;
@@ -40,8 +38,7 @@ pub(super) fn log(fleet: &Fleet) {
 
 /// Whether a machine has lines that it can store and has not stored yet.
 pub(super) fn are_pending(machine: &Machine) -> bool {
-    machine.host.log.warnings().is_some_and(|queue| !queue.is_stored())
-        && machine.node().is_some_and(|node| node.read(Fold::format) >= Format::STORED_LOGS)
+    machine.host.log.warnings().is_some_and(|queue| !queue.is_stored()) && machine.node().is_some()
 }
 
 /// Each line that a node has logged since its last start is stored once, unless its log says that lines were dropped.
@@ -59,7 +56,7 @@ pub(super) fn judge(machine: &Machine) -> Vec<String> {
                     texts.len()
                 ));
             }
-            if state.format() >= Format::STORED_LOGS && !state.logs().has_dropped(id) {
+            if !state.logs().has_dropped(id) {
                 let logged = machine.host.log.of(id, usize::MAX);
                 let lost = logged.iter().filter(|line| !texts.contains(line.text.as_str()));
                 failures.extend(lost.map(|line| format!("warnings-are-stored: {id} lacks the line of {}", line.text)));

@@ -14,5 +14,4 @@ mod recovery;
 mod scaling;
 mod skew;
 mod support;
-mod upgrade;
 mod zombies;

@@ -74,10 +74,9 @@ fn query(policy: Option<&str>) -> Vec<(&'static str, String)> {
     policy.map(|policy| ("policy", policy.to_owned())).into_iter().collect()
 }
 
-/// Earlier releases have no such route. No other failure may hide the status either, which people need most when the fleet is ill.
+/// No failure may hide the status, which people need most when the fleet is ill.
 fn get_bottleneck(client: &Client, policy: Option<&str>) -> Option<FleetBottleneck> {
     match client.get::<FleetBottleneck>("/v1/fleet/bottleneck", &query(policy)) {
-        Err(error) if error.downcast_ref::<Refused>().is_some_and(|refused| refused.0.status == 404) => None,
         Err(error) => {
             output::note!("warning: the bottleneck cannot be shown: {error:#}");
             None

@@ -238,7 +238,7 @@ pub(crate) fn spread(mut plan: Plan, sizes: &Granularity) -> Plan {
     if !has_stages {
         plan.stages.drain(..2);
     }
-    skein_planner::layout::arrange(&mut plan, Some(sizes));
+    skein_planner::layout::arrange(&mut plan, sizes);
     plan.source.files = files;
     plan.target.file_bytes = file_bytes;
     plan

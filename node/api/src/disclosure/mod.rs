@@ -6,7 +6,6 @@ use std::sync::{Arc, Once};
 
 use skein_ledger::access::{Permission, forbidden};
 use skein_ledger::audit::Action;
-use skein_ledger::fold::Fold;
 use skein_ledger::{Entry, Migration, State};
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::plan::{Plan, PlanSource};
@@ -18,7 +17,6 @@ use skein_node_runtime::lifecycle::withheld::{by_approved_tables, protecting_ver
 use skein_planner::withheld::{Withheld, admits_more_rows, withheld_paths};
 use skein_policy::Policy;
 use skein_protocol::redaction::{Redact, Redaction, SuspectRows};
-use skein_wire::Format;
 
 use crate::request::auth::Caller;
 
@@ -159,9 +157,6 @@ impl Disclosure {
     }
 
     fn missing_record(&self, state: &State, actor: &str, now: u64) -> Option<Entry> {
-        if state.format() < Format::ROW_READS {
-            return None;
-        }
         // Any team could later take the name of a policy that was never applied, and would then see the record.
         let policy = state.policies().contains_key(&self.policy).then(|| self.policy.clone());
         let recent = state.audit().recent().iter().rev().take_while(|one| now < one.at_millis + RECORD_COVERS_MILLIS);

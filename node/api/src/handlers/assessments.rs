@@ -226,7 +226,6 @@ impl Job {
             target: self.target.clone(),
             shares_names,
             renames: shares_names && may_rename,
-            has_programme: self.core.has_programme(),
         }
     }
 
@@ -234,14 +233,13 @@ impl Job {
     async fn readiness(&self, assessment: &Assessment) -> Vec<ReadinessItem> {
         let first = assessment.waves.iter().flat_map(|wave| &wave.policies).next();
         let Some(Ok(policy)) = first.map(|first| skein_policy::parse(&first.document)) else { return Vec::new() };
-        let has_programme = self.core.has_programme();
         let tables = assessment.tables.iter().filter(|table| table.batches > 0).map(|table| ReadinessTable {
             datasets: vec![table.name.clone()],
             migration: None,
             has_old_rules: false,
             times: match table.times {
                 // Its own wave's policy, which may not be the first, reads these as timestamptz.
-                Some(times) if times.needs_file_types() && has_programme => Some(StoredTimes::Absent),
+                Some(times) if times.needs_file_types() => Some(StoredTimes::Absent),
                 times => times,
             },
         });
@@ -251,8 +249,7 @@ impl Job {
 
     async fn record_totals(&self, assessment: &Assessment) {
         let databases = assessment.whole_databases(|group| self.sizes.get(&group.name) == Some(&group.tables));
-        if self.core.has_programme()
-            && !databases.is_empty()
+        if !databases.is_empty()
             && let Err(error) = self.core.record(Entry::Assessed { databases }).await
         {
             tracing::warn!(connection = %self.connection, %error, "the programme does not get the totals of an assessment");

@@ -28,9 +28,7 @@ use skein_protocol::lake::LakeCounter;
 
 use crate::Api;
 use crate::error::ApiError;
-use crate::handlers::migrations::versions::StandIn;
 use crate::request::auth::Caller;
-use crate::request::compatibility::PlansOnlyClient;
 use crate::request::extract::Params;
 use crate::request::visibility::{sees, sees_policy};
 
@@ -75,14 +73,10 @@ pub async fn bottleneck_of(core: &Core, policy: Option<&PolicyName>, rights: &Ri
 pub(crate) async fn status(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
-    earlier: Option<Extension<PlansOnlyClient>>,
     Params(query): Params<StatusQuery>,
 ) -> Result<Json<Status>, ApiError> {
     check_policy(&api, &caller, &query)?;
-    let mut status = status_of(&api.core, query.policy.as_ref(), &caller.rights);
-    if earlier.is_some_and(|client| client.is_command_line) {
-        StandIn::count_in(&mut status);
-    }
+    let status = status_of(&api.core, query.policy.as_ref(), &caller.rights);
     let next = api.core.ledger.read(|state| {
         let seen = state.policies().values().filter(|record| sees_policy(&caller.rights, record));
         let asked = seen.filter(|record| query.policy.as_ref().is_none_or(|name| *name == record.policy.name));
@@ -278,7 +272,8 @@ pub(crate) async fn ready(State(api): State<Arc<Api>>) -> Result<&'static str, A
         None if !source::has_quorum(&api.core) => {
             "it knows of no leader that a majority of the voters follows".to_owned()
         }
-        None if !api.core.may_act() => "it has no session yet, or lost it".to_owned(),
+        // A node that waits for the upgrade of others is ready, or an orchestrator would never go on to them.
+        None if !api.core.has_session() => "it has no session yet, or lost it".to_owned(),
         None => return Ok("ready\n"),
     };
     Err(Problem::new(Code::LedgerUnavailable, "the node", why, "look at the node's log").into())

@@ -9,13 +9,11 @@ use axum::{Extension, Json};
 use skein_ledger::Entry;
 use skein_ledger::access::{Permission, Rights, forbidden};
 use skein_ledger::entry::{AppliedPolicy, RequestKey};
-use skein_ledger::fold::Fold;
 use skein_ledger::policies::PolicyRecord;
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
-use skein_node_cluster::ledger::LedgerError;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::lifecycle::masks;
 use skein_node_runtime::policies;
@@ -24,7 +22,6 @@ use skein_protocol::api::{
     ApplyAnswer, ApplyQuery, GivenApproval, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow, version_summary,
 };
 use skein_protocol::next_step;
-use skein_wire::WireError;
 
 use crate::Api;
 use crate::error::ApiError;
@@ -72,10 +69,6 @@ pub async fn apply_for(
     let core = &api.core;
     let name = policy.metadata.name.clone();
     may_apply(core, caller, policy)?;
-    let format = core.ledger.read(Fold::format);
-    if let Some(what) = policy.newer_than(format) {
-        return Err(LedgerError::NotStorable { source: WireError::NotInFormat { format: format.0, what } }.into());
-    }
     let applied = select(core, caller, policy).await?;
     let unused_masks = masks::unused(core, policy, &applied.datasets).await?;
     let entry = Entry::PolicyApplied { policy: applied, owner: core.node, key, reason, accepts: None };

@@ -8,7 +8,6 @@ use axum::{Extension, Json};
 use skein_agent::{Advice, Endpoint, MAX_TRIED_TABLES, PolicyText, Tables, Workbench, policy_problem};
 use skein_ledger::access::Permission;
 use skein_ledger::entry::AppliedPolicy;
-use skein_ledger::fold::Fold;
 use skein_ledger::proposals::{AgentProposal, ProposalKind, ProposalRecord, ProposalState};
 use skein_ledger::{Answer, Entry, State as LedgerState};
 use skein_model::plan::Planned;
@@ -25,7 +24,6 @@ use skein_policy::Policy;
 use skein_protocol::api::{
     AgentRequest, ApplyAnswer, MAX_WISH_CHARS, ProposalDecision, ProposalDetail, ProposalFilter, ProposalRow,
 };
-use skein_wire::{Format, WireError};
 
 use super::{policies, preview};
 use crate::Api;
@@ -130,13 +128,6 @@ pub async fn ask(api: &Api, caller: &Caller, request: AgentRequest) -> Result<Ve
             ));
         }
     };
-    let format = core.ledger.read(Fold::format);
-    if format < Format::AGENT {
-        return Err(LedgerError::NotStorable {
-            source: WireError::NotInFormat { format: format.0, what: "the agent".to_owned() },
-        }
-        .into());
-    }
     let bench = PolicyTables::of(core, &applied);
     let step = bench.subjects.len().div_ceil(MAX_TRIED_TABLES).max(1);
     let tried = request

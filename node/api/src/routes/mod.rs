@@ -56,15 +56,7 @@ pub enum Media {
     File(&'static str),
 }
 
-impl Media {
-    /// The schema of an answer's JSON documents, if it has one.
-    pub(super) fn documents(self) -> Option<SchemaOf> {
-        match self {
-            Self::Json(schema) | Self::Lines(schema) => Some(schema),
-            Self::Nothing | Self::Policy(_) | Self::Form(_) | Self::Text(_) | Self::AnyJson | Self::File(_) => None,
-        }
-    }
-}
+impl Media {}
 
 /// One route.
 pub struct Route {

@@ -40,8 +40,7 @@ pub(super) fn document(frontend: Frontend) -> Value {
             "version": env!("CARGO_PKG_VERSION"),
             "description": format!(
                 "Moves datasets from a legacy warehouse to Apache Iceberg. Errors are problem documents with a stable code. \
-                 Send the header `{API_VERSION_HEADER}: {}` to get all enum values of this document. Without it, most values \
-                 that release 0.3 does not know are replaced by older ones.",
+                 Send the header `{API_VERSION_HEADER}: {}` to get large plans with pages in the place of their lists of files.",
                 ApiVersion::NEWEST
             ),
             "license": { "name": "Apache-2.0", "identifier": "Apache-2.0" },

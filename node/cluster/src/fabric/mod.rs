@@ -106,13 +106,7 @@ pub enum CallError {
     },
 }
 
-impl CallError {
-    /// Whether the call may have had its effect.
-    #[must_use]
-    pub fn may_have_happened(&self) -> bool {
-        matches!(self, Self::Unknown { .. })
-    }
-}
+impl CallError {}
 
 /// What opens a fabric for one node.
 #[derive(Debug, Clone)]

@@ -65,13 +65,11 @@ pub enum LedgerError {
         /// Why not.
         source: WireError,
     },
-    /// The blob is larger than allowed.
-    #[error("a blob of {bytes} bytes cannot be stored; at most {limit} are allowed")]
-    BlobTooLarge {
-        /// Its length.
-        bytes: usize,
-        /// The limit.
-        limit: usize,
+    /// A member has an earlier stored format, so the proposal was not made.
+    #[error("{why}")]
+    UpgradePending {
+        /// The members and their versions.
+        why: String,
     },
     /// This node's copy of a blob has changed on the disk.
     #[error("blob {hash} is damaged: its bytes have the hash {found}")]
@@ -121,7 +119,7 @@ impl LedgerError {
             Self::Stopping => Code::ShuttingDown,
             Self::BlobDamaged { .. } => Code::DocumentMissing,
             Self::NotStorable { source: WireError::NotInFormat { .. } } => Code::LedgerUnavailable,
-            Self::NotStorable { .. } | Self::BlobTooLarge { .. } => Code::RequestInvalid,
+            Self::NotStorable { .. } => Code::RequestInvalid,
             _ => Code::LedgerUnavailable,
         }
     }
@@ -139,17 +137,13 @@ impl LedgerError {
             Self::NodeFile { .. } | Self::Storage { .. } | Self::BlobDamaged { .. } => {
                 "check the disk (space, permissions, health), then restart the node"
             }
-            Self::NotStorable { source: WireError::NotInFormat { .. } } => {
-                "upgrade or remove the nodes of earlier versions, which `skein fleet show` names, then try again"
-            }
-            Self::NotStorable { source: WireError::TooLarge { kind: Kind::Proposal, .. } } => {
-                "divide the tables among several policies or requests, or upgrade the nodes of earlier versions, which \
-                 `skein fleet show` names"
+            Self::UpgradePending { .. } | Self::NotStorable { source: WireError::NotInFormat { .. } } => {
+                "try again when all nodes are upgraded"
             }
             Self::NotStorable { source: WireError::TooLarge { kind: Kind::LargeProposal, .. } } => {
                 "divide the tables among several policies or requests"
             }
-            Self::NotStorable { .. } | Self::BlobTooLarge { .. } => "make it smaller, or report a defect",
+            Self::NotStorable { .. } => "make it smaller, or report a defect",
             Self::Stopping => "ask another node, or wait until this one has started again",
             Self::Unavailable { .. } => "try again; look at the node's health",
             Self::Unknown { .. } => "look at the state before trying again",

@@ -24,6 +24,7 @@ mod raft;
 mod recovery;
 mod store;
 mod subscription;
+mod upgrade;
 mod witness;
 
 use std::fmt;
@@ -160,6 +161,9 @@ impl<F: Fold> Ledger<F> {
         actor: &str,
         traffic: Option<Box<JobTraffic>>,
     ) -> Result<(u64, F::Answer), LedgerError> {
+        if !F::precedes_upgrade(&entry) {
+            self.require_upgrade().await?;
+        }
         F::shorten(&mut entry);
         self.0.proposer.propose(entry, actor, self.now(), traffic).await
     }
@@ -264,14 +268,6 @@ impl<F: Fold> Ledger<F> {
                 return LedgerError::Stopping;
             }
         }
-    }
-
-    /// Writes a snapshot soon, whatever the count of entries since the last.
-    ///
-    /// # Errors
-    /// When the ledger has stopped.
-    pub async fn snapshot_soon(&self) -> Result<(), LedgerError> {
-        self.0.raft.trigger().snapshot().await.map_err(|error| opening::fatal(&error))
     }
 
     /// Refuses further proposals, finishes those under way, and closes the storage.

@@ -8,7 +8,6 @@ use skein_decisions::machine::{self, outcome};
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::ledger::LedgerError;
-use skein_wire::WireError;
 
 use super::job::JobError;
 use crate::core::{Core, Recorded};
@@ -34,9 +33,7 @@ impl DeathCounts {
             _ => error.downcast_ref::<LedgerError>(),
         };
         let why = match of_ledger {
-            // It can be stored once the fleet is upgraded.
-            Some(LedgerError::NotStorable { source: WireError::NotInFormat { .. } }) => return None,
-            Some(LedgerError::NotStorable { .. } | LedgerError::BlobTooLarge { .. }) => {
+            Some(LedgerError::NotStorable { .. }) => {
                 format!("the ledger refuses its result: {error}")
             }
             Some(_) => return None,

@@ -13,14 +13,12 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use skein_decisions::machine::{Precondition, outcome};
 use skein_ledger::Entry;
 use skein_ledger::fitness::Fitness;
-use skein_ledger::fold::Fold;
 use skein_model::data_plane::traffic::{TrafficMeter, TrafficPlaces};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, MigrationId, NodeId, Run, StageNo};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::panic_text;
-use skein_wire::Format;
 
 use super::context::{CheckCells, JobContext, PlanCell, PriorCell, RunCells};
 use super::job::{End, Job, JobError};
@@ -225,11 +223,8 @@ impl MigrationState {
         }
     }
 
-    /// `None` while the fleet cannot record traffic, or if this node lacks one of the connections.
+    /// `None` if this node lacks one of the connections.
     fn new_meter(&self, state: &skein_ledger::State) -> Option<Arc<TrafficMeter>> {
-        if state.format() < Format::TRAFFIC {
-            return None;
-        }
         let migration = state.migration(self.id)?;
         let connections = &self.core.config.connections;
         let source = connections.get(&state.policies().get(&migration.policy)?.policy.source_connection)?;

@@ -52,8 +52,7 @@ impl Present {
 
     /// The policy after a change, as text and as the ledger would keep it.
     pub fn changed(&self, core: &Core, change: &PolicyChange) -> Result<(ChangedPolicy, AppliedPolicy), Problem> {
-        let format = core.ledger.read(skein_ledger::fold::Fold::format);
-        let changed = change.apply_in(&self.text.text, format).map_err(|errors| policy_problem(&errors))?;
+        let changed = change.apply(&self.text.text).map_err(|errors| policy_problem(&errors))?;
         let applied = AppliedPolicy::of(&changed.policy, core.config.batch_memory_bytes, self.applied.datasets.clone());
         Ok((
             changed,

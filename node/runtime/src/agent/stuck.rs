@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_agent::{Advice, Stuck};
-use skein_ledger::fold::Fold;
 use skein_ledger::proposals::{
     AgentProposal, MAX_PROPOSAL_TABLES, MAX_PROPOSALS, ProposalKind, ProposalRecord, ProposalState,
 };
@@ -14,7 +13,6 @@ use skein_model::ids::{MigrationId, PolicyName, Run};
 use skein_model::problem::Problem;
 use skein_policy::{AutoAccept, EditScope, PolicyChange, PolicyEdit};
 use skein_protocol::api::ProposalBody;
-use skein_wire::Format;
 use tokio::time::sleep;
 
 use super::ACTOR;
@@ -72,7 +70,7 @@ async fn next_turn(core: &Core) {
         let has_stuck = |state: &State| {
             state.in_phase(Phase::Quarantined).chain(state.in_phase(Phase::Paused)).any(Migration::is_stuck)
         };
-        crate::lifecycle::until(core, |state| state.format() >= Format::AGENT && has_stuck(state)).await;
+        crate::lifecycle::until(core, has_stuck).await;
         sleep(PAUSE).await;
         if core.ledger.read(|state| state.policies().keys().any(|policy| core.is_steward(state, policy))) {
             return;
@@ -222,18 +220,6 @@ impl Group {
     }
 }
 
-/// An edit that some node could not read is left to a person.
-fn for_fleet(mut advice: Advice, format: Format) -> Advice {
-    let mut edits = advice.body.change.iter().flat_map(|change| &change.edits);
-    if format < Format::LONGER_KEYS && edits.any(|edit| matches!(edit, PolicyEdit::ExtendKey { .. })) {
-        advice.body.next =
-            Some("Make this change in the policy yourself: some nodes are too old to apply it.".to_owned());
-        advice.body.change = None;
-        advice.effect = None;
-    }
-    advice
-}
-
 async fn mend_cause(
     core: &Arc<Core>,
     (policy, cause): (&PolicyName, &String),
@@ -244,9 +230,7 @@ async fn mend_cause(
     let mut groups = BTreeMap::<String, Group>::new();
     let mut away = None;
     for stopped in all.iter().take(TABLES_AT_ONCE) {
-        let format = core.ledger.read(Fold::format);
-        let advice =
-            skein_agent::mend(&bench, &present.text, &stopped.stuck).await.map(|advice| for_fleet(advice, format));
+        let advice = skein_agent::mend(&bench, &present.text, &stopped.stuck).await;
         match advice.map(|advice| Group::of(advice, stopped)) {
             Ok(group) => match groups.get_mut(&group.key()) {
                 Some(earlier) => earlier.join(group),

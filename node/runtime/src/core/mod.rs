@@ -218,9 +218,14 @@ impl Core {
         let _ = self.supervisor.set(supervisor);
     }
 
-    /// Whether this node may act: it has a session, and nobody can have taken its place meanwhile.
-    pub fn may_act(&self) -> bool {
+    /// Whether this node has a session, and nobody can have taken its place meanwhile.
+    pub fn has_session(&self) -> bool {
         self.fleet.may_act(self.env.clock.monotonic())
+    }
+
+    /// Whether this node may work on tables: it has a session, and no member of the fleet has an earlier stored format.
+    pub fn may_act(&self) -> bool {
+        self.has_session() && self.ledger.is_upgraded()
     }
 
     /// The number of the open session.
@@ -322,6 +327,7 @@ impl Core {
     where
         F: Future<Output = Result<T, Failure>> + 'a,
     {
+        self.ledger.require_upgrade().await.map_err(|error| Failure::transient(error.problem()))?;
         // Looked at here, and not only by whoever hands out work: a process that was stopped for a while finds out first.
         if !self.may_act() && !self.may_act_soon().await {
             return Err(Failure::transient(Problem::new(
@@ -373,12 +379,6 @@ impl Core {
         match self.ledger.blobs().put(json.into_bytes()).await {
             Ok(hash) if has_pages => self.ensure_pages(hash).await.map(|()| (hash, document)),
             Ok(hash) => Ok((hash, document)),
-            Err(LedgerError::BlobTooLarge { bytes, limit }) => Err(DocumentError::Bad(Problem::new(
-                Code::LayoutUnsupported,
-                "a document of the migration",
-                format!("it would have {bytes} bytes, and at most {limit} can be kept; a plan names every file"),
-                "Upgrade the nodes of earlier versions, which `skein fleet show` names; or merge small files, or migrate the table in parts",
-            ))),
             Err(error @ LedgerError::NotStorable { .. }) => Err(DocumentError::Bad(error.problem())),
             Err(error) => Err(error.into()),
         }
@@ -392,37 +392,10 @@ impl Core {
         self.parsed(what, hash, move |bytes| serde_json::from_slice(bytes).map_err(|error| bad(what, &error))).await
     }
 
-    /// Whether every node of the fleet can run a stage that packs files.
-    pub(crate) fn may_pack(&self) -> bool {
-        self.config.packs_files && self.has_rounds_for_all()
-    }
-
-    /// Whether every node of the fleet can keep every kind of table in step.
-    pub(crate) fn has_rounds_for_all(&self) -> bool {
-        self.ledger.read(skein_ledger::fold::Fold::format) >= skein_wire::Format::ROUNDS_FOR_ALL
-    }
-
-    /// Whether every node of the fleet knows the features of [`Format::PROGRAMME`](skein_wire::Format::PROGRAMME).
-    pub fn has_programme(&self) -> bool {
-        self.ledger.read(skein_ledger::fold::Fold::format) >= skein_wire::Format::PROGRAMME
-    }
-
-    /// Earlier formats have no code for a missing document, and a failure that cannot be recorded would stay invisible.
-    fn missing_document(&self, what: &str, hash: Hash256) -> Problem {
-        let problem = missing_document(what, hash);
-        let format = self.ledger.read(skein_ledger::fold::Fold::format);
-        if format < skein_wire::Format::MISSING_DOCUMENTS {
-            return Problem { code: Code::Internal, ..problem };
-        }
-        problem
-    }
-
     async fn stored_bytes(&self, what: &str, hash: Hash256) -> Result<Vec<u8>, DocumentError> {
         match self.ledger.blobs().get(hash).await {
             Ok(Some(bytes)) => Ok(bytes),
-            Ok(None) | Err(LedgerError::BlobDamaged { .. }) => {
-                Err(DocumentError::Bad(self.missing_document(what, hash)))
-            }
+            Ok(None) | Err(LedgerError::BlobDamaged { .. }) => Err(DocumentError::Bad(missing_document(what, hash))),
             Err(error) => Err(error.into()),
         }
     }

@@ -1,10 +1,8 @@
 //! Stores and loads the pages of large documents.
 
 use serde::de::DeserializeOwned;
-use skein_ledger::fold::Fold;
 use skein_model::hash::Hash256;
 use skein_model::pages::{Granularity, Page, PageRef};
-use skein_wire::Format;
 
 use super::{Core, DocumentError, bad};
 
@@ -12,15 +10,6 @@ use super::{Core, DocumentError, bad};
 const STORED_AT_ONCE_BYTES: usize = 3 << 20;
 
 impl Core {
-    /// The sizes for new plans and documents; `None` while some node of the fleet knows no pages.
-    pub fn granularity(&self) -> Option<Granularity> {
-        let format = self.ledger.read(Fold::format);
-        if format >= Format::FINER_BATCHES {
-            return Some(self.config.granularity);
-        }
-        (format >= Format::PAGES).then(|| self.config.granularity.with_coarse_batches())
-    }
-
     /// Stores pages durably. The document that names them must be stored next, because the sweep removes pages that none names.
     pub async fn store_pages(&self, pages: Vec<Page>) -> Result<(), DocumentError> {
         let mut group = Vec::new();
@@ -65,7 +54,7 @@ impl Core {
         if self.ledger.blobs().gather(vec![document]).await?.absent.is_empty() {
             return Ok(());
         }
-        Err(DocumentError::Bad(self.missing_document("the pages of a new document", document)))
+        Err(DocumentError::Bad(missing_document("the pages of a new document", document)))
     }
 }
 

@@ -17,16 +17,15 @@ const PAGES_AT_ONCE: usize = 128;
 const PAGE: &str = "a page of the plan";
 
 impl Core {
-    /// Gives a plan its layout and its pages. It is refused if it is too large, if some node of the fleet would not understand it,
-    /// or if the guard would refuse its commit for its locations.
+    /// Gives a plan its layout and its pages. It is refused if it is too large, or if the guard
+    /// would refuse its commit for its locations.
     pub(crate) async fn admit_plan(&self, mut planned: Planned) -> Result<Planned, DocumentError> {
         let surroundings = match &planned {
             Planned::Ready(plan) => Some(self.surroundings(plan)),
             Planned::Refused(_) => None,
         };
-        let may_pack = self.may_pack();
-        let sizes = self.granularity();
-        let format = self.ledger.read(skein_ledger::fold::Fold::format);
+        let may_pack = self.config.packs_files;
+        let sizes = self.config.granularity;
         let admit = move || {
             if let Some(surroundings) = surroundings {
                 planned = skein_decisions::guard::admit(planned, &surroundings);
@@ -34,15 +33,13 @@ impl Core {
             match &mut planned {
                 Planned::Ready(plan) => {
                     if may_pack {
-                        skein_planner::layout::arrange(plan, sizes.as_ref());
+                        skein_planner::layout::arrange(plan, &sizes);
                     }
-                    if let Some(sizes) = &sizes {
-                        plan.paginate(sizes);
-                    }
+                    plan.paginate(&sizes);
                 }
                 Planned::Refused(refusal) => refusal.problems.iter_mut().for_each(Problem::shorten),
             }
-            skein_planner::format::admit(planned, format)
+            skein_planner::format::admit(planned)
         };
         self.compute(admit).await
     }

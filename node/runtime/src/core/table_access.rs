@@ -93,10 +93,6 @@ impl Core {
     pub async fn inspect_for(&self, team: &str, mut request: InspectRequest) -> Result<Inspection, Failure> {
         let rules = self.config.rules_of(&request.connection);
         let dataset = original_name(&request.dataset);
-        request.reading.instants &= self.has_programme();
-        if self.ledger.read(skein_ledger::fold::Fold::format) < skein_wire::Format::WHOLE_INPUT {
-            request.reading.rules = Default::default();
-        }
         self.check_table(team, &request.connection, &dataset)
             .and_then(|()| skein_planner::check_target_name(&dataset, &request.target))
             .and_then(|()| self.check_table(team, &request.target_connection, &request.target))
@@ -111,9 +107,6 @@ impl Core {
         reading.dropped.retain(|name| inspection.notes.has(&unread(name)));
         inspection.inputs.reading = reading;
         inspection.inputs.masking_keys = self.config.masking_keys_of(team);
-        if self.ledger.read(skein_ledger::fold::Fold::format) < skein_wire::Format::IDENTIFIER_FIELDS {
-            inspection.inputs.identifier_loss = Some(IdentifierLoss::OlderNodes);
-        }
         if rules.access.is_some() {
             let reasons = inspection.problems.iter_mut().flat_map(|problem| [&mut problem.why, &mut problem.next]);
             for text in reasons {

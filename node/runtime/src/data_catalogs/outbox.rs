@@ -4,10 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_ledger::exports::{ExportStep, Milestone};
-use skein_ledger::fold::Fold;
 use skein_ledger::{Entry, State};
 use skein_node_cluster::host::OutboundMethod;
-use skein_wire::Format;
 use tokio::time::sleep;
 
 use super::{Told, datahub, events, plan_at, post};
@@ -36,8 +34,7 @@ fn exported(catalog: &DataCatalog, step: ExportStep) -> Entry {
 pub(super) async fn subscribe(core: Arc<Core>, catalog: DataCatalog) {
     loop {
         let has_outbox = core.ledger.read(|state| state.exports().contains_key(&catalog.name));
-        let may_record =
-            core.ledger.is_leader() && core.may_act() && core.ledger.read(Fold::format) >= Format::DATA_CATALOGS;
+        let may_record = core.ledger.is_leader() && core.may_act();
         if may_record
             && !has_outbox
             && let Err(error) = core.record(exported(&catalog, ExportStep::Subscribed)).await

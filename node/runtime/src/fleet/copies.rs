@@ -1,21 +1,18 @@
 //! Keeps this node's documents complete while it votes, records those that no node has, and hands them over when the node stops.
 //!
-//! The leader keeps every document on a majority of the voters (`Ledger::change_voters`). These copies add to that majority, and
-//! protect a fleet that a node of an earlier release leads.
+//! The leader keeps every document on a majority of the voters (`Ledger::change_voters`). These copies add to that  majority.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use skein_ledger::fold::Fold;
 use skein_ledger::{ChangeCursor, State};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, NodeId};
 use skein_model::problem::Code;
 use skein_node_cluster::ledger::{HOLDERS, LedgerError};
-use skein_wire::Format;
 use tokio::time::{sleep, timeout};
 
 use crate::core::Core;
@@ -59,7 +56,6 @@ async fn keep_complete(core: &Core) {
     let mut damaged = core.ledger.blobs().damaged();
     let mut seen: Option<(u64, BTreeSet<NodeId>)> = None;
     loop {
-        // A leader of an earlier release makes a node vote without its documents, so a new voter does not wait.
         let has_new_voters = || {
             let voters = core.ledger.raft_view().voters;
             voters.contains(&core.node) && seen.as_ref().is_none_or(|(_, known)| *known != voters)
@@ -80,7 +76,7 @@ async fn keep_complete(core: &Core) {
         let raft = core.ledger.raft_view();
         let (index, has_missing) = core.ledger.read_at(|index, state| (index, state.has_missing_documents()));
         let is_complete = holdings.absent == 0 && !has_missing;
-        let needs_documents = raft.voters.contains(&core.node) || has_earlier_leader(core);
+        let needs_documents = raft.voters.contains(&core.node);
         if !needs_documents || is_complete && seen == Some((index, raft.voters.clone())) {
             continue;
         }
@@ -97,12 +93,6 @@ async fn keep_complete(core: &Core) {
             Err(error) => tracing::warn!(%error, "documents of the ledger cannot be copied now"),
         }
     }
-}
-
-/// Whether the leader is of a release that may make this node vote before it holds the documents.
-fn has_earlier_leader(core: &Core) -> bool {
-    let Some(leader) = core.ledger.leader() else { return false };
-    core.ledger.read(|state| state.member(leader).is_some_and(|member| member.seat.reads() < Format::MISSING_DOCUMENTS))
 }
 
 /// The result of the last check.
@@ -140,7 +130,7 @@ impl Holdings {
             let is_absent = |hash| gathered.absent.contains(&hash);
             self.unchecked.retain(|id| state.migration(*id).is_some_and(|one| one.documents().any(is_absent)));
         });
-        let may_record = core.ledger.is_leader() && core.ledger.read(Fold::format) >= Format::MISSING_DOCUMENTS;
+        let may_record = core.ledger.is_leader() && core.ledger.is_upgraded();
         if may_record && let Some(entry) = core.ledger.read(|state| state.document_check(&gathered.absent)) {
             core.record(entry).await?;
         }
@@ -168,7 +158,7 @@ pub(super) async fn rescue(core: &Core, node: NodeId) -> Result<(), LedgerError>
 /// Copies this node's documents to the nodes that stay and lack them. The node may never return, and its successor among the voters
 /// may not have fetched them yet.
 pub(super) async fn hand_over(core: &Core) {
-    if core.ledger.read(Fold::format) < Format::DOCUMENT_HAND_OVER || defects::is(Defect::LeaverKeepsDocuments) {
+    if defects::is(Defect::LeaverKeepsDocuments) {
         return;
     }
     let named = core.ledger.read(State::documents);

@@ -66,9 +66,7 @@ impl Answering for FrameRouter {
             let why = "it has been replaced, so its data folder is an older copy";
             return Err(Problem::new(Code::NodeRemoved, format!("node {node}"), why, "rejoin as a new node"));
         }
-        // The ledger takes a call's format for the fleet's. These calls can have a newer one, which older members cannot read.
-        let has_own_format = matches!(kind, Kind::AuthorityKey | Kind::SlotTimes);
-        if !has_own_format && let Some(answer) = core.ledger.answer(kind, &frame).await {
+        if let Some(answer) = core.ledger.answer(kind, &frame).await {
             return answer;
         }
         match kind {

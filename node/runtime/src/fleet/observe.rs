@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use skein_ledger::definitions::{Mismatch, Shared};
-use skein_ledger::fold::Fold;
 use skein_ledger::{Standing, State};
 use skein_model::connection::{CheckOptions, CheckResult, CheckStep, Connection};
 use skein_model::data_plane::Failure;
@@ -13,7 +12,7 @@ use skein_model::ids::{ConnectionName, NodeId};
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::ledger::{encode_answer, malformed};
 use skein_protocol::rpc::observe::{NodeCheck, ObserveCall};
-use skein_wire::{Format, Kind};
+use skein_wire::Kind;
 use tokio::time::timeout;
 
 use crate::core::Core;
@@ -45,14 +44,8 @@ pub async fn check_connection(
     options: &CheckOptions,
 ) -> Result<Vec<CheckStep>, Problem> {
     let nodes = expected_nodes(core);
-    let is_alone = nodes.iter().all(|node| *node == core.node);
-    if is_alone || core.ledger.read(Fold::format) < Format::DEFINITIONS {
-        let mut steps = check_here(core, name, options).await.map_err(|failure| failure.problem)?;
-        if !is_alone {
-            let found = "they are not checked until every node is upgraded".to_owned();
-            steps.push(CheckStep { result: CheckResult::Warning, ..passed("node", "the other nodes", found) });
-        }
-        return Ok(steps);
+    if nodes.iter().all(|node| *node == core.node) {
+        return check_here(core, name, options).await.map_err(|failure| failure.problem);
     }
     let shared = Shared::Connection(name.clone());
     let is_pending = |state: &State, node: NodeId| {

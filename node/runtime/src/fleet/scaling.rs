@@ -6,14 +6,12 @@ use std::time::Duration;
 
 use skein_decisions::scaling::{Order, Scaler};
 use skein_ledger::Entry;
-use skein_ledger::fold::Fold;
 use skein_ledger::members::pool::PoolLimits;
 use skein_model::ids::NodeId;
 use skein_model::problem::Problem;
 use skein_model::shown;
 use skein_node_cluster::host::{Invitation, Provider};
 use skein_node_cluster::pki::JoinToken;
-use skein_wire::Format;
 use tokio::time::{sleep, timeout};
 
 use super::view::source::record;
@@ -43,7 +41,7 @@ pub(super) async fn serve(core: Arc<Core>, config: ScalingConfig) {
     loop {
         sleep(Duration::from_millis(config.settings.interval_millis())).await;
         let leads = core.ledger.is_leader() && has_quorum(&core) && !core.fleet.is_leaving();
-        if !leads || core.ledger.read(Fold::format) < Format::SCALING {
+        if !leads {
             continue;
         }
         let number = core.ledger.raft_view().term;

@@ -200,7 +200,7 @@ async fn list(
     subject: &Subject,
     opaque: &[PlanSource],
 ) -> Result<(SourceTables, SourceListing), FollowError> {
-    let mut sources = SourceTables::of_table(policy, &subject.dataset, subject.keeps_labels(core, policy));
+    let mut sources = SourceTables::of_table(policy, &subject.dataset, subject.keeps_labels(policy));
     if !subject.merged.is_empty() {
         let union = subject.inspect_sources(core, policy, Reach::Sample, Known::Opaque(opaque)).await?;
         if let Some(problem) = union.problems.first() {

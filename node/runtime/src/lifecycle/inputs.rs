@@ -91,7 +91,7 @@ impl Subject {
         dataset: &TableName,
         surveys: &[BatchSurvey],
     ) -> Option<TextScan> {
-        let sizes = core.granularity()?;
+        let sizes = core.config.granularity;
         let name = original_name(dataset);
         let own = surveys.iter().filter(|survey| survey.dataset == *dataset);
         let surveys: Vec<String> = own.map(|survey| survey.content.clone()).collect();
@@ -115,8 +115,8 @@ impl Subject {
     }
 
     /// Whether a first plan tells the partitions of an Iceberg source apart.
-    pub(crate) fn keeps_labels(&self, core: &Core, policy: &Policy) -> bool {
-        core.has_rounds_for_all() && self.merged.is_empty() && policy.spec.validate.witness.is_none()
+    pub(crate) fn keeps_labels(&self, policy: &Policy) -> bool {
+        self.merged.is_empty() && policy.spec.validate.witness.is_none()
     }
 
     /// Inspects its tables and their targets. For a preview, a few partitions of each table are enough.
@@ -217,7 +217,7 @@ impl Subject {
         mut inspection: Inspection,
         is_preview: bool,
     ) -> Result<Inspection, FollowError> {
-        if !self.keeps_labels(core, policy) {
+        if !self.keeps_labels(policy) {
             inspection.remove_labels();
         }
         if policy.spec.strategy == Strategy::Compare {
@@ -429,7 +429,7 @@ pub(super) async fn tried(
     for warning in warnings {
         plan.notes.push_front(warning);
     }
-    if core.may_pack() && plan.strategy.spark.is_none() {
+    if core.config.packs_files && plan.strategy.spark.is_none() {
         plan = with_prediction(core, &policy, plan).await?;
     }
     let trials = trial::trials(&policy, &plan);
@@ -466,7 +466,7 @@ async fn with_prediction(core: &Core, policy: &Policy, plan: Box<Plan>) -> Resul
         }
     };
     let notes = match partitions {
-        Ok(partitions) => prediction::notes(&plan, partitions, core.granularity().is_some()),
+        Ok(partitions) => prediction::notes(&plan, partitions),
         Err(failure) if failure.class != Class::Permanent => return Err(failure),
         // The batch that meets it reports it in full.
         Err(failure) => [WorkNote::FilesNotPredicted { code: failure.code().to_string() }].into_iter().collect(),

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use skein_ledger::State;
-use skein_ledger::fold::Fold;
 use skein_model::data_plane::{Class, Failure, InspectRequest};
 use skein_model::expr::{quote_identifier, resolver};
 use skein_model::hash::Hash256;
@@ -19,7 +18,6 @@ use skein_model::source::DescribedBy;
 use skein_policy::rules::MaskWith;
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::{MaskSearch, Policy, UnusedMask};
-use skein_wire::Format;
 use tokio::time::timeout;
 
 use super::inputs::FEW_FILES;
@@ -142,9 +140,6 @@ pub(crate) async fn missing_in_round(
 fn masking_policies(core: &Core, state: &State, policy: &Policy, plan: &Plan) -> Vec<(Arc<Policy>, Hash256)> {
     let mut found = Vec::new();
     let Some(change) = &plan.change else { return found };
-    if state.format() < Format::POLICY_VERSIONS {
-        return found;
-    }
     let loaded_at = state.migration(plan.migration).and_then(|load| load.committed_at).unwrap_or(u64::MAX);
     // A new policy is the way to take over a table whose documents are lost.
     let readable = state.named(&plan.target.name).filter(|one| !state.lacks_essential_documents(one));

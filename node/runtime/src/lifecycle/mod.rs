@@ -116,9 +116,8 @@ pub(crate) async fn list_all(
 }
 
 /// Lists a table for `team`, if that may read it.
-pub(crate) async fn list(core: &Core, team: &str, mut request: ListRequest) -> Result<SourceListing, Failure> {
+pub(crate) async fn list(core: &Core, team: &str, request: ListRequest) -> Result<SourceListing, Failure> {
     core.check_table(team, &request.connection, &original_name(&request.dataset)).map_err(Failure::permanent)?;
-    request.reading.instants &= core.has_programme();
     let mut tries = 1;
     loop {
         match core.act(|plane| plane.list_partitions(request.clone())).await {

@@ -4,7 +4,6 @@ use futures::future::join_all;
 use skein_decisions::lifecycle::others::{Accepted, Changes, JudgedTable, RowSearch, is_round_ahead};
 use skein_decisions::lifecycle::{TableIndex, loads};
 use skein_ledger::Migration;
-use skein_ledger::fold::Fold;
 use skein_model::connection::Connection;
 use skein_model::data_plane::{Class, Failure, FileReadings, FindRowsRequest, Survey};
 use skein_model::ids::MigrationId;
@@ -12,7 +11,6 @@ use skein_model::lifecycle::{Output, TargetHead};
 use skein_model::plan::Plan;
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::problem::Problem;
-use skein_wire::Format;
 
 use super::MERGED_AT_ONCE;
 use super::published::{Published, read_files};
@@ -59,11 +57,7 @@ impl Published {
     fn guests(&self, core: &Core, head: &TargetHead) -> Vec<MigrationId> {
         core.ledger.read(|state| {
             let mut guests = state.migration(self.migration).map(|own| state.guests_of(own)).unwrap_or_default();
-            if state.format() >= Format::ROUNDS_FOR_ALL {
-                guests.extend(
-                    loads::guests(&head.ownership, &[]).into_iter().filter(|id| state.migration(*id).is_none()),
-                );
-            }
+            guests.extend(loads::guests(&head.ownership, &[]).into_iter().filter(|id| state.migration(*id).is_none()));
             guests
         })
     }

@@ -9,7 +9,6 @@ use futures::stream::{self, StreamExt};
 use skein_decisions::lifecycle::missing_rows;
 use skein_decisions::lifecycle::retire::{self, HandoverFacts};
 use skein_ledger::cutover::{Cutover, CutoverStep};
-use skein_ledger::fold::Fold;
 use skein_ledger::following::Lag;
 use skein_ledger::late_files::LateFiles;
 use skein_ledger::{ChangeCursor, Entry, Migration, Phase, State};
@@ -18,7 +17,6 @@ use skein_model::defects::{self, Defect};
 use skein_model::ids::{MigrationId, Run};
 use skein_model::lifecycle::{LocationKey, StoredFile};
 use skein_model::problem::Problem;
-use skein_wire::Format;
 use tokio::time::sleep;
 
 use super::FollowError;
@@ -30,12 +28,11 @@ use crate::timetable::Timetable;
 const PAUSE: Duration = Duration::from_secs(1);
 const LISTED_AT_ONCE: usize = 4;
 
-/// A table's last listing. After a round or an upgrade, the next listing is due at once.
+/// A table's last listing. After a round, the next listing is due at once.
 #[derive(Clone, Copy)]
 struct LastListing {
     at_millis: u64,
     run: Run,
-    format: Format,
 }
 
 /// When this node next lists each of its tables on probation.
@@ -63,7 +60,7 @@ impl Listings {
         let due = self.next.due(now).filter_map(|id| state.migration(id));
         let due: Vec<&Migration> = due.filter(|table| fitness.may_run(core.node, table)).collect();
         for table in &due {
-            self.last.insert(table.id, LastListing { at_millis: now, run: table.run, format: state.format() });
+            self.last.insert(table.id, LastListing { at_millis: now, run: table.run });
             self.schedule(core, state, table);
         }
         due.into_iter().filter(|table| is_watched(core, state, table)).cloned().collect()
@@ -75,7 +72,7 @@ impl Listings {
             self.next.set(table.id, None);
             return;
         }
-        let last = self.last.get(&table.id).filter(|last| last.run == table.run && last.format == state.format());
+        let last = self.last.get(&table.id).filter(|last| last.run == table.run);
         let next_at = last.map_or(0, |last| {
             let follow = core.policy_of(table, state).and_then(|policy| policy.spec.follow).unwrap_or_default();
             let quiet = state.cutover_of(table).map_or(0, |cutover| cutover.settings.quiet_millis);
@@ -97,7 +94,7 @@ fn is_watched(core: &Core, state: &State, table: &Migration) -> bool {
     table.owner == core.node
         && is_on_probation
         && state.cutover_of(table).is_some_and(has_handed_over)
-        && (may_be_alerted(table) || state.format() >= Format::WHOLE_SOURCE && is_idle)
+        && (may_be_alerted(table) || is_idle)
 }
 
 /// Watches for as long as the node runs. A writer that was missed shows early, so listings begin at once and then get rarer.
@@ -176,10 +173,7 @@ async fn findings(core: &Core, table: &Migration, tables: &[HandoverFacts]) -> F
         let Some((late, problem)) = retire::alert(facts, &strays) else { continue };
         all = Some(all.map_or((late, problem), |(earlier, first)| ((earlier.rotate_left(1) ^ late) | 1, first)));
     }
-    let mut files = None;
-    if core.ledger.read(|state| state.format()) >= Format::WHOLE_SOURCE {
-        files = missing_rows::late_files(table, tables, stray_paths, core.now()).map(Box::new);
-    }
+    let files = missing_rows::late_files(table, tables, stray_paths, core.now()).map(Box::new);
     let news = all.filter(|(late, _)| table.handover().is_some_and(|handover| handover.late != *late));
     let alert =
         news.map(|(late, problem)| Entry::WrittenLate { fence: table.fence(), late, problem, files: files.clone() });

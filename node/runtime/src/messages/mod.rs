@@ -9,9 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_ledger::State;
-use skein_ledger::fold::Fold;
 use skein_protocol::messages;
-use skein_wire::Format;
 use tokio::time::sleep;
 
 use crate::config::MessagesConfig;
@@ -36,7 +34,7 @@ async fn queue(core: Arc<Core>, config: Arc<MessagesConfig>) {
     loop {
         sleep(LOOK).await;
         let decide = |index: u64, state: &State| {
-            let is_news = settled_at != Some(index) && state.format() >= Format::MESSAGES;
+            let is_news = settled_at != Some(index) && core.ledger.is_upgraded();
             is_news.then(|| (index, messages::decide(state, &config.rules, config.gather_millis, core.now())))
         };
         let Some((index, decision)) = core.ledger.is_leader().then(|| core.ledger.read_at(decide)).flatten() else {

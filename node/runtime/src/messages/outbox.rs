@@ -4,13 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use skein_ledger::fold::Fold;
 use skein_ledger::outbox::{QueuedMessage, Recipient};
 use skein_ledger::{Entry, State};
 use skein_model::hash::Hash256;
 use skein_protocol::alert::QuorumWatch;
 use skein_protocol::messages::{self, Event};
-use skein_wire::Format;
 
 use super::delivery::{TIMEOUT, send};
 use crate::config::MessagesConfig;
@@ -110,8 +108,8 @@ impl Outbox for MessageOutbox {
         Ok(vec![Entry::MessageSent { message: message.id }])
     }
 
-    fn failed(&self, core: &Core, message: &QueuedMessage, _: &str, is_given_up: bool) -> Option<Entry> {
-        let may_drop = !self.is_about_quorum(message) && core.ledger.read(Fold::format) >= Format::DROPPED_MESSAGES;
+    fn failed(&self, _: &Core, message: &QueuedMessage, _: &str, is_given_up: bool) -> Option<Entry> {
+        let may_drop = !self.is_about_quorum(message);
         (is_given_up && may_drop).then_some(Entry::MessageRefused { message: message.id })
     }
 }

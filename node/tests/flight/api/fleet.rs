@@ -4,7 +4,6 @@ use axum::body::Body;
 use axum::http::{Method, Request, StatusCode};
 use serde_json::json;
 use skein_ledger::Phase;
-use skein_wire::Format;
 use tower::ServiceExt;
 
 use crate::support::company::Company;
@@ -118,27 +117,5 @@ fn the_migrations_of_a_node_can_be_listed() {
         let owner = site.node.id();
         assert_eq!(site.get(&format!("/v1/migrations?owner={owner}")).await["total"], 2);
         assert_eq!(site.get("/v1/migrations?owner=7").await["total"], 0);
-    });
-}
-
-#[test]
-fn a_policy_that_an_older_node_cannot_read_is_refused_until_the_fleet_is_upgraded() {
-    simulate(async {
-        let mut ground = Ground::new(7);
-        ground.config.reads = Format::OLDEST;
-        add_tables(&ground.world, &["a"], 1, 1);
-        let old = ground.start(DAWN).await.unwrap();
-        let only_nulls = "  validate: { tolerances: { onlyNulls: [db.a.id] } }";
-        for (spec, named) in [
-            (only_nulls, "onlyNulls"),
-            ("  validate: { witness: { connection: hs2 } }", "validate.witness"),
-            ("  filter: SIGN (id) > 0", "function sign"),
-            ("  validate: { checks: [{ sql: max(bround(id)) > 0 }] }", "function bround"),
-        ] {
-            let (status, text) = old.call(Method::POST, "/v1/policies", policy(spec)).await;
-            assert!(!status.is_success() && text.contains(named) && text.contains("upgrade"), "{spec}: {text}");
-        }
-        old.apply(&policy("  filter: signum(id) > 0 or name = 'sign('")).await;
-        Site::with_tables(&["a"], 1, 1).await.apply(&policy(only_nulls)).await;
     });
 }

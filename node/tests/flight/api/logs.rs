@@ -7,7 +7,6 @@ use skein_ledger::logs::{LogLevel, LogLine};
 use skein_model::ids::MigrationId;
 use skein_node_cluster::host::LogLines;
 use skein_testing::memory::MemoryLog;
-use skein_wire::Format;
 use tokio::time::sleep;
 
 use crate::support::company::{Company, at};
@@ -85,27 +84,5 @@ fn a_flood_is_stored_at_a_limited_rate_and_a_stopping_node_stores_the_rest() {
             .await;
         let log = site.get(&format!("/v1/migrations/{id}/logs")).await;
         assert_eq!((texts(&log).len(), &log["dropped"]), (50, &json!(true)));
-    });
-}
-
-#[test]
-fn warnings_wait_in_memory_until_the_fleet_has_their_format() {
-    simulate(async {
-        let mut ground = Ground::new(1);
-        ground.host.log = MemoryLog::stored();
-        ground.config.reads = Format(8);
-        add_tables(&ground.world, &["a"], 1, 1);
-        let site = ground.start(DAWN).await.unwrap();
-        site.apply(&policy("")).await;
-        let id = site.id("a");
-        ground.host.log.write(id, warning(1, "early"));
-        site.until_committed().await;
-        assert_eq!(texts(&site.get(&format!("/v1/migrations/{id}/logs")).await), ["early"]);
-        assert!(site.node.read(|state| state.logs().of(id).is_empty()));
-        site.node.stop().await.unwrap();
-        // The log outlives this restart, as it does on a node that waits for another node's upgrade.
-        ground.config.reads = Format::NEWEST;
-        let site = ground.start(DAWN + 60_000).await.unwrap();
-        site.until("the warning is stored", |state| state.logs().of(id).len() == 1).await;
     });
 }

@@ -325,14 +325,11 @@ fn a_released_caller_gets_the_files_of_a_paged_plan_inline_with_the_true_hash() 
         let hash = listed["plan"].as_str().unwrap();
         assert!(fresh.contains(hash), "{fresh}");
 
-        for (agent, hashes_plans) in [("curl", false), ("skein/0.2.0", true)] {
-            let text = ask(&site, agent, Method::GET, "/v1/migrations/db.a/plan", String::new()).await;
-            assert!(!text.contains("filePages") && !text.contains("inputCounts"), "{text}");
-            assert_eq!(text.contains(&format!("the plan's hash is {hash}")), hashes_plans, "{text}");
-            let answer: Value = serde_json::from_str(&text).unwrap();
-            assert_eq!(answer["hash"], hash);
-            assert_eq!(answer["planned"]["ready"]["source"]["files"], listed["files"]);
-        }
+        let text = ask(&site, "curl", Method::GET, "/v1/migrations/db.a/plan", String::new()).await;
+        assert!(!text.contains("filePages") && !text.contains("inputCounts"), "{text}");
+        let answer: Value = serde_json::from_str(&text).unwrap();
+        assert_eq!(answer["hash"], hash);
+        assert_eq!(answer["planned"]["ready"]["source"]["files"], listed["files"]);
     });
 }
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 use skein_model::data_plane::activity::Activity;
 use skein_protocol::api::{BottleneckCause, FleetBottleneck};
 use skein_testing::scripted::{Call, Effect, Fault};
-use skein_wire::Format;
 use tokio::time::sleep;
 
 use crate::support::browser::{Browser, token};
@@ -82,16 +81,10 @@ fn too_few_slots_are_named_only_while_cores_are_idle() {
 #[test]
 fn nodes_that_do_not_report_are_named_and_the_others_still_count() {
     simulate(async {
-        let mut company = Company::with(3, |number, config| {
-            if number == 0 {
-                config.reads = Format(8);
-            }
-        })
-        .await;
+        let mut company = Company::of(3).await;
         work_with(&company, Call::RunBatch, Effect::WaitFor(Activity::Source, AN_HOUR)).await;
         let found = expect(&company.sites[1], BottleneckCause::Source, "the source legacy").await;
-        assert_eq!(found.silent.iter().map(|one| one.node).collect::<Vec<_>>(), [company.sites[0].node.id()]);
-        assert!(found.note.unwrap().contains("earlier release"));
+        assert_eq!(found.silent, []);
         company.crash(1);
         let found = expect(&company.sites[1], BottleneckCause::Source, "the source legacy").await;
         assert!(found.note.unwrap().contains("did not answer"));

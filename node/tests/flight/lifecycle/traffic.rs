@@ -5,7 +5,6 @@ use std::time::Duration;
 use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
 use skein_testing::scripted::{Call, Effect, Fault};
-use skein_wire::Format;
 
 use crate::failures::problem;
 use crate::support::browser::Browser;
@@ -13,8 +12,8 @@ use crate::support::company::Company;
 use crate::support::site::{add_tables, policy, simulate};
 
 /// Copies a table with one failed batch, slowly enough that other nodes steal batches.
-async fn copy_in_fleet(format: Format) -> Company {
-    let company = Company::with(3, |_, config| config.reads = format).await;
+async fn copy_in_fleet() -> Company {
+    let company = Company::of(3).await;
     add_tables(&company.world, &["a"], 40, 3);
     company.world.fault(Fault::once(Call::RunBatch, Effect::Fail(Failure::transient(problem(Code::Io)))));
     company.world.fault(Fault::always(Call::RunBatch, Effect::Slow(Duration::from_secs(10))));
@@ -29,7 +28,7 @@ async fn copy_in_fleet(format: Format) -> Company {
 #[test]
 fn every_node_reports_the_traffic_of_stolen_and_failed_batches() {
     simulate(async {
-        let company = copy_in_fleet(Format::TRAFFIC).await;
+        let company = copy_in_fleet().await;
         for site in &company.sites {
             let report = site.get("/v1/migrations/db.a/report").await;
             let rows = &report["traffic"]["connections"];
@@ -42,13 +41,5 @@ fn every_node_reports_the_traffic_of_stolen_and_failed_batches() {
         let page = Browser::signed_in(site, &site.token).await.page("/console/migrations/db.a/report").await;
         assert!(page.contains(&format!("data-label=\"Writes\">{}<", company.world.calls(Call::RunBatch))), "{page}");
         assert!(page.contains("Not included: polls"), "{page}");
-    });
-}
-
-#[test]
-fn a_fleet_of_the_earlier_format_steals_batches_and_records_no_traffic() {
-    simulate(async {
-        let company = copy_in_fleet(Format(9)).await;
-        assert_eq!(company.sites[0].get("/v1/migrations/db.a/report").await.get("traffic"), None);
     });
 }

@@ -7,7 +7,7 @@ use skein_ledger::Phase;
 use skein_model::hash::Hash256;
 use skein_model::pages::Page;
 use skein_node_cluster::ledger::{Blobs, LedgerError};
-use skein_wire::{Format, Kind};
+use skein_wire::Kind;
 use tokio::time::sleep;
 
 use crate::support::company::Company;
@@ -80,25 +80,15 @@ fn pages_travel_with_their_document_and_a_missing_page_makes_it_missing() {
 }
 
 #[test]
-fn a_document_that_fits_no_frame_is_refused_only_while_a_node_of_an_earlier_release_is_there() {
-    for format in [Format(8), Format::PAGES] {
-        simulate(async move {
-            let mut company = Company::with(1, |_, config| {
-                config.reads = format;
-                config.granularity = Default::default();
-            })
-            .await;
-            company.grow().await;
-            let document = vec![b'7'; Kind::BlobPut.max_bytes() + 1];
-            let outcome = company.sites[0].node.ledger().blobs().put(document.clone()).await;
-            if format < Format::PAGES {
-                assert!(matches!(outcome, Err(LedgerError::BlobTooLarge { .. })), "{outcome:?}");
-            } else {
-                let copy = company.sites[1].node.ledger().blobs().get_here(outcome.unwrap()).await.unwrap();
-                assert!(copy == Some(document));
-            }
-        });
-    }
+fn a_document_that_fits_no_frame_reaches_another_node() {
+    simulate(async {
+        let mut company = Company::with(1, |_, config| config.granularity = Default::default()).await;
+        company.grow().await;
+        let document = vec![b'7'; Kind::BlobPut.max_bytes() + 1];
+        let hash = company.sites[0].node.ledger().blobs().put(document.clone()).await.unwrap();
+        let copy = company.sites[1].node.ledger().blobs().get_here(hash).await.unwrap();
+        assert!(copy == Some(document));
+    });
 }
 
 #[test]

@@ -7,7 +7,6 @@ use skein_node_cluster::env::NoDataPlane;
 use skein_node_cluster::host::NodeFiles;
 use skein_node_cluster::pki;
 use skein_testing::memory::MemoryHost;
-use skein_wire::Format;
 use tokio::time::{sleep, timeout};
 
 use crate::support::company::Company;
@@ -53,20 +52,6 @@ fn only_voters_get_the_key_and_all_nodes_renew_without_the_founder() {
             |host: &MemoryHost| pki::load(&*files(host)).unwrap().unwrap().certificate().unwrap().needs_renewal(now);
         until("all have renewed", || !company.hosts.iter().any(is_due)).await;
         assert!(holders(&company).contains(&false), "a learner has renewed too");
-    });
-}
-
-#[test]
-fn a_voter_that_gets_the_key_keeps_the_format_of_an_older_member() {
-    simulate(async {
-        let company = Company::with(3, |number, config| {
-            if number == 0 {
-                config.reads = Format(9);
-            }
-        })
-        .await;
-        assert_eq!(holders(&company), [true; 3]);
-        assert!(company.sites.iter().all(|site| site.node.format_in_use() == 9));
     });
 }
 

@@ -12,7 +12,6 @@ use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::config::FleetConfig;
 use skein_testing::scripted::{Call, Effect, Fault};
-use skein_wire::Format;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::support::company::{Company, at};
@@ -171,19 +170,6 @@ fn a_document_that_was_stored_before_a_change_of_voters_reaches_them_before_its_
             holders += usize::from(site.node.ledger().blobs().has(settled).await.unwrap());
         }
         assert!(holders >= 2, "{holders} of 3 voters hold the document");
-    });
-}
-
-#[test]
-fn a_learner_fetches_the_documents_by_itself_while_a_node_of_an_earlier_release_leads() {
-    simulate(async {
-        let mut company = Company::with(1, |_, config| config.reads = Format(8)).await;
-        plan_tables(&company).await;
-        company.grow().await;
-        let learner = &company.sites[1];
-        poll_until("the learner fetches", || learner.node.stats().documents_fetched > 0).await;
-        assert!(holds_all(learner).await);
-        assert!(!learner.node.voters().contains(&learner.node.id()));
     });
 }
 

@@ -26,13 +26,7 @@ fn table(name: &str, ages: &[u64], more: Value) -> AssessedTable {
 
 fn assessed(mut tables: Vec<AssessedTable>) -> Assessment {
     tables.sort_by(|one, other| one.name.cmp(&other.name));
-    let settings = WaveSettings {
-        source: "legacy".into(),
-        target: "lake".into(),
-        shares_names: true,
-        renames: true,
-        has_programme: true,
-    };
+    let settings = WaveSettings { source: "legacy".into(), target: "lake".into(), shares_names: true, renames: true };
     Assessment::of(&settings, 0, tables, None, &|name| format!("team-{}", &name.database[name.database.len() - 1..]))
 }
 

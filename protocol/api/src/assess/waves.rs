@@ -99,8 +99,6 @@ pub struct WaveSettings {
     pub shares_names: bool,
     /// Whether they may take the old names at the cut-over.
     pub renames: bool,
-    /// Whether every node knows `cutover.require` and `follow.recreated`.
-    pub has_programme: bool,
 }
 
 impl WaveSettings {
@@ -109,13 +107,10 @@ impl WaveSettings {
         let name = if self.shares_names { ", name: \"{database}_iceberg.{table}\"" } else { "" };
         let mut rules = format!("  target: {{ connection: {}{name} }}\n", json!(self.target));
         if follows {
-            rules +=
-                &format!("  follow: {{ every: 1h{} }}\n", if self.has_programme { ", recreated: accept" } else { "" });
+            rules += "  follow: { every: 1h, recreated: accept }\n";
         }
-        if self.has_programme {
-            let rename = if self.renames { "    rename: true\n" } else { "" };
-            rules += &format!("  cutover:\n{rename}    require: {}\n", ReadinessKey::recommended_yaml());
-        }
+        let rename = if self.renames { "    rename: true\n" } else { "" };
+        rules += &format!("  cutover:\n{rename}    require: {}\n", ReadinessKey::recommended_yaml());
         rules
     }
 
@@ -123,7 +118,7 @@ impl WaveSettings {
     fn read_rules(&self, tables: &[&AssessedTable]) -> String {
         let zoned = tables.iter().filter(|table| table.times.is_some_and(StoredTimes::needs_file_types));
         let names: String = zoned.map(|table| format!("          - {}\n", json!(table.name))).collect();
-        if names.is_empty() || !self.has_programme {
+        if names.is_empty() {
             return String::new();
         }
         format!(

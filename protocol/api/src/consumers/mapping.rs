@@ -23,7 +23,7 @@ pub struct Mapping {
     /// Whether the node has a model for what no rule can rewrite.
     #[serde(default)]
     pub has_model: bool,
-    /// Whether the fleet can record the fingerprints of views.
+    /// Whether the fleet records the fingerprints of views, which it always does.
     #[serde(default)]
     pub records_views: bool,
     /// The tables.

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use skein_decisions::lifecycle::cutover::doubt;
 use skein_ledger::entry::Request;
-use skein_ledger::fold::Fold;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::proposals::{ProposalEffect, ProposalState};
 use skein_ledger::tasks::{Comparison, Depth, Handover, Task};
@@ -168,7 +167,7 @@ impl<'a, 'f> PolicyNeeds<'a, 'f> {
             table.left_out().is_some() && (!table.is_handed_over() || self.state.lacks_essential_documents(table));
         match table.handover() {
             Some(Handover { retired: Some(_), .. }) => Need::Nothing,
-            _ if is_given_up || table.without_rounds(self.state.format()).is_some() => Need::Nothing,
+            _ if is_given_up => Need::Nothing,
             _ if self.state.lacks_essential_documents(table) => Need::Help,
             _ if self.state.outage_of(table).is_some() => Need::Time,
             // A retirement ends the checks for late writes, which such a job would go on making.

@@ -3,7 +3,6 @@
 use skein_model::connection::{Ability, Connection};
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
-use skein_wire::Format;
 
 use super::ReadinessFacts;
 use super::items::{Gap, open, unknown};
@@ -43,28 +42,21 @@ pub fn source_obstacle(source: Option<&Connection>) -> Option<Problem> {
     Some(Problem::new(Code::WrongPhase, "the cut-over", why, next))
 }
 
-/// Why no table of these connections can take its source's name, in a fleet that uses `format`.
+/// Why no table of these connections can take its source's name.
 #[must_use]
-pub fn rename_obstacle(source: Option<&Connection>, target: Option<&Connection>, format: Format) -> Option<Problem> {
-    let (why, next) = match (source, target) {
-        (Some(Connection::HiveMetastore(_)), Some(Connection::Iceberg(target))) if target.hive.is_some() => {
-            return None;
+pub fn rename_obstacle(source: Option<&Connection>, target: Option<&Connection>) -> Option<Problem> {
+    match (source, target) {
+        (Some(Connection::HiveMetastore(_)), Some(Connection::Iceberg(target))) if target.hive.is_some() => None,
+        (Some(Connection::Glue(_)), Some(Connection::Iceberg(target))) if target.glue.is_some() => None,
+        _ => {
+            let why = "a table takes the old name only within one Hive Metastore or one Glue catalog";
+            let next = "choose such a target, or leave cutover.rename out";
+            Some(Problem::new(Code::CutoverFailed, "the cut-over", why, next))
         }
-        (Some(Connection::Glue(_)), Some(Connection::Iceberg(target))) if target.glue.is_some() => {
-            if format >= Format::GLUE_NAMES {
-                return None;
-            }
-            ("a node of an earlier release cannot give a table the old name in Glue", "upgrade every node")
-        }
-        _ => (
-            "a table takes the old name only within one Hive Metastore or one Glue catalog",
-            "choose such a target, or leave cutover.rename out",
-        ),
-    };
-    Some(Problem::new(Code::CutoverFailed, "the cut-over", why, next))
+    }
 }
 
-pub(super) fn gap(facts: &ReadinessFacts<'_>, migration: Option<MigrationId>, format: Format) -> Option<Gap> {
+pub(super) fn gap(facts: &ReadinessFacts<'_>, migration: Option<MigrationId>) -> Option<Gap> {
     let spec = &facts.policy.spec;
     if let Some(Err(refusal)) =
         spec.cutover.as_ref().map(|rules| facts.rules.check_cutover(&spec.source.connection, rules))
@@ -78,7 +70,7 @@ pub(super) fn gap(facts: &ReadinessFacts<'_>, migration: Option<MigrationId>, fo
         return unknown(format!("add the target connection {} to this node's configuration", spec.target.connection));
     };
     if spec.renames()
-        && let Some(obstacle) = rename_obstacle(facts.source, facts.target, format)
+        && let Some(obstacle) = rename_obstacle(facts.source, facts.target)
     {
         open(format!("{}: {}", obstacle.why, obstacle.next))
     } else if spec.renames() && !shares_names(facts.source, facts.target) {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use skein_ledger::consumers::MOVE_WRITERS;
-use skein_ledger::fold::Fold;
 use skein_ledger::tasks::{Comparison, Depth};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::connection::Connection;
@@ -126,7 +125,7 @@ impl<'a> Judge<'a> {
                 ))
             }
             ReadinessKey::Engines => unknown("add the target's catalog to each engine: `skein docs engines`"),
-            ReadinessKey::Catalog => catalog::gap(self.facts, table.migration, self.state.format()),
+            ReadinessKey::Catalog => catalog::gap(self.facts, table.migration),
         }
     }
 

@@ -122,16 +122,15 @@ fn a_swap_needs_an_external_table_in_the_same_metastore_and_takes_the_grants_alo
 }
 
 #[test]
-fn a_name_in_glue_is_kept_only_with_glue_as_the_catalog_and_without_older_nodes() {
+fn a_name_in_glue_is_kept_only_with_glue_as_the_catalog() {
     let [source, in_glue, elsewhere] = [
         json!({ "kind": "glue", "allowedRoots": ["/"] }),
         json!({ "kind": "iceberg", "warehouse": "/lake", "glue": {} }),
         json!({ "kind": "iceberg", "warehouse": "/lake", "catalogFile": "/c" }),
     ]
     .map(|one| serde_json::from_value(one).expect("it is a connection"));
-    for (target, format, is_allowed) in [(&in_glue, 9, true), (&in_glue, 8, false), (&elsewhere, 9, false)] {
-        assert_eq!(rename_obstacle(Some(&source), Some(target), skein_wire::Format(format)).is_none(), is_allowed);
-    }
+    assert_eq!(rename_obstacle(Some(&source), Some(&in_glue)), None);
+    assert!(rename_obstacle(Some(&source), Some(&elsewhere)).is_some());
 }
 
 #[test]

@@ -20,7 +20,6 @@ use skein_model::lifecycle::{Partition, partition_name};
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::SourceColumn;
-use skein_wire::Format;
 
 use gaps::Gaps;
 use model::{CHART, Dated, Model, WINDOW};
@@ -83,12 +82,10 @@ pub struct ScoredTable<'a> {
     pub present: &'a [&'a Partition],
 }
 
-/// Scores the new profiles against each other and the history. `now` is in milliseconds since 1970, and `format` is the fleet's:
-/// every node must be able to read the findings.
+/// Scores the new profiles against each other and the history. `now` is in milliseconds since 1970.
 #[must_use]
-pub fn score(plan: &Plan, table: ScoredTable<'_>, expected: &[Pattern], now: u64, format: Format) -> Scoring {
+pub fn score(plan: &Plan, table: ScoredTable<'_>, expected: &[Pattern], now: u64) -> Scoring {
     let ScoredTable { new, history, present } = table;
-    let scores_content = format >= Format::CONTENT_ANOMALIES;
     let is_new = |profile: &PartitionProfile| new.binary_search_by(|one| one.partition.cmp(&profile.partition)).is_ok();
     let names: Vec<(String, u32)> =
         profiled_columns(plan).map(|name| (name.clone(), ColumnProfile::id_of(name))).collect();
@@ -96,7 +93,7 @@ pub fn score(plan: &Plan, table: ScoredTable<'_>, expected: &[Pattern], now: u64
     let profiles = new.iter().filter(|profile| profile.rows > 0).chain(history.iter().filter(|one| !is_new(one)));
     let mut scoring = Scoring::default();
     let all: Vec<Vec<Dated<'_>>> = by_series(columns, profiles).collect();
-    let mut repeats = if scores_content { repeats::find(columns, &all) } else { BTreeMap::new() };
+    let mut repeats = repeats::find(columns, &all);
     for series in &all {
         let runs = series.chunk_by(|before, after| after.0 - before.0 <= MAX_GAP_DAYS);
         for run in runs.filter(|run| run.len() > MIN_HISTORY) {
@@ -106,9 +103,7 @@ pub fn score(plan: &Plan, table: ScoredTable<'_>, expected: &[Pattern], now: u64
                 let part = &run[start - context..run.len().min(start + block)];
                 let wanted: Vec<usize> = (context..part.len()).filter(|at| is_new(part[*at].1)).collect();
                 let Some(mut model) = wanted.first().map(|_| Model::fit(part, &names)) else { continue };
-                if scores_content {
-                    model.fit_content();
-                }
+                model.fit_content();
                 scoring.scored += wanted.len() as u64;
                 for at in wanted {
                     let (day, profile) = part[at];
@@ -124,7 +119,7 @@ pub fn score(plan: &Plan, table: ScoredTable<'_>, expected: &[Pattern], now: u64
     }
     scoring.unscored = (partitions(plan).len() as u64).saturating_sub(scoring.scored);
     let is_rollback = matches!(plan.kind(), PlanKind::Rollback { .. });
-    if scores_content && !is_rollback {
+    if !is_rollback {
         let gaps = Gaps::of(columns, new, present);
         for missing in all.iter().map(|series| gaps.find(series)).filter(|missing| !missing.is_empty()) {
             scoring.scored += missing.len() as u64;

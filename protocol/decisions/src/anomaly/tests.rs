@@ -43,7 +43,7 @@ fn shops(seed: u64, days: i64, shops: u64) -> Vec<PartitionProfile> {
 }
 
 fn scored(profiles: &[PartitionProfile], expected: &[Pattern]) -> Scoring {
-    score(&plan(profiles), ScoredTable { new: profiles, ..ScoredTable::default() }, expected, 0, Format::NEWEST)
+    score(&plan(profiles), ScoredTable { new: profiles, ..ScoredTable::default() }, expected, 0)
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn a_short_series_and_a_day_that_still_fills_are_not_judged_by_their_rows() {
     let (history, new) = (shops(1, 40, 1), [profile((40, 0), 100, 21.0)]);
     let findings = |today: i64| {
         let table = ScoredTable { new: &new, history: &history, present: &[] };
-        score(&plan(&new), table, &[], (FIRST_DAY + today).unsigned_abs() * 86_400_000, Format::NEWEST).findings
+        score(&plan(&new), table, &[], (FIRST_DAY + today).unsigned_abs() * 86_400_000).findings
     };
     assert_eq!((findings(40).len(), findings(41).len()), (0, 1));
 }
@@ -145,7 +145,7 @@ fn sentences(keys: &[&str], table: ScoredTable<'_>) -> Vec<String> {
     let key = |name: &&str| SourceColumn { name: (*name).into(), data_type: DataType::String, partition: true };
     plan.source.columns = keys.iter().map(key).collect();
     let new = merged(table.new.to_vec());
-    let findings = score(&plan, ScoredTable { new: &new, ..table }, &[], 0, Format::NEWEST).findings;
+    let findings = score(&plan, ScoredTable { new: &new, ..table }, &[], 0).findings;
     let mut sentences: Vec<String> = findings.iter().map(|one| sentence(&one.partition, &one.signals[0])).collect();
     sentences.sort();
     sentences
@@ -197,9 +197,6 @@ fn a_sign_a_case_and_another_common_value_are_findings_once_every_node_can_read_
         new[20].columns[0] = ColumnProfile { mean, content: Some(content), ..new[20].columns[0] };
         let found = of_first_copy(&["dt"], &new);
         assert!(found.len() == 1 && found[0].starts_with("dt=2024-10-24") && found[0].contains(words), "{found:?}");
-        new.remove(10);
-        let table = ScoredTable { new: &new, ..ScoredTable::default() };
-        assert_eq!(score(&plan(&new), table, &[], 0, Format::ANOMALIES).findings, []);
     }
 }
 

@@ -17,7 +17,6 @@ use skein_model::note::RoundNote;
 use skein_model::plan::change::{ChangeEvidence, ChangeMode};
 use skein_model::plan::{Plan, PlanKind, PlanTarget};
 use skein_model::sums::{RowSum, Sum128};
-use skein_wire::Format;
 
 use super::compaction::Compacted;
 use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
@@ -274,7 +273,7 @@ impl RoundOutcome {
 
     /// Scores the partitions that the run has read, unless it changes no row.
     #[must_use]
-    pub fn score(&self, plan: &Plan, expected: &[Pattern], now: u64, format: Format) -> Option<Scoring> {
+    pub fn score(&self, plan: &Plan, expected: &[Pattern], now: u64) -> Option<Scoring> {
         let is_scored = plan.anomalies.is_some() && self.changes_table;
         is_scored.then(|| {
             // A first copy has profiled every partition with rows, while its groups also name the empty ones.
@@ -285,7 +284,7 @@ impl RoundOutcome {
             };
             let present: Vec<&Partition> = present.iter().collect();
             let table = ScoredTable { new: &self.changed_profiles, history: &self.index.profiles, present: &present };
-            anomaly::score(plan, table, expected, now, format)
+            anomaly::score(plan, table, expected, now)
         })
     }
 

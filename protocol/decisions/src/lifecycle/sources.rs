@@ -74,13 +74,13 @@ impl SourceTables {
     }
 
     /// The tables of a published table. `merged` are those that the ledger has for it. An index keeps the
-    /// [labels](skein_model::lifecycle::Partition) of an Iceberg source for life or never, and `may_label` decides for one that is still empty.
+    /// [labels](skein_model::lifecycle::Partition) of an Iceberg source for life or never.
     #[must_use]
-    pub fn of_index(index: &TableIndex, merged: &[TableName], may_label: bool) -> Self {
+    pub fn of_index(index: &TableIndex, merged: &[TableName]) -> Self {
         let tables = Self::of_plan(&index.rules);
         Self {
             joining: merged.iter().filter(|table| !tables.datasets().any(|known| known == *table)).cloned().collect(),
-            keeps_labels: !tables.is_merge && index.keeps_labels(may_label),
+            keeps_labels: !tables.is_merge && index.keeps_labels(),
             may_be_missing: !index.has_sources(),
             ..tables
         }

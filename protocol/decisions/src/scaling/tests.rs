@@ -31,7 +31,7 @@ impl PoolScenario for Scenario {
     /// One fixed node with one slot, and a token for two nodes of the pool.
     fn with_pool() -> Self {
         let mut fleet = Self::default();
-        let seat = Seat { slots: 1, version: Seat::version_of("", skein_wire::Format::SCALING), ..Seat::default() };
+        let seat = Seat { slots: 1, version: Seat::version_of("", skein_wire::Format::NEWEST), ..Seat::default() };
         fleet.fact(Entry::SessionOpened { node: NODE, session: SessionNo(1), seat });
         let pool = Some(PoolLimits { nodes: 2, networks: Vec::new() });
         fleet.fact(Entry::JoinTokenIssued { token: TOKEN, expires_at: u64::MAX, reason: String::new(), pool });

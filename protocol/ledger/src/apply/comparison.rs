@@ -52,7 +52,7 @@ mod tests {
     fn a_comparison_shares_its_target_with_a_migration_publishes_nothing_and_can_only_be_repeated() {
         let mut scenario = Scenario::default();
         scenario.fact(opened(1));
-        scenario.state.raised_to = Some(Format::COMPARISONS);
+        scenario.state.raised_to = Some(Format(8));
         let id = scenario.policy("proof", &["a"], |policy| {
             policy.compares = true;
             policy.datasets[0].1 = TableName::new("copy", "a");

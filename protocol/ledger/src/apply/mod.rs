@@ -20,6 +20,7 @@ mod publish;
 mod requests;
 mod rounds;
 mod tasks;
+mod upgrade;
 mod versions;
 mod views;
 
@@ -68,6 +69,14 @@ impl Fold for State {
 
     fn format(&self) -> Format {
         self.raised_to.unwrap_or(Format::OLDEST)
+    }
+
+    fn pending_upgrade(&self) -> Option<String> {
+        upgrade::pending(self)
+    }
+
+    fn precedes_upgrade(entry: &Entry) -> bool {
+        upgrade::is_allowed_before(entry)
     }
 
     fn blobs(&self) -> Vec<Hash256> {

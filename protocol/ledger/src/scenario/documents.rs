@@ -15,7 +15,7 @@ use crate::tasks::Task;
 /// One published table, in a fleet whose format records missing documents.
 pub fn published() -> (Scenario, MigrationId) {
     let mut scenario = Scenario::default();
-    scenario.state.raised_to = Some(Format::MISSING_DOCUMENTS);
+    scenario.state.raised_to = Some(Format(9));
     let id = scenario.policy("p", &["t"], |_| ())[0];
     scenario.commit(id);
     (scenario, id)

@@ -87,7 +87,7 @@ impl Granularity {
         least_range_rows: u64::MAX,
     };
 
-    /// The same with the batches that nodes of format 9 plan. Old and new nodes must make the same plan of a table.
+    /// The same without the finer batches of small tables.
     #[must_use]
     pub const fn with_coarse_batches(self) -> Self {
         Self { least_batch_bytes: u64::MAX, least_range_rows: u64::MAX, ..self }

@@ -3,7 +3,6 @@
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
-use skein_wire::Format;
 
 /// Room for what a plan gains between its admission and its storage, and for the frame around it.
 const RESERVE_BYTES: u64 = 64 << 10;
@@ -15,17 +14,12 @@ pub(super) struct Limits {
     pub(super) bytes: u64,
     /// Batches of all stages. Every node keeps the state of each in memory.
     pub(super) batches: usize,
-    has_pages: bool,
 }
 
-impl Limits {
-    pub(super) fn of(fleet: Format) -> Self {
-        let has_pages = fleet >= Format::PAGES;
-        // A node parses the root in memory. Earlier releases also send it in one frame.
-        let bytes = if has_pages { 240 << 20 } else { 72 << 20 };
-        Self { bytes: bytes - RESERVE_BYTES, batches: 1_000_000, has_pages }
-    }
+/// A node parses the root in memory.
+pub(super) const LIMITS: Limits = Limits { bytes: (240 << 20) - RESERVE_BYTES, batches: 1_000_000 };
 
+impl Limits {
     /// The limit that a plan exceeds, if any.
     pub(super) fn exceeded_by(self, plan: &Plan) -> Option<Problem> {
         const IN_PARTS: &str =
@@ -46,13 +40,7 @@ impl Limits {
         }
         let why =
             format!("it takes {}, and this fleet stores plans up to {}", shown::bytes(size), shown::bytes(self.bytes));
-        let next = if self.has_pages {
-            format!("compact the small files of the source, and of the target if it exists, or {IN_PARTS}")
-        } else {
-            "upgrade or remove the nodes of earlier versions, which `skein fleet show` names, so that the list of files is \
-             stored in pages; then retry"
-                .to_owned()
-        };
+        let next = format!("compact the small files of the source, and of the target if it exists, or {IN_PARTS}");
         refusal(why, next)
     }
 }

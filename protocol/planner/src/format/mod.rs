@@ -1,5 +1,4 @@
-//! Keeps a plan from nodes that would not understand all of it. It is refused when it is made, if the fleet has such a node,
-//! and when it is read for execution.
+//! The limits and the format of a stored plan, and its strict reading for execution.
 
 pub mod approved;
 mod limits;
@@ -11,75 +10,24 @@ use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use skein_model::hash::canonical_json;
-use skein_model::omission::Omissions;
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::SourceFormat;
 use skein_wire::Format;
 
-/// Gives a plan the format that it needs, or refuses it if that is above the fleet's or the plan is too large.
+/// Gives a plan its format, or refuses it if it is too large.
 #[must_use]
-pub fn admit(mut planned: Planned, fleet: Format) -> Planned {
-    if fleet < Format::NOTE_KINDS {
-        match &mut planned {
-            Planned::Ready(plan) => plan.notes.omit_kinds(),
-            Planned::Refused(refusal) => refusal.notes.omit_kinds(),
-        }
-    }
+pub fn admit(planned: Planned) -> Planned {
     let Planned::Ready(mut plan) = planned else { return planned };
-    let (needed, feature) = needs::least_fleet_format(&plan);
-    if needed > fleet {
-        let why = format!("it needs format {} for {feature}, and the fleet uses format {}", needed.0, fleet.0);
-        let next = "upgrade or remove the nodes of earlier versions, which `skein fleet show` names, then retry";
-        return refused(*plan, Problem::new(Code::PlanChanged, "the plan", why, next));
-    }
-    omit_newer_fields(&mut plan, fleet);
     declare(&mut plan);
-    match limits::Limits::of(fleet).exceeded_by(&plan) {
-        Some(problem) => refused(*plan, problem),
-        None => Planned::Ready(plan),
-    }
-}
-
-fn refused(plan: Plan, problem: Problem) -> Planned {
-    let problems = vec![problem.of(&plan.source.dataset)];
-    Planned::Refused(Refusal {
-        dataset: plan.source.dataset,
-        target: Some(plan.target.name),
-        problems,
-        notes: plan.notes,
-    })
-}
-
-/// Removes the fields that `format` lacks and that no batch needs.
-pub fn omit_newer_fields(plan: &mut Plan, format: Format) {
-    if format < Format::RECORDED_READING {
-        plan.readings.clear();
-    }
-    if format < Format::NOTE_KINDS {
-        plan.notes.omit_kinds();
-    }
-    // The list changes nothing that a node does, and the notes repeat it. So it is left out instead of refusing the plan.
-    if format < Format::WHOLE_SOURCE {
-        plan.omissions = Omissions::default();
-        // No batch needs the reused names of partition fields either.
-        let Plan { source, merged, comparison, .. } = plan;
-        let compared = comparison.iter_mut().map(|comparison| &mut comparison.table);
-        for table in merged.iter_mut().chain([source]).chain(compared) {
-            if let SourceFormat::Iceberg(format) = &mut table.format {
-                format.reused_fields.clear();
-            }
-        }
-    }
+    let Some(problem) = limits::LIMITS.exceeded_by(&plan) else { return Planned::Ready(plan) };
+    let Plan { source, target, notes, .. } = *plan;
+    let problems = vec![problem.of(&source.dataset)];
+    Planned::Refused(Refusal { dataset: source.dataset, target: Some(target.name), problems, notes })
 }
 
 /// Gives a plan the format that it needs.
 pub fn declare(plan: &mut Plan) {
-    let (needed, _) = needs::least_format(plan);
-    // A plan that an earlier release could have made keeps its hash, and with that its approvals.
-    if needed >= Format::CHECKED_PLANS {
-        plan.format = needed.0.into();
-    }
+    plan.format = plan.format.max(needs::least_format(plan));
 }
 
 /// Reads a stored plan for execution.

@@ -1,7 +1,6 @@
 use serde_json::json;
-use skein_model::note::WorkNote;
 use skein_model::omission::{Omission, OmissionKind};
-use skein_model::source::IcebergFormat;
+use skein_model::source::{IcebergFormat, SourceFormat};
 
 use super::*;
 use crate::samples::ready as sample;
@@ -13,45 +12,26 @@ fn stored(pointer: &str, name: &str, value: Value) -> Value {
     plan
 }
 
+fn declared(mut plan: Plan) -> u32 {
+    declare(&mut plan);
+    plan.format
+}
+
 #[test]
-fn a_plan_is_refused_below_the_format_that_it_needs_and_keeps_its_hash_from_there_on() {
-    for (pointer, name, value, needed) in [
-        ("", "undo", json!("a plain copy"), 2),
-        ("/checks", "sql", json!([{"name": "some", "sql": "count(*) > 0"}]), 3),
-        ("/source", "format", json!({"kind": "parquet", "byPosition": true}), 5),
-        ("/source", "reading", json!({"subfolders": true, "names": {}}), 7),
-        ("/strategy", "kind", json!("adopt"), 7),
+fn a_plan_declares_the_format_that_released_nodes_gave_it() {
+    for (pointer, name, value, format) in [
+        ("", "undo", json!("a plain copy"), 1),
+        ("/checks", "sql", json!([{"name": "some", "sql": "count(*) > 0"}]), 1),
+        ("/source", "format", json!({"kind": "parquet", "byPosition": true}), 1),
+        ("/source", "reading", json!({"subfolders": true, "names": {}}), 1),
+        ("/strategy", "kind", json!("adopt"), 1),
         ("", "format", json!(8), 8),
+        ("/target", "location", json!("catalog://lake/db.t"), 8),
+        ("/target", "distinctCounts", json!(true), 8),
+        ("/checks", "toleratesChangedKeys", json!(true), 10),
     ] {
-        let mut plan: Box<Plan> = serde_json::from_value(stored(pointer, name, value)).unwrap();
-        plan.notes.omit_kinds();
-        let planned = Planned::Ready(plan);
-        assert_eq!(admit(planned.clone(), Format(needed)), planned, "{name}");
-        let Planned::Refused(refusal) = admit(planned, Format(needed - 1)) else { panic!("{name} is admitted") };
-        assert!(refusal.problems[0].why.contains(&format!("needs format {needed}")), "{refusal:?}");
+        assert_eq!(declared(serde_json::from_value(stored(pointer, name, value)).unwrap()), format, "{name}");
     }
-}
-
-#[test]
-fn the_kinds_of_notes_are_stored_from_format_9_on() {
-    let admitted = |fleet: u8| {
-        let Planned::Ready(mut plan) = admit(Planned::Ready(Box::new(sample(""))), Format(fleet)) else {
-            panic!("the plan is refused")
-        };
-        // Trials and kept batches add notes to a plan that has been admitted.
-        plan.notes.push(WorkNote::BatchesKept { batches: 2 });
-        json!(plan)
-    };
-    let mut newest = admitted(9);
-    let kinds = newest.as_object_mut().unwrap().remove("noteKinds").unwrap();
-    assert_eq!(kinds.as_array().unwrap().last(), Some(&json!({"topic": "work", "kind": "batchesKept", "batches": 2})));
-    assert_eq!(newest, admitted(8));
-}
-
-#[test]
-fn a_table_that_its_catalog_places_is_kept_from_released_nodes() {
-    let plan = serde_json::from_value(stored("/target", "location", json!("catalog://lake/db.t"))).unwrap();
-    assert!(matches!(admit(Planned::Ready(plan), Format(7)), Planned::Refused(_)));
 }
 
 #[test]
@@ -76,51 +56,41 @@ fn a_plan_is_read_whatever_its_spacing_and_its_empty_fields() {
 }
 
 #[test]
-fn iceberg_files_that_differ_from_their_partition_are_kept_from_nodes_of_format_8() {
-    let is_admitted = |plan: &Plan, fleet: u8| {
-        matches!(admit(Planned::Ready(Box::new(plan.clone())), Format(fleet)), Planned::Ready(_))
-    };
+fn iceberg_files_that_differ_from_their_partition_need_format_9() {
     let mut plan = sample("");
     plan.omissions.add(Omission::of_column(OmissionKind::OverriddenValues, "dt"));
-    assert!(is_admitted(&plan, 8), "every release reads a Hive partition's value from its folder");
+    assert_eq!(declared(plan.clone()), 1);
     plan.source.format = SourceFormat::Iceberg(IcebergFormat::default());
-    assert!(!is_admitted(&plan, 8));
-    assert!(is_admitted(&plan, 9));
-    plan.omissions = Omissions::default();
-    assert!(is_admitted(&plan, 8));
+    assert_eq!(declared(plan), 9);
 }
 
 #[test]
-fn iceberg_tables_with_orc_avro_or_uuids_are_kept_from_nodes_of_format_8() {
+fn iceberg_tables_with_orc_avro_or_uuids_need_format_9() {
     for has_orc_or_avro in [true, false] {
         let mut plan = sample("");
         plan.source.format = SourceFormat::Iceberg(IcebergFormat { has_orc_or_avro, ..IcebergFormat::default() });
         if !has_orc_or_avro {
             plan.source.columns[0].data_type = "struct<id:uuid>".parse().unwrap();
         }
-        assert_eq!(needs::least_format(&plan).0, Format(9));
+        assert_eq!(declared(plan), 9);
     }
 }
 
 #[test]
-fn a_plan_above_a_limit_is_refused_with_advice_for_its_fleet() {
+fn a_plan_above_a_limit_is_refused_with_advice() {
     let plan = sample("");
-    for (fleet, advice) in [(Format(8), "upgrade or remove the nodes"), (Format::PAGES, "compact the small files")] {
-        let mut limits = limits::Limits::of(fleet);
-        limits.bytes = canonical_json(&plan).unwrap().len() as u64;
-        assert_eq!(limits.exceeded_by(&plan), None);
-        limits.bytes -= 1;
-        assert!(limits.exceeded_by(&plan).unwrap().next.starts_with(advice));
-        limits.batches = 0;
-        assert!(limits.exceeded_by(&plan).unwrap().why.contains("batches"));
-    }
+    let mut limits = limits::LIMITS;
+    limits.bytes = canonical_json(&plan).unwrap().len() as u64;
+    assert_eq!(limits.exceeded_by(&plan), None);
+    limits.bytes -= 1;
+    assert!(limits.exceeded_by(&plan).unwrap().next.starts_with("compact the small files"));
+    limits.batches = 0;
+    assert!(limits.exceeded_by(&plan).unwrap().why.contains("batches"));
 }
 
 #[test]
-fn an_export_needs_an_upgraded_fleet_and_keeps_the_format_of_its_rules() {
-    let mut plan = crate::samples::ready("");
+fn an_export_keeps_the_format_of_its_rules() {
+    let mut plan = sample("");
     plan.notes.push(skein_model::note::ListingNote::ReadAsExport);
-    let admitted = |fleet| admit(Planned::Ready(Box::new(plan.clone())), fleet);
-    assert!(matches!(admitted(Format(8)), Planned::Refused(_)));
-    assert!(matches!(admitted(Format::EXPORTS), Planned::Ready(ready) if ready.format < 9));
+    assert_eq!(declared(plan), 1);
 }

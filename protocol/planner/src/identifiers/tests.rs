@@ -1,5 +1,4 @@
 use skein_model::plan::{Plan, Planned};
-use skein_wire::Format;
 
 use super::*;
 use crate::samples::{inspection, planned, policy};
@@ -58,8 +57,6 @@ fn identifier_fields_are_lost_together_and_a_note_says_why() {
 }
 
 #[test]
-fn identifier_fields_wait_for_a_fleet_that_writes_them() {
-    let admitted = |format| crate::format::admit(planned("", &keyed()), format);
-    assert!(matches!(admitted(Format(8)), Planned::Refused(_)));
-    assert!(matches!(admitted(Format::IDENTIFIER_FIELDS), Planned::Ready(_)));
+fn identifier_fields_need_format_9() {
+    assert!(matches!(crate::format::admit(planned("", &keyed())), Planned::Ready(plan) if plan.format == 9));
 }

@@ -35,9 +35,9 @@ fn may_be_cut(plan: &Plan) -> bool {
 }
 
 /// The most bytes of source in a batch.
-pub(super) fn batch_bytes(plan: &Plan, sizes: Option<&Granularity>) -> u64 {
+pub(super) fn batch_bytes(plan: &Plan, sizes: &Granularity) -> u64 {
     let files = &plan.source.files;
-    let finer = sizes.filter(|_| may_be_cut(plan)).and_then(|sizes| finer_bytes(files, sizes));
+    let finer = if may_be_cut(plan) { finer_bytes(files, sizes) } else { None };
     finer.unwrap_or_else(|| stages::batch_bytes(files))
 }
 

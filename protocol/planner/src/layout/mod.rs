@@ -27,8 +27,6 @@ pub(super) use spark_ranges::cut_ranges;
 const IN_MEMORY_BYTES: u64 = 4 << 20;
 /// The same in values, for sources that compress well.
 const IN_MEMORY_VALUES: u64 = 2 << 20;
-/// Most bytes of source that are regrouped together in a fleet of format 8, which has no merging stages.
-const MAX_REGROUPED_BYTES: u64 = 8 << 30;
 /// A batch that writes directly has at most this share of the table, or the size of two ordinary batches.
 const LEAST_DIRECT_BATCHES: u64 = 16;
 
@@ -45,8 +43,8 @@ impl Unit {
     }
 }
 
-/// Arranges the stages and files of a plan for a fleet of format 8, or for a later one with its `sizes`. Doing it twice changes nothing.
-pub fn arrange(plan: &mut Plan, sizes: Option<&Granularity>) {
+/// Arranges the stages and files of a plan . Doing it twice changes nothing.
+pub fn arrange(plan: &mut Plan, sizes: &Granularity) {
     if plan.target.columns.iter().any(|column| column.name.contains('.')) {
         plan.format = plan.format.max(ESCAPED_DOTS_FORMAT);
     }
@@ -54,9 +52,7 @@ pub fn arrange(plan: &mut Plan, sizes: Option<&Granularity>) {
     let is_written = plan.stages.last().is_some_and(|stage| stage.kind == StageKind::Write);
     let makes_all_files = plan.strategy.adopting_batches == 0 && plan.strategy.spark_role() != Some(SparkRole::Writes);
     if is_written && !shuffles::is_shuffled(plan) {
-        if let Some(sizes) = sizes {
-            finer::divide(plan, sizes);
-        }
+        finer::divide(plan, sizes);
         let is_recut = !plan.kind().is_read_only() && makes_all_files;
         let mut units = Vec::new();
         if is_recut {
@@ -65,9 +61,7 @@ pub fn arrange(plan: &mut Plan, sizes: Option<&Granularity>) {
             plan.stages.pop();
             plan.stages.push(Stage { kind: StageKind::Write, batches });
         }
-        if let Some(sizes) = sizes {
-            shuffles::add_shuffles(plan, sizes);
-        }
+        shuffles::add_shuffles(plan, sizes);
         if units.iter().any(|unit| unit.mode != PackMode::Keep) {
             add_packing(plan, units, sizes);
         }
@@ -81,7 +75,7 @@ pub fn arrange(plan: &mut Plan, sizes: Option<&Granularity>) {
     }
 }
 
-fn units(plan: &Plan, sizes: Option<&Granularity>) -> Vec<Unit> {
+fn units(plan: &Plan, sizes: &Granularity) -> Vec<Unit> {
     let (rewrites, copies): (Vec<&Batch>, Vec<&Batch>) =
         plan.writing_batches().iter().partition(|batch| plan.reads_target(batch));
     let classes = Classes::of(plan, &copies);
@@ -104,9 +98,9 @@ fn units(plan: &Plan, sizes: Option<&Granularity>) -> Vec<Unit> {
             direct_batches = direct_batches.max(bytes.div_ceil(most_direct));
         }
         let is_direct = is_remote || pieces.len() == 1 || bytes / direct_batches <= most_direct;
-        let needs_runs = !fits_in_memory(plan, &pieces) || sizes.is_some_and(|sizes| bytes > sizes.regrouped_bytes);
+        let needs_runs = !fits_in_memory(plan, &pieces) || bytes > sizes.regrouped_bytes;
         if classes.must_regroup && needs_runs || !is_direct && !may_concatenate {
-            units.extend(regrouped(plan, pieces, most, sizes));
+            units.push(regrouped(plan, up_to(pieces, most.min(sizes.regrouped_bytes))));
         } else if bytes <= most {
             small.push(united(&pieces));
         } else if is_direct {
@@ -120,30 +114,19 @@ fn units(plan: &Plan, sizes: Option<&Granularity>) -> Vec<Unit> {
     units
 }
 
-fn regrouped(plan: &Plan, pieces: Vec<Piece<'_>>, most: u64, sizes: Option<&Granularity>) -> Vec<Unit> {
-    let unit = |batches: Vec<Batch>| {
-        let files = bytes_of(&batches).div_ceil(plan.target.file_bytes.max(1));
-        let most_parts = if plan.target.partitioning.is_empty() { files } else { u64::MAX };
-        Unit { parts: most_parts.clamp(1, batches.len() as u64), batches, mode: PackMode::Regroup }
-    };
-    if let Some(sizes) = sizes {
-        return vec![unit(up_to(pieces, most.min(sizes.regrouped_bytes)))];
-    }
-    let batches = up_to(pieces, most);
-    let count = bytes_of(&batches).div_ceil(MAX_REGROUPED_BYTES);
-    shares(&batches, count).into_iter().map(<[Batch]>::to_vec).map(unit).collect()
+fn regrouped(plan: &Plan, batches: Vec<Batch>) -> Unit {
+    let files = bytes_of(&batches).div_ceil(plan.target.file_bytes.max(1));
+    let most_parts = if plan.target.partitioning.is_empty() { files } else { u64::MAX };
+    Unit { parts: most_parts.clamp(1, batches.len() as u64), batches, mode: PackMode::Regroup }
 }
 
 /// Appends the stages that follow the writing one.
-fn add_packing(plan: &mut Plan, units: Vec<Unit>, sizes: Option<&Granularity>) {
+fn add_packing(plan: &mut Plan, units: Vec<Unit>, sizes: &Granularity) {
     let mut merges = MergeStages::after(number(plan.stages.len() - 1));
     let mut packing = Vec::new();
     let mut first = 0;
     for Unit { batches, mode, parts } in units {
-        let merged = match sizes {
-            Some(sizes) if mode == PackMode::Regroup => merges.add_unit(first, &batches, sizes),
-            _ => None,
-        };
+        let merged = if mode == PackMode::Regroup { merges.add_unit(first, &batches, sizes) } else { None };
         let reads = merged.map(|input| input.reads);
         let windows = merged.map(|input| input.windows);
         let parts = u32::try_from(parts).expect("plans count in 32 bits").max(windows.unwrap_or(1));

@@ -8,7 +8,7 @@ use skein_model::plan::Plan;
 use skein_model::types::DataType;
 
 use super::classes::shared_keys;
-use super::{MAX_REGROUPED_BYTES, written_bytes};
+use super::written_bytes;
 
 /// So many partitions of less than this size get a warning.
 const MANY_PARTITIONS: u64 = 50;
@@ -24,9 +24,8 @@ pub fn known_partitions(plan: &Plan) -> Option<u64> {
 }
 
 /// The notes of a plan whose target gets so many partitions. A tiny table that keeps its few partitions needs none.
-/// A fleet of format 9 `may_merge` in several stages.
 #[must_use]
-pub fn notes(plan: &Plan, partitions: u64, may_merge: bool) -> Notes {
+pub fn notes(plan: &Plan, partitions: u64) -> Notes {
     let bytes = written_bytes(plan, plan.source_bytes());
     let keys = shared_keys(plan);
     let is_sampled = keys.is_none();
@@ -38,13 +37,7 @@ pub fn notes(plan: &Plan, partitions: u64, may_merge: bool) -> Notes {
     let file_bytes = plan.target.file_bytes.max(1);
     let files = partitions * ((partition_bytes + file_bytes / 4) / file_bytes).max(1);
     let is_coarser = plan.source.files.partitions().iter().any(|partition| partition.len() > keys.unwrap_or(0));
-    let grouping = if plan.follow.is_some() && is_coarser {
-        Some(FileGrouping::BySourcePartition)
-    } else if is_sampled && !may_merge && plan.source_bytes() > MAX_REGROUPED_BYTES {
-        Some(FileGrouping::BySize { bytes: MAX_REGROUPED_BYTES })
-    } else {
-        None
-    };
+    let grouping = (plan.follow.is_some() && is_coarser).then_some(FileGrouping::BySourcePartition);
     let mut notes = Notes::default();
     notes.push(WorkNote::ExpectedFiles {
         files,

@@ -35,9 +35,9 @@ fn inputs(batches: &[Batch]) -> Vec<BatchInput> {
 /// The mode of each unit with the number of its writing batches, or only the number of batches if nothing is packed.
 fn arranged(mut plan: Plan) -> Result<Vec<(PackMode, u32)>, usize> {
     let before = inputs(plan.writing_batches());
-    arrange(&mut plan, None);
+    arrange(&mut plan, &Granularity::NORMAL.with_coarse_batches());
     let once = plan.clone();
-    arrange(&mut plan, None);
+    arrange(&mut plan, &Granularity::NORMAL.with_coarse_batches());
     assert_eq!(plan, once);
     assert_eq!(inputs(plan.writing_batches()), before);
     let last = &plan.stages.last().unwrap().batches;
@@ -94,10 +94,16 @@ fn a_sort_order_regroups_each_partition_by_itself() {
 #[test]
 fn a_new_plan_keeps_a_packed_unit_only_if_all_its_parts_are_done() {
     let mut earlier = followed(in_buckets(plan_of(&[4, 4])));
-    arrange(&mut earlier, None);
+    arrange(&mut earlier, &Granularity::NORMAL.with_coarse_batches());
     let done = Some((Hash256::default(), BatchTotals::default()));
     let mut plan = earlier.clone();
-    let kept = carry::keep_batches(&mut plan, &earlier, &[done, done, done, None], true, None);
+    let kept = carry::keep_batches(
+        &mut plan,
+        &earlier,
+        &[done, done, done, None],
+        true,
+        &Granularity::NORMAL.with_coarse_batches(),
+    );
     assert_eq!(kept.iter().map(|(position, ..)| *position).collect::<Vec<_>>(), [2, 3]);
     let last = &plan.stages.last().unwrap().batches;
     assert_eq!(inputs(last), inputs(earlier.writing_batches()));
@@ -111,7 +117,7 @@ fn the_plan_predicts_its_files_and_names_a_coarser_partitioning_for_tiny_ones() 
     let plan = plan_of(&[80; 3]);
     assert_eq!(prediction::known_partitions(&plan), Some(3));
     assert!(
-        matches!(&prediction::notes(&plan, 3, true).sentences()[..], [note] if note.starts_with("expect about 6 data files of 512"))
+        matches!(&prediction::notes(&plan, 3).sentences()[..], [note] if note.starts_with("expect about 6 data files of 512"))
     );
     let mut plan = in_buckets(plan_of(&[14]));
     assert_eq!(prediction::known_partitions(&plan), None);
@@ -119,7 +125,7 @@ fn the_plan_predicts_its_files_and_names_a_coarser_partitioning_for_tiny_ones() 
         [(Transform::Day, "month"), (Transform::Bucket(2_520), "bucket[168]"), (Transform::Year, "none")]
     {
         plan.target.partitioning[0].transform = transform;
-        let notes = prediction::notes(&plan, 2_520, true).sentences();
+        let notes = prediction::notes(&plan, 2_520).sentences();
         assert!(notes[1].starts_with("warning: ") && notes[1].contains(coarser), "{notes:?}");
     }
 }
@@ -135,15 +141,6 @@ fn sorted_without_duplicates(mut plan: Plan) -> Plan {
 }
 
 #[test]
-fn a_small_plan_is_the_same_in_a_fleet_that_can_shuffle_and_merge() {
-    let mut before = sorted_without_duplicates(plan_of(&[30, 30]));
-    let mut plan = before.clone();
-    arrange(&mut before, None);
-    arrange(&mut plan, Some(&Granularity::NORMAL));
-    assert_eq!(plan, before);
-}
-
-#[test]
 fn no_batch_of_fifty_terabytes_reads_more_than_some_hundred_files() {
     let mut plan = plan_of(&[60_000]);
     plan.source.files.update(|file| {
@@ -152,7 +149,7 @@ fn no_batch_of_fifty_terabytes_reads_more_than_some_hundred_files() {
         file.row_groups = vec![22_000_000];
     });
     let mut plan = sorted_without_duplicates(plan);
-    arrange(&mut plan, Some(&Granularity::NORMAL));
+    arrange(&mut plan, &Granularity::NORMAL);
     let kinds: Vec<StageKind> = plan.stages[1..].iter().map(|stage| stage.kind).collect();
     use StageKind::{Merge, Resolve, Shuffle, Write};
     assert_eq!(kinds, [Shuffle, Resolve, Shuffle, Write, Merge, Merge, StageKind::Pack]);
@@ -199,9 +196,9 @@ fn row_groups(plan: &Plan, batches: &[Batch]) -> Vec<(u32, u32)> {
 /// The batches of each stage. Every stage that has inputs must have each row group once.
 fn batch_counts(mut plan: Plan, sizes: &Granularity) -> Vec<usize> {
     let before = row_groups(&plan, plan.writing_batches());
-    arrange(&mut plan, Some(sizes));
+    arrange(&mut plan, sizes);
     let once = plan.clone();
-    arrange(&mut plan, Some(sizes));
+    arrange(&mut plan, sizes);
     assert_eq!(plan, once);
     for stage in plan.stages.iter().filter(|stage| stage.kind != StageKind::Resolve) {
         assert_eq!(row_groups(&plan, &stage.batches), before);
@@ -238,11 +235,11 @@ fn a_partition_that_loses_its_exact_duplicates_stays_in_one_batch_and_keys_get_m
 fn the_finer_batches_of_a_new_plan_leave_out_the_partition_that_was_kept() {
     let sizes = Granularity::NORMAL;
     let mut earlier = small_table(&[4, 4], 1_000, "");
-    arrange(&mut earlier, Some(&sizes.with_coarse_batches()));
+    arrange(&mut earlier, &sizes.with_coarse_batches());
     let mut plan = small_table(&[4, 4], 1_000, "");
-    arrange(&mut plan, Some(&sizes));
+    arrange(&mut plan, &sizes);
     let done = Some((Hash256::default(), BatchTotals::default()));
-    assert_eq!(carry::keep_batches(&mut plan, &earlier, &[done, None], true, Some(&sizes)).len(), 1);
+    assert_eq!(carry::keep_batches(&mut plan, &earlier, &[done, None], true, &sizes).len(), 1);
     assert_eq!(plan.writing_batches().len(), 8);
     assert_eq!(row_groups(&plan, plan.writing_batches()), row_groups(&earlier, &earlier.writing_batches()[1..]));
     assert_eq!(

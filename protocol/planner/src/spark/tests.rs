@@ -13,7 +13,7 @@ const SPARK: &str = "  spark: { connection: cluster }\n";
 
 fn plan_of(rules: &str, inspection: &Inspection) -> Plan {
     let Planned::Ready(mut plan) = planned(&format!("{SPARK}{rules}"), inspection) else { panic!("it is refused") };
-    layout::arrange(&mut plan, None);
+    layout::arrange(&mut plan, &skein_model::pages::Granularity::NORMAL.with_coarse_batches());
     *plan
 }
 
@@ -77,7 +77,17 @@ fn a_range_has_whole_partitions_and_is_kept_only_if_they_got_no_file() {
     assert_eq!(ranges_of(&earlier), [vec![0, 1], vec![2]]);
     let mut plan = plan_of("", &large(&[1, 1, 2, 2]));
     let done = [Some((Hash256::default(), Default::default())); 2];
-    assert_eq!(carry::keep_batches(&mut plan, &earlier, &done, true, None).len(), 1);
+    assert_eq!(
+        carry::keep_batches(
+            &mut plan,
+            &earlier,
+            &done,
+            true,
+            &skein_model::pages::Granularity::NORMAL.with_coarse_batches()
+        )
+        .len(),
+        1
+    );
     assert_eq!(ranges_of(&plan), [[2, 3], [0, 1]]);
 }
 
@@ -124,7 +134,7 @@ fn the_range_size_also_limits_an_export() {
     for rules in ["", "  clean: [{ keepOne: { key: [i], orderBy: [] } }]\n"] {
         let spec = format!("  spark: {{ connection: cluster, rangeSize: 2KiB }}\n{rules}");
         let Planned::Ready(mut plan) = planned(&spec, &source) else { panic!("it is refused") };
-        layout::arrange(&mut plan, None);
+        layout::arrange(&mut plan, &skein_model::pages::Granularity::NORMAL.with_coarse_batches());
         assert_eq!(ranges_of(&plan), [vec![0, 1], vec![2]]);
     }
 }

@@ -6,7 +6,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::glob::Glob;
 use skein_model::ids::TableName;
-use skein_wire::Format;
 
 use super::edit::path_of;
 use super::exceptions::column_key;
@@ -61,18 +60,10 @@ impl PolicyChange {
     /// # Errors
     /// The errors of the changed policy.
     pub fn apply(&self, text: &str) -> Result<ChangedPolicy, Vec<PolicyError>> {
-        self.apply_in(text, Format::NEWEST)
-    }
-
-    /// The same for a fleet of this format, which may not know extending exceptions yet.
-    ///
-    /// # Errors
-    /// The errors of the changed policy.
-    pub fn apply_in(&self, text: &str, format: Format) -> Result<ChangedPolicy, Vec<PolicyError>> {
         let before = Draft::read(text)?;
         let mut after = before.clone();
         let places = if self.edits.iter().any(|edit| column_of(edit).is_some()) {
-            after.places(&self.scope, format)
+            after.places(&self.scope)
         } else {
             Vec::new()
         };
@@ -106,7 +97,7 @@ fn column_of(edit: &PolicyEdit) -> Option<&str> {
 
 impl Draft {
     /// The sets of column rules that a scope reaches. Tables get an exception of their own if they have none.
-    fn places(&mut self, scope: &EditScope, format: Format) -> Vec<String> {
+    fn places(&mut self, scope: &EditScope) -> Vec<String> {
         let EditScope::Tables(tables) = scope else {
             let exceptions = (0..self.len(EXCEPTIONS)).map(|index| format!("{EXCEPTIONS}[{index}].schema"));
             return std::iter::once(GENERAL_RULES.to_owned()).chain(exceptions).collect();
@@ -117,7 +108,7 @@ impl Draft {
         let mut groups: BTreeMap<String, Vec<&TableName>> = BTreeMap::new();
         tables.iter().for_each(|table| groups.entry(self.rules_of(table)).or_default().push(table));
         for group in groups.values().filter(|_| !are_all) {
-            self.own_rules_of_all(group, format);
+            self.own_rules_of_all(group);
         }
         groups.values().map(|group| self.rules_of(group[0])).collect()
     }

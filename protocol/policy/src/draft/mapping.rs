@@ -5,12 +5,10 @@
 
 use skein_model::glob::Glob;
 use skein_model::ids::TableName;
-use skein_wire::Format;
 
 use super::exceptions::column_key;
 use super::fields::{quoted, unquoted};
 use super::{Draft, Part, choice};
-use crate::rules::exception::EXTENDS_SINCE;
 
 /// Where the rules stand that go for all datasets without an exception.
 pub const GENERAL_RULES: &str = "spec.schema";
@@ -63,14 +61,13 @@ impl Draft {
         exception.map_or_else(|| GENERAL_RULES.to_owned(), |index| format!("{EXCEPTIONS}[{index}].schema"))
     }
 
-    /// Where the rules for the columns of `dataset` alone stand. If it has none, it gets an exception that changes nothing yet, in
-    /// a form that nodes of `format` read.
-    pub fn own_rules_of(&mut self, dataset: &TableName, format: Format) -> String {
-        self.own_rules_of_all(&[dataset], format)
+    /// Where the rules for the columns of `dataset` alone stand. If it has none, it gets an exception that changes nothing yet.
+    pub fn own_rules_of(&mut self, dataset: &TableName) -> String {
+        self.own_rules_of_all(&[dataset])
     }
 
     /// The same for several tables that have the same rules now.
-    pub(super) fn own_rules_of_all(&mut self, datasets: &[&TableName], format: Format) -> String {
+    pub(super) fn own_rules_of_all(&mut self, datasets: &[&TableName]) -> String {
         let place = self.rules_of(datasets[0]);
         let index = place
             .strip_prefix(EXCEPTIONS)
@@ -82,9 +79,6 @@ impl Draft {
         let mut own = vec![("datasets".to_owned(), patterns(datasets.iter().copied()))];
         match index.and_then(|index| self.at(&format!("{EXCEPTIONS}[{index}]"))) {
             Some(Part::Map(wider)) => own.extend(wider.iter().filter(|(key, _)| key != "datasets").cloned()),
-            _ if format < EXTENDS_SINCE => {
-                own.extend(self.at(&place).map(|rules| ("schema".to_owned(), rules.clone())))
-            }
             _ => own.push(("extends".to_owned(), Part::Value { text: "true".to_owned(), bare: true })),
         }
         // The first exception that matches goes, so the narrowest stands before the others.
@@ -210,7 +204,7 @@ mod tests {
     fn a_wish_for_one_dataset_leaves_the_others_alone() {
         let mut draft = Draft::read(POLICY).unwrap();
         let (plays, other): (TableName, TableName) = ("db.plays".parse().unwrap(), "db.other".parse().unwrap());
-        let place = draft.own_rules_of(&plays, Format::NEWEST);
+        let place = draft.own_rules_of(&plays);
         assert_eq!(draft.wish_of(&place, "USR"), wish("user_id", "", None, false));
         draft.wish(&place, "usr", &wish("listener", "bigint", Some("who"), false), false);
         draft.wish(&place, "old", &wish("", "", None, false), false);
@@ -220,7 +214,7 @@ mod tests {
         assert_eq!((own.rename[0].to.as_str(), own.cast.len(), own.describe[0].doc.as_str()), ("listener", 1, "who"));
         assert_eq!(own.drop.iter().map(|rule| rule.column.as_str()).collect::<Vec<_>>(), ["debug"]);
         assert_eq!(*general, parse(POLICY).unwrap().spec.schema);
-        assert_eq!(draft.own_rules_of(&plays, Format::NEWEST), place, "a second change finds the rules of the first");
+        assert_eq!(draft.own_rules_of(&plays), place, "a second change finds the rules of the first");
         assert_eq!(draft.len("spec.exceptions"), 1);
         assert_eq!(draft.rules_of(&other), GENERAL_RULES);
     }

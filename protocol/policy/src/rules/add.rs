@@ -4,7 +4,6 @@ use skein_model::expr::{Expression, Kind};
 use skein_model::note::{RuleNote, Warning};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::types::DataType;
-use skein_wire::Format;
 
 use super::projection::{ColumnValue, NotLowered, Projected, Projection};
 use super::{ColumnRule, DefaultValue, IfExists, IfMissing, RuleKind, prose, target_type};
@@ -17,7 +16,6 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: Some("name"),
     key_of_add: None,
     transforms: true,
-    since: Format::OLDEST,
 };
 
 keys! {

@@ -3,7 +3,6 @@
 use skein_model::expr::{Expression, Kind, quote_text};
 use skein_model::note::RuleNote;
 use skein_model::types::DataType;
-use skein_wire::Format;
 
 use super::projection::{NotLowered, Projection};
 use super::{ColumnRule, IfMissing, RuleKind, target_type};
@@ -19,7 +18,6 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: Some("column"),
     key_of_add: Some("type"),
     transforms: true,
-    since: Format::OLDEST,
 };
 
 keys! {

@@ -3,7 +3,6 @@
 use skein_model::expr::{Expression, Kind};
 use skein_model::note::RuleNote;
 use skein_model::types::DataType;
-use skein_wire::Format;
 
 use super::projection::{ColumnValue, NotLowered, Projected, Projection};
 use super::{ColumnRule, IfMissing, RuleKind, prose, target_type};
@@ -16,7 +15,6 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: Some("name"),
     key_of_add: Some("default"),
     transforms: true,
-    since: Format::TRANSFORMS,
 };
 
 keys! {

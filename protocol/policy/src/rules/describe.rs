@@ -1,7 +1,5 @@
 //! `schema.describe`: a column gets another documentation.
 
-use skein_wire::Format;
-
 use super::projection::{NotLowered, Projection};
 use super::{ColumnRule, IfMissing, RuleKind, prose};
 use crate::yaml::keys::keys;
@@ -13,7 +11,6 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: Some("column"),
     key_of_add: Some("doc"),
     transforms: false,
-    since: Format::OLDEST,
 };
 
 keys! {

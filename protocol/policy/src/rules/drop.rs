@@ -1,7 +1,6 @@
 //! `schema.drop`: the target does not have a column, or a field of a struct.
 
 use skein_model::note::RuleNote;
-use skein_wire::Format;
 
 use super::projection::{NotLowered, Projection};
 use super::{ColumnRule, IfMissing, RuleKind, named_column};
@@ -13,7 +12,6 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: None,
     key_of_add: None,
     transforms: true,
-    since: Format::OLDEST,
 };
 
 named_column! {

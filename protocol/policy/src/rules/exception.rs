@@ -6,7 +6,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::glob::Glob;
 use skein_model::ids::TableName;
-use skein_wire::Format;
 
 use super::projection::same_name;
 use super::{ColumnRule, KINDS, SchemaRules};
@@ -14,9 +13,6 @@ use crate::error::PolicyCode;
 use crate::yaml::decode::{Decode, Decoder};
 use crate::yaml::keys::keys;
 use crate::yaml::tree::Node;
-
-/// The first stored format whose nodes know `extends`.
-pub(crate) const EXTENDS_SINCE: Format = Format(8);
 
 /// Tables whose columns have rules of their own.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

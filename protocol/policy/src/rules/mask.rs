@@ -5,7 +5,6 @@ use serde::{Deserialize, Serialize};
 use skein_model::expr::{Expression, KEYED_HASH, Kind, quote_text};
 use skein_model::note::RuleNote;
 use skein_model::types::DataType;
-use skein_wire::Format;
 
 use super::projection::{NotLowered, Projection};
 use super::{ColumnRule, IfMissing, RuleKind};
@@ -19,7 +18,6 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: Some("column"),
     key_of_add: Some("default"),
     transforms: true,
-    since: Format::TRANSFORMS,
 };
 
 /// Most characters that `keepLast` leaves readable.

@@ -14,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use skein_model::expr::Expression;
 use skein_model::note::Warning;
 use skein_model::types::DataType;
-use skein_wire::Format;
 
 use super::error::PolicyCode;
 use super::yaml::decode::{Decode, Decoder};
@@ -128,8 +127,6 @@ pub(crate) struct RuleKind {
     pub(crate) key_of_add: Option<&'static str>,
     /// Whether it contradicts `strategy: copy`.
     pub(crate) transforms: bool,
-    /// The first stored format whose nodes know it.
-    pub(crate) since: Format,
 }
 
 /// A rule about one column.

@@ -1,7 +1,5 @@
 //! `schema.order`: columns that come first in the target.
 
-use skein_wire::Format;
-
 use super::projection::{NotLowered, Projection};
 use super::{ColumnRule, IfMissing, RuleKind, named_column};
 
@@ -12,7 +10,6 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: None,
     key_of_add: None,
     transforms: true,
-    since: Format::TRANSFORMS,
 };
 
 named_column! {

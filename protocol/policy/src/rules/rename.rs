@@ -1,7 +1,6 @@
 //! `schema.rename`: a column, or a field of a struct, gets another name.
 
 use skein_model::note::RuleNote;
-use skein_wire::Format;
 
 use super::projection::{NotLowered, Projection};
 use super::{ColumnRule, IfMissing, RuleKind};
@@ -14,7 +13,6 @@ pub(super) const KIND: RuleKind = RuleKind {
     column_key: Some("from"),
     key_of_add: Some("name"),
     transforms: true,
-    since: Format::OLDEST,
 };
 
 keys! {

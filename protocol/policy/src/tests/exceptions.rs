@@ -1,7 +1,6 @@
 //! Exceptions that extend or replace `spec.schema`.
 
 use skein_model::ids::TableName;
-use skein_wire::Format;
 
 use super::minimal;
 use crate::{Addition, Draft, EditScope, Policy, PolicyChange, PolicyEdit, SchemaRules, parse};
@@ -43,7 +42,6 @@ fn an_extending_exception_has_the_general_rules_that_it_does_not_replace() {
         let policy = policy(general, &format!("{{ datasets: [a.t], extends: true, {own} }}"));
         assert_eq!(*policy.spec.schema_of(&table()), rules(expected), "{own}");
         assert_eq!(parse(&Draft::of(&policy).unwrap().write()).unwrap(), policy, "{own}");
-        assert!(policy.newer_than(Format(7)).is_some() && policy.newer_than(Format(8)).is_none());
     }
 }
 
@@ -90,9 +88,6 @@ fn a_mask_that_is_added_later_reaches_the_exceptions_that_edits_wrote() {
     ] {
         let change = PolicyChange { edits: vec![edit], scope: EditScope::Tables(vec![table()]) };
         let mut extended = change.apply(&text(CAST, "")).unwrap().policy;
-        let copied = change.apply_in(&text(CAST, ""), Format(7)).unwrap().policy;
-        assert_eq!(copied.newer_than(Format(7)), None);
-        assert_eq!(extended.spec.schema_of(&table()), copied.spec.schema_of(&table()), "{change:?}");
         extended.spec.schema.mask = rules(MASK).mask;
         assert_eq!(extended.spec.schema_of(&table()).mask.len(), 1, "{change:?}");
     }
@@ -108,7 +103,7 @@ fn an_edit_for_all_tables_is_not_repeated_in_an_extending_exception() {
 #[test]
 fn an_exception_renames_an_inherited_new_column() {
     let mut draft = Draft::read(&text("add: [{ name: x, type: int }]", "")).unwrap();
-    let place = draft.own_rules_of(&table(), Format::NEWEST);
+    let place = draft.own_rules_of(&table());
     let inherited = draft.additions_of(&place).remove(0);
     draft.add(&place, &Addition { name: "y".to_owned(), ..inherited }, false);
     assert_eq!(*parse(&draft.write()).unwrap().spec.schema_of(&table()), rules("add: [{ name: y, type: int }]"));

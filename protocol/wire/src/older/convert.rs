@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::layout::{Container, Content, Layout, Named, Shape};
 use super::{Mismatch, wrong};
 
-/// Codes of problems are added all the time. An older node shows a new one as this; the problem's words say the rest.
+/// Codes of problems are added all the time. An older format has this in the place of a new one; the problem's words say the rest.
 const SHOWN_INSTEAD: (&str, &str) = ("Code", "INTERNAL");
 
 /// An older format gets a problem without its kind, and its readers recover that from the problem's words.

@@ -13,7 +13,6 @@ use skein_model::ids::{NodeId, PolicyName, TableName};
 use skein_model::pages::Granularity;
 use skein_node::NodeHandle;
 use skein_testing::scripted::World;
-use skein_wire::Format;
 
 use super::holdings::Holdings;
 use super::{Cause, VotersTrial};
@@ -37,7 +36,6 @@ const EARLIER: &str = "earlier";
 /// The tables that are migrated during the change.
 const LATER: [&str; 2] = ["later1", "later2"];
 const VOTERS: usize = 3;
-const FORMAT_OF_RELEASE_0_3: Format = Format(7);
 
 /// What one running node shows of a change of voters.
 #[derive(Debug, PartialEq, Eq)]
@@ -81,9 +79,6 @@ pub(super) fn run(trial: VotersTrial) -> (Vec<String>, Result<()>) {
     let mut fleet = Fleet::new(seed, setup, &world, &tape);
     fleet.set_quantum(QUANTUM);
     fleet.machines.iter_mut().for_each(|machine| machine.config.granularity = Granularity::TINY);
-    if trial.cause == Cause::OldGrowth {
-        fleet.machines.iter_mut().for_each(|machine| machine.config.reads = FORMAT_OF_RELEASE_0_3);
-    }
     let mut course = Course {
         trial,
         fleet,
@@ -141,7 +136,7 @@ impl Course {
 
     /// Returns the node that is going to lose its vote, if there is one.
     fn cause_change(&mut self) -> Result<Option<NodeId>> {
-        if matches!(self.trial.cause, Cause::Growth | Cause::OldGrowth) {
+        if self.trial.cause == Cause::Growth {
             return Ok(None);
         }
         self.until("three nodes vote", |leader| leader.voters().len() == VOTERS && !leader.is_changing_voters())?;
@@ -158,7 +153,7 @@ impl Course {
                 return Ok(Some(leader.id()));
             }
             Cause::Removal => self.propose(Entry::MemberRemoved { node: follower, reason })?,
-            Cause::Growth | Cause::OldGrowth | Cause::Death => self.fleet.machines[number].crash(),
+            Cause::Growth | Cause::Death => self.fleet.machines[number].crash(),
         }
         self.gone = Some(number);
         Ok(Some(follower))
@@ -168,7 +163,7 @@ impl Course {
     fn quiet_time(&self) -> Duration {
         Duration::from_millis(match self.trial.cause {
             Cause::Drain | Cause::Removal => 0,
-            Cause::Growth | Cause::OldGrowth => 1_800,
+            Cause::Growth => 1_800,
             Cause::Death => 2_700,
         })
     }

@@ -23,8 +23,6 @@ const POINTS: &str = "points: ";
 enum Cause {
     /// Two nodes join a single voter.
     Growth,
-    /// The same, in a fleet with the stored format of release 0.3.
-    OldGrowth,
     /// A voter dies, and a learner replaces it.
     Death,
     /// The leader is drained: a learner is promoted, another voter leads, and the old leader is demoted.
@@ -34,12 +32,11 @@ enum Cause {
 }
 
 impl Cause {
-    const ALL: [Self; 5] = [Self::Growth, Self::OldGrowth, Self::Death, Self::Drain, Self::Removal];
+    const ALL: [Self; 4] = [Self::Growth, Self::Death, Self::Drain, Self::Removal];
 
     fn name(self) -> &'static str {
         match self {
             Self::Growth => "growth",
-            Self::OldGrowth => "old-growth",
             Self::Death => "death",
             Self::Drain => "drain",
             Self::Removal => "removal",
@@ -48,7 +45,7 @@ impl Cause {
 
     fn machines(self) -> usize {
         match self {
-            Self::Growth | Self::OldGrowth => 3,
+            Self::Growth => 3,
             Self::Death | Self::Drain | Self::Removal => 4,
         }
     }

@@ -1,9 +1,9 @@
-//! A node and a client of different releases. `tests/upgrade` runs the released command lines themselves.
+//! A node and a client of different releases.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use skein_protocol::api::compatibility::API_VERSION_HEADER;
 use skein_tests::Cli;
 
@@ -56,7 +56,7 @@ fn source_format(planned: &Value) -> &Value {
 }
 
 #[test]
-fn earlier_callers_get_no_newer_values_and_the_command_line_bears_later_ones() {
+fn programs_may_announce_any_release_and_the_command_line_bears_later_values() {
     let folders = Folders::unpacked(WITH_COMPARISONS, "one-node.tar.zst");
     let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
     let path = "/v1/migrations/others.delta/plan";
@@ -64,14 +64,6 @@ fn earlier_callers_get_no_newer_values_and_the_command_line_bears_later_ones() {
     assert_eq!(source_format(&exact), "delta");
     assert_eq!(source_format(&get(&node.cli, path, &[(API_VERSION_HEADER, "0.4")])), "delta");
     assert_eq!(source_format(&get(&node.cli, path, &[])), "delta");
-    for header in [(API_VERSION_HEADER, "0.3"), ("user-agent", "skein/0.2.0")] {
-        let earlier = get(&node.cli, path, &[header]);
-        assert_eq!((source_format(&earlier), &earlier["hash"]), (&json!("parquet"), &exact["hash"]));
-    }
-    let earlier = get(&node.cli, path, &[("user-agent", "skein/0.2.0")]);
-    let note = earlier["planned"]["ready"]["notes"][0].as_str().unwrap();
-    assert!(note.ends_with(exact["hash"].as_str().unwrap()), "{note}");
-
     let later = with_later_node(&node.cli);
     let list = later.run(&["list", "--policy", "committed"]).ended_with(0);
     assert!(list.stdout.contains("committed.t2") && list.stderr.contains("\"archived\""), "{list:?}");

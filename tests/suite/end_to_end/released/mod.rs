@@ -12,7 +12,6 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 use skein_ledger::{Entry, Standing};
-use skein_protocol::api::compatibility::ApiVersion;
 use skein_tests::{Cli, Node, Options, Program, World, free_address, until};
 use tempfile::TempDir;
 
@@ -34,9 +33,6 @@ const RELEASES: [(&str, &str, &str); 5] = [
     (WITH_COMPARISONS, "committed.t0", "plain.t2"),
     (WITH_PAGES, "committed.t0", "plain.t2"),
 ];
-/// The releases whose clients must be able to read today's answers.
-const SUPPORTED_CLIENTS: [(&str, ApiVersion); 3] =
-    [(WITH_ROUNDS, ApiVersion::V0_3), (WITH_COMPARISONS, ApiVersion::V0_4), (WITH_PAGES, ApiVersion::V0_5)];
 /// Where the released node had its folders.
 const FOLDERS: &str = "/srv/skein";
 
@@ -334,10 +330,6 @@ fn programs_find_all_that_a_release_offered_them() {
 
     let unhandled = schema::enums_without_a_rule_for_unknown_values(&today);
     assert!(unhandled.is_empty(), "{}", unhandled.join("\n"));
-    for (release, version) in SUPPORTED_CLIENTS {
-        let unreadable = schema::unreadable_values(&document(&file(release, "openapi.json")), &today, version);
-        assert!(unreadable.is_empty(), "the clients of {version} cannot read:\n{}", unreadable.join("\n"));
-    }
     for (release, ..) in RELEASES {
         let lost = schema::lost_endpoints(&document(&file(release, "openapi.json")), &today);
         assert!(lost.is_empty(), "the API of {release}:\n{}", lost.join("\n"));

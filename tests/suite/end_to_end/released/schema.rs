@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use skein_protocol::api::compatibility::{ADDITIONS, ApiVersion, ForOlder, stand_in_for_unknown};
+use skein_protocol::api::compatibility::stand_in_for_unknown;
 
 /// Who writes the documents that a schema describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -304,70 +304,6 @@ fn is_variant(root: &Value, schema: &Value, json: &str) -> bool {
     variants(schema).get(name).is_some_and(has_fields)
 }
 
-/// Pairs the schemas of a release's answers with today's, and finds what the release's clients would fail to read.
-struct NewValues<'a> {
-    old: &'a Value,
-    new: &'a Value,
-    release: ApiVersion,
-    followed: BTreeSet<(String, String)>,
-    unreadable: BTreeSet<String>,
-}
-
-impl NewValues<'_> {
-    fn compare(&mut self, old: &Value, new: &Value) {
-        let (old, new) = (without_null(old), without_null(new));
-        let name = new["$ref"].as_str().and_then(|place| place.rsplit('/').next()).unwrap_or("a type without a name");
-        let ((old_name, old), (new_name, new)) = (resolved(self.old, old), resolved(self.new, new));
-        if let (Some(old_name), Some(new_name)) = (old_name, new_name)
-            && !self.followed.insert((old_name, new_name))
-        {
-            return;
-        }
-        let before = variants(&old);
-        if !before.is_empty() {
-            for (value, variant) in variants(&new) {
-                match before.get(value) {
-                    Some(released) if values(released).is_empty() => self.compare(released, variant),
-                    Some(_) => {}
-                    None => self.added(name, value, &old),
-                }
-            }
-        }
-        if old.get("pattern").is_some() && old["pattern"] != new["pattern"] {
-            self.unreadable.insert(format!("{name} has another pattern"));
-        }
-        for (field, schema) in new["properties"].as_object().into_iter().flatten() {
-            if let Some(released) = old["properties"].get(field) {
-                self.compare(released, schema);
-            } else if old["additionalProperties"] == false {
-                self.unreadable.insert(format!("the field {field} of {name}, which refuses unknown fields"));
-            }
-        }
-        let tuple = (0..).map_while(|position| old["prefixItems"].get(position).zip(new["prefixItems"].get(position)));
-        let inner = ["items", "additionalProperties"].into_iter().filter_map(|word| old.get(word).zip(new.get(word)));
-        for (old, new) in tuple.chain(inner) {
-            self.compare(old, new);
-        }
-    }
-
-    fn added(&mut self, name: &str, value: &str, released: &Value) {
-        let addition = ADDITIONS.iter().find(|one| one.name == name && one.value == value && one.since > self.release);
-        let fault = match addition.map(|addition| addition.for_older) {
-            None => "add it to protocol/api/src/api/compatibility/additions.rs",
-            Some(ForOlder::StandIn(json)) if !is_variant(self.old, released, json) => "its stand-in is unknown too",
-            Some(ForOlder::Unchanged) if !UPGRADING.contains(&format!("`{value}`")) => "name it in docs/upgrading.md",
-            Some(_) => return,
-        };
-        self.unreadable.insert(format!("the {name} {value}: {fault}"));
-    }
-}
-
-const UPGRADING: &str = include_str!("../../../../docs/upgrading.md");
-
-fn without_null(schema: &Value) -> &Value {
-    if schema["anyOf"][1]["type"] == "null" { &schema["anyOf"][0] } else { schema }
-}
-
 /// The schemas of all answers of an OpenAPI document, by route, status and media type.
 fn answers(api: &Value) -> BTreeMap<String, Value> {
     let mut all = BTreeMap::new();
@@ -381,18 +317,6 @@ fn answers(api: &Value) -> BTreeMap<String, Value> {
         }
     }
     all
-}
-
-/// The values in today's answers that the clients of a release neither know nor get a stand-in for.
-pub(super) fn unreadable_values(old: &Value, new: &Value, release: ApiVersion) -> Vec<String> {
-    let mut search = NewValues { old, new, release, followed: BTreeSet::new(), unreadable: BTreeSet::new() };
-    let today = answers(new);
-    for (place, released) in answers(old) {
-        if let Some(now) = today.get(&place) {
-            search.compare(&released, now);
-        }
-    }
-    search.unreadable.into_iter().collect()
 }
 
 /// The enums of answers for which nobody has decided what our clients do with the values of later releases.

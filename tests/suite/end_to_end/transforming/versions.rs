@@ -10,22 +10,6 @@ const PERSON: &str = "SELECT 1 AS id, 'secret' AS email";
 const MASK: &str = "schema: { mask: [{ column: email, with: redact }] }";
 const APPROVE: [&str; 4] = ["approve", "--policy", "crm", "--yes"];
 
-/// Calls the API as the command line of 0.5 does.
-fn as_released(cli: &Cli, path: &str, body: Option<Value>) -> Value {
-    let token = std::fs::read_to_string(cli.token_file.as_ref().expect("a token file")).expect("the token");
-    let request = ureq::http::Request::builder()
-        .method(if body.is_some() { "POST" } else { "GET" })
-        .uri(format!("{}{path}", cli.server))
-        .header("authorization", format!("Bearer {}", token.trim()))
-        .header("user-agent", "skein/0.5.0")
-        .header("content-type", "application/json");
-    let answer = match body {
-        Some(body) => ureq::run(request.body(body.to_string()).expect("a request")),
-        None => ureq::run(request.body(()).expect("a request")),
-    };
-    answer.expect("an answer").body_mut().read_json().expect("JSON")
-}
-
 #[test]
 fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_removal() {
     let world = World::with(&[("crm.db/people/day=1/a", PERSON)]);
@@ -59,19 +43,9 @@ fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_remova
     assert_eq!(outcome(), "ended");
     assert_eq!(clear_rows(), [false, false], "the approved version has copied the new day");
 
-    // The command line of 0.5 sees a version without a plan as a waiting table, and cannot approve a later one by that row.
-    let waiting_row = || as_released(approver, "/v1/migrations?policy=crm", None)["items"][0].take();
-    let approve_row = |row: Value| {
-        assert_eq!(row["phase"], "approval");
-        let decision = json!({ "approve": true, "items": [{ "migration": row["id"], "plan": row["plan"] }] });
-        as_released(approver, "/v1/decisions", Some(decision))["done"].take()
-    };
-    apply("notBySubmitter: true, maxRemovedPercent: 10", MASK);
-    let outdated = waiting_row();
     apply("notBySubmitter: true, maxRemovedPercent: 90", MASK);
-    assert_eq!(as_released(approver, "/v1/status", None)["phases"]["approval"], 1);
-    assert_eq!(approve_row(outdated), 0);
-    assert_eq!(approve_row(waiting_row()), 1);
+    assert_eq!(outcome(), "approval");
+    approver.run(&APPROVE).ended_with(0);
     assert_eq!(outcome(), "committed");
 
     apply("required: false", "");

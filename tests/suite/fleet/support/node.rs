@@ -236,12 +236,6 @@ impl Node {
         run(command, "").ended_with(0);
     }
 
-    /// Starts it again where it was, with another program.
-    pub(crate) fn restart_as(&mut self, program: Program) {
-        self.config.program = program;
-        self.restart();
-    }
-
     /// Starts it again where it was.
     pub(crate) fn restart(&mut self) {
         assert!(!self.runs(), "{} runs", self.name);

@@ -78,7 +78,7 @@ impl Tables {
         self.send(&json!({ "repository": repository, "scan": scan() }))
     }
 
-    /// Sends a `ConsumersReport`. Nodes of release 0.5 refuse its field `views`, even if that is empty.
+    /// Sends a `ConsumersReport`.
     fn send(&self, report: &Value) -> Result<()> {
         let Some(client) = &self.client else { return Ok(()) };
         client.post::<Option<ScannedRepository>>(&self.path("consumers"), report).map(drop)
@@ -93,12 +93,10 @@ impl Tables {
         let valid = earlier.as_ref().map(|earlier| views::still_valid(mapping, earlier)).unwrap_or_default();
         let uses = views::uses_to_record(&self.options, &valid, attempted);
         if earlier.is_some() || !uses.is_empty() {
-            let mut body = json!({ "repository": VIEWS_REPOSITORY, "scan": report::recorded(uses.clone(), 0, None) });
-            if mapping.records_views {
-                let mut all = earlier.map(|earlier| earlier.views).unwrap_or_default();
-                all.extend(fingerprints);
-                body["views"] = json!(all);
-            }
+            let mut views = earlier.map(|earlier| earlier.views).unwrap_or_default();
+            views.extend(fingerprints);
+            let scan = report::recorded(uses.clone(), 0, None);
+            let body = json!({ "repository": VIEWS_REPOSITORY, "scan": scan, "views": views });
             self.send(&body)?;
         }
         Ok(uses)

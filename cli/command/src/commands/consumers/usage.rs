@@ -65,7 +65,6 @@ pub(crate) fn warn_of_readers(client: &Client, tables: &[MigrationRow]) {
         match of_table(client, &row.id.to_string()) {
             Ok(usage) if usage.recent_readers > 0 => warn(&[format!("{}: {}", row.dataset, usage.summary)]),
             Ok(_) => {}
-            // A node of an earlier release has no such route.
             Err(error) => return warn(&[format!("the recent readers are unknown: {error:#}")]),
         }
     }

@@ -209,7 +209,7 @@ fn show(client: &Client, format: Format) -> Result<Exit> {
         return Ok(Exit::Success);
     }
     let active = view.nodes.iter().filter(|row| row.standing == Standing::Active).count() as u64;
-    let causes = view.all_causes();
+    let causes = &view.causes;
     if causes.is_empty() {
         output::verdict(
             Tone::Good,
@@ -219,8 +219,7 @@ fn show(client: &Client, format: Format) -> Result<Exit> {
     for cause in &causes {
         output::verdict(if view.quorum { Tone::Attention } else { Tone::Bad }, &cause.summary)?;
     }
-    let upgrade = view.upgrade().map(|upgrade| format!("{upgrade}\n")).unwrap_or_default();
-    output::say_lines(&format!("{}\n{upgrade}\n", output::one_line(&head(&view))))?;
+    output::say_lines(&format!("{}\n\n", output::one_line(&head(&view))))?;
     output::print(&node::table(&view.nodes, false))?;
     suggest_silent(&view);
     Ok(Exit::Success)

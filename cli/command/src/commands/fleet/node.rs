@@ -26,7 +26,7 @@ pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Res
             let detail: NodeDetail = client.get(&path(client, node)?, &[])?;
             if !output::document(format, &detail)? {
                 output::print(&text(&detail))?;
-                for cause in client.fleet()?.all_causes().iter().filter(|cause| cause.node == Some(detail.row.node)) {
+                for cause in client.fleet()?.causes.iter().filter(|cause| cause.node == Some(detail.row.node)) {
                     output::verdict(Tone::Attention, &cause.summary)?;
                 }
                 if detail.row.is_silent() {

@@ -171,10 +171,6 @@ pub(crate) fn refusals(refused: &[RefusedAction]) -> String {
 /// Asks the node in which phases it allows `action`, whatever else is true of a migration.
 fn allowed_phases(client: &Client, action: Action, filter: &Filter) -> Result<Vec<Phase>> {
     let request = PreviewRequest { action: action.into(), migrations: Vec::new(), filter: Some(filter.clone()) };
-    let Preview { mut allowed_phases, phases, .. } = client.post("/v1/actions/preview", &request)?;
-    if allowed_phases.is_empty() {
-        // An older node tells only the phases of the migrations that it would touch.
-        allowed_phases.extend(phases.into_keys());
-    }
+    let Preview { allowed_phases, .. } = client.post("/v1/actions/preview", &request)?;
     Ok(allowed_phases)
 }

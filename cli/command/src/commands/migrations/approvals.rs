@@ -71,7 +71,7 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
     Ok(Exit::Success)
 }
 
-/// The pending versions, of all policies or of those with this name or these labels. A node of an earlier release has none.
+/// The pending versions, of all policies or of those with this name or these labels.
 pub(super) fn pending_versions(
     client: &Client,
     policy: Option<&str>,
@@ -79,10 +79,7 @@ pub(super) fn pending_versions(
 ) -> Result<Vec<PendingVersion>> {
     let query = [("policy", policy), ("label", label)].into_iter();
     let query = Vec::from_iter(query.filter_map(|(key, value)| Some((key, value?.to_owned()))));
-    match client.get("/v1/approvals/versions", &query) {
-        Err(error) if error.downcast_ref::<Refused>().is_some_and(|refused| refused.0.status == 404) => Ok(Vec::new()),
-        answer => answer,
-    }
+    client.get("/v1/approvals/versions", &query)
 }
 
 /// Whether the caller may approve a waiting plan of this policy, or its pending version.

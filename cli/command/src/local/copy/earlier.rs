@@ -99,10 +99,7 @@ pub(in crate::local) fn read_otherwise(
         return Ok(Vec::new());
     }
     let mut changed = Vec::new();
-    // Earlier releases have no pages, and refuse the parameter.
-    let has_pages = client.fleet()?.format >= skein_wire::Format::PAGES.0;
-    let query: &[(&str, &str)] = if has_pages { &[("pages", "true")] } else { &[] };
-    for now in plan_afresh_with(connections, document, query)?.iter().flat_map(sources) {
+    for now in plan_afresh_with(connections, document, &[("pages", "true")])?.iter().flat_map(sources) {
         if before.get(&now.dataset).is_some_and(|before| is_read_otherwise(before, &now)) {
             changed.push(now.dataset.to_string());
         }

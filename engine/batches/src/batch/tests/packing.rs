@@ -123,7 +123,7 @@ fn a_column_with_a_dot_and_a_bloom_filter_is_stored_as_icebergs_writers_store_it
     warehouse.add("f", &table(vec![("geo.city", Arc::new(StringArray::from(vec!["Oslo", "Rome"])))]));
     let bloom = "write.parquet.bloom-filter-enabled.column.geo.city";
     let mut plan = warehouse.plan(&format!("#target, tableProperties: {{ {bloom}: \"true\" }}"));
-    skein_planner::layout::arrange(&mut plan, None);
+    skein_planner::layout::arrange(&mut plan, &skein_model::pages::Granularity::NORMAL.with_coarse_batches());
     let ran = warehouse.run(plan);
     let file = std::fs::File::open(&ran.files[0].location).unwrap();
     let footer = ParquetMetaDataReader::new().parse_and_finish(&file).unwrap();

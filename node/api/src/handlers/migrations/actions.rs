@@ -15,16 +15,14 @@ use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::fleet::view::source;
 use skein_policy::Approval;
-use skein_protocol::api::compatibility::is_printed_hash;
 use skein_protocol::api::{
     ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction, Seen, SyncRequest,
 };
 
-use super::versions::{self, StandIn};
+use super::versions;
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::compatibility::{HashingClient, PlansOnlyClient};
 use crate::request::extract::{json, reason};
 use crate::request::visibility::sort_out;
 
@@ -101,48 +99,9 @@ pub(super) async fn operate(
 pub(crate) async fn decide(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
-    hashing: Option<Extension<HashingClient>>,
-    earlier: Option<Extension<PlansOnlyClient>>,
     body: Body,
 ) -> Result<Json<ActionAnswer>, ApiError> {
-    let mut request: DecisionRequest = json(body).await?;
-    if let (Some(_), [item]) = (hashing, request.items.as_mut_slice()) {
-        item.plan = meant_plan(&api, &caller, item).await?;
-    }
-    let mut stand_ins = BTreeMap::new();
-    if earlier.is_some_and(|client| client.is_command_line) {
-        api.core.ledger.read(|state| {
-            request.items.retain(|item| {
-                let Some(version) = StandIn::meant_by(state, item) else { return true };
-                stand_ins.insert(version.policy.clone(), item.migration);
-                request.versions.push(version);
-                false
-            });
-        });
-    }
-    let mut answer = decide_on(&api, &caller, request).await?;
-    for version in &answer.versions {
-        let Some(&migration) = stand_ins.get(&version.policy) else { continue };
-        match version.refused.clone() {
-            Some(problem) => answer.refused.push(RefusedAction { migration, problem }),
-            None => answer.done += 1,
-        }
-    }
-    Ok(Json(answer))
-}
-
-/// The plan that `approve --plan` of 0.3 or 0.4 means. Those command lines print a hash of their own for most newer plans.
-async fn meant_plan(api: &Api, caller: &Caller, item: &PlanDecision) -> Result<Hash256, ApiError> {
-    // The decision itself refuses a migration that the caller cannot see, or that has no plan.
-    let Ok((Some(present), _)) = super::documents(api, &caller.rights, &item.migration.to_string()) else {
-        return Ok(item.plan);
-    };
-    if present == item.plan {
-        return Ok(present);
-    }
-    let root = api.core.document("the plan", present).await?;
-    let planned = super::stored_inline(&api.core, root).await?;
-    Ok(if is_printed_hash(&planned, item.plan) { present } else { item.plan })
+    decide_on(&api, &caller, json(body).await?).await.map(Json)
 }
 
 /// Approves or rejects the plans and versions that the caller may decide about.

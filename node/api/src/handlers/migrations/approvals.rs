@@ -23,14 +23,13 @@ use skein_protocol::api::{
 };
 
 use super::actions::{check_decision, check_new_owner};
-use super::versions::{self, StandIn};
+use super::versions;
 use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::migrations;
 use crate::handlers::plans::diffs;
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
-use crate::request::compatibility::PlansOnlyClient;
 use crate::request::extract::Params;
 use crate::request::paging;
 use crate::request::visibility::sees_policy;
@@ -132,7 +131,6 @@ fn refusal(
 pub(crate) async fn list(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
-    earlier: Option<Extension<PlansOnlyClient>>,
     Params(filter): Params<ApprovalFilter>,
 ) -> Result<Json<Page<ApprovalRow>>, ApiError> {
     let limit = paging::limit(filter.limit)?;
@@ -153,33 +151,7 @@ pub(crate) async fn list(
     for waiting in &mut page.items {
         diffs::annotate(&api, waiting).await;
     }
-    if let Some(Extension(client)) = earlier {
-        api.core.ledger.read(|state| {
-            add_version_changes(state, &mut page.items);
-            if client.is_command_line {
-                let versions = versions::waiting(state, &caller, &filter)?.into_iter();
-                let rows = Vec::from_iter(versions.filter_map(|version| StandIn::approval_row(state, version)));
-                page.total += rows.len() as u64;
-                if page.next.is_none() {
-                    page.items.extend(rows);
-                }
-            }
-            Ok::<_, ApiError>(())
-        })?;
-    }
     Ok(Json(page))
-}
-
-/// Puts the changes of pending versions where the clients of earlier releases show them to the approver.
-fn add_version_changes(state: &LedgerState, rows: &mut [ApprovalRow]) {
-    for plans in rows.chunk_by_mut(|one, other| one.row.policy == other.row.policy) {
-        let Some(record) = state.policies().get(&plans[0].row.policy) else { continue };
-        let Some(pending) = record.pending() else { continue };
-        let diff = PlanDiff::of_versions(&record.policy.document, &pending.policy.document);
-        for waiting in plans.iter_mut().filter(|waiting| waiting.version.is_some()) {
-            waiting.since_approval.get_or_insert_default().lines.extend_from_slice(&diff.lines);
-        }
-    }
 }
 
 fn place(plain: &str) -> Option<(PolicyName, TableName)> {
@@ -226,16 +198,12 @@ pub fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Result<Opti
 pub(crate) async fn show(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
-    earlier: Option<Extension<PlansOnlyClient>>,
     Path(name): Path<String>,
 ) -> Result<Json<Option<ApprovalRow>>, ApiError> {
     let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
     let mut waiting = api.core.ledger.read(|state| one(state, &caller, id))?;
     if let Some(waiting) = &mut waiting {
         diffs::annotate(&api, waiting).await;
-    }
-    if earlier.is_some() {
-        api.core.ledger.read(|state| add_version_changes(state, waiting.as_mut_slice()));
     }
     Ok(Json(waiting))
 }

@@ -9,7 +9,6 @@ use axum::{Extension, Json};
 use futures::stream::{self, StreamExt};
 use skein_ledger::access::Permission;
 use skein_ledger::consumers::{ConsumersReport, ScannedRepository};
-use skein_ledger::fold::Fold;
 use skein_ledger::{Answer, Entry, Migration};
 use skein_model::ids::{ConnectionName, PolicyName, TableName};
 use skein_model::plan::Plan;
@@ -18,7 +17,6 @@ use skein_node_runtime::core::Core;
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_policy::Policy;
 use skein_protocol::consumers::{Mapping, RewriteQuestion, RewriteReply, TableMapping, ViewMapping};
-use skein_wire::Format;
 
 use super::tasks::table;
 use crate::Api;
@@ -61,7 +59,7 @@ pub(crate) async fn mapping(
         catalog: spec.target.connection.0.clone(),
         keeps_names: spec.renames(),
         has_model: core.model.is_some(),
-        records_views: core.ledger.read(Fold::format) >= Format::VIEW_FINGERPRINTS,
+        records_views: true,
         ..Mapping::default()
     };
     let each = stream::iter(migrations).map(|migration| mapped(core, &spec.source.connection, migration));
@@ -72,12 +70,6 @@ pub(crate) async fn mapping(
         mapping.views.extend(view);
     }
     mapping.other_views = other_views(core, &policy, &mapping).await;
-    // Older nodes do not judge a view's stored types, so the scan must not leave that to them.
-    if !mapping.records_views {
-        for view in mapping.views.iter_mut().chain(mapping.other_views.iter_mut().flatten()) {
-            view.definition.trino = None;
-        }
-    }
     Ok(Json(mapping))
 }
 

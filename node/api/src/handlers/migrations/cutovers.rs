@@ -11,7 +11,6 @@ use skein_decisions::lifecycle::cutover;
 use skein_ledger::access::Permission;
 use skein_ledger::consumers::{MOVE_WRITERS, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
-use skein_ledger::fold::Fold;
 use skein_ledger::outage::Outage;
 use skein_ledger::{Answer, Entry, Migration, State as LedgerState};
 use skein_model::connection::Connection;
@@ -171,11 +170,10 @@ async fn check_renames(
     tables: BTreeMap<MigrationId, (skein_model::ids::TableName, Published)>,
 ) -> BTreeMap<MigrationId, Problem> {
     let checks = tables.into_iter().map(|(id, (dataset, published))| async move {
-        // Glue's entries show neither the fleet's releases, nor whether the target's connection can find a parked table.
+        // Glue's entries do not show whether the target's connection can find a parked table.
         let connections = &api.core.config.connections;
-        let format = api.core.ledger.read(Fold::format);
         if let source @ Some(Connection::Glue(_)) = connections.get(connection)
-            && let Some(problem) = rename_obstacle(source, connections.get(&published.connection), format)
+            && let Some(problem) = rename_obstacle(source, connections.get(&published.connection))
         {
             return Some((id, problem.of(&dataset)));
         }

@@ -27,7 +27,6 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_node_runtime::lifecycle::drift;
-use skein_protocol::api::compatibility::note_true_hash;
 use skein_protocol::api::{
     Facets, Filter, MigrationDetail, MigrationRow, Page, PlanFiles, PlanFilesQuery, PlannedDataset, Report, StoryItem,
 };
@@ -41,7 +40,7 @@ use crate::error::ApiError;
 use crate::lists::listing::Wanted;
 use crate::report::report;
 use crate::request::auth::Caller;
-use crate::request::compatibility::{HashingClient, InlineClient, PlansOnlyClient};
+use crate::request::compatibility::InlineClient;
 use crate::request::extract::Params;
 use crate::request::visibility::sees;
 use crate::rows::{migration_detail, migration_row};
@@ -49,17 +48,12 @@ use crate::rows::{migration_detail, migration_row};
 pub(crate) async fn list(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
-    earlier: Option<Extension<PlansOnlyClient>>,
     Params(filter): Params<Filter>,
 ) -> Result<Json<Page<MigrationRow>>, ApiError> {
-    let has_all_phases = filter.phase.is_none() && filter.state.is_none();
     let mut page = Wanted::new(filter, &caller.rights)?
         .page(&api, |state, migration| api.core.poll_times.refresh(migration_row(state, migration)))?;
     for row in &mut page.items {
         drift::annotate(&api.core, row).await;
-    }
-    if has_all_phases && earlier.is_some_and(|client| client.is_command_line) {
-        api.core.ledger.read(|state| versions::StandIn::mark_in(state, &mut page.items));
     }
     Ok(Json(page))
 }
@@ -99,7 +93,6 @@ pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationD
 pub async fn plan(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
-    hashing: Option<Extension<HashingClient>>,
     inline: Option<Extension<InlineClient>>,
     Path(name): Path<String>,
 ) -> Result<Json<PlannedDataset>, ApiError> {
@@ -113,15 +106,11 @@ pub async fn plan(
         Planned::Ready(root) if inline.is_some() => stored_inline(&api.core, *root).await?,
         other => shown(other),
     };
-    // This field is not part of the API, and the command line of 0.5 approves no plan that has an unknown field.
+    // This field is not part of the API.
     if let Planned::Ready(plan) = &mut planned.planned {
         plan.readings.clear();
     }
-    planned = serve_plan(&api, &caller, &name, planned).await?;
-    if let Some(Extension(HashingClient(release))) = hashing {
-        note_true_hash(&mut planned, release);
-    }
-    Ok(Json(planned))
+    serve_plan(&api, &caller, &name, planned).await.map(Json)
 }
 
 pub(crate) async fn files(

@@ -6,7 +6,6 @@ use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_ledger::access::forbidden;
-use skein_ledger::fold::Fold;
 use skein_ledger::usage::UsageReport;
 use skein_ledger::{Answer, Entry};
 use skein_model::ids::ConnectionName;
@@ -15,7 +14,6 @@ use skein_protocol::usage::{
     KnownTables, MAX_FILE_BYTES, TableUsage, UsageEvidence, UsageForgetQuery, UsageImportQuery, UsageImportRow,
     read_import,
 };
-use skein_wire::Format;
 
 use super::tasks::table;
 use crate::Api;
@@ -30,10 +28,6 @@ fn check_change(api: &Api, caller: &Caller) -> Result<(), ApiError> {
     if caller.rights.teams.is_some() {
         let why = "a query history covers the tables of all teams, and the caller operates only some teams";
         return Err(forbidden(what, why, "ask an administrator, or an operator of all teams").into());
-    }
-    if api.core.ledger.read(Fold::format) < Format::USAGE {
-        let next = "upgrade the nodes of earlier releases, which `skein fleet show` names";
-        return Err(ApiError::invalid(what, "not every node of the fleet can store usage", next));
     }
     Ok(())
 }

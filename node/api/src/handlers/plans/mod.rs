@@ -17,14 +17,13 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream::StreamExt;
-use skein_protocol::api::compatibility::note_true_hash;
 use skein_protocol::api::{PlanLine, PlanQuery};
 
 use super::policies::document;
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::compatibility::{HashingClient, InlineClient};
+use crate::request::compatibility::InlineClient;
 use crate::request::extract::Params;
 use crate::request::headers::JSON_LINES;
 use dataset::PlanForm;
@@ -35,7 +34,6 @@ pub use planning::Planning;
 pub(crate) async fn plan(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
-    hashing: Option<Extension<HashingClient>>,
     inline: Option<Extension<InlineClient>>,
     Params(query): Params<PlanQuery>,
     body: Body,
@@ -50,14 +48,7 @@ pub(crate) async fn plan(
     }
     let unused_masks = planning.unused_masks().await?;
     let published = planning.published().await;
-    // The command line of 0.4 asks for readiness only for its table of all plans, which has the node's hashes.
-    let hashing = if query.readiness { None } else { hashing };
-    let body = lines::answer(planning, published, unused_masks, &query).map(move |mut line| {
-        if let (PlanLine::Dataset(planned), Some(Extension(HashingClient(release)))) = (&mut line, hashing) {
-            note_true_hash(planned, release);
-        }
-        Ok::<_, Infallible>(encoded(&line))
-    });
+    let body = lines::answer(planning, published, unused_masks, &query).map(|line| Ok::<_, Infallible>(encoded(&line)));
     Ok(([(header::CONTENT_TYPE, JSON_LINES)], Body::from_stream(body)).into_response())
 }
 

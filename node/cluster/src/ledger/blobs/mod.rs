@@ -28,8 +28,6 @@ use pieces::PieceList;
 pub use pieces::is_part;
 use replication::Gathered;
 
-/// The largest document that nodes of earlier releases store.
-const MAX_WHOLE_BYTES: usize = 240 << 20;
 /// The largest blob that fits into a frame.
 const MAX_SENT_BYTES: usize = Kind::BlobPut.max_bytes() - 16;
 /// Small blobs share a commit and a frame, up to this many bytes.
@@ -128,14 +126,7 @@ impl Blobs {
         if document.len() <= piece_bytes || pieces::is_piece(&document) {
             return Ok(vec![document]);
         }
-        if self.peers.format().get() >= Format::PAGES {
-            return self.compute(document.len(), move || pieces::divide(&document, piece_bytes)).await;
-        }
-        let limit = if self.is_only_holder() { MAX_WHOLE_BYTES } else { MAX_SENT_BYTES };
-        if document.len() > limit {
-            return Err(LedgerError::BlobTooLarge { bytes: document.len(), limit });
-        }
-        Ok(vec![document])
+        self.compute(document.len(), move || pieces::divide(&document, piece_bytes)).await
     }
 
     fn is_only_holder(&self) -> bool {
@@ -307,7 +298,7 @@ impl Blobs {
     /// One blob for another node. A single node of an earlier release stored documents that fit no frame; those are divided now.
     pub(crate) async fn blob_to_send(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
         match self.blob_here(hash).await? {
-            Some(whole) if whole.len() > MAX_SENT_BYTES && self.peers.format().get() >= Format::PAGES => {
+            Some(whole) if whole.len() > MAX_SENT_BYTES => {
                 for group in groups(self.stored_form(whole).await?) {
                     self.put_here(group).await?;
                 }

@@ -9,7 +9,7 @@ use skein_decisions::fleet::voters::has_majorities;
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
-use skein_wire::{Format, Kind};
+use skein_wire::Kind;
 
 use super::parts::Descent;
 use super::{Blobs, COPY_DEADLINE, GROUP_BYTES, Holders, raw, unanswered};
@@ -192,15 +192,6 @@ impl Blobs {
     /// Those of `hashes` that `other` does not have.
     async fn lacked_by(&self, other: NodeId, hashes: &[Hash256]) -> Result<BTreeSet<Hash256>, LedgerError> {
         let mut lacked = BTreeSet::new();
-        if self.peers.format().get() < Format::DOCUMENT_HAND_OVER {
-            // Nodes of release 0.3 can only be asked for the blob itself.
-            for hash in hashes {
-                if self.get_from(other, *hash).await?.is_none() {
-                    lacked.insert(*hash);
-                }
-            }
-            return Ok(lacked);
-        }
         for hashes in hashes.chunks(ASKED_AT_ONCE) {
             let answer = self.peers.call::<_, Vec<Hash256>>(other, Kind::BlobsMissing, hashes, QUESTION_DEADLINE).await;
             lacked.extend(answer.map_err(|error| unanswered(other, &error))?);

@@ -15,10 +15,7 @@ pub(crate) fn alarms(api: &Api) -> Markup {
     let names = NodeNames::read(api);
     let scaling_trouble = api.core.config.scaling.as_ref().and_then(|_| source::demand(&api.core).trouble);
     html! {
-        @for cause in view.all_causes() { (cause_notice(&cause, cause.node.map(|node| names.link(node)))) }
-        @if let Some(upgrade) = view.upgrade() {
-            div.notice { p { strong { "The fleet is being upgraded: " } (upgrade) "." } }
-        }
+        @for cause in &view.causes { (cause_notice(cause, cause.node.map(|node| names.link(node)))) }
         @if let Some(trouble) = scaling_trouble {
             div.problem role="alert" { p { strong { "Scaling: " } (trouble) "." } }
         }

@@ -60,7 +60,7 @@ pub(crate) async fn show(
 ) -> Page {
     let detail = fleet::detail(&api, &visitor.caller.rights, &name)?;
     let NodeDetail { row, phases, running } = &detail;
-    let causes = source::view(&api.core).all_causes();
+    let causes = source::view(&api.core).causes;
     let content = html! {
         @for cause in causes.iter().filter(|cause| cause.node == Some(row.node)) { (super::attention::cause_notice(cause, None)) }
         div.card { (summary(row)) }

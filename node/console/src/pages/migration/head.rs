@@ -164,7 +164,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
                 }
                 verbs.push(("revert", "Revert", "danger"));
             }
-            None if is_committed && !is_cutting_over && subject.detail.without_rounds.is_none() => {
+            None if is_committed && !is_cutting_over => {
                 verbs.extend([("sync", "Sync now", ""), ("cutover", "Cut over", "")]);
                 verbs.extend(
                     (subject.detail.row.strategy.as_deref() == Some("adopt")).then_some(("detach", "Detach", "")),

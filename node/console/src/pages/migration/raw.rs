@@ -56,7 +56,7 @@ pub(crate) async fn document(
     let (caller, path) = (Extension::<Caller>(visitor.caller.clone()), Path(name));
     let text = match document.as_str() {
         "migration" => migrations::show(state, caller, path).await.and_then(|found| pretty(&found.0)),
-        "plan" => migrations::plan(state, caller, None, None, path).await.and_then(|found| pretty(&found.0)),
+        "plan" => migrations::plan(state, caller, None, path).await.and_then(|found| pretty(&found.0)),
         "report" => migrations::show_report(state, caller, path).await.and_then(|found| pretty(&found.0)),
         "lineage" => migrations::lineage::events(state, caller, path).await.and_then(|found| pretty(&found.0)),
         other => {

@@ -9,7 +9,6 @@ use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
-use skein_ledger::fold::Fold;
 use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::data_plane::InspectRequest;
 use skein_model::ids::{Generation, MigrationId, TableName};
@@ -23,7 +22,6 @@ use skein_node_api::handlers::{migrations, policies};
 use skein_node_api::request::extract::reason;
 use skein_policy::diff::{self, ChangeTag};
 use skein_policy::{Addition, ColumnWish, Draft, GENERAL_RULES};
-use skein_wire::Format;
 
 use super::preview;
 use super::sheet::Sheet;
@@ -84,10 +82,10 @@ impl Subject {
     }
 
     /// The document with what the form wishes.
-    fn changed(&self, form: &Form, format: Format) -> Result<String, ApiError> {
+    fn changed(&self, form: &Form) -> Result<String, ApiError> {
         let mut draft = Draft::read(&self.text).map_err(ApiError::policy)?;
         let dataset = &self.migration.dataset;
-        let own = if form.alone { draft.own_rules_of(dataset, format) } else { draft.rules_of(dataset) };
+        let own = if form.alone { draft.own_rules_of(dataset) } else { draft.rules_of(dataset) };
         let mut places = vec![own];
         if !form.alone && places[0] != GENERAL_RULES {
             // An exception gets the change too, unless it inherits it.
@@ -176,7 +174,7 @@ pub(crate) async fn change(
     let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
     let subject = Subject::find(&api, &visitor, &name).await?;
     let form = Form::read(&fields, &subject)?;
-    let sheet = Sheet::new(subject.changed(&form, api.core.ledger.read(Fold::format))?);
+    let sheet = Sheet::new(subject.changed(&form)?);
     let seen = fields.one("generation") == subject.generation.to_string();
     let outcome = match &sheet.policy {
         Some(policy) if fields.one("go") == "apply" && seen => {

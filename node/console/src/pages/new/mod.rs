@@ -21,7 +21,6 @@ use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use skein_ledger::access::Permission;
-use skein_ledger::fold::Fold;
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_node_api::Api;
@@ -30,7 +29,6 @@ use skein_node_api::handlers::{assessments, connections, policies};
 use skein_node_api::request::extract::{Params, reason};
 use skein_node_api::request::visibility::sees_policy;
 use skein_policy::Draft;
-use skein_wire::Format;
 
 use crate::pages::policies::versions;
 use crate::parts::form::Fields;
@@ -125,12 +123,8 @@ fn begun(api: &Api, visitor: &Visitor) -> Draft {
     let target = rows.iter().find(|row| row.target && Some(&row.name) != source.map(|source| &source.name));
     draft.set("spec.source.connection", source.map_or("", |row| &row.name.0));
     draft.set("spec.target.connection", target.map_or("", |row| &row.name.0));
-    if api.core.ledger.read(|state| state.format()) >= Format::PROGRAMME {
-        draft.require_recommended_gates();
-    }
-    if api.core.ledger.read(|state| state.format()) >= Format::REMOVAL_LIMITS {
-        draft.limit_removals();
-    }
+    draft.require_recommended_gates();
+    draft.limit_removals();
     draft
 }
 

@@ -145,7 +145,7 @@ impl Worker {
         let policy = policy.ok_or_else(|| Failure::permanent(defect("its policy is not there")))?;
         let published = Self::published(&migration)?;
         let mut index = published.index(core).await?;
-        let sources = published.sources(core, &index).under(&policy);
+        let sources = published.sources(&index).under(&policy);
         let listing = list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await?;
         let decide = move || {
             if let Some(round) = plan.round() {

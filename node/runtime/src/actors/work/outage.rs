@@ -73,9 +73,6 @@ impl Worker {
             BlockedJob::Batch(..) => stats.batches_failed += 1,
             _ => stats.work_failed += 1,
         });
-        if !core.records_outages() {
-            return ControlFlow::Break(self.wait_unrecorded(job, cause).await);
-        }
         let retry_at = now + outage::wait_millis(lasted, core.random());
         let change = OutageChange::Met { job, cause: Box::new(cause), retry_at };
         ControlFlow::Break(self.close(Entry::Outage(self.context.fence, change)).await)
@@ -89,14 +86,6 @@ impl Worker {
                 .is_some_and(|migration| outage::verifies_without(state, migration, &cause.resource, self.core.now()))
         };
         matches!(self.context.kind, RunKind::Task(Task::Verify { .. })) && self.core.ledger.read(has_waited)
-    }
-
-    /// While the fleet has nodes of release 0.4, only this node's supervisor knows of the wait.
-    async fn wait_unrecorded(&self, job: BlockedJob, cause: OutageCause) -> Result<End, JobError> {
-        if let BlockedJob::Batch(batch, attempt) = job {
-            self.close(Entry::BatchReturned { fence: self.context.fence, batch, attempt }).await?;
-        }
-        Ok(End::Later(cause.problem))
     }
 
     /// Ends a clean-up that failed. It has no attempts, so it is repeated whatever the cause.

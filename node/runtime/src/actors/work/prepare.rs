@@ -38,7 +38,7 @@ impl Worker {
         let core = &self.core;
         let impossible = || Failure::permanent(defect("its types cannot be inferred in batches"));
         let policy = core.ledger.read(|state| core.policy_of(migration, state)).ok_or_else(impossible)?;
-        let sizes = core.granularity().ok_or_else(impossible)?;
+        let sizes = core.config.granularity;
         let Migration { id, generation, .. } = *migration;
         let target = migration.target.clone();
         let plan = move || {
@@ -93,11 +93,9 @@ impl Worker {
             Planned::Ready(mut plan) => {
                 if let Some(run) = migration.earlier.clone().filter(|run| run.results.iter().any(Option::is_some)) {
                     let earlier = core.executable_plan(run.plan).await?;
-                    let may_pack = core.may_pack();
-                    let sizes = core.granularity();
-                    let keep = move || {
-                        (carry::keep_batches(&mut plan, &earlier, &run.results, may_pack, sizes.as_ref()), plan)
-                    };
+                    let may_pack = core.config.packs_files;
+                    let sizes = core.config.granularity;
+                    let keep = move || (carry::keep_batches(&mut plan, &earlier, &run.results, may_pack, &sizes), plan);
                     (kept, plan) = core.compute(keep).await?;
                     skein_planner::format::declare(&mut plan);
                 }

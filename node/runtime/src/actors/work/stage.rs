@@ -6,7 +6,6 @@ use std::sync::Arc;
 use skein_decisions::checking::{CheckTasks, KnownFiles, Prepared};
 use skein_decisions::lifecycle::others::JudgedTable;
 use skein_decisions::lifecycle::{RoundOutcome, loads};
-use skein_ledger::fold::Fold;
 use skein_model::data_plane::{
     CheckedFiles, Failure, FileDelta, ReadRequest, ReadRoundRequest, StageRequest, StageRoundRequest, StagedFile,
     StagedRound, StagedTable, Survey, TableReading, TableView,
@@ -17,7 +16,6 @@ use skein_model::lifecycle::{LocationKey, Output, TargetFile, TargetHead};
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::plan::{Plan, PlanTarget};
 use skein_model::problem::{Code, Problem};
-use skein_wire::Format;
 
 use super::Worker;
 
@@ -80,11 +78,6 @@ impl Staged {
 }
 
 impl Worker {
-    /// Whether every node can publish a draft of a metadata file, and numbers a new one above a cover.
-    pub(super) fn hides_metadata(&self) -> bool {
-        self.core.ledger.read(Fold::format) >= Format::WHOLE_SOURCE
-    }
-
     fn stage_request(&self, plan: &Arc<Plan>, files: Vec<StagedFile>, uuid: TableUuid, at_millis: u64) -> StageRequest {
         let fence = self.context.fence;
         let mut summary = BTreeMap::from([
@@ -105,7 +98,7 @@ impl Worker {
             uuid,
             at_millis,
             summary,
-            is_draft: self.hides_metadata(),
+            is_draft: true,
         }
     }
 

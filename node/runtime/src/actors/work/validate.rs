@@ -11,7 +11,6 @@ use skein_decisions::lifecycle::{RoundOutcome, TableIndex, guest};
 use skein_decisions::machine::outcome;
 use skein_ledger::Entry;
 use skein_ledger::entry::Work;
-use skein_ledger::fold::Fold;
 use skein_ledger::migration::RunKind;
 use skein_ledger::tasks::Task;
 use skein_model::anomaly::Pattern;
@@ -162,9 +161,8 @@ impl Worker {
         }
         if plan.anomalies.is_some() {
             let (plan, expected, now) = (plan.clone(), self.expected(), self.core.now());
-            let format = self.core.ledger.read(Fold::format);
             (evidence.anomalies, outcome) =
-                self.core.compute(move || (outcome.score(&plan, &expected, now, format), outcome)).await?;
+                self.core.compute(move || (outcome.score(&plan, &expected, now), outcome)).await?;
         }
         let anomaly = || anomaly::problem(&plan, evidence.anomalies.as_ref()?, &self.expected());
         if let Some(problem) = outcome::table_problem(&plan, target.table.as_ref(), &evidence).or_else(anomaly) {

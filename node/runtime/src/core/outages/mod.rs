@@ -5,7 +5,6 @@ pub(super) mod drops;
 use skein_decisions::machine::outage;
 use skein_ledger::Entry;
 use skein_ledger::entry::Fence;
-use skein_ledger::fold::Fold;
 use skein_ledger::outage::{BlockedJob, Outage, OutageCause, OutageChange, Resource};
 use skein_model::connection::{Connection, is_object};
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
@@ -14,7 +13,6 @@ use skein_model::ids::{ConnectionName, MigrationId, NodeId};
 use skein_model::plan::Plan;
 use skein_model::problem::Code;
 use skein_protocol::rpc::calls::ProbeCall;
-use skein_wire::Format;
 
 use super::Core;
 
@@ -114,11 +112,6 @@ impl Core {
         self.ledger.read(|state| state.migration(id)?.outage.as_deref().cloned())
     }
 
-    /// Whether the fleet's format has the entries of outages.
-    pub(crate) fn records_outages(&self) -> bool {
-        self.ledger.read(Fold::format) >= Format::OUTAGES
-    }
-
     /// Records that a poll has met an outage, or no longer does. A poll that finds what the ledger has records nothing.
     pub(crate) async fn note_poll(&self, fence: Fence, failure: Option<&Failure>) {
         let job = FailedJob { migration: fence.migration, runner: self.node, writes: false, plan: None };
@@ -131,7 +124,7 @@ impl Core {
         }
         let gist = |cause: &OutageCause| (cause.resource.clone(), cause.problem.code, cause.is_total);
         let known = self.known_outage(fence.migration);
-        if known.as_ref().map(|known| gist(&known.cause)) == cause.as_ref().map(gist) || !self.records_outages() {
+        if known.as_ref().map(|known| gist(&known.cause)) == cause.as_ref().map(gist) {
             return;
         }
         let change = cause.map_or(OutageChange::Over, |cause| {

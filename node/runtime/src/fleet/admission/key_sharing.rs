@@ -7,14 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_ledger::Standing;
-use skein_ledger::fold::Fold;
 use skein_model::ids::NodeId;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::CallError;
 use skein_node_cluster::ledger::{LedgerError, encode_answer, malformed};
 use skein_node_cluster::pki::Authority;
 use skein_protocol::rpc::peer::AuthorityKey;
-use skein_wire::{Format, Kind};
+use skein_wire::Kind;
 use tokio::time::sleep;
 
 use super::certificates;
@@ -50,9 +49,7 @@ pub(crate) async fn keep_shared(core: Arc<Core>) {
         sleep(CHECK_INTERVAL).await;
         let now = core.env.clock.monotonic();
         let voters = core.ledger.raft_view().voters;
-        let is_shared =
-            core.fleet.config.share_authority_key && core.ledger.read(Fold::format) >= Format::SHARED_AUTHORITY;
-        let needed = if is_shared && voters.len() > 1 { 2 } else { 1 };
+        let needed = if core.fleet.config.share_authority_key && voters.len() > 1 { 2 } else { 1 };
         // A node that is cut off hears no signers, and its list of voters may be out of date.
         let is_connected = core.may_act();
         core.certificates.note_shortage(is_connected && certificates::signers(&core) < needed, now);
@@ -73,14 +70,10 @@ pub(crate) async fn keep_shared(core: Arc<Core>) {
 }
 
 fn may_receive(core: &Core, node: NodeId) -> bool {
-    if node == core.node || !core.is_signer() || !core.fleet.config.share_authority_key {
+    if node == core.node || !core.ledger.is_upgraded() || !core.is_signer() || !core.fleet.config.share_authority_key {
         return false;
     }
-    core.ledger.read(|state| {
-        state.member(node).is_some_and(|member| {
-            member.standing != Standing::Removed && member.seat.reads() >= Format::SHARED_AUTHORITY
-        })
-    })
+    core.ledger.read(|state| state.member(node).is_some_and(|member| member.standing != Standing::Removed))
 }
 
 async fn send(core: &Core, node: NodeId) -> Result<(), CallError> {
@@ -89,10 +82,7 @@ async fn send(core: &Core, node: NodeId) -> Result<(), CallError> {
     let read = core.env.blocking.call(move || Authority::stored_key(files.as_ref())).await;
     let stored = read.map_err(failed).and_then(|stored| stored.map_err(failed)).map_err(CallError::Refused)?;
     let Some(key) = stored else { return Ok(()) };
-    // The call has its own format, so that upgraded voters get the key while older nodes remain.
-    let frame =
-        Format::SHARED_AUTHORITY.encode(Kind::AuthorityKey, &key).map_err(|error| CallError::Refused(failed(error)))?;
-    let is_stored: bool = core.fleet.peers.call_frame(node, frame, CALL_DEADLINE).await?;
+    let is_stored: bool = core.fleet.peers.call(node, Kind::AuthorityKey, &key, CALL_DEADLINE).await?;
     if is_stored {
         tracing::info!(%node, "ca.key was copied to a voter");
     }

@@ -7,10 +7,8 @@ use std::time::Duration;
 
 use skein_ledger::Entry;
 use skein_ledger::definitions::{Declaration, Definition, Identification, Shared, SharedSettings};
-use skein_ledger::fold::Fold;
 use skein_model::connection::StorageIdentity;
 use skein_model::ids::ConnectionName;
-use skein_wire::Format;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -42,12 +40,8 @@ fn names_a_catalog_twice(config: &Config) -> bool {
 
 /// Keeps the ledger's copy of the declaration current for as long as the node runs.
 pub(super) async fn keep(core: Arc<Core>) {
+    core.ledger.upgraded().await;
     let mut applied = core.ledger.watch();
-    while core.ledger.read(Fold::format) < Format::DEFINITIONS {
-        if applied.changed().await.is_err() {
-            return;
-        }
-    }
     let (sender, mut items) = watch::channel(configured(&core.config));
     let start = |name: &ConnectionName| Task::start(keep_identity(core.clone(), name.clone(), sender.clone()));
     let _tasks: Vec<Task> = core.config.connections.keys().map(start).collect();

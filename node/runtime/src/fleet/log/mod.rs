@@ -60,10 +60,7 @@ pub async fn of_migration(core: &Core, migration: MigrationId, most: u32, only_w
                 stored.retain(|one| one.node != node || !lines.contains(&one.line));
                 log.lines.extend(lines.into_iter().map(|line| NodeLogLine { node, node_name: None, line }));
             }
-            Err(mut why) => {
-                if !storing::has_format(core) {
-                    why.push_str("; no lines are stored until every node is upgraded");
-                }
+            Err(why) => {
                 let node_name = core.ledger.read(|state| state.member(node)?.name_or_machine());
                 log.silent.push(SilentNode { node, node_name, why });
             }

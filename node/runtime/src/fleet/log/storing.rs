@@ -6,10 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use skein_ledger::Entry;
-use skein_ledger::fold::Fold;
 use skein_ledger::logs::LoggedWarnings;
 use skein_model::ids::MigrationId;
-use skein_wire::Format;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::core::Core;
@@ -32,7 +30,7 @@ pub(in crate::fleet) async fn run(core: Arc<Core>) {
     loop {
         queue.filled().await;
         // A draining node is about to be removed, so it ignores the rate.
-        while !has_format(&core) || (used_until > Instant::now() + BURST && !core.fleet.is_draining(&core)) {
+        while used_until > Instant::now() + BURST && !core.fleet.is_draining(&core) {
             sleep(POLL_INTERVAL).await;
         }
         let (warnings, nodes) = core.ledger.read(|state| {
@@ -51,17 +49,13 @@ pub(in crate::fleet) async fn run(core: Arc<Core>) {
 pub async fn flush_warnings(core: &Core) {
     let Some(queue) = core.env.log.warnings() else { return };
     let stored = async {
-        while has_format(core) && !queue.is_stored() {
+        while !queue.is_stored() {
             sleep(POLL_INTERVAL).await;
         }
     };
     if timeout(FLUSH_TIMEOUT, stored).await.is_err() {
         tracing::warn!("the last warnings of migrations were not stored in the ledger; only this log has them");
     }
-}
-
-pub(super) fn has_format(core: &Core) -> bool {
-    core.ledger.read(Fold::format) >= Format::STORED_LOGS
 }
 
 /// The time in which one of `nodes` nodes earns an entry.

@@ -12,13 +12,14 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use skein_decisions::fleet::conditions::{HostCondition, LeaderPosition, stall_millis};
+use skein_ledger::fold::Fold;
 use skein_ledger::members::HostFault;
 use skein_ledger::{Answer, Entry, Standing};
 use skein_model::defects::{self, Defect};
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::host::FileMode;
 use skein_protocol::rpc::calls::{Heartbeat, Pulse};
-use skein_wire::{Format, Kind};
+use skein_wire::Kind;
 use tokio::time::sleep;
 
 use crate::core::membership::session::SessionState;
@@ -92,6 +93,9 @@ async fn open(core: &Core) -> Result<(), Problem> {
             session.opened(number, sent);
             tracing::info!(node = %core.node, session = %number, "session opened");
             session.tell(core.env.clock.monotonic());
+            if let Some(why) = core.ledger.read(Fold::pending_upgrade) {
+                tracing::warn!(why, "this node waits for the upgrade of others");
+            }
             remember_peers(core).await;
             Ok(())
         }
@@ -109,7 +113,7 @@ pub(super) async fn remember_peers(core: &Core) {
         let mut lines = Vec::new();
         for member in others {
             lines.push(member.seat.address.clone());
-            // The IP address behind a name serves while DNS is down, and after a downgrade to release 0.5.
+            // The IP address behind a name serves while DNS is down.
             lines.extend(core.fleet.peers.address(member.node).map(|address| address.to_string()));
         }
         lines.dedup();
@@ -169,9 +173,9 @@ async fn pulse_and_pause(core: &Core, interval: Duration) {
     sleep(if is_urgent { RETRY_PAUSE } else { interval }).await;
 }
 
-/// This node's report on itself, if the fleet's format has room for it.
+/// This node's report on itself, which an earlier format may have no room for.
 fn condition(core: &Core) -> Option<HostCondition> {
-    if core.fleet.peers.format().get() < Format::DEFINITIONS {
+    if !core.ledger.is_upgraded() {
         return None;
     }
     let mut faults = core.fleet.health.faults();

@@ -3,11 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skein_ledger::fold::Fold;
 use skein_ledger::{Entry, Standing, State};
 use skein_model::ids::NodeId;
 use skein_node_cluster::fabric::Address;
-use skein_wire::Format;
 use tokio::time::sleep;
 
 use crate::config::is_machine_name;
@@ -16,7 +14,7 @@ use crate::core::Core;
 /// Pause after the name could not be recorded.
 const PAUSE: Duration = Duration::from_secs(5);
 
-/// Ends when the ledger has the name. In a fleet with older nodes that is after the last upgrade.
+/// Ends when the ledger has the name.
 pub(in crate::fleet) async fn record(core: Arc<Core>) {
     let host = host_label(&core);
     let mut applied = core.ledger.watch();
@@ -29,10 +27,7 @@ pub(in crate::fleet) async fn record(core: Arc<Core>) {
         let (is_recorded, may_record) = core.ledger.read(|state| {
             let member = state.member(core.node);
             let is_active = member.is_some_and(|member| member.standing == Standing::Active);
-            (
-                member.and_then(|member| member.name.as_ref()) == name.as_ref(),
-                is_active && state.format() >= Format::NODE_NAMES,
-            )
+            (member.and_then(|member| member.name.as_ref()) == name.as_ref(), is_active && core.ledger.is_upgraded())
         });
         // Until its session opens, a node may not have applied its own last name.
         if is_recorded && core.session_number().is_some() {

@@ -8,7 +8,7 @@ use skein_ledger::policies::PolicyRecord;
 use skein_model::ids::NodeId;
 use skein_protocol::api::{FleetBottleneck, SilentNode};
 use skein_protocol::bottleneck::{FleetTimes, NodeSample, SAMPLE_MILLIS, SlotTimes, TableQueues, verdict};
-use skein_wire::{Format, Kind};
+use skein_wire::Kind;
 use tokio::time::sleep;
 
 use crate::core::Core;
@@ -78,13 +78,13 @@ pub async fn bottleneck(core: &Core, is_shown: impl Fn(&PolicyRecord) -> bool) -
 }
 
 async fn collect_reports(core: &Core) -> FleetTimes {
-    let others: Vec<(NodeId, Format)> = core.ledger.read(|state| {
+    let others: Vec<NodeId> = core.ledger.read(|state| {
         let others = state.active().filter(|member| member.node != core.node);
-        others.map(|member| (member.node, member.seat.reads())).collect()
+        others.map(|member| member.node).collect()
     });
     let mut times = FleetTimes::default();
     times.merge(&core.slot_meter.report());
-    for answer in join_all(others.into_iter().map(|(node, reads)| ask(core, node, reads))).await {
+    for answer in join_all(others.into_iter().map(|node| ask(core, node))).await {
         match answer {
             Ok(report) => times.merge(&report),
             Err(silent) => times.silent.push(silent),
@@ -93,19 +93,10 @@ async fn collect_reports(core: &Core) -> FleetTimes {
     times
 }
 
-/// The call has its own format and not the fleet's, so that upgraded nodes report while older ones remain.
-async fn ask(core: &Core, node: NodeId, reads: Format) -> Result<Vec<SlotTimes>, SilentNode> {
-    let silent = |why: String| SilentNode {
-        node,
-        node_name: core.ledger.read(|state| state.member(node)?.name_or_machine()),
-        why,
-    };
-    if reads < Format::SLOT_TIMES {
-        return Err(silent("it runs an earlier release".to_owned()));
-    }
-    let frame = Format::SLOT_TIMES.encode(Kind::SlotTimes, &()).map_err(|error| silent(error.to_string()))?;
-    core.fleet.peers.call_frame(node, frame, REPORT_DEADLINE).await.map_err(|error| {
+async fn ask(core: &Core, node: NodeId) -> Result<Vec<SlotTimes>, SilentNode> {
+    core.fleet.peers.call(node, Kind::SlotTimes, &(), REPORT_DEADLINE).await.map_err(|error| {
         tracing::debug!(%node, %error, "a node did not report its times");
-        silent("it did not answer".to_owned())
+        let node_name = core.ledger.read(|state| state.member(node)?.name_or_machine());
+        SilentNode { node, node_name, why: "it did not answer".to_owned() }
     })
 }

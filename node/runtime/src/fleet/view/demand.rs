@@ -1,9 +1,7 @@
 //! The demand for nodes, for people and autoscalers. Whatever an autoscaler acts on comes from the ledger.
 
 use skein_decisions::scaling;
-use skein_ledger::fold::Fold;
 use skein_protocol::api::FleetDemand;
-use skein_wire::Format;
 
 use crate::core::Core;
 
@@ -14,8 +12,6 @@ pub fn demand(core: &Core) -> FleetDemand {
     core.ledger.read(|state| {
         let (demand, pool) = (scaling::demand(state, &settings, now), state.pool());
         let present = state.size_point(pool.target.machines, now);
-        let outdated = (state.format() < Format::SCALING)
-            .then(|| "scaling begins when all nodes are upgraded; `skein fleet show` names the others".to_owned());
         FleetDemand {
             enabled,
             nodes: present.nodes,
@@ -26,7 +22,7 @@ pub fn demand(core: &Core) -> FleetDemand {
             runnable_seconds: demand.runnable_seconds,
             blocked_seconds: demand.blocked_seconds,
             idle: scaling::idle_nodes(state, &voters),
-            trouble: outdated.or_else(|| pool.target.trouble.clone()).filter(|_| enabled),
+            trouble: pool.target.trouble.clone().filter(|_| enabled),
             curve: pool.curve.iter().copied().chain([present]).collect(),
         }
     })

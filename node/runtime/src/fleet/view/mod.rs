@@ -32,7 +32,7 @@ pub fn has_quorum(core: &Core) -> bool {
             raft.voters.len() <= 1 || was_answered && !waits_for_disk(core)
         }
         // The leader answers heartbeats only while it has a quorum.
-        Some(_) => core.may_act(),
+        Some(_) => core.has_session(),
     }
 }
 

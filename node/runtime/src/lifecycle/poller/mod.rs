@@ -155,14 +155,14 @@ impl Poll {
             Some((_, sources)) => sources.clone(),
             None => {
                 let mut index = self.published.outlined_index(core).await?;
-                if core.may_pack() {
+                if core.config.packs_files {
                     let wanted = index.sections_to_compact(&self.policy, Occasion::Following);
                     index = with_sections(core, index, |_| wanted).await?;
                     has_piles = !compaction::bins(&index, &self.policy, Occasion::Following).is_empty();
                 }
                 memory.copied = Some(Arc::new(CopiedPartitions::of(&index)));
                 memory.watch.learn(&index);
-                let known = self.published.sources(core, &index);
+                let known = self.published.sources(&index);
                 let migration = core.ledger.read(|state| state.migration(self.fence.migration).cloned());
                 let sources = match migration.filter(|_| !known.joining().is_empty()) {
                     // The partitions of a joining table must settle too. The round that this poll opens reports a refusal.

@@ -54,7 +54,8 @@ pub(crate) async fn with_sections(
 
 /// The size of the pages in which `index` is stored; `None` if it is stored as one document.
 pub(crate) fn page_size(core: &Core, index: &TableIndex) -> Option<usize> {
-    core.granularity().map(|sizes| sizes.groups_per_page).filter(|size| index.needs_pages(*size))
+    let size = core.config.granularity.groups_per_page;
+    index.needs_pages(size).then_some(size)
 }
 
 /// Stores an index. Of a large one, only the root and the changed pages are written.

@@ -24,7 +24,7 @@ impl Published {
         if index.has_doubtful_name(&wanted.partitions) {
             let policy = core.ledger.read(|state| core.policy_of(state.migration(self.migration)?, state));
             let Some(policy) = policy else { return Ok(Err("its policy is not there".to_owned())) };
-            let sources = self.sources(core, &index).under(&policy);
+            let sources = self.sources(&index).under(&policy);
             match list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await {
                 Ok(listed) => listing = Some(listed),
                 Err(failure) => {

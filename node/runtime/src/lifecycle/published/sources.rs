@@ -16,8 +16,8 @@ use crate::lifecycle::{FollowError, list_all};
 
 impl Published {
     /// The source tables, as far as the index and the ledger describe them.
-    pub(crate) fn sources(&self, core: &Core, index: &TableIndex) -> SourceTables {
-        SourceTables::of_index(index, &self.merged, core.has_rounds_for_all())
+    pub(crate) fn sources(&self, index: &TableIndex) -> SourceTables {
+        SourceTables::of_index(index, &self.merged)
     }
 
     /// The source tables, read as `policy` says.
@@ -31,7 +31,7 @@ impl Published {
         policy: &Arc<Policy>,
         index: &TableIndex,
     ) -> Result<Result<SourceTables, Refusal>, FollowError> {
-        let sources = self.sources(core, index).under(policy);
+        let sources = self.sources(index).under(policy);
         if sources.joining().is_empty() {
             return Ok(Ok(sources));
         }
@@ -47,7 +47,7 @@ impl Published {
     /// Lists the whole source for `team`, and counts the partitions that differ from the table.
     pub async fn behind(&self, core: &Core, team: &str) -> Result<usize, FollowError> {
         let index = self.outlined_index(core).await?;
-        let listing = list_all(core, team, &self.sources(core, &index), PartitionScope::All, None).await?;
+        let listing = list_all(core, team, &self.sources(&index), PartitionScope::All, None).await?;
         Ok(core.compute(move || index.behind(&listing)).await?)
     }
 }

@@ -10,7 +10,6 @@ use skein_decisions::lifecycle::retire::{self, EntryNaming, HandoverFacts, Inven
 use skein_ledger::Migration;
 use skein_ledger::access::Rights;
 use skein_ledger::fitness::Confirmation;
-use skein_ledger::fold::Fold;
 use skein_model::connection::{Connection, HiveMetastore};
 use skein_model::data_plane::{Class, Failure, FileReading, FileReadings};
 use skein_model::evidence::TableEvidence;
@@ -22,7 +21,6 @@ use skein_model::note::RetirementNote;
 use skein_model::plan::{Plan, PlanSource};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::SourceFormat;
-use skein_wire::Format;
 
 use super::FollowError;
 use super::published::{Published, read_files};
@@ -112,7 +110,7 @@ pub(crate) async fn facts(
     let target_name = if is_renamed(table) { &table.dataset } else { &table.target };
     let mut target = core.act(|plane| plane.live_table(target_name.clone(), index.rules.target.clone())).await?;
     core.require_lake(&published.connection).await?;
-    let sources = published.sources(core, &index);
+    let sources = published.sources(&index);
     let mut tables = Vec::new();
     for (source, usual) in index.rules.sources().iter().zip(sources.requests(PartitionScope::All, None)) {
         let (folders, auxiliary) = records.next().map(|record| (record.folders, record.auxiliary)).unwrap_or_default();
@@ -199,8 +197,7 @@ async fn read_source(
 ) -> Result<(), Failure> {
     core.check_table(team, &usual.connection, &usual.dataset).map_err(Failure::permanent)?;
     facts.entry = change_entry(core, facts, EntryChange::Read).await?;
-    let mut request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
-    request.reading.instants &= core.has_programme();
+    let request = ListRequest { dataset: facts.source_name.clone(), may_be_missing: true, ..usual };
     // Only the probation may reuse the listing of the contents, because its next check finds a file that arrives meanwhile.
     let listing = (purpose == FactsFor::Probation).then(|| request.clone());
     let contents = ContentsRequest { listing, ..contents };
@@ -303,9 +300,5 @@ pub async fn advise(
     }
     record.advice.unmoved_consumers = core.ledger.read(|state| state.unmoved_consumers(table));
     record.advice.unmoved_consumers.extend(views);
-    if core.ledger.read(Fold::format) < Format::NOTE_KINDS {
-        record.advice.notes.omit_kinds();
-        record.merged.iter_mut().for_each(|table| table.advice.notes.omit_kinds());
-    }
     Ok(record)
 }

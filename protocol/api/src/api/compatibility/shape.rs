@@ -1,33 +1,24 @@
-//! Finds the enum values of a JSON document by its schema, and replaces those that a reader does not know.
+//! Finds the enum values of a JSON document by its schema, and replaces those that this build does not know.
 //!
 //! Documents are taken apart one level at a time. A plan can name a million files, and would need many times its size as a tree.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use schemars::{JsonSchema, Schema, SchemaGenerator};
+use schemars::{JsonSchema, SchemaGenerator};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Result, Value};
 use skein_ledger::Phase;
 use skein_model::types::DataType;
 
+use super::{UnknownValue, stand_in_for_unknown};
 use crate::assess::TableStatus;
 
 /// The fields that count something by the values of an enum. A map's schema does not name the type of its keys.
 const COUNTED_BY: [(&str, &str); 2] = [("phases", "Phase"), ("statuses", "TableStatus")];
 /// Column types are an enum too, but are written as strings such as `array<int>`.
 const DATA_TYPE: &str = "DataType";
-
-/// The program that a document is rewritten for.
-pub(super) trait Reader {
-    /// False if it surely knows every value in `json`.
-    fn may_not_know(&self, json: &str) -> bool;
-    /// Whether it knows this value of the enum `name`.
-    fn knows(&mut self, name: &str, value: &str, is_in_this_build: bool) -> bool;
-    /// The JSON that it gets instead.
-    fn stand_in(&self, name: &str, value: &str) -> Option<&'static str>;
-}
 
 /// What became of a part of a document.
 pub(super) enum Outcome {
@@ -44,44 +35,36 @@ impl Outcome {
 }
 
 /// The schema of one type of answer.
-#[derive(Debug)]
-pub struct Shape {
+pub(super) struct Shape {
     root: Value,
     definitions: Map<String, Value>,
 }
 
 impl Shape {
-    /// The shape of `T`.
-    #[must_use]
-    pub fn of<T: JsonSchema>() -> Self {
-        Self::new(SchemaGenerator::subschema_for::<T>)
-    }
-
-    /// The shape of the schema that `schema_of` generates.
-    #[must_use]
-    pub fn new(schema_of: fn(&mut SchemaGenerator) -> Schema) -> Self {
+    pub(super) fn of<T: JsonSchema>() -> Self {
         let mut generator = SchemaGenerator::default();
-        let root = schema_of(&mut generator).to_value();
+        let root = generator.subschema_for::<T>().to_value();
         // For `COUNTED_BY`.
         generator.subschema_for::<Phase>();
         generator.subschema_for::<TableStatus>();
         Self { root, definitions: generator.take_definitions(false) }
     }
 
-    pub(super) fn rewrite(&self, json: &str, reader: &mut dyn Reader) -> Result<Outcome> {
-        Rewriter { definitions: &self.definitions, reader }.part(&self.root, serde_json::from_str(json)?)
+    /// Adds the values that it replaces or leaves out to `unknown`.
+    pub(super) fn rewrite(&self, json: &str, unknown: &mut BTreeSet<UnknownValue>) -> Result<Outcome> {
+        Rewriter { definitions: &self.definitions, unknown }.part(&self.root, serde_json::from_str(json)?)
     }
 }
 
 struct Rewriter<'a> {
     definitions: &'a Map<String, Value>,
-    reader: &'a mut dyn Reader,
+    unknown: &'a mut BTreeSet<UnknownValue>,
 }
 
 impl Rewriter<'_> {
     fn part(&mut self, schema: &Value, json: &RawValue) -> Result<Outcome> {
         let text = json.get();
-        if !text.starts_with(['"', '{', '[']) || !self.reader.may_not_know(text) {
+        if !text.starts_with(['"', '{', '[']) {
             return Ok(Outcome::Same);
         }
         if let Some(name) = schema["$ref"].as_str().and_then(|place| place.rsplit('/').next()) {
@@ -103,38 +86,26 @@ impl Rewriter<'_> {
         let definitions = self.definitions;
         let Some(schema) = definitions.get(name) else { return Ok(Outcome::Same) };
         if name == DATA_TYPE {
-            return self.data_type(json);
+            let text: String = serde_json::from_str(json.get())?;
+            return if text.parse::<DataType>().is_ok() { Ok(Outcome::Same) } else { self.replace(name, text) };
         }
         let variants = variants(schema);
         if variants.is_empty() {
             return self.part(schema, json);
         }
         let Some(value) = value_of(&variants, json)? else { return Ok(Outcome::Same) };
-        let variant = variants.iter().find(|variant| variant.value == value);
-        if !self.reader.knows(name, &value, variant.is_some()) {
-            return self.stand_in(name, &value);
-        }
-        match variant.map(|variant| self.part(variant.fields, json)).transpose()? {
-            Some(Outcome::Unreadable) => self.stand_in(name, &value),
-            outcome => Ok(outcome.unwrap_or(Outcome::Same)),
-        }
-    }
-
-    fn stand_in(&self, name: &str, value: &str) -> Result<Outcome> {
-        match self.reader.stand_in(name, value) {
-            Some(json) => RawValue::from_string(json.to_owned()).map(Outcome::Changed),
-            None => Ok(Outcome::Unreadable),
+        let Some(variant) = variants.iter().find(|variant| variant.value == value) else {
+            return self.replace(name, value);
+        };
+        match self.part(variant.fields, json)? {
+            Outcome::Unreadable => stand_in(name),
+            outcome => Ok(outcome),
         }
     }
 
-    fn data_type(&mut self, json: &RawValue) -> Result<Outcome> {
-        let text: String = serde_json::from_str(json.get())?;
-        let parsed = text.parse::<DataType>().ok();
-        let values = parsed.as_ref().map_or_else(|| vec![text], primitives);
-        match values.iter().find(|value| !self.reader.knows(DATA_TYPE, value, parsed.is_some())) {
-            Some(unknown) => self.stand_in(DATA_TYPE, unknown),
-            None => Ok(Outcome::Same),
-        }
+    fn replace(&mut self, name: &str, value: String) -> Result<Outcome> {
+        self.unknown.insert(UnknownValue { name: name.to_owned(), value });
+        stand_in(name)
     }
 
     fn object(&mut self, schema: &Value, json: &RawValue) -> Result<Outcome> {
@@ -198,13 +169,10 @@ fn is_nullable(schema: &Value) -> bool {
     schema["anyOf"][1]["type"] == "null" || schema["type"][1] == "null"
 }
 
-/// The types without parts that a type consists of.
-fn primitives(data_type: &DataType) -> Vec<String> {
-    match data_type {
-        DataType::Array(element) => primitives(element),
-        DataType::Map(key, value) => [primitives(key), primitives(value)].concat(),
-        DataType::Struct(fields) => fields.iter().flat_map(|field| primitives(&field.data_type)).collect(),
-        primitive => vec![primitive.to_string()],
+fn stand_in(name: &str) -> Result<Outcome> {
+    match stand_in_for_unknown(name) {
+        Some(json) => RawValue::from_string(json.to_owned()).map(Outcome::Changed),
+        None => Ok(Outcome::Unreadable),
     }
 }
 

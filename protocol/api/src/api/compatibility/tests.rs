@@ -28,7 +28,6 @@ struct Sample {
     phase: Phase,
 }
 
-/// A document with values of release 0.4, and a name that looks like one.
 fn sample() -> Value {
     json!({
         "name": "missing",
@@ -56,32 +55,8 @@ fn with(mut document: Value, changes: &Value) -> Value {
 fn the_newest_version_is_that_of_the_programs_or_the_next() {
     let programs = ApiVersion::parse(env!("CARGO_PKG_VERSION")).unwrap();
     assert!([programs, ApiVersion { minor: programs.minor + 1, ..programs }].contains(&ApiVersion::NEWEST));
-    assert!(ADDITIONS.iter().all(|addition| addition.since <= ApiVersion::NEWEST));
     assert!(ApiVersion::parse("0.10") > ApiVersion::parse("0.9.1"));
     assert_eq!([ApiVersion::parse("5"), ApiVersion::parse("0.x")], [None, None]);
-}
-
-#[test]
-fn an_earlier_release_gets_stand_ins_and_nothing_else_changes() {
-    let downgraded = Downgrade::to(ApiVersion::V0_3).unwrap().apply(&Shape::of::<Sample>(), &sample().to_string());
-    let downgraded = downgraded.unwrap().unwrap();
-    let stand_ins = json!({
-        "code": "IO",
-        "statistics": ["nulls", "rows", "commonest"],
-        "stages": [{ "kind": "identify", "ranges": 2 }, { "kind": "write" }],
-        "formats": [{ "kind": "parquet" }],
-        "described": "description",
-        "types": ["timestamp", "string", "struct<time:int>"],
-    });
-    assert_eq!(serde_json::from_str::<Value>(&downgraded).unwrap(), with(sample(), &stand_ins));
-    assert!(read::<Sample>(&downgraded).unwrap().unknown.is_empty());
-}
-
-#[test]
-fn a_release_gets_the_values_that_it_knows() {
-    assert!(Downgrade::to(ApiVersion::NEWEST).is_none());
-    let changed = Downgrade { caller: ApiVersion::V0_4 }.apply(&Shape::of::<Sample>(), &sample().to_string());
-    assert_eq!(changed.unwrap(), None);
 }
 
 #[test]
@@ -127,23 +102,6 @@ fn a_new_kind_of_line_is_no_document_and_a_wrong_answer_is_still_an_error() {
     assert!(read::<Sample>(&with(sample(), &json!({ "name": 3 })).to_string()).is_err());
     assert!(read::<Sample>(&with(sample(), &json!({ "name": 3, "phase": "archived" })).to_string()).is_err());
     assert!(read::<Status>("<html>").is_err());
-}
-
-/// The OpenAPI document describes a column's type as any string, so the tests that compare it with releases miss new types.
-#[test]
-fn column_types_since_the_oldest_supported_release_are_additions() {
-    use DataType::*;
-    for data_type in [Time, Uuid, Int] {
-        let is_added = match data_type {
-            // A new type belongs in this arm, and in the list above.
-            Time | Uuid => true,
-            Boolean | TinyInt | SmallInt | Int | BigInt | Float | Double | Decimal { .. } => false,
-            String | Char { .. } | Varchar { .. } | Binary | Date | Timestamp | TimestampTz => false,
-            Array(_) | Map(..) | Struct(_) => false,
-        };
-        let stand_in = Downgrade { caller: ApiVersion::V0_3 }.stand_in("DataType", &data_type.to_string());
-        assert_eq!(stand_in.is_some(), is_added, "{data_type}");
-    }
 }
 
 #[test]

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_decisions::fleet::conditions::CLOCK_TOLERANCE_MILLIS;
 use skein_ledger::fitness::{Confirmation, Obstacle};
+use skein_ledger::fold::Fold;
 use skein_ledger::members::HostFault;
 use skein_ledger::outage::{Outage, Resource};
 use skein_ledger::{Phase, Standing, State};
@@ -28,7 +29,7 @@ pub enum FleetCauseKind {
     NoQuorum,
     /// A node does not answer.
     Unreachable,
-    /// A node does not match the fleet's definition of a connection or a masking key.
+    /// A node has another release, or does not match the fleet's definition of a connection or a masking key.
     Differs,
     /// A node cannot use a connection that another node can use.
     Connection,
@@ -70,7 +71,8 @@ impl FleetCause {
     /// The recorded faults and differences of the nodes that run, and those that only a table has shown.
     #[must_use]
     pub fn of_members(state: &State) -> Vec<Self> {
-        let mut causes = Vec::new();
+        let of_upgrade = |summary| Self { kind: FleetCauseKind::Differs, node: None, summary };
+        let mut causes = Vec::from_iter(state.pending_upgrade().map(of_upgrade));
         for member in state.active() {
             let differences = state.mismatches(member.node).into_iter().map(|(item, how)| Obstacle::Differs(item, how));
             let obstacles = differences.chain(member.faults.iter().cloned().map(Obstacle::Sick));
@@ -141,16 +143,10 @@ impl FleetView {
         Self { causes, ..self }
     }
 
-    /// The causes, also if a node of release 0.5 has answered, which sends none.
-    #[must_use]
-    pub fn all_causes(&self) -> Vec<FleetCause> {
-        if self.causes.is_empty() { self.clone().with_causes(Vec::new()).causes } else { self.causes.clone() }
-    }
-
     /// The fleet's trouble and its remedy, in one line; `None` if the fleet is healthy.
     #[must_use]
     pub fn trouble(&self) -> Option<String> {
-        FleetCause::line(&self.all_causes())
+        FleetCause::line(&self.causes)
     }
 
     fn unreachable(&self, row: &NodeRow) -> Option<FleetCause> {
@@ -238,12 +234,12 @@ mod tests {
     }
 
     fn kinds(view: &FleetView) -> Vec<FleetCauseKind> {
-        view.all_causes().iter().map(|cause| cause.kind).collect()
+        view.clone().with_causes(view.causes.clone()).causes.iter().map(|cause| cause.kind).collect()
     }
 
     #[test]
     fn a_healthy_fleet_can_lose_a_node() {
-        assert_eq!(view(3, &[Active; 3]).trouble(), None);
+        assert_eq!(view(3, &[Active; 3]).with_causes(Vec::new()).trouble(), None);
         assert_eq!(kinds(&view(1, &[Active; 2])), [NoSpareVoter]);
         assert_eq!(kinds(&view(3, &[Active, Active, Left])), [Unreachable, NoSpareVoter]);
         assert_eq!(kinds(&view(3, &[Active, Active, Removed, Active])), [NoSpareVoter]);
@@ -260,7 +256,7 @@ mod tests {
         for standing in [Active, Left] {
             let mut fleet = view(1, &[Active, Active, standing]);
             fleet.nodes[2].draining = standing == Active;
-            let said = fleet.trouble().unwrap();
+            let said = fleet.with_causes(Vec::new()).trouble().unwrap();
             assert!(said.contains("bring host2 back"), "{said}");
         }
     }
@@ -269,7 +265,7 @@ mod tests {
     fn a_single_node_is_healthy_also_with_a_pool_or_former_members() {
         let mut fleet = view(1, &[Active, Active, Left, Removed, Admitted]);
         fleet.nodes[1].machine = Some("worker".to_owned());
-        assert_eq!(fleet.trouble(), None);
+        assert_eq!(fleet.with_causes(Vec::new()).trouble(), None);
     }
 
     #[test]
@@ -280,7 +276,7 @@ mod tests {
         fleet.nodes[3].dial_fault = Some(DialFault::NoAnswer);
         assert_eq!(kinds(&fleet), [NoQuorum, Unreachable, Unreachable, Unreachable]);
         assert_eq!(fleet.nodes[2].standing_word(), "silent");
-        let said = fleet.trouble().unwrap();
+        let said = fleet.with_causes(Vec::new()).trouble().unwrap();
         for part in ["no quorum", "node host1 does not answer", "node host3 cannot finish joining", "UDP"] {
             assert!(said.contains(part), "{said}");
         }

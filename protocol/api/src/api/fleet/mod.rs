@@ -56,32 +56,10 @@ pub struct FleetView {
 }
 
 impl FleetView {
-    /// The nodes for which the others still store and send in an older format.
-    #[must_use]
-    pub fn behind(&self) -> Vec<NodeId> {
-        let newest = self.nodes.iter().filter(|row| row.standing.reads_ledger()).map(|row| row.format).max();
-        let behind = self.nodes.iter().filter(|row| row.standing.reads_ledger() && Some(row.format) < newest);
-        behind.map(|row| row.node).collect()
-    }
-
     /// Some nodes by their names, or by their numbers where they have none.
     fn listed(&self, nodes: &[NodeId]) -> String {
         let name = |node: &NodeId| self.nodes.iter().find(|row| row.node == *node)?.name.clone();
         nodes.iter().map(|node| name(node).unwrap_or_else(|| node.to_string())).collect::<Vec<_>>().join(", ")
-    }
-
-    /// Which nodes keep the fleet from the format that the others read, in one line; None when none does.
-    #[must_use]
-    pub fn upgrade(&self) -> Option<String> {
-        let behind = self.behind();
-        let nodes = self.listed(&behind);
-        let format = self.format;
-        (!behind.is_empty()).then(|| {
-            format!(
-                "format {format} is used until all nodes read a newer one: upgrade or remove {nodes}; until then, every node can \
-                 go back to its earlier version"
-            )
-        })
     }
 }
 

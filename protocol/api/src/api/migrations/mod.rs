@@ -182,7 +182,7 @@ pub struct MigrationDetail {
     /// All source tables, if it is a merge.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub merged: Vec<TableName>,
-    /// Why its table cannot be synced, verified or cut over, if it cannot.
+    /// Always absent, because every table can be synced, verified and cut over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub without_rounds: Option<String>,
     /// Spark's part and the proof of it, in words. Absent if Skein's own engine does all the work.

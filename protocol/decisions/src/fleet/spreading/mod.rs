@@ -7,11 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::{Fence, TransferReason};
 use skein_ledger::fitness::Fitness;
-use skein_ledger::fold::Fold;
 use skein_ledger::placement::by_time;
 use skein_ledger::{Entry, Member, Migration, State};
 use skein_model::ids::{NodeId, SessionNo};
-use skein_wire::Format;
 
 /// A node takes part once its session is this old, so that a node that keeps dying gets no tables.
 pub const STEADY_MILLIS: u64 = 60_000;
@@ -51,9 +49,6 @@ struct Share<'a> {
 /// by its reverse, and the moves come to an end.
 #[must_use]
 pub fn transfers(state: &State, nodes: &BTreeSet<NodeId>) -> Vec<Entry> {
-    if state.format() < Format::SPREADING {
-        return Vec::new();
-    }
     let fitness = Fitness::of(state);
     let mut shares = shares(state, &fitness, nodes);
     let mut moves: BTreeMap<(NodeId, NodeId), Vec<Fence>> = BTreeMap::new();

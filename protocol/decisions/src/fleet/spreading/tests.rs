@@ -7,18 +7,16 @@ use super::*;
 
 const SECOND: NodeId = NodeId(801);
 
-fn open(scenario: &mut Scenario, node: NodeId, session: u64, slots: u32, reads: Format) {
-    let seat = Seat { slots, version: Seat::version_of("test", reads), ..Seat::default() };
+fn open(scenario: &mut Scenario, node: NodeId, session: u64, slots: u32) {
+    let seat = Seat { slots, version: Seat::version_of("test", Format::NEWEST), ..Seat::default() };
     scenario.fact(Entry::SessionOpened { node, session: SessionNo(session), seat });
-    if scenario.state.format() >= Format::DEFINITIONS {
-        hosts::declare(scenario, node, hosts::CONNECTIONS);
-    }
+    hosts::declare(scenario, node, hosts::CONNECTIONS);
 }
 
 /// A node with two slots follows all tables. Then nodes with so many `slots` join.
-fn fleet(tables: usize, slots: &[u32], reads: Format) -> (Scenario, Vec<MigrationId>) {
+fn fleet(tables: usize, slots: &[u32]) -> (Scenario, Vec<MigrationId>) {
     let mut scenario = Scenario::default();
-    open(&mut scenario, NODE, 1, 2, reads);
+    open(&mut scenario, NODE, 1, 2);
     let names: Vec<String> = (0..tables).map(|number| format!("t{number}")).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let ids = scenario.policy("p", &names, |policy| policy.follows = true);
@@ -27,7 +25,7 @@ fn fleet(tables: usize, slots: &[u32], reads: Format) -> (Scenario, Vec<Migratio
         let token = Hash256::of(&node.0.to_le_bytes());
         scenario.fact(Entry::JoinTokenIssued { token, expires_at: u64::MAX, reason: String::new(), pool: None });
         scenario.fact(Entry::MemberAdmitted { node, token, address: String::new() });
-        open(&mut scenario, node, 1, *slots, reads);
+        open(&mut scenario, node, 1, *slots);
     }
     (scenario, ids)
 }
@@ -48,7 +46,7 @@ fn step(scenario: &mut Scenario) {
 
 #[test]
 fn tables_spread_in_steps_by_slots_and_each_moves_once() {
-    let (mut scenario, ids) = fleet(200, &[2, 4], Format::NEWEST);
+    let (mut scenario, ids) = fleet(200, &[2, 4]);
     step(&mut scenario);
     assert_eq!(counts(&scenario)[0], 200 - MOST_MOVED);
     step(&mut scenario);
@@ -60,7 +58,7 @@ fn tables_spread_in_steps_by_slots_and_each_moves_once() {
 #[test]
 fn a_few_tables_spread_and_an_odd_one_stays() {
     for (tables, expected) in [(1, [1, 0]), (2, [1, 1]), (3, [2, 1])] {
-        let (mut scenario, _) = fleet(tables, &[2], Format::NEWEST);
+        let (mut scenario, _) = fleet(tables, &[2]);
         step(&mut scenario);
         assert_eq!(counts(&scenario), expected);
         assert_eq!(due(&scenario), []);
@@ -69,7 +67,7 @@ fn a_few_tables_spread_and_an_odd_one_stays() {
 
 #[test]
 fn a_table_with_an_open_round_stays_even_if_the_round_opens_after_the_decision() {
-    let (mut scenario, ids) = fleet(4, &[2], Format::NEWEST);
+    let (mut scenario, ids) = fleet(4, &[2]);
     let mut decided = due(&scenario);
     scenario.fact(Entry::SyncRequested { migrations: ids.clone() });
     assert_eq!(due(&scenario), []);
@@ -82,17 +80,11 @@ fn a_table_with_an_open_round_stays_even_if_the_round_opens_after_the_decision()
 }
 
 #[test]
-fn nothing_moves_while_the_fleet_uses_an_earlier_format() {
-    let (scenario, _) = fleet(4, &[2], Format(8));
-    assert_eq!((counts(&scenario), due(&scenario)), (vec![4, 0], Vec::new()));
-}
-
-#[test]
 fn a_node_takes_part_a_minute_after_each_start_and_not_while_it_is_drained() {
-    let (mut scenario, _) = fleet(4, &[2], Format::NEWEST);
+    let (mut scenario, _) = fleet(4, &[2]);
     let mut steadiness = Steadiness::default();
     assert_eq!(steadiness.observe(&scenario.state, 0), BTreeSet::new());
-    open(&mut scenario, SECOND, 2, 2, Format::NEWEST);
+    open(&mut scenario, SECOND, 2, 2);
     let steady = steadiness.observe(&scenario.state, STEADY_MILLIS);
     assert_eq!((transfers(&scenario.state, &steady), steady), (Vec::new(), BTreeSet::from([NODE])));
     assert_eq!(steadiness.observe(&scenario.state, 2 * STEADY_MILLIS), BTreeSet::from([NODE, SECOND]));
@@ -102,7 +94,7 @@ fn a_node_takes_part_a_minute_after_each_start_and_not_while_it_is_drained() {
 
 #[test]
 fn a_sick_node_gets_its_share_once_it_is_well() {
-    let (mut scenario, _) = fleet(6, &[2, 2], Format::NEWEST);
+    let (mut scenario, _) = fleet(6, &[2, 2]);
     scenario.fact(hosts::read_only_lake(SECOND));
     step(&mut scenario);
     assert_eq!(counts(&scenario), [3, 0, 3]);

@@ -22,9 +22,9 @@ impl TableIndex {
         self.had_labels || !has_keys && loaded.chain(&self.held).any(|partition| !partition.is_empty())
     }
 
-    /// Whether listings of the source keep their labels. `may_label` decides for an index that knows no partition yet.
-    pub(in crate::lifecycle) fn keeps_labels(&self, may_label: bool) -> bool {
-        self.has_labels() || may_label && !self.has_sources() && self.held.is_empty()
+    /// Whether listings of the source keep their labels.  An index that knows no partition yet begins with them.
+    pub(in crate::lifecycle) fn keeps_labels(&self) -> bool {
+        self.has_labels() || !self.has_sources() && self.held.is_empty()
     }
 
     /// Holds exactly these partitions. Call it before the rollback's changes are applied, while the groups still name their files.

@@ -2,7 +2,6 @@ use skein_model::ids::Run;
 use skein_model::omission::Omission;
 use skein_model::plan::Planned;
 use skein_planner::samples::ready as sample;
-use skein_wire::Format;
 
 use super::*;
 use crate::lifecycle::rules;
@@ -22,13 +21,11 @@ fn a_stray_file_changes_neither_the_approval_nor_the_format() {
 }
 
 #[test]
-fn a_fleet_of_format_8_keeps_a_missing_column_in_the_notes() {
-    let plan = plan_with(Omission::missing_column("extra", "it is the index of a pandas DataFrame"));
-    let Planned::Ready(admitted) = skein_planner::format::admit(Planned::Ready(Box::new(plan)), Format(8)) else {
-        panic!("the plan is refused")
-    };
-    assert!(admitted.omissions.is_empty());
-    let stored: Plan = serde_json::from_value(serde_json::json!(admitted)).unwrap();
+fn a_plan_of_format_8_has_a_missing_column_only_in_its_notes() {
+    let mut plan = plan_with(Omission::missing_column("extra", "it is the index of a pandas DataFrame"));
+    plan.omissions = Default::default();
+    plan.notes.omit_kinds();
+    let stored: Plan = serde_json::from_value(serde_json::json!(plan)).unwrap();
     let list = of_table(&stored, None, None);
     assert_eq!(list.entries()[0].column.as_deref(), Some("extra"));
 }

@@ -116,12 +116,12 @@ fn labels_separate_rows_only_by_a_field_that_both_have_with_one_meaning() {
 fn an_index_keeps_its_labels_whichever_of_its_groups_have_none() {
     let copied = [source_file("a", ""), source_file("b", "dt=2")];
     let mut index = index_of("", &copied);
-    let listed = |index: &TableIndex| SourceTables::of_index(index, &[], true).unite(vec![listing_of(copied.to_vec())]);
+    let listed = |index: &TableIndex| SourceTables::of_index(index, &[]).unite(vec![listing_of(copied.to_vec())]);
     assert_eq!(index.behind(&listed(&index)), 0);
     index.change(&GroupChange { removed: vec![index.groups[1].id], added: Vec::new() });
     assert_eq!(Vec::from_iter(index.changed(&listed(&index)).into_keys()), [labels("dt=2")]);
     // An index that was made without labels has the files of all partitions under the empty name.
-    assert!(!SourceTables::of_index(&index_of("", &copied[..1]), &[], true).keeps_labels());
+    assert!(!SourceTables::of_index(&index_of("", &copied[..1]), &[]).keeps_labels());
 }
 
 /// The planner of a round while a rollback holds `dt=2`.

@@ -84,16 +84,6 @@ impl Plan {
         self
     }
 
-    /// Its root as a release without pages parses it.
-    #[must_use]
-    pub fn without_pages(&self) -> Self {
-        let mut root = self.root().into_owned();
-        root.listed_tables_mut().filter(|table| table.files.is_paged()).for_each(|table| table.files.clear());
-        root.batches_mut().for_each(|batch| batch.input_counts.clear());
-        root.dated_partitions = None;
-        root
-    }
-
     /// The pages of a whole plan, which must be stored before its root.
     #[must_use]
     pub fn pages(&self) -> Vec<Arc<FilePage>> {

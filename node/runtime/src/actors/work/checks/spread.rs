@@ -28,10 +28,7 @@ pub(in crate::actors::work) struct DoneChecks {
 impl Worker {
     /// An empty list of tasks, unless the validation has had its batches or the fleet's format has none.
     pub(in crate::actors::work) fn check_tasks(&self) -> Option<CheckTasks> {
-        match self.context.checking {
-            Some(_) => None,
-            None => self.core.granularity().map(CheckTasks::new),
-        }
+        self.context.checking.is_none().then(|| CheckTasks::new(self.core.config.granularity))
     }
 
     /// Stores the tasks, and returns the entry that adds their batches to the run.

@@ -57,7 +57,7 @@ impl Worker {
     /// Hides the rolled-back rows from readers that open a folder without the catalog.
     async fn cover_folders(&self) -> Result<(), WorkError> {
         let plan = self.load_plan().await?;
-        if !self.hides_metadata() || is_placed(&plan.target.location) {
+        if is_placed(&plan.target.location) {
             return Ok(());
         }
         let request = self.tombstone_request(plan.clone());

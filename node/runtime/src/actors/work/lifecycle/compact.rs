@@ -14,7 +14,11 @@ use crate::lifecycle::published::pages::with_sections;
 impl Worker {
     /// `None` if the table must not be compacted now.
     pub(super) fn occasion(&self, migration: &Migration) -> Option<Occasion> {
-        if self.core.may_pack() { Occasion::at(self.cutover(migration).map(|cutover| cutover.step)) } else { None }
+        if self.core.config.packs_files {
+            Occasion::at(self.cutover(migration).map(|cutover| cutover.step))
+        } else {
+            None
+        }
     }
 
     /// The entry with the plan of a compaction, if one is due.

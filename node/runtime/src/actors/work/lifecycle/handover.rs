@@ -4,7 +4,6 @@ use skein_decisions::lifecycle::TableIndex;
 use skein_decisions::lifecycle::commit::HandoverMark;
 use skein_decisions::lifecycle::verify::{foreign_changes, target_name};
 use skein_ledger::cutover::{Cutover, CutoverStep};
-use skein_ledger::fold::Fold;
 use skein_ledger::tasks::TaskEnd;
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Class, Failure};
@@ -12,7 +11,6 @@ use skein_model::ids::ConnectionName;
 use skein_model::lifecycle::{EntryChange, EntryRequest, Output, SourceEntry};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
-use skein_wire::Format;
 
 use crate::actors::work::WorkError;
 use crate::actors::work::{Worker, defect};
@@ -67,7 +65,7 @@ impl Worker {
             .cutover(migration)
             .is_some_and(|cutover| cutover.settings.rename && cutover.step == CutoverStep::Verify);
         let keeps_own_name = index.is_guest() || !migration.merged.is_empty();
-        if !is_due || keeps_own_name || self.core.ledger.read(Fold::format) < Format::DRAFT_BACKUPS {
+        if !is_due || keeps_own_name {
             return Ok(None);
         }
         match self.change_entry(published, &index.rules.source.connection, EntryChange::PrepareSwap).await {

@@ -33,7 +33,7 @@ impl Worker {
         if let Some(why) = others.target.survey.objection {
             return Ok(self.task_refused(late::refusal(why)));
         }
-        let sources = published.sources(&self.core, &planner.index).under(&planner.policy);
+        let sources = published.sources(&planner.index).under(&planner.policy);
         let listing = self.list(&planner, &sources, PartitionScope::All).await?;
         match late::partitions(&planner.index, &listing, names) {
             Ok(partitions) => planner.settled = Some(partitions),

@@ -111,8 +111,6 @@ impl Worker {
                 let next = "release them with `skein resume`, then repair again".to_owned();
                 Ok(self.task_refused(Problem { what: "the repair".to_owned(), next, ..problem }))
             }
-            // Nodes of earlier formats would not release the held partitions when the table is resumed.
-            RoundPlanning::Paused(Problem { code: Code::Lagging, .. }) if !self.core.has_rounds_for_all() => closed(1),
             RoundPlanning::Paused(problem) => Ok(self.paused(problem)),
             RoundPlanning::NeedsAll => Err(Failure::permanent(defect("a complete inspection was not enough")).into()),
         }

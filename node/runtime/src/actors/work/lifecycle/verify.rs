@@ -78,7 +78,7 @@ impl Worker {
             self.compare_rejects(index, &others.rejects, Some(earlier.clone()), &mut findings).await?;
             self.read_table(&planner, survey, earlier, &mut findings).await?;
         }
-        let sources = published.sources(core, index).under(&planner.policy);
+        let sources = published.sources(index).under(&planner.policy);
         // The final proof has its own listing confirmed.
         if depth != Depth::Final
             && let Some(problem) = self.unshared_table(&planner, &sources).await?

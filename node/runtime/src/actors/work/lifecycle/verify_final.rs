@@ -77,7 +77,7 @@ impl Worker {
         listing: &SourceListing,
         findings: &mut Findings,
     ) -> Result<(), WorkError> {
-        let sources = published.sources(&self.core, &planner.index).under(&planner.policy);
+        let sources = published.sources(&planner.index).under(&planner.policy);
         let problem = match self.confirm_source(&planner.policy.metadata.owner, &sources, listing).await? {
             SecondView::Confirmed => self.unproven_target(planner.base.uuid, &planner.base.metadata_location).await?,
             SecondView::Differs(problem) => Some(problem),

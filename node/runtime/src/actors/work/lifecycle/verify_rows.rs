@@ -170,7 +170,7 @@ impl Worker {
         self.compare_rejects(&index, &rejects, Some(done.files.readings.clone()), &mut findings).await?;
 
         // Then the source against the table.
-        self.compare_tables(migration, &published.sources(core, &index), &mut findings).await?;
+        self.compare_tables(migration, &published.sources(&index), &mut findings).await?;
         findings.compare_with_source(planned, &survey, &batches);
         let resolving = (0..).zip(&plan.stages).find(|(_, stage)| stage.kind == StageKind::Resolve);
         if let Some((stage, _)) = resolving
@@ -202,7 +202,7 @@ impl Worker {
         if self.is_cutting_over(migration) && !findings.has_difference() {
             let policy = core.ledger.read(|state| core.policy_of(state.migration(migration.id)?, state));
             let policy = policy.ok_or_else(|| Failure::permanent(defect("its policy is not there")))?;
-            let sources = published.sources(core, &index).under(&policy);
+            let sources = published.sources(&index).under(&policy);
             match list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await {
                 Ok(listing) => findings.record_staging(&listing, core.now()),
                 Err(failure) => findings.add(Comparison::Unknown, unreadable_source(self, migration, failure).await?),

@@ -47,13 +47,6 @@ pub(super) fn suggest(cutover: &CutoverView) {
     }
     let policy = Some(cutover.policy.0.as_str());
     match (&cutover.next, cutover.waits_for) {
-        // A node of an earlier release sends no step.
-        (None, Some(CutoverDecision::Approve)) => {
-            output::next_within(policy, "have an approver run", &["cutover", "--approve"]);
-        }
-        (None, Some(_)) => {
-            output::next_within(policy, "stop the jobs that write these tables, then", &["cutover", "--confirm"]);
-        }
         (None, None) if !cutover.step.is_end() => {
             output::next("watch the cut-over", &["cutovers", &cutover.number.to_string(), "--wait"]);
         }
