@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use skein_invariants::Violation;
-use skein_ledger::fold::{Fold, Proposal};
+use skein_ledger::fold::Proposal;
 use skein_ledger::{Answer, Entry, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, PolicyName};

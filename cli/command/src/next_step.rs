@@ -9,7 +9,7 @@ use skein_protocol::api::{MigrationDetail, MigrationRow, NextKind, NextStep, Sta
 use crate::client::Client;
 use crate::output::{self, note};
 
-/// Prints a step. A node of an earlier release sends none, and then the list of tables is suggested.
+/// Prints a step. Without one, the list of tables is suggested.
 pub(crate) fn print(step: Option<&NextStep>, policy: Option<&str>) {
     let Some(step) = step else { return output::next_within(policy, "see how far the tables are", &["list"]) };
     note!("\n{}", output::one_line(&step.summary));

@@ -74,7 +74,7 @@ pub async fn report(core: &Core, caller: &Caller, migration: &Migration) -> Resu
         grants: plan
             .iter()
             .flat_map(|plan| report::grants(plan, published_name(migration)))
-            // The command line of 0.4 prints them as they are.
+            // A caller may print them as they are.
             .map(|grant| printable_script(&grant, char::is_control, &[]).text)
             .collect(),
         traffic: traffic(core, whole, plan.as_ref()),

@@ -124,27 +124,7 @@ impl FromStr for TableName {
     }
 }
 
-impl Serialize for TableName {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for TableName {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
-    }
-}
-
-impl JsonSchema for TableName {
-    fn schema_name() -> std::borrow::Cow<'static, str> {
-        "TableName".into()
-    }
-
-    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        schemars::json_schema!({"type": "string", "pattern": "^[^.]+\\..+$", "description": "database.table"})
-    }
-}
+crate::as_text!(TableName, {"type": "string", "pattern": "^[^.]+\\..+$", "description": "database.table"});
 
 macro_rules! uuid_id {
     ($(#[$doc:meta])* $name:ident) => {

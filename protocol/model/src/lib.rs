@@ -30,5 +30,6 @@ pub mod text;
 pub mod time;
 pub mod transactional;
 pub mod types;
+pub mod varint;
 pub mod witness;
 pub mod wording;

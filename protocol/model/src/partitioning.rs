@@ -79,27 +79,7 @@ impl FromStr for Transform {
     }
 }
 
-impl Serialize for Transform {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for Transform {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
-    }
-}
-
-impl JsonSchema for Transform {
-    fn schema_name() -> std::borrow::Cow<'static, str> {
-        "Transform".into()
-    }
-
-    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        schemars::json_schema!({
-            "type": "string",
-            "pattern": "^(identity|year|month|day|hour|bucket\\[[1-9][0-9]*\\]|truncate\\[[1-9][0-9]*\\])$"
-        })
-    }
-}
+crate::as_text!(Transform, {
+    "type": "string",
+    "pattern": "^(identity|year|month|day|hour|bucket\\[[1-9][0-9]*\\]|truncate\\[[1-9][0-9]*\\])$"
+});

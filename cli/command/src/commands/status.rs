@@ -7,8 +7,8 @@ use skein_protocol::api::{BottleneckCause, FleetBottleneck, Status};
 
 use super::fleet;
 use super::migrations::attention;
+use crate::client::Client;
 use crate::client::names::Names;
-use crate::client::{Client, Refused};
 use crate::exit::Exit;
 use crate::next_step;
 use crate::output::Format;

@@ -24,12 +24,7 @@ impl Encoder {
 
     /// An `int` or `long`: zigzag, seven bits a byte.
     pub(super) fn long(&mut self, value: i64) {
-        let mut rest = ((value << 1) ^ (value >> 63)).cast_unsigned();
-        while rest >= 0x80 {
-            self.bytes.push((rest & 0x7f) as u8 | 0x80);
-            rest >>= 7;
-        }
-        self.bytes.push(rest as u8);
+        skein_model::varint::put_signed(&mut self.bytes, value);
     }
 
     /// A count or an index.

@@ -8,6 +8,7 @@ use super::header::put_long;
 use super::resolve::same;
 use super::steps::Constant;
 use crate::schema::avro_schema::{Kind, Type};
+use skein_model::varint;
 
 /// The value `default` of the type `of`; an error says why it is none.
 pub(super) fn constant(default: &Value, of: &Type) -> Result<Constant, String> {
@@ -27,7 +28,7 @@ fn write(value: &Value, of: &Type, bytes: &mut Vec<u8>) -> bool {
         (Kind::Int | Kind::Long, Value::Number(number)) => {
             let fits = |number: &i64| of.kind == Kind::Long || i32::try_from(*number).is_ok();
             let Some(number) = number.as_i64().filter(fits) else { return false };
-            put_signed(bytes, number);
+            varint::put_signed(bytes, number);
         }
         (Kind::Float, Value::Number(number)) => {
             // By its text: through 64 bits it would be rounded twice.
@@ -99,13 +100,4 @@ fn latin(text: &str) -> Option<Vec<u8>> {
 fn put_bytes(bytes: &mut Vec<u8>, value: &[u8]) {
     put_long(bytes, value.len() as u64);
     bytes.extend_from_slice(value);
-}
-
-fn put_signed(bytes: &mut Vec<u8>, number: i64) {
-    let mut rest = ((number << 1) ^ (number >> 63)).cast_unsigned();
-    while rest > 0x7f {
-        bytes.push(u8::try_from(rest & 0x7f).expect("masked to seven bits") | 0x80);
-        rest >>= 7;
-    }
-    bytes.push(u8::try_from(rest).expect("at most seven bits are left"));
 }

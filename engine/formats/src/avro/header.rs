@@ -78,12 +78,7 @@ fn damaged(why: &str) -> DecodeFailure {
 
 /// Writes a number that is not negative.
 pub(super) fn put_long(bytes: &mut Vec<u8>, number: u64) {
-    let mut rest = number << 1;
-    while rest > 0x7f {
-        bytes.push(u8::try_from(rest & 0x7f).expect("masked to seven bits") | 0x80);
-        rest >>= 7;
-    }
-    bytes.push(u8::try_from(rest).expect("at most seven bits are left"));
+    skein_model::varint::put(bytes, number << 1);
 }
 
 /// A stream that counts what was read.

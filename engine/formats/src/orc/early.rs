@@ -3,6 +3,7 @@
 
 use super::blocks::{Codec, packed_plainly};
 use super::message::{Field, Fields, messages};
+use skein_model::varint;
 
 pub(super) const DECIMAL: u64 = 14;
 const MOST_DIGITS: u64 = 38;
@@ -68,12 +69,7 @@ fn put(message: &mut Vec<u8>, tag: u64, field: Field<'_>) {
         Field::Number(number) => (0, number, &[][..]),
         Field::Bytes(bytes) => (2, bytes.len() as u64, bytes),
     };
-    for mut rest in [tag << 3 | kind, number] {
-        while rest >= 0x80 {
-            message.push(rest.to_le_bytes()[0] | 0x80);
-            rest >>= 7;
-        }
-        message.push(rest.to_le_bytes()[0]);
-    }
+    varint::put(message, tag << 3 | kind);
+    varint::put(message, number);
     message.extend(bytes);
 }

@@ -2,6 +2,8 @@
 //!
 //! In: bytes. Out: numbers and bytes by the fields' tags. Nothing is allocated, whatever the bytes claim.
 
+use skein_model::varint;
+
 /// A field's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Field<'a> {
@@ -23,12 +25,12 @@ impl<'a> Fields<'a> {
     }
 
     fn field(&mut self) -> Option<(u64, Field<'a>)> {
-        let key = number(&mut self.rest)?;
+        let key = varint::take(&mut self.rest)?;
         let value = match key & 7 {
-            0 => Field::Number(number(&mut self.rest)?),
+            0 => Field::Number(varint::take(&mut self.rest)?),
             1 => Field::Bytes(self.take(8)?),
             2 => {
-                let length = usize::try_from(number(&mut self.rest)?).ok()?;
+                let length = usize::try_from(varint::take(&mut self.rest)?).ok()?;
                 Field::Bytes(self.take(length)?)
             }
             5 => Field::Bytes(self.take(4)?),
@@ -65,20 +67,6 @@ pub(super) fn messages(message: &[u8], tag: u64) -> impl Iterator<Item = &[u8]> 
         (found, Field::Bytes(bytes)) if found == tag => Some(bytes),
         _ => None,
     })
-}
-
-/// A number of seven bits a byte, the lowest first.
-pub(super) fn number(bytes: &mut &[u8]) -> Option<u64> {
-    let mut value = 0_u64;
-    for shift in (0..64).step_by(7) {
-        let (byte, rest) = bytes.split_first()?;
-        *bytes = rest;
-        value |= u64::from(byte & 0x7f) << shift;
-        if byte & 0x80 == 0 {
-            return Some(value);
-        }
-    }
-    None
 }
 
 #[cfg(test)]

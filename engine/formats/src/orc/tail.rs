@@ -5,6 +5,7 @@
 //! The decoder follows the tree of types wherever it leads, so the tree is looked at first: one that leads back to itself
 //! would use up the stack.
 
+use skein_model::varint;
 use std::collections::{HashMap, HashSet};
 
 use arrow::datatypes::{DataType as ArrowType, Fields as ArrowFields};
@@ -18,7 +19,7 @@ use skein_engine_storage::files;
 use super::blocks::{Codec, unpacked};
 use super::chunks::Chunks;
 use super::early;
-use super::message::{Field, Fields, messages, number};
+use super::message::{Field, Fields, messages};
 use super::stray_strings::StringBits;
 use super::stripe::{StripeFooter, StripePlace};
 use super::timestamps::without_unions;
@@ -286,7 +287,7 @@ fn children(of_type: &[u8]) -> Option<Vec<u64>> {
             (2, Field::Number(child)) => children.push(child),
             (2, Field::Bytes(mut packed)) => {
                 while !packed.is_empty() {
-                    children.push(number(&mut packed)?);
+                    children.push(varint::take(&mut packed)?);
                 }
             }
             _ => {}

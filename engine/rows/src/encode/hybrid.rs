@@ -115,10 +115,6 @@ fn pack_group<T: Copy + Into<u64>>(out: &mut Vec<u8>, group: &[T], width: u8) {
     out.extend_from_slice(&words.map(u64::to_le_bytes).as_flattened()[..width]);
 }
 
-fn put_varint(out: &mut Vec<u8>, mut value: usize) {
-    while value >= 0x80 {
-        out.push((value & 0x7F) as u8 | 0x80);
-        value >>= 7;
-    }
-    out.push(value as u8);
+fn put_varint(out: &mut Vec<u8>, value: usize) {
+    skein_model::varint::put(out, value as u64);
 }

@@ -13,7 +13,6 @@ use skein_ledger::{Answer, Entry, State as LedgerState};
 use skein_model::plan::Planned;
 use skein_model::plan::trial::{Scan, Trial};
 use skein_model::problem::{Code, Problem};
-use skein_node_cluster::ledger::LedgerError;
 use skein_node_runtime::agent::accept::{self, Acceptor, Present};
 use skein_node_runtime::agent::workbench::PolicyTables;
 use skein_node_runtime::core::Core;

@@ -1,13 +1,12 @@
 //! Calls from node to node: the traits, and the implementation over QUIC.
 //!
 //! In: whole wire frames (`skein_wire`) and the address of a peer. Out: the peer's answer, or why there
-//! is none and whether the call may have happened. Holds: the traits; [`none`], for nodes that are alone.
+//! is none and whether the call may have happened. Holds: the traits.
 //!
 //! A fabric moves frames and knows who sent them. It never retries a call: only the caller knows whether doing it
 //! twice is harmless.
 
 mod address;
-pub mod none;
 pub mod quic;
 pub(crate) mod route;
 

@@ -43,8 +43,6 @@ pub struct RaftView {
     pub matched: BTreeMap<NodeId, u64>,
     /// The last entry in this node's log.
     pub last_log: u64,
-    /// The last entry that this node has applied.
-    pub applied_log: u64,
     /// For a leader: milliseconds since a quorum answered. openraft does not update this while it waits for the disk.
     pub quorum_silent_millis: Option<u64>,
 }
@@ -74,7 +72,6 @@ impl<F: Fold> Ledger<F> {
             learners: membership.membership().learner_ids().map(NodeId).collect(),
             matched: matched.map(|(node, log)| (NodeId(*node), log.map_or(0, |log| log.index))).collect(),
             last_log: seen.last_log_index.unwrap_or_default(),
-            applied_log: seen.last_applied.map_or(0, |log| log.index),
             quorum_silent_millis: seen.millis_since_quorum_ack,
         }
     }

@@ -116,9 +116,9 @@ impl LedgerMetrics {
             repeated: counters.repeated,
             retries: counters.retries,
             snapshots: counters.snapshots,
-            sync: latency(&counters.sync_micros),
-            commit: latency(&counters.commit_micros),
-            propose: latency(&counters.propose_micros),
+            sync: Latency::of(&counters.sync_micros),
+            commit: Latency::of(&counters.commit_micros),
+            propose: Latency::of(&counters.propose_micros),
         })
     }
 
@@ -172,11 +172,15 @@ fn record(histogram: &mut Histogram<u64>, took: Duration) {
     histogram.saturating_record(micros);
 }
 
-fn latency(histogram: &Histogram<u64>) -> Latency {
-    Latency {
-        count: histogram.len(),
-        p50_micros: histogram.value_at_quantile(0.5),
-        p99_micros: histogram.value_at_quantile(0.99),
-        max_micros: histogram.max(),
+impl Latency {
+    /// The summary of a histogram of microseconds.
+    #[must_use]
+    pub fn of(histogram: &Histogram<u64>) -> Self {
+        Self {
+            count: histogram.len(),
+            p50_micros: histogram.value_at_quantile(0.5),
+            p99_micros: histogram.value_at_quantile(0.99),
+            max_micros: histogram.max(),
+        }
     }
 }

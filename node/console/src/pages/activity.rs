@@ -12,7 +12,8 @@ use skein_node_api::request::extract::Params;
 use skein_protocol::api::{Event, EventFilter, EventKind, EventPage};
 
 use crate::live::{About, live};
-use crate::parts::page::{badge, encoded, inside, time};
+use crate::parts::page::{badge, inside, time};
+use crate::parts::with_query;
 use crate::{Page, Visitor};
 
 /// Where it stands in the navigation.
@@ -171,7 +172,5 @@ fn address(filter: &EventFilter) -> String {
         ("before", before.map(|before| before.to_string())),
         ("limit", limit.filter(|limit| *limit != ON_A_PAGE).map(|limit| limit.to_string())),
     ];
-    let given = pairs.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)));
-    let query: Vec<String> = given.map(|(name, value)| format!("{name}={}", encoded(&value))).collect();
-    if query.is_empty() { AT.to_owned() } else { format!("{AT}?{}", query.join("&")) }
+    with_query(AT, &pairs)
 }

@@ -16,6 +16,7 @@ use skein_node_api::request::extract::Params;
 use skein_protocol::api::{AuditFilter, AuditPage};
 
 use crate::parts::page::{ErrorPage, encoded, inside, local_time};
+use crate::parts::with_query;
 use crate::{Page, Visitor};
 
 /// Where the page is.
@@ -196,7 +197,5 @@ fn address(place: &str, filter: &AuditFilter, cursor: Option<&str>) -> String {
         ("oldestFirst", oldest_first.as_deref()),
         ("cursor", cursor),
     ];
-    let given = all.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)));
-    let query: Vec<String> = given.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
-    if query.is_empty() { place.to_owned() } else { format!("{place}?{}", query.join("&")) }
+    with_query(place, &all)
 }

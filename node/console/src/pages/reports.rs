@@ -21,6 +21,7 @@ use skein_protocol::lake;
 use super::programme;
 use crate::parts::chart::{self, Axes, Part};
 use crate::parts::page::{ErrorPage, badge, code, encoded, inside, local_time};
+use crate::parts::with_query;
 use crate::{Page, Visitor};
 
 /// Where reports stand in the navigation.
@@ -112,9 +113,7 @@ fn address(at: &str, query: &ReportQuery) -> String {
         ("to", query.to.as_deref()),
         ("details", query.details.map(|details| if details { "true" } else { "false" })),
     ];
-    let given = all.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)));
-    let given: Vec<String> = given.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
-    if given.is_empty() { at.to_owned() } else { format!("{at}?{}", given.join("&")) }
+    with_query(at, &all)
 }
 
 /// A report; without a `query` it stands alone, in a file, and leads nowhere.

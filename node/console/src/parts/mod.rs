@@ -14,3 +14,14 @@ pub(crate) mod omissions;
 pub(crate) mod page;
 pub(crate) mod steps;
 pub(crate) mod upload;
+
+/// `path` with those of the parameters that have a value.
+pub(crate) fn with_query(path: &str, parameters: &[(&str, Option<impl AsRef<str>>)]) -> String {
+    let mut query = Vec::new();
+    for (name, value) in parameters {
+        if let Some(value) = value.as_ref().map(AsRef::as_ref).filter(|value| !value.is_empty()) {
+            query.push(format!("{name}={}", skein_protocol::api::encoded(value)));
+        }
+    }
+    if query.is_empty() { path.to_owned() } else { format!("{path}?{}", query.join("&")) }
+}

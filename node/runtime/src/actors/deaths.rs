@@ -87,7 +87,7 @@ pub(super) fn show_in_status(core: &Core) {
 
 #[cfg(test)]
 mod tests {
-    use skein_wire::Kind;
+    use skein_wire::{Kind, WireError};
 
     use super::*;
 

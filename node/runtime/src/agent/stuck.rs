@@ -11,7 +11,7 @@ use skein_ledger::proposals::{
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{MigrationId, PolicyName, Run};
 use skein_model::problem::Problem;
-use skein_policy::{AutoAccept, EditScope, PolicyChange, PolicyEdit};
+use skein_policy::{AutoAccept, EditScope, PolicyChange};
 use skein_protocol::api::ProposalBody;
 use tokio::time::sleep;
 

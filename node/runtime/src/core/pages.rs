@@ -1,8 +1,9 @@
 //! Stores and loads the pages of large documents.
 
 use serde::de::DeserializeOwned;
+use skein_ledger::documents::missing_document;
 use skein_model::hash::Hash256;
-use skein_model::pages::{Granularity, Page, PageRef};
+use skein_model::pages::{Page, PageRef};
 
 use super::{Core, DocumentError, bad};
 

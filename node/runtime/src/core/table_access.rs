@@ -8,7 +8,7 @@ use skein_model::data_plane::{Failure, InspectRequest};
 use skein_model::ids::{ConnectionName, PolicyName, TableName};
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::original_name;
-use skein_model::note::{IdentifierLoss, NoteKind};
+use skein_model::note::NoteKind;
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::plan::{Plan, PlanSource};
 use skein_model::problem::Problem;
@@ -90,7 +90,7 @@ impl Core {
     ///
     /// # Errors
     /// `FORBIDDEN`, `TARGET_NAME_INVALID`, or the data plane's failure.
-    pub async fn inspect_for(&self, team: &str, mut request: InspectRequest) -> Result<Inspection, Failure> {
+    pub async fn inspect_for(&self, team: &str, request: InspectRequest) -> Result<Inspection, Failure> {
         let rules = self.config.rules_of(&request.connection);
         let dataset = original_name(&request.dataset);
         self.check_table(team, &request.connection, &dataset)

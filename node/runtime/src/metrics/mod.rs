@@ -126,9 +126,9 @@ impl Metrics {
     #[must_use]
     pub fn stats(&self) -> NodeStats {
         self.with(|counters| NodeStats {
-            batch: latency(&counters.batch_micros),
-            work: latency(&counters.work_micros),
-            request: latency(&counters.request_micros),
+            batch: Latency::of(&counters.batch_micros),
+            work: Latency::of(&counters.work_micros),
+            request: Latency::of(&counters.request_micros),
             ..counters.stats
         })
     }
@@ -159,13 +159,4 @@ impl Metrics {
 
 fn record(histogram: &mut Histogram<u64>, time: Duration) {
     histogram.saturating_record(u64::try_from(time.as_micros()).unwrap_or(u64::MAX));
-}
-
-fn latency(histogram: &Histogram<u64>) -> Latency {
-    Latency {
-        count: histogram.len(),
-        p50_micros: histogram.value_at_quantile(0.5),
-        p99_micros: histogram.value_at_quantile(0.99),
-        max_micros: histogram.max(),
-    }
 }

@@ -6,11 +6,10 @@ use serde_json::{Value, json};
 use skein_ledger::logs::{LogLevel, LogLine};
 use skein_model::ids::MigrationId;
 use skein_node_cluster::host::LogLines;
-use skein_testing::memory::MemoryLog;
 use tokio::time::sleep;
 
 use crate::support::company::{Company, at};
-use crate::support::site::{DAWN, Ground, add_tables, policy, simulate};
+use crate::support::site::{add_tables, policy, simulate};
 
 fn warning(at_millis: u64, text: &str) -> LogLine {
     LogLine { at_millis, level: LogLevel::Warn, text: text.to_owned() }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_model::hash::Hash256;
 use skein_model::pages::Page;
-use skein_node_cluster::ledger::{Blobs, LedgerError};
+use skein_node_cluster::ledger::Blobs;
 use skein_wire::Kind;
 use tokio::time::sleep;
 

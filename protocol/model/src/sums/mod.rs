@@ -58,34 +58,8 @@ impl FromStr for SignedSum {
     }
 }
 
-macro_rules! as_text {
-    ($name:ident, $pattern:literal) => {
-        impl Serialize for $name {
-            fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-                serializer.collect_str(self)
-            }
-        }
-
-        impl<'de> Deserialize<'de> for $name {
-            fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
-            }
-        }
-
-        impl JsonSchema for $name {
-            fn schema_name() -> std::borrow::Cow<'static, str> {
-                stringify!($name).into()
-            }
-
-            fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-                schemars::json_schema!({"type": "string", "pattern": $pattern})
-            }
-        }
-    };
-}
-
-as_text!(Sum128, "^[0-9a-f]{32}$");
-as_text!(SignedSum, "^-?[0-9]+$");
+crate::as_text!(Sum128, {"type": "string", "pattern": "^[0-9a-f]{32}$"});
+crate::as_text!(SignedSum, {"type": "string", "pattern": "^-?[0-9]+$"});
 
 /// Count and sum of a set of rows by `row128`; adding sets adds both.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]

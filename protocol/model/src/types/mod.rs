@@ -8,9 +8,6 @@ mod united;
 use std::fmt;
 use std::str::FromStr;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
 /// Deepest nesting that a type may have; Hive's own limit on nested levels in text is 8 to 24.
 pub const MAX_TYPE_DEPTH: usize = 24;
 /// Most digits of a decimal, in Hive, Iceberg and Arrow's 128-bit decimals alike.
@@ -421,31 +418,11 @@ impl Parser<'_> {
     }
 }
 
-impl Serialize for DataType {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_str(self)
-    }
-}
-
-impl<'de> Deserialize<'de> for DataType {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom)
-    }
-}
-
-impl JsonSchema for DataType {
-    fn schema_name() -> std::borrow::Cow<'static, str> {
-        "DataType".into()
-    }
-
-    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        schemars::json_schema!({
-            "type": "string",
-            "description": "A column type as Hive writes it: boolean, tinyint, smallint, int, bigint, float, double, decimal(p,s), string, char(n), varchar(n), binary, date, timestamp, timestamptz, array<t>, map<k,v>, struct<name:t,...>",
-            "examples": ["string", "decimal(18,4)", "map<string,bigint>"]
-        })
-    }
-}
+crate::as_text!(DataType, {
+    "type": "string",
+    "description": "A column type as Hive writes it: boolean, tinyint, smallint, int, bigint, float, double, decimal(p,s), string, char(n), varchar(n), binary, date, timestamp, timestamptz, array<t>, map<k,v>, struct<name:t,...>",
+    "examples": ["string", "decimal(18,4)", "map<string,bigint>"]
+});
 
 #[cfg(test)]
 mod tests {

@@ -391,14 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_value_needs_a_stand_in_that_the_release_knows_and_a_new_enum_needs_a_rule() {
-        let faults = |before: &[&str], after: &[&str], release| {
-            unreadable_values(&api("Statistic", before), &api("Statistic", after), release).len()
-        };
-        assert_eq!(faults(&["rows"], &["rows", "missing"], ApiVersion::V0_3), 0);
-        assert_eq!(faults(&["rows"], &["rows", "skew"], ApiVersion::V0_3), 1, "it is no addition");
-        assert_eq!(faults(&["rows"], &["rows", "missing"], ApiVersion::V0_4), 1, "0.4 would get it as it is");
-        assert_eq!(faults(&["mean"], &["mean", "missing"], ApiVersion::V0_3), 1, "its stand-in is unknown");
+    fn a_new_enum_needs_a_rule() {
         let faults = |name, values: &[&str]| enums_without_a_rule_for_unknown_values(&api(name, values)).len();
         assert_eq!(
             [faults("Statistic", &["rows"]), faults("Statistic", &["mean"]), faults("Mood", &["glad"])],

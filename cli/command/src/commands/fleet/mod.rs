@@ -216,7 +216,7 @@ fn show(client: &Client, format: Format) -> Result<Exit> {
             &format!("The fleet is healthy, with {}.", output::counted(active, "active node")),
         )?;
     }
-    for cause in &causes {
+    for cause in causes {
         output::verdict(if view.quorum { Tone::Attention } else { Tone::Bad }, &cause.summary)?;
     }
     output::say_lines(&format!("{}\n\n", output::one_line(&head(&view))))?;

@@ -9,7 +9,7 @@ use skein_planner::difference::{PlanDifference, PlanPart};
 use skein_protocol::api::{ApprovalRow, CutoverView, DEFAULT_PAGE, GivenApproval, Page, PendingVersion, PlanDiff};
 
 use crate::args::ApprovalArgs;
-use crate::client::{Client, Refused};
+use crate::client::Client;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::Format;

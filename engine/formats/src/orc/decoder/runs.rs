@@ -2,7 +2,7 @@
 
 use std::iter::repeat_n;
 
-use crate::orc::message::number;
+use skein_model::varint;
 
 /// More than the longest run has: 512 values and 31 patches of eight bytes each, after a header.
 pub(super) const MAX_RUN_BYTES: usize = 4_400;
@@ -55,11 +55,11 @@ pub(in crate::orc) fn decode_early_run(bytes: &mut &[u8], sign: Sign, values: &m
     let header = bytes.split_off_first()?.cast_signed();
     if header < 0 {
         for _ in 0..header.unsigned_abs() {
-            values.push(sign.decode(number(bytes)?));
+            values.push(sign.decode(varint::take(bytes)?));
         }
     } else {
         let step = i64::from(bytes.split_off_first()?.cast_signed());
-        let first = sign.decode(number(bytes)?);
+        let first = sign.decode(varint::take(bytes)?);
         values.extend((0..i64::from(header) + 3).map(|index| first.wrapping_add(index * step)));
     }
     Some(())
@@ -93,8 +93,8 @@ fn decode_patched(bytes: &mut &[u8], width: usize, count: usize, values: &mut Ve
 
 /// A first value and a first step, whose direction all further steps share.
 fn decode_deltas(bytes: &mut &[u8], width: usize, count: usize, sign: Sign, values: &mut Vec<i64>) -> Option<()> {
-    let first = sign.decode(number(bytes)?);
-    let step = Sign::Signed.decode(number(bytes)?);
+    let first = sign.decode(varint::take(bytes)?);
+    let step = Sign::Signed.decode(varint::take(bytes)?);
     // Here the code of one bit means that all steps are equal.
     if width == 1 {
         let last = i128::from(first) + i128::from(step) * (count as i128 - 1);

@@ -15,9 +15,7 @@ use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::fleet::view::source;
 use skein_policy::Approval;
-use skein_protocol::api::{
-    ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction, Seen, SyncRequest,
-};
+use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest};
 
 use super::versions;
 use crate::Api;

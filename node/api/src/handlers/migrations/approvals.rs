@@ -18,9 +18,7 @@ use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::{Core, DocumentError};
 use skein_planner::difference::PlanDifference;
 use skein_policy::Approval;
-use skein_protocol::api::{
-    ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval, Page, PendingVersion, PlanDiff,
-};
+use skein_protocol::api::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval, Page, PendingVersion};
 
 use super::actions::{check_decision, check_new_owner};
 use super::versions;

@@ -23,7 +23,7 @@ use crate::request::auth::Caller;
 use crate::request::extract::{self, Params};
 
 /// An import is evidence for every team, so one team must not replace or remove it.
-fn check_change(api: &Api, caller: &Caller) -> Result<(), ApiError> {
+fn check_change(caller: &Caller) -> Result<(), ApiError> {
     let what = "changing the imported usage";
     if caller.rights.teams.is_some() {
         let why = "a query history covers the tables of all teams, and the caller operates only some teams";
@@ -52,7 +52,7 @@ pub async fn import(
     query: UsageImportQuery,
     file: Vec<u8>,
 ) -> Result<UsageImportRow, ApiError> {
-    check_change(api, caller)?;
+    check_change(caller)?;
     let core = &api.core;
     let listing = connections::listing(api, caller, &connection).await?;
     let views = readiness::views(core, &connection, Freshness::Now).await;
@@ -71,7 +71,7 @@ pub async fn import(
 /// # Errors
 /// When the caller operates only some teams, or there is no such import.
 pub async fn forget(api: &Api, caller: &Caller, connection: ConnectionName, name: &str) -> Result<(), ApiError> {
-    check_change(api, caller)?;
+    check_change(caller)?;
     record(api, caller, UsageReport { connection, name: name.trim().to_lowercase(), import: None }).await
 }
 

@@ -17,7 +17,7 @@ use futures::stream::{FuturesUnordered, StreamExt};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
-use skein_wire::{Format, Kind, RawBytes};
+use skein_wire::{Kind, RawBytes};
 use tokio::sync::watch;
 
 use super::store::{NamedBlob, Store, Write};

@@ -24,6 +24,7 @@ use crate::live::{About, live};
 use crate::parts::confirm::ask_for_comment;
 use crate::parts::next_step::is_about_rejected_version;
 use crate::parts::page::{badge, encoded, facts, inside, stage_badge, time};
+use crate::parts::with_query;
 use crate::parts::{back, chart, highlight};
 use crate::{Page, Visitor, place};
 use next::StageCounts;
@@ -66,9 +67,7 @@ fn address(filter: &PolicyFilter, cursor: Option<&str>) -> String {
         ("limit", limit.as_deref()),
         ("cursor", cursor),
     ];
-    let given = all.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)));
-    let query: Vec<String> = given.map(|(name, value)| format!("{name}={}", encoded(value))).collect();
-    if query.is_empty() { AT.to_owned() } else { format!("{AT}?{}", query.join("&")) }
+    with_query(AT, &all)
 }
 
 fn table(rows: &Rows<PolicyRow>) -> Markup {

@@ -26,6 +26,7 @@ use skein_wire::Kind;
 use tokio::time::sleep;
 
 use crate::core::{ACTOR, Core};
+use crate::fleet::view::source::record;
 
 /// The node file with the first join token and its end; `init` writes it, and the founder tells the ledger of it.
 pub const JOIN_TOKEN_FILE: &str = "join-token";
@@ -55,16 +56,8 @@ pub async fn issue_token(
     let token = JoinToken::generate(core.env.entropy.as_ref(), authority);
     let expires_at = core.now().saturating_add(valid_millis);
     let entry = Entry::JoinTokenIssued { token: token.hash(), expires_at, reason, pool };
-    issue(core, entry, actor).await?;
+    record(core, entry, actor).await?;
     Ok((token.text(), expires_at))
-}
-
-async fn issue(core: &Core, entry: Entry, actor: &str) -> Result<(), Problem> {
-    match core.ledger.propose(entry, actor).await {
-        Ok((_, Answer::Refused(problem))) => Err(problem),
-        Ok(_) => Ok(()),
-        Err(error) => Err(error.problem()),
-    }
 }
 
 /// Tells the ledger of the token that `init` made, once.
@@ -87,7 +80,7 @@ pub(super) async fn issue_first(core: &Core) {
     }
     let reason = "the fleet was founded with it".to_owned();
     let entry = Entry::JoinTokenIssued { token: token.hash(), expires_at, reason, pool: None };
-    if let Err(problem) = issue(core, entry, ACTOR).await {
+    if let Err(problem) = record(core, entry, ACTOR).await {
         tracing::warn!(code = %problem.code, why = %problem.why, "the first join token is not known to the ledger");
     }
 }

@@ -2,6 +2,7 @@ use skein_ledger::scenario::{NODE, Scenario, hosts};
 use skein_ledger::{Answer, Seat};
 use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;
+use skein_wire::Format;
 
 use super::*;
 

@@ -1,6 +1,5 @@
 use skein_model::ids::Run;
 use skein_model::omission::Omission;
-use skein_model::plan::Planned;
 use skein_planner::samples::ready as sample;
 
 use super::*;

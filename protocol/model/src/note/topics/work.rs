@@ -81,13 +81,6 @@ sentences! {
             shown::bytes(*bytes),
         ),
         FilesNotPredicted { code: String } => ("its data files are not predicted: a sample failed with {code}"),
-        TrueHash { hash: String } => (
-            "this `skein` is older than the node and prints a wrong hash; the plan's hash is {hash}",
-        ),
-        TrueSize { files: usize, bytes: u64 } => (
-            "this `skein` is older than the node and shows the source as empty; it has {files} files with {}",
-            shown::bytes(*bytes),
-        ),
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::PlanSource;
-use crate::ids::{BatchId, StageNo};
+use crate::ids::BatchId;
 use crate::lifecycle::{PlanFollow, PlannedRound, PlannedVerification};
 use crate::pages::PageRef;
 use crate::plan::change::PlannedChange;
@@ -24,13 +24,12 @@ pub struct OnlyBatch {
     pub(in crate::plan) batch: Batch,
     pub(in crate::plan) pack_mode: PackMode,
     first_file_of_unit: Option<u32>,
-    batch_counts: Vec<usize>,
 }
 
 impl OnlyBatch {
     /// A batch that has nothing to do with others.
     pub(in crate::plan) fn new(id: BatchId, batch: Batch) -> Self {
-        Self { id, batch, pack_mode: PackMode::Keep, first_file_of_unit: None, batch_counts: Vec::new() }
+        Self { id, batch, pack_mode: PackMode::Keep, first_file_of_unit: None }
     }
 }
 
@@ -45,15 +44,6 @@ impl WantedFiles {
 }
 
 impl Plan {
-    /// The number of batches in a stage. An excerpt knows it too.
-    #[must_use]
-    pub fn batch_count(&self, stage: StageNo) -> usize {
-        match &self.only_batch {
-            Some(only) => only.batch_counts.get(stage.0 as usize).copied().unwrap_or(0),
-            None => self.stage(stage).map_or(0, |stage| stage.batches.len()),
-        }
-    }
-
     /// The first source file of the unit that begins with this writing batch. An excerpt knows that of its own unit.
     #[must_use]
     pub fn first_file_of_unit(&self, writing_batch: u32) -> Option<u32> {
@@ -137,7 +127,6 @@ impl Plan {
             id,
             pack_mode: self.pack_mode(id),
             first_file_of_unit: batch.pack.and_then(|pack| self.first_file_of_unit(pack.first)),
-            batch_counts: self.stages.iter().map(|stage| stage.batches.len()).collect(),
             batch,
         })
     }

@@ -4,6 +4,7 @@
 use std::ops::Range;
 
 use crate::source::{Partition, SourceFile};
+use crate::varint;
 
 const HAS_ROWS: u64 = 1;
 /// The file has one row group, with all of its rows.
@@ -44,14 +45,14 @@ impl Record {
             (deleted.is_some(), HAS_DELETES),
             (!borders.is_empty(), HAS_BORDERS),
         ];
-        write_number(flags.iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| flag).sum(), out);
+        varint::put(out, flags.iter().filter(|(is_set, _)| *is_set).map(|(_, flag)| flag).sum());
         write_text(&mut self.path, path.as_bytes(), out);
         write_text(&mut self.version, version.as_bytes(), out);
-        write_number(modified_nanos ^ self.modified_nanos, out);
+        varint::put(out, modified_nanos ^ self.modified_nanos);
         self.modified_nanos = *modified_nanos;
-        write_number(*bytes, out);
+        varint::put(out, *bytes);
         if let Some(rows) = rows {
-            write_number(*rows, out);
+            varint::put(out, *rows);
         }
         if !is_one_group {
             write_numbers(row_groups, out);
@@ -106,24 +107,15 @@ impl Record {
     }
 }
 
-/// Seven bits a byte, the lowest first.
-fn write_number(mut number: u64, out: &mut Vec<u8>) {
-    while number >= 0x80 {
-        out.push(number.to_le_bytes()[0] | 0x80);
-        number >>= 7;
-    }
-    out.push(number.to_le_bytes()[0]);
-}
-
 fn write_numbers(numbers: &[u64], out: &mut Vec<u8>) {
-    write_number(numbers.len() as u64, out);
+    varint::put(out, numbers.len() as u64);
     for number in numbers {
-        write_number(*number, out);
+        varint::put(out, *number);
     }
 }
 
 fn write_bytes(bytes: &[u8], out: &mut Vec<u8>) {
-    write_number(bytes.len() as u64, out);
+    varint::put(out, bytes.len() as u64);
     out.extend_from_slice(bytes);
 }
 
@@ -138,8 +130,8 @@ fn write_text(before: &mut Vec<u8>, text: &[u8], out: &mut Vec<u8>) {
     while start + end < shorter && before[before.len() - 1 - end] == text[text.len() - 1 - end] {
         end += 1;
     }
-    write_number(start as u64, out);
-    write_number(end as u64, out);
+    varint::put(out, start as u64);
+    varint::put(out, end as u64);
     write_bytes(&text[start..text.len() - end], out);
     before.clear();
     before.extend_from_slice(text);
@@ -154,17 +146,10 @@ pub(super) struct Input<'a> {
 
 impl Input<'_> {
     fn number(&mut self) -> Option<u64> {
-        let mut number = 0;
-        let mut shift = 0;
-        loop {
-            let byte = *self.records.get(self.offset)?;
-            self.offset += 1;
-            number |= u64::from(byte & 0x7f).checked_shl(shift)?;
-            if byte < 0x80 {
-                return Some(number);
-            }
-            shift += 7;
-        }
+        let mut rest = self.records.get(self.offset..)?;
+        let number = varint::take(&mut rest)?;
+        self.offset = self.records.len() - rest.len();
+        Some(number)
     }
 
     fn numbers(&mut self, numbers: &mut Vec<u64>) -> Option<()> {

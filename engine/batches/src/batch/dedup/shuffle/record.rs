@@ -6,27 +6,12 @@
 //! duplicate: file | row | rule
 //! ```
 
+use skein_model::varint;
+
 use crate::batch::dedup::identity::{Identity, Loser};
 
-fn put_number(mut number: u64, out: &mut Vec<u8>) {
-    while number >= 0x80 {
-        out.push(number as u8 | 0x80);
-        number >>= 7;
-    }
-    out.push(number as u8);
-}
-
 fn take_number<T: TryFrom<u64>>(bytes: &mut &[u8]) -> Option<T> {
-    let mut number = 0;
-    let mut shift = 0;
-    loop {
-        let byte = *bytes.split_off_first()?;
-        number |= u64::from(byte & 0x7f).checked_shl(shift)?;
-        if byte < 0x80 {
-            return T::try_from(number).ok();
-        }
-        shift += 7;
-    }
+    T::try_from(varint::take(bytes)?).ok()
 }
 
 fn take_hash(bytes: &mut &[u8]) -> Option<u128> {
@@ -44,8 +29,8 @@ pub(crate) struct Record<'a> {
 
 impl<'a> Record<'a> {
     pub(super) fn encode(self, out: &mut Vec<u8>) {
-        put_number(self.receiver.into(), out);
-        put_number(self.content.len() as u64, out);
+        varint::put(out, self.receiver.into());
+        varint::put(out, self.content.len() as u64);
         out.extend_from_slice(self.content);
     }
 
@@ -63,9 +48,9 @@ impl<'a> Record<'a> {
 
 impl<'a> Identity<'a> {
     pub(crate) fn encode(&self, out: &mut Vec<u8>) {
-        put_number(self.writer.into(), out);
-        put_number(self.file.into(), out);
-        put_number(self.row, out);
+        varint::put(out, self.writer.into());
+        varint::put(out, self.file.into());
+        varint::put(out, self.row);
         out.extend_from_slice(&self.row128.to_le_bytes());
         if self.key != self.row128 || !self.order.is_empty() {
             out.extend_from_slice(&self.key.to_le_bytes());
@@ -85,9 +70,9 @@ impl<'a> Identity<'a> {
 
 impl Loser {
     pub(crate) fn encode(self, out: &mut Vec<u8>) {
-        put_number(self.file.into(), out);
-        put_number(self.row, out);
-        put_number(self.rule.into(), out);
+        varint::put(out, self.file.into());
+        varint::put(out, self.row);
+        varint::put(out, self.rule.into());
     }
 
     pub(crate) fn decode(mut content: &[u8]) -> Option<Self> {

@@ -1,7 +1,7 @@
 //! Cut-overs in a terminal.
 
 use anyhow::Result;
-use skein_ledger::cutover::{CutoverDecision, CutoverStep};
+use skein_ledger::cutover::CutoverStep;
 use skein_protocol::api::{CutoverView, NextKind};
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
