@@ -9,7 +9,7 @@ Facts of a table: rows, distinct_rows, columns (Hive's names of the types), null
 and decimals, with four decimals), min, max, rows_by_partition. With --against both readers count,
 and each fact of the file that has a counterpart must be equal; the table is looked up there by its
 name without the namespace, or by the name after `=`. Differences of spelling that are none of the
-data are let pass: a widened integer type, char and varchar as string, how a float is printed.
+data are let pass: a widened integer type, char (without its padding) and varchar as string, how a float is printed.
 Exit code: 0 equal (or printed), 1 different, 2 could not read.
 """
 
@@ -37,8 +37,6 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--table", action="append", default=[], required=True, metavar="NAMESPACE.TABLE[=FACTS_NAME]")
     parser.add_argument("--reader", choices=["duckdb", "pyiceberg"], default="duckdb")
     parser.add_argument("--against", type=Path, help="a facts file to compare with, by both readers")
-    parser.add_argument("--char", action="append", default=[], metavar="COLUMN",
-                        help="a char(n) column: the file's facts have it padded with spaces, the table has not")
     parser.add_argument("--ignore", action="append", default=[], metavar="COLUMN", help="a column left out of the comparison")
     return parser.parse_args()
 
@@ -125,12 +123,13 @@ def same(key: str, kind: str, expected, found) -> bool:
     return False
 
 
-def differences(expected: dict, found: dict, ignored: list[str], padded: list[str]) -> list[dict]:
+def differences(expected: dict, found: dict, ignored: list[str]) -> list[dict]:
     """Every fact of the file that the table does not bear out."""
     out = []
+    kinds = expected.get("columns", {})
+    padded = [name for name, kind in kinds.items() if kind.startswith("char(")]
     for bound in (expected.get("min", {}), expected.get("max", {})):
         bound.update({n: bound[n].rstrip(" ") for n in padded if bound.get(n) is not None})
-    kinds = expected.get("columns", {})
     for key, want in expected.items():
         have = found.get(key)
         if not isinstance(want, dict):
@@ -155,7 +154,7 @@ def main() -> int:
             continue
         expected = json.loads(args.against.read_text())[facts_name or name.rsplit(".", 1)[-1]]
         readers = ("duckdb", "pyiceberg")
-        found = {r: differences(expected, reader.facts(name, r), args.ignore, args.char) for r in readers}
+        found = {r: differences(expected, reader.facts(name, r), args.ignore) for r in readers}
         different |= any(found.values())
         document[name] = {"equal": not any(found.values()), "differences": found}
     json.dump(document, sys.stdout, indent=1, ensure_ascii=False, sort_keys=True)

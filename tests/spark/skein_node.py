@@ -16,6 +16,9 @@ def policy(name: str, include: str, **spec: Any) -> dict[str, Any]:
     """A policy whose tables go to the namespace of its name. `source` and `target` add to the defaults."""
     source = {"connection": "legacy", "include": [include]} | spec.pop("source", {})
     target = {"connection": "lake", "name": name + ".{table}"} | spec.pop("target", {})
+    # The tests compare the new tables with Spark's own reading of their sources, which pads `char` values.
+    schema = spec.get("schema", {})
+    spec["schema"] = schema | {"types": {"char": "keepPadding"} | schema.get("types", {})}
     return {
         "apiVersion": "skein/v1",
         "kind": "MigrationPolicy",

@@ -144,7 +144,8 @@ class Cluster:
     def connections(self) -> dict[str, Any]:
         """The `connections` of a node's configuration."""
         return {
-            "legacy": {"kind": "hive-metastore", "uris": [self.uri], "allowedRoots": [str(self.warehouse)], "cutover": {"rename": True}},
+            "legacy": {"kind": "hive-metastore", "uris": [self.uri], "allowedRoots": [str(self.warehouse)], "cutover": {"rename": True},
+                       "writerTimeZone": "UTC"},
             "folders": {"kind": "hive-files", "warehouse": str(self.warehouse)},
             "lake": {"kind": "iceberg", "hive": {"uris": [self.uri]}, "warehouse": f"{self.folder}/lake"},
             "spark": {"kind": "hiveserver2", "address": f"127.0.0.1:{self.port}", "staging": str(self.staging)},

@@ -10,7 +10,8 @@ use skein_model::ids::TableName;
 use skein_model::note::{Note, Notes, SourceNote};
 use skein_model::omission::{Omission, OmissionKind, Omissions};
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::source::Notations;
+use skein_model::source::{Notations, ReadOptions};
+use skein_model::types::is_same_name;
 
 use super::location;
 
@@ -49,6 +50,8 @@ pub(crate) struct Findings {
     /// Archived objects, which share one problem.
     archived: usize,
     progress: ReadProgress,
+    /// Present if the table is read without guesses: the columns that its policy drops, about which nobody is asked.
+    unasked_columns: Option<Vec<String>>,
 }
 
 impl Findings {
@@ -70,12 +73,32 @@ impl Findings {
             notations: Notations::new(),
             archived: 0,
             progress: ReadProgress::default(),
+            unasked_columns: None,
         }
     }
 
     /// The same, of an inspection that tells which files it reads.
     pub(super) fn with_telling(self, progress: ReadProgress) -> Self {
         Self { progress, ..self }
+    }
+
+    /// The same for a table that is read in this way.
+    pub(super) fn for_reading(self, reading: &ReadOptions) -> Self {
+        Self { unasked_columns: reading.is_strict.then(|| reading.dropped.clone()), ..self }
+    }
+
+    /// Stops the table, because the timestamps of these columns depend on a time zone that nothing names. The problem is the same
+    /// for all tables, so that it is shown once.
+    pub(super) fn ask_for_zone(&mut self, columns: &[String]) {
+        let Some(unasked) = &self.unasked_columns else { return };
+        if columns.iter().any(|column| !unasked.iter().any(|name| is_same_name(name, column))) {
+            self.problem(
+                Code::SettingNeeded,
+                "The time zone of the files' writer is not known",
+                "Hive converts timestamps from its machine's time zone to UTC when it writes them, and these files do not record that zone",
+                "Name the zone of Hive's machines with --writer-time-zone (a connection's `writerTimeZone`), such as UTC or America/New_York",
+            );
+        }
     }
 
     /// Who is told which files are read.
@@ -140,7 +163,7 @@ impl Findings {
     }
 
     pub(super) fn is_unread(&self, column: &str) -> bool {
-        self.unread().iter().any(|name| skein_engine_rows::types::is_same_name(name, column))
+        self.unread().iter().any(|name| is_same_name(name, column))
     }
 
     /// What the target will lack, as far as it is found.

@@ -6,12 +6,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use skein_engine_formats::kind::Format;
+use skein_engine_formats::text::plain::PlainSettings;
 use skein_engine_storage::files::Files;
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::places::Places;
 use skein_engine_storage::progress::ReadProgress;
-use skein_model::connection::{GlueSource, HiveFiles, HiveMetastore, HiveVersion};
+use skein_model::connection::{CsvSettings, GlueSource, HiveFiles, HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::lifecycle::{PartitionScope, original_name};
@@ -226,6 +227,29 @@ impl HiveSource {
         match &self.origin {
             Origin::Files { config, .. } => config.csv_header,
             Origin::Metastore(_) => None,
+        }
+    }
+
+    /// The connection's settings for CSV, if it has any.
+    pub(super) fn csv(&self) -> Option<&CsvSettings> {
+        match &self.origin {
+            Origin::Files { config, .. } if !config.csv.is_empty() => Some(&config.csv),
+            _ => None,
+        }
+    }
+
+    /// A table's `own` settings for CSV, and the connection's for those that it leaves out.
+    pub(super) fn with_csv(&self, own: &PlainSettings) -> PlainSettings {
+        let csv = self.csv().cloned().unwrap_or_default();
+        let own = own.clone();
+        PlainSettings {
+            header: own.header.or(self.csv_header()),
+            separator: own.separator.or(csv.separator),
+            quote: own.quote.or(csv.quote),
+            escape: own.escape.or(csv.escape),
+            skip_lines: own.skip_lines.or(csv.skip_lines),
+            null_text: if own.null_text.is_empty() { csv.null_text.unwrap_or_default() } else { own.null_text },
+            ..own
         }
     }
 

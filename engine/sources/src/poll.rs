@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{ListRequest, SourceListing};
+use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::problem::Problem;
 use skein_model::source::{AcidSnapshot, DescribedBy};
 
@@ -64,21 +64,37 @@ impl HiveSource {
         let acid = described.and_then(|table| table.acid.as_ref());
         let coverage = Coverage { scope: &request.scope, window, finds_signs: true, ..Coverage::ALL };
         let subfolders = self.subfolders(dataset, described, &request.reading);
-        let found = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
+        let mut found = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
+        if found.leftovers.has_manifest && request.scope != PartitionScope::All {
+            // A new manifest can disown the files of any partition.
+            let coverage = Coverage { scope: &PartitionScope::All, ..coverage };
+            found = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
+        }
         require_roots()?;
         if let Some(problem) = findings.finish().0.into_iter().next() {
             return Err(failed(problem));
         }
         let own = found.files.own_formats.into_iter().map(|(partition, own)| (partition, hash(&own).first_word()));
+        // Leftovers are not among the files. So that a round reports new ones, they count as a change of their partition, or of
+        // the table if they may be all that a partition has.
+        let mut formats: BTreeMap<_, _> = own.collect();
+        for (partition, twins) in found.leftovers.twins {
+            let format = formats.entry(partition).or_default();
+            *format ^= hash(&twins).first_word();
+        }
+        let mut definition = self.definition(dataset, described, &roots, request.reading.instants);
+        if !found.leftovers.unlisted.is_empty() {
+            definition = hash(&(definition, &found.leftovers.unlisted));
+        }
         let mut skipped = described.map(|table| table.skipped.clone()).unwrap_or_default();
         skipped.extend(found.skipped);
         Ok(SourceListing {
             identity: described.and_then(|table| table.created_at).map(|at| at.to_string()).unwrap_or_default(),
-            definition: self.definition(dataset, described, &roots, request.reading.instants),
+            definition,
             version: None,
             is_atomic: acid.is_some(),
             is_registered: matches!(described_by, DescribedBy::Metastore { .. }),
-            formats: own.collect(),
+            formats,
             files: found.files.list,
             acid: acid.map(|state| AcidSnapshot {
                 state: state.clone(),
@@ -106,6 +122,9 @@ impl HiveSource {
         let mut all = if wants_instants { hash(&(read_by, "instants")) } else { hash(&read_by) };
         if let Some(config) = self.free_layout().filter(|config| !config.folder_columns.is_empty()) {
             all = hash(&(all, &config.folder_columns));
+        }
+        if let Some(csv) = self.csv() {
+            all = hash(&(all, csv));
         }
         if let Some(table) = described.filter(|table| table.properties.contains_key("avro.schema.url")) {
             // A schema that can no longer be read is a change too. The inspection that follows reports why.

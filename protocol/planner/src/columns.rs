@@ -11,7 +11,7 @@ use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::SourceColumn;
 use skein_model::types::DataType;
 use skein_policy::rules::projection::{Absent, ColumnValue, NotLowered, Projected, Projection};
-use skein_policy::{IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules};
+use skein_policy::{CharRule, IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules, Strategy};
 
 use super::{conversion, identifiers, masked_paths};
 pub(super) use skein_policy::rules::projection::same_name;
@@ -52,7 +52,12 @@ impl Columns {
     /// Maps the columns of one dataset.
     pub(super) fn of(policy: &Policy, inspection: &Inspection) -> Self {
         let mut columns = Self::default();
-        let schema = &policy.spec.schema_of(&inspection.dataset);
+        let mut schema = policy.spec.schema_of(&inspection.dataset).into_owned();
+        // Hive compares `char` values without their padding, and Iceberg's readers compare strings with it.
+        if inspection.inputs.reading.is_strict && !matches!(policy.spec.strategy, Strategy::Copy | Strategy::Adopt) {
+            schema.types.char.get_or_insert(CharRule::Trim);
+        }
+        let schema = &schema;
         let mut projection = Projection::of(inspection);
         for listed in schema.all() {
             let what = format!("{} of {}", listed.key, listed.rule.column());

@@ -44,6 +44,7 @@ pub fn revise(policy: &Policy, published: &Plan, masking_keys: BTreeMap<String, 
     let (checks, unfit_checks) = super::checks(policy, dataset, &columns);
     plan.source.connection = policy.spec.source.connection.clone();
     plan.source.reading = policy.spec.source.reading_of(dataset);
+    policy.spec.source.keep_reading(dataset, &published.source.reading, &mut plan.source.reading);
     plan.source.reading.dropped.clone_from(&published.source.reading.dropped);
     plan.source.reading.spark = published.source.reading.spark;
     plan.target.columns = columns.target;
@@ -90,7 +91,7 @@ pub(super) fn as_copied(plan: &Plan, masking_keys: BTreeMap<String, String>) -> 
             masking_keys,
             has_partial_duplicates: plan.has_partial_duplicates(),
             orders_before_casts: plan.orders_before_casts(),
-            reading: ReadOptions { dropped, ..ReadOptions::default() },
+            reading: ReadOptions { dropped, is_strict: source.reading.is_strict, ..ReadOptions::default() },
             ..PlanInputs::default()
         },
         ..Inspection::of_source(source, TargetState { location: target.location.clone(), occupied_by: None })

@@ -364,7 +364,7 @@ impl Finder<'_> {
             rows.iter().filter(|(_, used)| *used).map(|(name, _)| format!("`{name}`")).collect();
         let columns = spec.schema.all().into_iter().filter(|one| one.kind.transforms && one.index == 0);
         against.extend(columns.map(|one| format!("`schema.{}`", one.key)));
-        against.extend((spec.schema.types.char == CharRule::Trim).then(|| "`schema.types.char`".to_owned()));
+        against.extend((spec.schema.types.char == Some(CharRule::Trim)).then(|| "`schema.types.char`".to_owned()));
         if !against.is_empty() {
             let message =
                 format!("`{name}` leaves rows and values as they are, and {} would change them", against.join(", "));

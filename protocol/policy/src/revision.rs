@@ -49,6 +49,7 @@ impl Revision {
         self.same_for_all
             && self.before.schema_of(dataset) == self.after.schema_of(dataset)
             && self.before.source.reading_of(dataset) == self.after.source.reading_of(dataset)
+            && self.before.source.file_types(dataset) == self.after.source.file_types(dataset)
             && spark_of(&self.before, dataset) == spark_of(&self.after, dataset)
             && tolerated(&self.before, dataset).eq(tolerated(&self.after, dataset))
     }

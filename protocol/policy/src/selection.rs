@@ -98,8 +98,9 @@ keys! {
             /// The encoding of text files, such as `windows-1252`. It overrides the metastore and the table
             /// description.
             "encoding" as "Encoding" => encoding: String,
-            /// Whether to keep the Parquet files' own types for timestamps with a time zone, UUIDs and partition
-            /// columns, and Avro's times of day. It works only for a table without a description.
+            /// Whether to keep the files' own types for timestamps with a time zone, UUIDs, times of day and partition
+            /// columns. It works only for a table without a description. By default
+            /// a new table keeps them, and a published table is read as before.
             "fileTypes" as "Keep the files' types" => file_types: bool,
             /// New names for columns whose names differ only in case. It works only for a table without a description
             /// whose Parquet files all have the same columns.
@@ -121,10 +122,10 @@ keys! {
 }
 
 impl Source {
-    /// How the files of `dataset` are read. Of several rules that set the same key, the first counts.
+    /// How the files of `dataset` are read if it is not published yet. Of several rules that set the same key, the first counts.
     #[must_use]
     pub fn reading_of(&self, dataset: &TableName) -> ReadOptions {
-        let rules = || self.read.iter().filter(|rule| rule.datasets.iter().any(|glob| glob.matches(dataset)));
+        let rules = || self.read_rules(dataset);
         let names = rules().rev().flat_map(|rule| rule.rename.iter().flatten());
         ReadOptions {
             subfolders: rules().find_map(|rule| rule.subfolders).unwrap_or_default(),
@@ -138,8 +139,25 @@ impl Source {
             sampled_files: Default::default(),
             rules: Default::default(),
             scan: Default::default(),
-            file_types: rules().find_map(|rule| rule.file_types).unwrap_or_default(),
+            file_types: self.file_types(dataset).unwrap_or(true),
+            is_strict: true,
         }
+    }
+
+    /// Puts the choices of a `published` table in place of the defaults for new ones, so that it keeps its reading.
+    pub fn keep_reading(&self, dataset: &TableName, published: &ReadOptions, reading: &mut ReadOptions) {
+        reading.file_types = self.file_types(dataset).unwrap_or(published.file_types);
+        reading.is_strict = published.is_strict;
+    }
+
+    /// The value of `fileTypes` for `dataset`, if a rule sets it.
+    #[must_use]
+    pub fn file_types(&self, dataset: &TableName) -> Option<bool> {
+        self.read_rules(dataset).find_map(|rule| rule.file_types)
+    }
+
+    fn read_rules(&self, dataset: &TableName) -> impl DoubleEndedIterator<Item = &ReadRule> {
+        self.read.iter().filter(move |rule| rule.datasets.iter().any(|glob| glob.matches(dataset)))
     }
 
     /// The condition of `partitions`, as it is written.

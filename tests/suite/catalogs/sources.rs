@@ -29,6 +29,7 @@ fn fixture() -> PathBuf {
 fn node(world: &World, location: &str) -> Node {
     let mut source = store().source(&format!("{location}/warehouse"));
     source["description"] = json!(format!("{location}/metastore.json"));
+    source["writerTimeZone"] = json!("UTC");
     world.start_with(&Options { legacy: Some(format!("    {}\n", source)), ..Options::default() })
 }
 
@@ -112,7 +113,7 @@ fn one_command_copies_a_table_from_a_store_into_a_store() {
         store().options(None).iter().map(|(key, value)| format!("--storage={key}={value}")).collect();
     let state = world.root().join("state");
     let mut arguments = vec!["copy", &source, &target, "--state", state.to_str().expect("a string"), "-o", "json"];
-    arguments.extend(options.iter().map(String::as_str));
+    arguments.extend(options.iter().map(String::as_str).chain(["--writer-time-zone", "UTC"]));
     let answer = skein_tests::Cli::alone().run(&arguments).ended_with(0).json();
     let published = answer["tables"][0]["migration"]["metadataLocation"].as_str().expect("it is published");
     assert!(

@@ -4,7 +4,8 @@
 
 use std::path::{Path, PathBuf};
 
-use skein_tests::{World, contents, policy};
+use serde_json::json;
+use skein_tests::{Options, World, contents, policy};
 
 const DATABASE: &str = "radio";
 const MIGRATED: [&str; 17] = [
@@ -48,7 +49,10 @@ fn copied() -> World {
 #[test]
 fn tables_of_hive_and_spark_migrate_and_equal_what_spark_counted_and_others_are_refused_by_name() {
     let world = copied();
-    let node = world.start();
+    let (warehouse, description) = (world.warehouse(), world.root().join("legacy/metastore.json"));
+    let legacy =
+        json!({ "kind": "hive-files", "warehouse": warehouse, "description": description, "writerTimeZone": "UTC" });
+    let node = world.start_with(&Options { legacy: Some(format!("    {legacy}\n")), ..Options::default() });
     node.cli.migrate(&policy("radio", "radio.*", ""));
     for name in MIGRATED {
         node.cli.expect(&format!("{DATABASE}.{name}"), "committed", "");
@@ -69,8 +73,6 @@ fn tables_of_hive_and_spark_migrate_and_equal_what_spark_counted_and_others_are_
     let (code, report) = world.readers.run("read_table.py", &arguments, "");
     assert_eq!(code, 0, "{report}");
     // Parquet tables are compared row by row as well; the readers have no parser for Hive's text.
-    let parquet = ["airings", "buckets", "silence", "towns"].map(|name| format!("{DATABASE}.{name}"));
+    let parquet = ["airings", "buckets", "codes", "silence", "towns"].map(|name| format!("{DATABASE}.{name}"));
     world.agrees(&parquet.iter().map(String::as_str).collect::<Vec<_>>(), &[]);
-    // Hive's writer leaves the padding of char(5) away, and every reader of Hive gives it back.
-    world.agrees(&["radio.codes"], &["--sql", "SELECT * REPLACE (rpad(flag, 5, ' ') AS flag) FROM source"]);
 }

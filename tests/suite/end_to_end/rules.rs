@@ -208,15 +208,11 @@ fn described_types_are_kept_widened_or_trimmed_as_the_policy_says() {
         "input_format": "org.apache.hadoop.hive.ql.io.parquet.MapredParquetInputFormat",
     } } }));
     let node = world.start();
-    node.cli.migrate(&policy("padded", "music.codes", ""));
+    node.cli.migrate(&policy("padded", "music.codes", "schema: { types: { char: keepPadding } }"));
     node.cli.expect("music.codes", "committed", "");
     world.agrees(&["music.codes"], &[]);
     assert_eq!(world.tables()["music.codes"]["columns"]["n"], "int");
-    let trimmed = policy(
-        "trimmed",
-        "music.codes",
-        "schema: { types: { char: trim } }\ntarget: { connection: lake, name: \"trimmed.{table}\" }",
-    );
+    let trimmed = policy("trimmed", "music.codes", "target: { connection: lake, name: \"trimmed.{table}\" }");
     node.cli.migrate(&trimmed.replacen("  target: { connection: lake }\n", "", 1));
     world.agrees(&["music.codes=trimmed.codes"], &["--sql", "SELECT * REPLACE (rtrim(code, ' ') AS code) FROM source"]);
 }

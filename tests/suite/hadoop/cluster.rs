@@ -67,7 +67,9 @@ impl Cluster {
     }
 
     pub(crate) fn metastore(&self) -> Value {
-        self.connection(json!({ "kind": "hive-metastore", "allowedRoots": ["hdfs://cluster/warehouse"] }))
+        self.connection(
+            json!({ "kind": "hive-metastore", "allowedRoots": ["hdfs://cluster/warehouse"], "writerTimeZone": "UTC" }),
+        )
     }
 
     /// Copies the world's warehouse to `folder` of HDFS; a connection to it.

@@ -20,9 +20,9 @@ fn write(world: &World, path: &str, content: &[u8]) {
 
 /// A healthy file that Spark's writer made.
 fn healthy() -> Vec<u8> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/legacy/warehouse/radio.db/airings/station=s1");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/legacy/warehouse/radio.db/buckets");
     let files = contents(&folder);
-    let file = files.into_iter().find(|(path, _)| path.extension().is_some_and(|ending| ending == "c000"));
+    let file = files.into_iter().find(|(_, content)| content.starts_with(b"PAR1"));
     file.expect("the fixture has it").1
 }
 

@@ -41,7 +41,7 @@ const POLICIES: [[&str; 4]; 4] = [
         "shop",
         "shop.plain, shop.wide, 'shop.v_*'",
         "keep",
-        "exceptions: [{ datasets: [shop.wide], schema: { rename: [{ from: song, to: title }], add: [{ name: note, type: string, default: '' }] } }]",
+        "exceptions: [{ datasets: [shop.wide], schema: { types: { char: keepPadding }, rename: [{ from: song, to: title }], add: [{ name: note, type: string, default: '' }] } }]",
     ],
     ["daily", "shop.daily", "[{ column: day, transform: month }]", ""],
     [

@@ -152,7 +152,7 @@ fn spark_gets_the_published_table_from_the_script_of_each_kind_of_rule_and_sourc
     let (metastore, world) = (Metastore::shared(), World::empty());
     let fixture = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/legacy");
     let further = json!({
-        "files": { "kind": "hive-files", "warehouse": fixture.join("warehouse"), "description": fixture.join("metastore.json") },
+        "files": { "kind": "hive-files", "warehouse": fixture.join("warehouse"), "description": fixture.join("metastore.json"), "writerTimeZone": "UTC" },
         "skein": { "kind": "iceberg", "catalogFile": world.catalog(), "warehouse": world.lake() },
     });
     let more = format!("maskingKeys: {{ people: {{ secret: \"{KEY}\" }} }}\n");

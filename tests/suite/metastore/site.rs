@@ -122,7 +122,7 @@ impl Metastore {
         let nobody = CLOSED_PORT.0.local_addr().expect("it is bound");
         let folder = self.folder.display();
         format!(
-            "    kind: hive-metastore\n    uris: [\"thrift://{nobody}\", \"{}\"]\n    allowedRoots: [{folder}/warehouse, {folder}/elsewhere]\n",
+            "    kind: hive-metastore\n    uris: [\"thrift://{nobody}\", \"{}\"]\n    allowedRoots: [{folder}/warehouse, {folder}/elsewhere]\n    writerTimeZone: UTC\n",
             self.uri
         )
     }

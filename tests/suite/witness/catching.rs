@@ -25,7 +25,7 @@ fn problem(world: &World, legacy: String, table: &str) -> Value {
 
 #[test]
 fn a_wrong_time_zone_is_caught() {
-    let source = format!("{}    writerTimeZone: America/New_York\n", Metastore::shared().source());
+    let source = Metastore::shared().source().replace("writerTimeZone: UTC", "writerTimeZone: America/New_York");
     let problem = problem(&World::empty(), source, "every_parquet");
     let why = problem["why"].as_str().unwrap_or_default();
     assert!(

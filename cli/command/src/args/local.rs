@@ -3,7 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use skein_model::connection::{CsvSettings, HiveVersion};
 use skein_model::glob::Glob;
+use skein_model::time::zone::Zone;
 
 pub(super) const COPY_EXAMPLES: &str = "Examples:
   skein copy /data/warehouse/music.db/plays lake
@@ -35,6 +37,27 @@ pub(crate) struct SourceArgs {
     /// Whether the first row of each CSV file names the columns; by default it does, unless it looks like values.
     #[arg(long, value_name = "BOOLEAN")]
     pub(crate) header: Option<bool>,
+    /// The character between the fields of CSV files, if it is not to be detected.
+    #[arg(long, value_name = "CHARACTER")]
+    pub(crate) separator: Option<char>,
+    /// The character around the fields of CSV files; '' if there is none.
+    #[arg(long, value_name = "CHARACTER")]
+    pub(crate) quote: Option<String>,
+    /// The character before a quote within a CSV field; '' if such a quote is written twice.
+    #[arg(long, value_name = "CHARACTER")]
+    pub(crate) escape: Option<String>,
+    /// The lines to skip at the start of each CSV or JSON file, such as a title.
+    #[arg(long, value_name = "NUMBER")]
+    pub(crate) skip_lines: Option<u32>,
+    /// The text that means null in CSV files, such as NA.
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) null_text: Option<String>,
+    /// The time zone of the machines that wrote the tables, such as UTC or America/New_York, for files that do not record it.
+    #[arg(long, value_name = "ZONE")]
+    pub(crate) writer_time_zone: Option<Zone>,
+    /// The version of Hive whose rules apply where versions differ: 2.3, 3.1 or 4.0.
+    #[arg(long, value_name = "VERSION")]
+    pub(crate) hive_version: Option<HiveVersion>,
     /// Read the files in folders that are no partitions with the table around them.
     #[arg(long, conflicts_with = "folder_columns")]
     pub(crate) subfolders: bool,
@@ -47,14 +70,43 @@ pub(crate) struct SourceArgs {
 }
 
 impl SourceArgs {
+    pub(crate) fn csv(&self) -> CsvSettings {
+        let Self { separator, quote, escape, skip_lines, null_text, .. } = self.clone();
+        CsvSettings { separator, quote, escape, skip_lines, null_text }
+    }
+
+    /// Whether a flag is given that says how CSV files are read.
+    pub(crate) fn describes_csv(&self) -> bool {
+        self.header.is_some() || !self.csv().is_empty()
+    }
+
     /// Whether a flag is given that says how the files of a table are read.
     pub(crate) fn describes_files(&self) -> bool {
-        self.description.is_some() || self.header.is_some() || self.subfolders || !self.folder_columns.is_empty()
+        self.description.is_some() || self.describes_csv() || self.subfolders || !self.folder_columns.is_empty()
     }
 
     /// Whether a flag is given that only a source of folders takes.
     pub(crate) fn describes_folders(&self) -> bool {
         self.description.is_some() || self.layout.is_some() || !self.folder_columns.is_empty()
+    }
+}
+
+/// The flags that become a rule of the policy's `source.read`.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct ReadRuleArgs {
+    /// The encoding of text files without a byte order mark, such as windows-1252; by default UTF-8.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) encoding: Option<String>,
+    /// Keep the files' own types for zoned timestamps, UUIDs, times of day and partition columns. New tables do by default.
+    #[arg(long, value_name = "BOOLEAN", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    pub(crate) file_types: Option<bool>,
+}
+
+impl ReadRuleArgs {
+    /// The rule, if a flag is given.
+    pub(crate) fn rule(&self) -> Option<serde_json::Value> {
+        let rule = serde_json::json!({ "datasets": ["*.*"], "encoding": self.encoding, "fileTypes": self.file_types });
+        (self.encoding.is_some() || self.file_types.is_some()).then_some(rule)
     }
 }
 
@@ -67,9 +119,8 @@ pub(crate) struct CopyArgs {
     pub(crate) target: String,
     #[command(flatten)]
     pub(crate) reading: SourceArgs,
-    /// Keep the types that Parquet files have for zoned timestamps, UUIDs and partition columns, and Avro files for times of day.
-    #[arg(long)]
-    pub(crate) file_types: bool,
+    #[command(flatten)]
+    pub(crate) rules: ReadRuleArgs,
     /// Only the partitions for which this is true, such as "dt >= '2025-01-01'" (`skein docs window`).
     #[arg(long, value_name = "CONDITION")]
     pub(crate) partitions: Option<String>,
@@ -105,9 +156,8 @@ pub(crate) struct CompareArgs {
     pub(crate) target: String,
     #[command(flatten)]
     pub(crate) reading: SourceArgs,
-    /// Keep the types that the source's Parquet files have for zoned timestamps, UUIDs and partition columns, and Avro files for times of day.
-    #[arg(long)]
-    pub(crate) file_types: bool,
+    #[command(flatten)]
+    pub(crate) rules: ReadRuleArgs,
     /// Only the partitions for which this is true, such as "dt = '2025-01-02'" (`skein docs window`).
     #[arg(long, value_name = "CONDITION")]
     pub(crate) partitions: Option<String>,
@@ -135,6 +185,9 @@ pub(crate) struct InitArgs {
     pub(crate) target: Option<String>,
     #[command(flatten)]
     pub(crate) reading: SourceArgs,
+    /// The encoding of text files without a byte order mark, such as windows-1252; by default UTF-8.
+    #[arg(long, value_name = "NAME", conflicts_with = "policy")]
+    pub(crate) encoding: Option<String>,
     /// A REST catalog (https://…), a Hive Metastore (thrift://…) or Glue (glue://REGION); by default the SQLite file catalog.db.
     #[arg(long, value_name = "URL")]
     pub(crate) catalog: Option<String>,

@@ -36,7 +36,7 @@ pub(crate) use fleet::{
 };
 pub(crate) use lifecycle::{CutoverArgs, RetireArgs, RollbackArgs, VerifyArgs};
 pub(crate) use list::{FilterArgs, ViewCommand};
-pub(crate) use local::{AssessArgs, CompareArgs, CopyArgs, InitArgs, SourceArgs};
+pub(crate) use local::{AssessArgs, CompareArgs, CopyArgs, InitArgs, ReadRuleArgs, SourceArgs};
 pub(crate) use report::{BundleArgs, PoliciesArgs, PoliciesCommand, ReportArgs};
 pub(crate) use token::{RoleArg, TokenCommand, TokenCreate};
 

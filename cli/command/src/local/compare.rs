@@ -42,7 +42,7 @@ pub(crate) fn run(arguments: &CompareArgs, format: Format) -> Result<Exit> {
         source: &arguments.source,
         reading: &arguments.reading,
         policy: arguments.policy.as_deref(),
-        file_types: arguments.file_types,
+        rules: &arguments.rules,
         partitions: arguments.partitions.as_deref(),
     })?;
     let reading = SourceArgs { include: policy.spec.source.include.clone(), ..arguments.reading.clone() };

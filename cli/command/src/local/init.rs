@@ -52,7 +52,7 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
     let mut legacy = legacy(&source, &arguments.reading, &DatabaseScope::Readable)?;
     let (wanted, mut new_policy) = match &arguments.policy {
         Some(file) => (check_policy(file)?, None),
-        None => ask_for_policy(arguments, &source, &legacy).map(|(wanted, document)| (wanted, Some(document)))?,
+        None => ask_for_policy(arguments, &source).map(|(wanted, document)| (wanted, Some(document)))?,
     };
     // The node is for the whole warehouse, unless the first policy selects only the Iceberg tables among others. If it selects
     // nothing, `skein plan` says so.
@@ -221,13 +221,13 @@ fn check_policy(file: &Path) -> Result<DatabaseScope> {
     Ok(policy.spec.source.databases())
 }
 
-fn ask_for_policy(arguments: &InitArgs, source: &str, legacy: &Value) -> Result<(DatabaseScope, String)> {
+fn ask_for_policy(arguments: &InitArgs, source: &str) -> Result<(DatabaseScope, String)> {
     let patterns = arguments.reading.include.iter().map(ToString::to_string).reduce(|all, one| format!("{all},{one}"));
     let patterns = answer(&patterns, "--include", "Which tables first (patterns over database.table)?", Some("*.*"))?;
     let team = answer(&arguments.team, "--team", "Which team owns the policy?", Some("my-team"))?;
     let catalog = CatalogAddress::parse(arguments.catalog.as_deref().unwrap_or_default())?;
     let shares_names = catalog.is_some() && catalog == CatalogAddress::parse(source)?;
-    first_policy(&team, &patterns, legacy, shares_names)
+    first_policy(&team, &patterns, arguments.encoding.as_deref(), shares_names)
 }
 
 /// The flag's value, or the answer to a question. Without a terminal, the default.
@@ -269,11 +269,15 @@ connections:
     ))
 }
 
-fn first_policy(team: &str, patterns: &str, legacy: &Value, shares_names: bool) -> Result<(DatabaseScope, String)> {
-    let file_types = "
-    # Parquet files without a description keep their own types, such as UTC timestamps.
-    read: [{ datasets: [\"*.*\"], fileTypes: true }]";
-    let read = if legacy["kind"] == "hive-files" { file_types } else { "" };
+fn first_policy(
+    team: &str,
+    patterns: &str,
+    encoding: Option<&str>,
+    shares_names: bool,
+) -> Result<(DatabaseScope, String)> {
+    let read = encoding
+        .map(|name| format!("\n    read: [{{ datasets: [\"*.*\"], encoding: {} }}]", json!(name)))
+        .unwrap_or_default();
     let other_name = "
     # The source's tables have their names in the same catalog.
     name: '{database}_iceberg.{table}'";

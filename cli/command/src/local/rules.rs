@@ -8,7 +8,7 @@ use skein_model::expr::{Expression, ExpressionErrors, Kind};
 use skein_policy::Policy;
 
 use super::address::is_catalog;
-use crate::args::SourceArgs;
+use crate::args::{ReadRuleArgs, SourceArgs};
 use crate::input::read_policy;
 use crate::output::one_line;
 
@@ -18,7 +18,7 @@ pub(super) struct PolicyArguments<'a> {
     pub(super) source: &'a str,
     pub(super) reading: &'a SourceArgs,
     pub(super) policy: Option<&'a Path>,
-    pub(super) file_types: bool,
+    pub(super) rules: &'a ReadRuleArgs,
     pub(super) partitions: Option<&'a str>,
 }
 
@@ -73,8 +73,7 @@ fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<(Str
         }
         spec["source"]["partitions"] = window.into();
     }
-    if arguments.file_types {
-        let rule = json!({ "datasets": ["*.*"], "fileTypes": true });
+    if let Some(rule) = arguments.rules.rule() {
         match &mut spec["source"]["read"] {
             Value::Array(rules) => rules.push(rule),
             absent @ Value::Null => *absent = json!([rule]),

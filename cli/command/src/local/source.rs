@@ -36,11 +36,18 @@ pub(super) fn legacy(source: &str, arguments: &SourceArgs, wanted: &DatabaseScop
     };
     if is_iceberg(&connection) && arguments.describes_files() {
         bail!(
-            "--folder-columns, --subfolders, --header or --description is for plain files, and Iceberg tables describe themselves\nnext: leave it out"
+            "--folder-columns, --subfolders, --description or a flag for CSV is for plain files, and Iceberg tables describe themselves\nnext: leave it out"
         );
     }
     if arguments.subfolders {
         connection["subfolders"] = json!(["*.*"]);
+    }
+    // No value of an Iceberg table depends on these.
+    if let Some(zone) = arguments.writer_time_zone.as_ref().filter(|_| !is_iceberg(&connection)) {
+        connection["writerTimeZone"] = json!(zone);
+    }
+    if let Some(version) = arguments.hive_version.filter(|_| !is_iceberg(&connection)) {
+        connection["hiveVersion"] = json!(version);
     }
     Ok(with_storage(connection, arguments))
 }
@@ -74,7 +81,7 @@ pub(super) fn tell_assumption(source: &str, connection: &Value) {
     match connection["tablesAt"].as_str() {
         Some(file) if file != source => note!("note: the source's tables are those of the catalog {file}."),
         Some(folder) if !is_metadata_file(folder) && !Path::new(folder).is_file() => note!(
-            "note: without its catalog, an Iceberg table is read at the highest version in its folder. A failed commit can leave such a version, so name the catalog if there is one."
+            "note: unless its warehouse has a catalog.db, an Iceberg table is read at the highest version in its folder. A failed commit can leave such a version, so name the catalog if there is one."
         ),
         _ => {}
     }
@@ -90,9 +97,9 @@ struct NamedSource<'a> {
 
 impl NamedSource<'_> {
     fn at_address(&self, address: &CatalogAddress) -> Result<Value> {
-        if self.arguments.describes_folders() || self.arguments.header.is_some() {
+        if self.arguments.describes_folders() || self.arguments.describes_csv() {
             bail!(
-                "--layout, --folder-columns, --header or --description is for folders, and a metastore or catalog describes its tables itself\nnext: leave it out"
+                "--layout, --folder-columns, --description or a flag for CSV is for folders, and a metastore or catalog describes its tables itself\nnext: leave it out"
             );
         }
         let mut iceberg = address.iceberg_connection();
@@ -163,6 +170,9 @@ impl NamedSource<'_> {
         let mut connection = json!({ "kind": "hive-files", "warehouse": self.source, "layout": "auto" });
         if let Some(header) = arguments.header {
             connection["csvHeader"] = json!(header);
+        }
+        if !arguments.csv().is_empty() {
+            connection["csv"] = json!(arguments.csv());
         }
         if !arguments.folder_columns.is_empty() {
             connection["folderColumns"] = json!(arguments.folder_columns);

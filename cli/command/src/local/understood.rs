@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use skein_model::ids::TableName;
 use skein_model::note::{NoteKind, Notes, RuleNote, SourceNote, StringReason, TextNote, TimestampNote, WorkNote};
-use skein_model::omission::{Omission, OmissionKind, Omissions};
+use skein_model::omission::{OmissionKind, Omissions};
 use skein_model::plan::PlanSource;
 use skein_model::source::{SourceColumn, SourceFormat};
 use skein_protocol::api::Report;
@@ -67,15 +67,9 @@ pub(super) fn sentences(notes: &Notes, omissions: &Omissions) -> Vec<String> {
     let mut notes = notes.clone();
     // Without their columns, these notes are the same for all tables, and are printed once.
     let mut cures = Vec::new();
-    if notes.kinds().any(drops_zone) {
-        cures.push("UTC timestamps lose their time zone; --file-types --anew keeps it.".to_owned());
-    }
     let is_csv = notes.kinds().any(|kind| matches!(kind.unmerged(), NoteKind::Text(TextNote::Csv { .. })));
     if is_csv && notes.kinds().any(may_spell_null) {
-        cures.push(
-            "text such as NA makes columns strings; if it means null, set null_text (`skein docs csv`) and add --anew."
-                .to_owned(),
-        );
+        cures.push("text such as NA makes columns strings; if it means null, add --null-text and --anew.".to_owned());
     }
     if notes.kinds().any(may_be_typed) {
         cures.push(
@@ -83,18 +77,10 @@ pub(super) fn sentences(notes: &Notes, omissions: &Omissions) -> Vec<String> {
                 .to_owned(),
         );
     }
-    let is_time = |omission: &Omission| matches!(omission.type_name.as_deref(), Some("time-millis" | "time-micros"));
-    if omissions.entries().iter().any(is_time) {
-        cures.push("Avro's times of day became integers; --file-types --anew keeps them as times.".to_owned());
-    }
     if !output::is_verbose() {
-        notes.retain(|kind| !is_routine(kind) && !drops_zone(kind));
+        notes.retain(|kind| !is_routine(kind));
     }
     sentences_beside(&notes, omissions).into_iter().chain(cures).collect()
-}
-
-pub(super) fn drops_zone(kind: &NoteKind) -> bool {
-    matches!(kind.unmerged(), NoteKind::Timestamps(TimestampNote::ZoneDropped { .. }))
 }
 
 /// Whether a column has a word among its numbers, times or booleans. A form has `9` for each digit.

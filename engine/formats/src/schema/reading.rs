@@ -51,7 +51,7 @@ pub enum Typing {
     Hive,
     /// Parquet's footers, with Hive's types for instants, UUIDs and partition columns.
     Footers,
-    /// Parquet's footers throughout: `source.read.fileTypes`.
+    /// The files' own types throughout: `source.read.fileTypes`.
     FileTypes,
 }
 

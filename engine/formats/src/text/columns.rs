@@ -18,6 +18,7 @@ use arrow::datatypes::{
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use skein_engine_rows::types::arrow_type;
+use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
 use skein_model::shown::form;
 use skein_model::source::TextFormat;
@@ -267,10 +268,12 @@ impl TextColumn {
                 builder.append_option(field.map(|field| scalars::binary(field, format.version())));
             }
             Values::Date(builder) => {
-                builder.append_option(time(field, tally, |text| scalars::date(text, format.version()))?);
+                let day = time(field, tally, |text| scalars::date(text, format.version()))?;
+                builder.append_option(unless_made_up(day, field, format, scalars::date)?);
             }
             Values::Timestamp(builder) => {
-                builder.append_option(time(field, tally, |text| timestamp(text, format))?);
+                let micros = time(field, tally, |text| timestamp(text, format))?;
+                builder.append_option(unless_made_up(micros, field, format, scalars::timestamp)?);
             }
             Values::List(parts, child) => list(parts, child, field, level, format, tally)?,
             Values::Map(parts, children) => map(parts, children, field, level, format, tally)?,
@@ -343,12 +346,29 @@ fn time<T>(
     field: Option<&[u8]>,
     tally: &mut ColumnReading,
     read: impl Fn(&[u8]) -> Option<Read<T>>,
-) -> Result<Option<T>, Unfit> {
-    let value = scalar(field, tally, &read);
+) -> Result<Option<Read<T>>, Unfit> {
+    let value = scalar(field, tally, |text| read(text).map(|read| Read { shortened: read.shortened, value: read }));
     if let (None, Some(text)) = (&value, field) {
         expect_near(text, read)?;
     }
     Ok(value)
+}
+
+/// Refuses a day or an hour that does not exist, if the version of Hive decides its value and is not known.
+#[inline]
+fn unless_made_up<T>(
+    time: Option<Read<T>>,
+    field: Option<&[u8]>,
+    format: &TextFormat,
+    read: fn(&[u8], HiveVersion) -> Option<Read<T>>,
+) -> Result<Option<T>, Unfit> {
+    let runs_over = |text| read(text, HiveVersion::Any).is_some() && read(text, HiveVersion::V4).is_none();
+    if format.needs_version && time.as_ref().is_some_and(|time| time.shortened) && field.is_some_and(runs_over) {
+        let why = "its day or hour does not exist. Hive 2 and 3 show a later time, such as 1 March for 2023-02-29, and Hive 4 \
+                   shows null. Say which version reads the table with --hive-version (a connection's `hiveVersion`)";
+        return Err(Unfit(why.into()));
+    }
+    Ok(time.map(|time| time.value))
 }
 
 /// Looks at a text that `read` makes nothing of.

@@ -60,6 +60,14 @@ pub enum TextError {
         /// From 1.
         line: u64,
     },
+    /// A line has bytes that are no characters.
+    #[error("line {line} has bytes that are not {encoding}")]
+    Undecodable {
+        /// From 1.
+        line: u64,
+        /// The encoding that it was read in.
+        encoding: &'static str,
+    },
     /// The settings cannot be used.
     #[error("{0}")]
     Unsupported(String),
@@ -92,7 +100,7 @@ impl From<TextError> for DecodeFailure {
             TextError::LineTooLong { .. } => Self::Damaged(format!("{why}; check whether it is a text file")),
             TextError::Unsupported(_) => Self::Unsupported(why),
             TextError::Malformed { .. } => Self::Malformed(why),
-            TextError::Invalid { .. } => Self::Misfit(why),
+            TextError::Invalid { .. } | TextError::Undecodable { .. } => Self::Misfit(why),
         }
     }
 }

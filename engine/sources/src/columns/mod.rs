@@ -16,7 +16,7 @@ use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::schema::adapter::{Adapter, RowsContext, found, needs_exact_types};
 use skein_engine_formats::schema::conversion::Converter;
 use skein_engine_formats::schema::file_schema::{FileSchema, plain_name, type_in_file};
-use skein_engine_formats::schema::reading::Reading;
+use skein_engine_formats::schema::reading::{Reading, Typing};
 use skein_engine_formats::tail::Tail;
 use skein_engine_rows::types::is_same_name;
 use skein_model::note::{ColumnNote, FilesLike};
@@ -30,6 +30,7 @@ use crate::description::properties::holds;
 use crate::findings::{self, Findings};
 use uniting::StoredColumn;
 use unread::{FIELD_NAMES, UnsupportedField, survives_plan};
+pub(crate) use writers::may_need_zone;
 
 /// Types that Hive has and we do not.
 const UNSUPPORTED_TYPES: [&str; 6] =
@@ -122,6 +123,7 @@ pub(crate) struct Alike<'a> {
     pub(crate) kinds: Vec<usize>,
     /// The number of files.
     pub(crate) files: usize,
+    pub(crate) has_rows: bool,
 }
 
 impl Alike<'_> {
@@ -141,8 +143,9 @@ fn alike(tails: &[Tail]) -> Vec<Alike<'_>> {
             Some(group) => {
                 group.kinds.push(index);
                 group.files += tail.files;
+                group.has_rows |= tail.rows > 0;
             }
-            None => groups.push(Alike { tail, kinds: vec![index], files: tail.files }),
+            None => groups.push(Alike { tail, kinds: vec![index], files: tail.files, has_rows: tail.rows > 0 }),
         }
     }
     groups
@@ -364,6 +367,7 @@ pub(crate) fn stored(
                 SelfDescribing::Parquet => parquet_types::of_column(group, position, &groups, reading.typing, findings),
                 // Such a column has no values, so another file's type replaces this one.
                 SelfDescribing::Avro if field.data_type().is_null() => Ok(DataType::String),
+                SelfDescribing::Avro if reading.typing == Typing::FileTypes => parquet_types::of_avro_field(field),
                 _ => type_in_file(field.data_type()),
             };
             match data_type {

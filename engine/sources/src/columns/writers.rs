@@ -8,11 +8,13 @@ use arrow::datatypes::{DataType as ArrowType, TimeUnit};
 use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::schema::calendar::WriterZone;
 use skein_engine_formats::schema::reading::{Reading, Typing};
+use skein_engine_formats::tail::Tail;
 use skein_model::note::TimestampNote;
 use skein_model::time::zone::Zone;
 use skein_model::types::DataType;
 
-use super::Alike;
+use super::{Alike, parquet_types};
+use crate::description::properties::holds;
 use crate::findings::Findings;
 
 /// A column as files that are alike have it.
@@ -21,6 +23,8 @@ struct Column<'a> {
     name: &'a str,
     data_type: &'a ArrowType,
     int96: bool,
+    /// Whether the table has it as `timestamptz`.
+    is_instant: bool,
     group: &'a Alike<'a>,
 }
 
@@ -64,7 +68,7 @@ pub(crate) fn note(
     let all = found(groups, columns);
     let mut wall_clocks = all.clone();
     if reading.typing == Typing::FileTypes {
-        wall_clocks.retain(|column| !column.has_instants());
+        wall_clocks.retain(|column| !column.has_instants() && !column.is_instant);
     } else if reading.typing == Typing::Footers && !reading.keeps_instants && reading.writer_zone.is_none() {
         // Hive's machines have nothing to do with the files of pandas or DuckDB.
         let is_zoned =
@@ -88,6 +92,25 @@ pub(crate) fn note(
     calendars(&all, reading, findings);
 }
 
+/// Whether the connection's zone may change a value: a file does not record its own, or a timestamp is read as another type.
+pub(crate) fn may_need_zone(columns: &[(String, DataType)], tails: &[Tail]) -> bool {
+    for tail in tails {
+        if tail.calendar.zone == WriterZone::Unsaid {
+            return true;
+        }
+        for (name, data_type) in columns {
+            for position in tail.schema.positions(name) {
+                let field = &tail.schema.fields[position];
+                let has_timestamps = data_type.has_timestamps() || any_leaf(field.data_type(), &is_time);
+                if has_timestamps && parquet_types::of_field(field, Typing::FileTypes).as_ref() != Ok(data_type) {
+                    return true;
+                }
+            }
+        }
+    }
+    false
+}
+
 /// In which calendar old days are counted.
 fn calendars(all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) {
     let are = |written: bool, read: bool| {
@@ -109,13 +132,24 @@ fn calendars(all: &[Column<'_>], reading: Reading<'_>, findings: &mut Findings) 
 }
 
 fn found<'a>(groups: &'a [Alike<'a>], columns: &'a [(String, DataType)]) -> Vec<Column<'a>> {
-    groups.iter().flat_map(|group| columns.iter().filter_map(move |(name, _)| column(name, group))).collect()
+    groups
+        .iter()
+        .flat_map(|group| columns.iter().filter_map(move |(name, data_type)| column(name, data_type, group)))
+        .collect()
 }
 
-fn column<'a>(name: &'a str, group: &'a Alike<'a>) -> Option<Column<'a>> {
+fn column<'a>(name: &'a str, in_table: &DataType, group: &'a Alike<'a>) -> Option<Column<'a>> {
     let schema = group.schema();
     let position = *schema.positions(name).first()?;
-    Some(Column { name, data_type: schema.fields[position].data_type(), int96: schema.has_int96[position], group })
+    let is_instant = holds(in_table, &|part| *part == DataType::TimestampTz)
+        && !holds(in_table, &|part| *part == DataType::Timestamp);
+    Some(Column {
+        name,
+        is_instant,
+        data_type: schema.fields[position].data_type(),
+        int96: schema.has_int96[position],
+        group,
+    })
 }
 
 /// The names of those columns that are `wanted`, if there are any.
@@ -148,6 +182,12 @@ fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findi
         WriterZone::Unsaid if format == SelfDescribing::Orc => column.holds(&is_time),
         WriterZone::Unsaid | WriterZone::Kept => column.is_turned(),
     };
+    // Avro's timestamps count as INT96. All others say that they are in UTC.
+    let is_converted =
+        |column: &Column<'_>| column.int96 && !column.is_instant && column.group.has_rows && is_unsaid(column);
+    if let (None, Some(columns)) = (reading.writer_zone, named(all, is_converted)) {
+        findings.ask_for_zone(&columns);
+    }
     if let Some(columns) = named(all, is_unsaid) {
         match reading.writer_zone {
             Some(zone) => findings.note(TimestampNote::ZoneOfConnection { zone: zone.to_string(), columns }),

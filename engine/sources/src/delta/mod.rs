@@ -240,6 +240,14 @@ pub(super) fn columns_in_log(roots: &Roots, folder: &Path) -> Result<TypedColumn
     })
 }
 
+/// The newest version of the Delta table in this folder, if it has one.
+pub(super) fn newest_version(roots: &Roots, table: &Path) -> Result<Option<u64>, Problem> {
+    if !has_log(roots, table)? {
+        return Ok(None);
+    }
+    Ok(Some(DeltaLog::list(roots, table)?.segment.version))
+}
+
 fn has_log(roots: &Roots, table: &Path) -> Result<bool, Problem> {
     roots.places().has_subfolder(table, LOG_FOLDER).map_err(|error| unreadable(table, &error))
 }

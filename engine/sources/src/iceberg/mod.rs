@@ -134,7 +134,7 @@ impl IcebergSource {
         };
         let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
         let roots = self.roots_of(&metadata);
-        let table = Table::read(&roots, &metadata, &mut findings);
+        let table = Table::read_current(&roots, &metadata, &mut findings);
         let mut inspection = Inspection {
             dataset: dataset.clone(),
             connection: self.connection.clone(),
@@ -225,7 +225,7 @@ impl IcebergSource {
         })?;
         let mut findings = Findings::new(dataset);
         let roots = self.roots_of(&metadata);
-        let table = Table::read(&roots, &metadata, &mut findings);
+        let table = Table::read_current(&roots, &metadata, &mut findings);
         let window = plan.source.reading.window.as_deref();
         let files = table.as_ref().and_then(|table| {
             if findings.prevented() { None } else { DataFiles::present(table, &roots, window, &mut findings) }
@@ -260,7 +260,7 @@ impl IcebergSource {
         let metadata = self.metadata_of(&request.dataset)?;
         let mut findings = Findings::new(&request.dataset);
         let roots = self.roots_of(&metadata);
-        let table = Table::read(&roots, &metadata, &mut findings);
+        let table = Table::read_current(&roots, &metadata, &mut findings);
         let is_known = request.known_version.as_ref() == Some(&metadata);
         let files = table.as_ref().filter(|_| !is_known && !findings.prevented());
         // A lost file must fail the listing: a round would take its absence for a delete.

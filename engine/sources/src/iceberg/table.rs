@@ -25,10 +25,13 @@ use skein_model::source::{DescribedBy, Documentation, IcebergField, SourceColumn
 
 use super::{raw, text};
 use crate::columns::unread::UnsupportedField;
+use crate::delta;
 use crate::findings::Findings;
 use crate::location::{self, Roots, forbidden, unreadable};
 
 const NAME_MAPPING: &str = TableProperties::PROPERTY_DEFAULT_NAME_MAPPING;
+/// UniForm's property for the version of the Delta table that the metadata shows.
+const DELTA_VERSION: &str = "delta-version";
 
 /// A table as its metadata describes it.
 #[derive(Debug)]
@@ -125,6 +128,40 @@ impl Table {
         }
     }
 
+    /// The same for a caller that needs its current rows. The metadata may only be a view of a Delta table, which UniForm or XTable
+    /// generates some time after each commit. The Delta log then owns the folder, and a view that is behind it is refused.
+    pub(super) fn read_current(roots: &Roots, location: &str, findings: &mut Findings) -> Option<Self> {
+        let table = Self::read(roots, location, findings)?;
+        if let Err(problem) = table.check_not_behind(roots) {
+            findings.add(problem);
+        }
+        Some(table)
+    }
+
+    fn check_not_behind(&self, roots: &Roots) -> Result<(), Problem> {
+        let summary = self.metadata.current_snapshot().map(|snapshot| &snapshot.summary().additional_properties);
+        let stated = |key: &str| self.metadata.properties().get(key).or_else(|| summary?.get(key));
+        if stated(DELTA_VERSION).is_none() && stated("XTABLE_METADATA").is_none() {
+            return Ok(());
+        }
+        let converted: Option<u64> = stated(DELTA_VERSION).and_then(|version| version.parse().ok());
+        let Some(newest) = delta::newest_version(roots, &self.location)? else { return Ok(()) };
+        if converted == Some(newest) {
+            return Ok(());
+        }
+        let shown =
+            converted.map_or("does not say which it shows".to_owned(), |version| format!("shows version {version}"));
+        Err(Problem::new(
+            Code::SourceUnreadable,
+            "The Iceberg metadata is an outdated view of a Delta table",
+            format!("the Delta log is at version {newest}, and the Iceberg metadata {shown}"),
+            format!(
+                "Bring it up to date (for UniForm: MSCK REPAIR TABLE … SYNC METADATA), or migrate the folder {}, which Skein reads from its Delta log",
+                self.location.display()
+            ),
+        ))
+    }
+
     fn of(
         roots: &Roots,
         metadata: TableMetadata,
@@ -154,7 +191,7 @@ impl Table {
             properties: metadata
                 .properties()
                 .iter()
-                .filter(|(name, _)| !["owner", "comment"].contains(&name.as_str()))
+                .filter(|(name, _)| !["owner", "comment", DELTA_VERSION, "delta-timestamp"].contains(&name.as_str()))
                 .map(|(name, value)| (name.clone(), value.clone()))
                 .collect(),
             owner: metadata.properties().get("owner").filter(|owner| !owner.is_empty()).cloned(),

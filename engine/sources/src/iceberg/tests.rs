@@ -487,3 +487,21 @@ fn a_table_is_listed_once_and_a_missing_one_is_not_found() {
     }
     assert_eq!(site.source.list_files(&plan).unwrap_err().code(), Code::SourceChanged);
 }
+
+#[test]
+fn a_view_of_a_delta_table_is_refused_while_the_log_is_newer() {
+    let site = Site::new();
+    simple(&site);
+    site.edit(|metadata| metadata["properties"]["delta-version"] = json!("0"));
+    let log = site.folder_of_table().join("_delta_log");
+    std::fs::create_dir(&log).unwrap();
+    let commit = |version: u64| std::fs::write(log.join(format!("{version:020}.json")), "{}").unwrap();
+    commit(0);
+    let plan = site.plan();
+    assert!(!plan.target.properties.contains_key("delta-version"));
+    commit(1);
+    site.refused(Code::SourceUnreadable, "the Delta log is at version 1");
+    assert_eq!(site.source.list_files(&plan).unwrap_err().code(), Code::SourceUnreadable);
+    let request = ListRequest::all("lake".into(), name(), ReadOptions::default());
+    assert_eq!(site.source.list_partitions(&request).unwrap_err().code(), Code::SourceUnreadable);
+}

@@ -84,6 +84,7 @@ impl Inspector<'_> {
         let typing = match format {
             SelfDescribing::Parquet if self.reading.file_types => Typing::FileTypes,
             SelfDescribing::Parquet => Typing::Footers,
+            SelfDescribing::Avro if self.reading.file_types && self.reading.is_strict => Typing::FileTypes,
             SelfDescribing::Orc | SelfDescribing::Avro => Typing::Hive,
         };
         let reading = Reading {
@@ -127,7 +128,7 @@ impl Inspector<'_> {
         } else if let Some(known) = self.reading.known.as_deref() {
             columns = known_columns::complete(columns, known, &unread, findings);
         }
-        let writer_time_zone = self.writer_zone(&columns);
+        let writer_time_zone = if self.ignores_zone(&columns, &tails) { None } else { self.writer_zone(&columns) };
         let keeps_instants = self.keeps_instants(&columns, &tails);
         seen.format = Some(match format {
             SelfDescribing::Parquet => SourceFormat::Parquet(ParquetFormat {

@@ -149,7 +149,7 @@ impl Inspector<'_> {
         };
         let keys = described_partitions::ordered_keys(table, &located, self.roots.places());
         let partition_columns = columns::typed(&keys, TypeSet::Hive, dropped, findings);
-        if findings.prevented() || !self.has_folder(table, &located, findings) {
+        if findings.prevented() || !has_folder(table, &located, self.reading.is_strict, findings) {
             return;
         }
         if file_columns.is_empty() && table.plain.is_none() {
@@ -317,7 +317,12 @@ impl Inspector<'_> {
             && tails.known.iter().any(|tail| !tail.schema.is_nameless() && tail.schema.is_ordered_otherwise(&columns));
         let ordered = otherwise && table_reading::orders_orc(&table.properties, version);
         let mut planned = match format {
-            SelfDescribing::Orc => SourceFormat::Orc(table_reading::of_orc(table, version, ordered, zone)),
+            SelfDescribing::Orc => {
+                let mut format = table_reading::of_orc(table, version, ordered, zone);
+                // Hive shows nulls for a column that the files spell in another case, which would lose its values.
+                format.case_sensitive &= !self.reading.is_strict;
+                SourceFormat::Orc(format)
+            }
             _ => {
                 // The description has the partition's own columns if there are any, and `columns` are the table's.
                 let types = if self.is_hives(table) { TypeSet::Hive } else { TypeSet::Files };
@@ -358,6 +363,13 @@ impl Inspector<'_> {
         let reading = Reading { is_exact, ..reading };
         let unreadable = columns::check(format, &columns, keys, &tails.known, &tails.paths(), reading, findings);
         planned.set_exact_types(is_exact);
+        if self.ignores_zone(&columns, &tails) {
+            match &mut planned {
+                SourceFormat::Orc(format) => format.writer_time_zone = None,
+                SourceFormat::Parquet(format) if format.partition_types.is_empty() => format.writer_time_zone = None,
+                _ => {}
+            }
+        }
         seen.files = listing.files.planned();
         seen.absent_columns = tails.absent(names.iter().copied());
         // Without a problem, each file has its tail.
@@ -387,6 +399,7 @@ impl Inspector<'_> {
             columns.into_iter().map(|(name, data_type)| (name, avro_table::shown(&data_type))).collect();
         let mut format = table_reading::of_avro(table, self.source.hive_version(), self.writer_zone(&columns));
         format.keeps_instants = self.keeps_instants(&columns, &tails);
+        format.case_sensitive &= !self.reading.is_strict;
         let has_own_types = columns.iter().any(|(_, data_type)| data_type.has_time_or_uuid());
         if own.is_none()
             && !self.is_hives(table)
@@ -446,6 +459,12 @@ impl Inspector<'_> {
         matters.then(|| self.source.writer_zone(self.dataset)).flatten().cloned()
     }
 
+    /// Whether the format leaves out the connection's zone, because no value depends on it. Naming the zone for one table then does
+    /// not change the reading of the published others.
+    fn ignores_zone(&self, columns: &[(String, DataType)], tails: &Tails) -> bool {
+        self.reading.is_strict && !columns::may_need_zone(columns, &tails.known)
+    }
+
     /// Only where the wall clock would be another value, so that all other plans keep their form.
     fn keeps_instants(&self, columns: &[(String, DataType)], tails: &Tails) -> bool {
         let is_zoned = self.source.writer_zone(self.dataset).is_some_and(|zone| !zone.is_utc());
@@ -453,26 +472,31 @@ impl Inspector<'_> {
             && columns.iter().any(|(_, data_type)| data_type.has_timestamps())
             && (is_zoned || tails.known.iter().any(|tail| !matches!(tail.calendar.clock(None), Ok(None))))
     }
+}
 
-    /// Whether to go on without a folder: Hive shows an empty table then, unless partitions say that data is missing.
-    fn has_folder(&self, table: &TableDescription, located: &Located, findings: &mut Findings) -> bool {
-        // Where partitions have places of their own, those decide.
-        if located.exists || table.placed.is_some() || projection::is_enabled(table) {
+/// Whether the table can be read although its folder may be missing. An object store has no folder for an empty table, but a
+/// mistyped location looks the same, so the description must say that there are no rows.
+fn has_folder(table: &TableDescription, located: &Located, is_strict: bool, findings: &mut Findings) -> bool {
+    // Where partitions have places of their own, those decide.
+    let has_template = projection::is_enabled(table) && table.properties.contains_key("storage.location.template");
+    if located.exists || table.placed.is_some() || has_template {
+        return true;
+    }
+    let location = located.path.display().to_string();
+    let why = match &table.partitions {
+        Some(partitions) if !partitions.is_empty() => {
+            format!("the description has {} partitions of the table", partitions.len())
+        }
+        _ if is_strict && !table.is_declared_empty() => "nothing says that the table is empty".to_owned(),
+        _ => {
+            findings.note(ListingNote::MissingFolder { location });
             return true;
         }
-        let partitions = table.partitions.as_ref().map_or(0, Vec::len);
-        if partitions > 0 {
-            findings.problem(
-                Code::SourceUnreadable,
-                format!("{} does not exist", located.path.display()),
-                format!("the description has {partitions} partitions of the table"),
-                "Check the location, and whether its disk is mounted",
-            );
-            return false;
-        }
-        findings.note(ListingNote::MissingFolder { location: located.path.display().to_string() });
-        true
-    }
+    };
+    let next = "Check the location, and whether its disk is mounted. If the table has no rows, create the folder with a file \
+                named _KEEP in it, or leave the table out";
+    findings.problem(Code::SourceUnreadable, format!("{location} does not exist"), why, next);
+    false
 }
 
 /// Tells of dates that may be only in the names of the files.

@@ -120,13 +120,16 @@ impl Inspector<'_> {
                     format!(
                         "Hive 2 shows binary timestamps in {zone}, later versions as they are stored, and the connection names no version"
                     ),
-                    "Set hiveVersion of the connection and plan again",
+                    "Name the version with --hive-version (a connection's `hiveVersion`)",
 ).with_kind(ProblemKind::UnreadableForSpark));
             }
             (Some(names), _, Some(zone)) => {
                 findings.note(TimestampNote::BinaryZoneOfConnection { zone: zone.to_string(), columns: names })
             }
-            (Some(names), _, None) => findings.first_note(TimestampNote::BinaryZoneAssumed { columns: names }),
+            (Some(names), _, None) => {
+                findings.ask_for_zone(&names);
+                findings.first_note(TimestampNote::BinaryZoneAssumed { columns: names });
+            }
         }
         if version.is_any() {
             findings.note(TimestampNote::BinaryCalendarAssumed);

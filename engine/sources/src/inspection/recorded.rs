@@ -21,10 +21,14 @@ impl Inspector<'_> {
         let source = self.source;
         let of_connection = (source.hive_version(), source.writer_zone(self.dataset), source.csv_header());
         let of_table = (described.and_then(|table| table.plain.as_ref()), &self.reading.encoding);
+        let mut settings = hash(&(of_connection, of_table));
+        if let Some(csv) = source.csv() {
+            settings = hash(&(settings, csv));
+        }
         RecordedReading {
             table: original_name(self.dataset),
             definition: source.definition(self.dataset, described, &self.roots, false),
-            settings: hash(&(of_connection, of_table)),
+            settings,
             formats: formats(seen, notes),
             notations,
         }

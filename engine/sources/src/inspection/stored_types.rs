@@ -264,7 +264,7 @@ pub(super) fn keep_avro_times(stored: &mut [StoredColumn], tails: &Tails, publis
         };
         for stored in &mut column.types {
             // Files that store the same integers may differ in whether they mark them as times.
-            let first = with_times(&stored.kinds[0]);
+            let first = with_times(&stored.kinds[0]).filter(DataType::has_time_or_uuid);
             if let Some(data_type) = first.clone().filter(|_| stored.kinds.iter().all(|kind| with_times(kind) == first))
             {
                 stored.data_type = data_type;

@@ -7,8 +7,10 @@ use skein_model::ids::TableName;
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::lifecycle::PartitionScope;
 use skein_model::note::{ListingNote, NoteKind};
+use skein_model::omission::{OmissionKind, Omissions};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{InspectionPurpose, ReadOptions, SourceFormat};
+use skein_model::types::is_same_name;
 
 use super::Inspector;
 use crate::description::metastore::AskedPartitions;
@@ -16,6 +18,7 @@ use crate::description::{self, Description};
 use crate::findings::{self, Findings};
 use crate::hive::HiveSource;
 use crate::listing::Coverage;
+use crate::seen::Seen;
 
 impl HiveSource {
     /// Looks at one table. What prevents a migration is among the inspection's problems; `target` is passed on.
@@ -41,7 +44,7 @@ impl HiveSource {
             table.properties.insert("serialization.encoding".to_owned(), encoding.clone());
             description = Some(Arc::new(Description { tables: [(dataset.clone(), table)].into() }));
         }
-        let mut findings = Findings::new(dataset).with_telling(self.progress.clone());
+        let mut findings = Findings::new(dataset).with_telling(self.progress.clone()).for_reading(reading);
         let look = Inspector {
             source: self,
             dataset,
@@ -51,7 +54,7 @@ impl HiveSource {
             coverage: Coverage { scope, window, ..Coverage::ALL },
             reading,
         };
-        let seen = look.at_table(&mut findings);
+        let mut seen = look.at_table(&mut findings);
         let described = look.description.and_then(|description| description.tables.get(dataset));
         if let Err(problem) = self.require_roots(dataset, described, &look.roots) {
             findings.add(problem);
@@ -65,6 +68,9 @@ impl HiveSource {
             Err(problem) => findings.add(problem),
         }
         let omissions = findings.omissions().clone();
+        if reading.is_strict {
+            comment_units(&omissions, &mut seen);
+        }
         let notations = findings.notations().clone();
         let (mut problems, notes) = findings.finish();
         let readings = vec![look.recorded(described, &seen, &notes, notations)];
@@ -114,6 +120,24 @@ impl HiveSource {
             inspection.readings.clear();
         }
         Ok(inspection)
+    }
+}
+
+/// Iceberg lacks some types, such as durations. Their stored values mean nothing without a unit, so the column's comment keeps it.
+fn comment_units(omissions: &Omissions, seen: &mut Seen) {
+    for omission in omissions.entries().iter().filter(|omission| omission.kind == OmissionKind::LogicalType) {
+        let (Some(path), Some(name), Some(unit)) = (&omission.column, &omission.type_name, &omission.detail) else {
+            continue;
+        };
+        // The detail of a UUID that the policy reads as binary is advice, and no unit.
+        let Some(column) = seen.columns.iter().find(|column| name != "UUID" && findings::is_within(path, &column.name))
+        else {
+            continue;
+        };
+        let field = if is_same_name(path, &column.name) { String::new() } else { format!("{path}: ") };
+        let comment = seen.documentation.columns.entry(column.name.clone()).or_default();
+        let separator = if comment.is_empty() { "" } else { "; " };
+        *comment = format!("{comment}{separator}{field}{name}, {unit}");
     }
 }
 

@@ -170,6 +170,7 @@ impl Inspector<'_> {
                     hive_version,
                     timestamps: timestamps()?,
                     unions: table.has_unions(),
+                    needs_version: self.reading.is_strict && hive_version == Some(HiveVersion::Any),
                     ..format
                 })
             }
@@ -314,7 +315,7 @@ pub(super) fn report_unclear(columns: &Columns, version: HiveVersion, findings: 
                 Code::TypeUnsupported,
                 format!("Column {name:?} holds {unclear} in JSON"),
                 "Hive's versions do not agree on how it is written there",
-                "Set hiveVersion of the connection to 3.1 or 4.0 for binary values, describe it as a string, or copy the table to Parquet in Hive first",
+                "Set --hive-version (a connection's `hiveVersion`) to 3.1 or 4.0 for binary values, describe it as a string, or copy the table to Parquet in Hive first",
             );
         }
     }

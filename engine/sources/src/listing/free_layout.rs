@@ -7,13 +7,12 @@ use std::path::Path;
 
 use skein_engine_formats::schema::partitions::{self, KeyValue};
 use skein_engine_storage::fingerprint::Identity;
-use skein_model::lifecycle::{Partition, PartitionScope};
+use skein_model::lifecycle::Partition;
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::SourceFiles;
 
 use super::{MAX_PARTITION_COLUMNS, Partitions, Walk, path_below};
-use crate::findings::Findings;
 use crate::location::names::{is_document, is_firehose_failures, is_value};
 use crate::location::side_files::SideFile;
 use crate::location::tree::{FOLDER_MARK, Kind};
@@ -93,18 +92,13 @@ impl Walk<'_> {
         self.omit_unread(&path_below(relative, name), side_file.detail());
         self.findings.note(ListingNote::ReadAsExport);
         match side_file {
-            SideFile::RedshiftManifest(addresses) if self.compares_manifests() => {
+            SideFile::RedshiftManifest(addresses) => {
                 self.unloads.manifests.push((path_below(relative, ""), addresses));
             }
             SideFile::RdsReport(_) => self.refuse_databases(folder)?,
-            SideFile::RedshiftManifest(_) | SideFile::AthenaManifest | SideFile::AthenaMetadata => {}
+            SideFile::AthenaManifest | SideFile::AthenaMetadata => {}
         }
         Ok(true)
-    }
-
-    /// Only a walk over all partitions can find that a file is missing, and a poll shows no notes.
-    pub(super) fn compares_manifests(&self) -> bool {
-        self.subfolders.may_be_export && self.signs.is_none() && *self.scope == PartitionScope::All
     }
 
     /// Refuses to merge the databases of the RDS export in `folder` into one table.
@@ -216,15 +210,23 @@ pub(super) struct UnloadManifests {
     pub(super) unread_folders: BTreeSet<String>,
 }
 
+/// How a table's files differ from its manifests.
+pub(super) struct ManifestDifferences {
+    /// The paths of the files that no manifest lists.
+    pub(super) unlisted: BTreeSet<String>,
+    /// The listed addresses that no file has.
+    pub(super) missing: Vec<String>,
+}
+
 impl UnloadManifests {
     fn is_unread(&self, path: &str) -> bool {
         path.match_indices('/').any(|(slash, _)| self.unread_folders.contains(&path[..slash]))
     }
 
-    /// Notes where the sorted `files` differ from the manifests.
-    pub(super) fn compare(&self, files: &SourceFiles, findings: &mut Findings) {
+    /// Compares the sorted `files` with the manifests, if there are any.
+    pub(super) fn compare(&self, files: &SourceFiles) -> Option<ManifestDifferences> {
         if self.manifests.is_empty() {
-            return;
+            return None;
         }
         let mut listed = BTreeSet::new();
         let mut missing = Vec::new();
@@ -238,22 +240,13 @@ impl UnloadManifests {
                 }
                 match paths.find(|path| files.position_of(path).is_some() || self.empty_files.contains(path)) {
                     Some(path) => _ = listed.insert(path),
-                    None => missing.push(address.as_str()),
+                    None => missing.push(address.clone()),
                 }
             }
         }
         let folders: BTreeSet<&Path> = self.manifests.iter().map(|(folder, _)| Path::new(folder)).collect();
         let has_manifest = |path: &str| Path::new(path).ancestors().any(|folder| folders.contains(folder));
-        let mut unlisted = files.iter().filter(|file| !listed.contains(&file.path) && has_manifest(&file.path));
-        if let Some(first) = unlisted.next() {
-            findings
-                .first_note(ListingNote::NotInUnloadManifest { files: 1 + unlisted.count(), first_file: first.path });
-        }
-        if let Some(first) = missing.first() {
-            findings.first_note(ListingNote::MissingUnloadedFiles {
-                files: missing.len(),
-                first_file: (*first).to_owned(),
-            });
-        }
+        let unlisted = files.iter().map(|file| file.path).filter(|path| !listed.contains(path) && has_manifest(path));
+        Some(ManifestDifferences { unlisted: unlisted.collect(), missing })
     }
 }

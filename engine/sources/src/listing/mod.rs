@@ -11,6 +11,7 @@ mod databricks;
 pub(crate) mod described_partitions;
 mod found;
 mod free_layout;
+mod leftovers;
 mod lists;
 mod marks;
 mod placed;
@@ -45,6 +46,7 @@ use super::window::WindowFilter;
 use coverage::ahead::{list_in_scope, will_open};
 pub(crate) use found::{Found, FoundFiles};
 use free_layout::UnloadManifests;
+use leftovers::Leftovers;
 use lists::Lists;
 pub(super) use lists::manifest_text;
 pub(super) use streaming::SINK_LOG;
@@ -144,6 +146,7 @@ pub(crate) struct Listing {
     /// The same, if signs were searched for.
     pub(super) emptied: BTreeSet<Partition>,
     pub(super) writers: Vec<Writer>,
+    pub(super) leftovers: Leftovers,
     /// The relative folder of each partition, if all subfolders are read.
     pub(super) folders: BTreeMap<Partition, String>,
 }
@@ -213,10 +216,6 @@ pub(super) fn list(
         walk.file(table.path.clone(), table.path.display().to_string(), identity, &[]);
     } else if table.exists {
         walk.folder(&table.path, "", &mut Vec::new());
-    }
-    let log = table.path.join(SINK_LOG);
-    if walk.tree.is_folder(&log) && !walk.is_refused {
-        walk.note_sink(&log);
     }
     walk.finish()
 }
@@ -471,7 +470,7 @@ impl Walk<'_> {
             if let Some(signs) = &mut self.signs {
                 signs.finished.insert(values.to_vec());
             }
-            if self.compares_manifests() {
+            if self.subfolders.may_be_export {
                 self.unloads.empty_files.insert(relative.clone());
             }
             return self.empty_file(relative);
@@ -515,7 +514,9 @@ impl Walk<'_> {
         if self.is_refused {
             return Listing { keys: self.listing.keys, ..Listing::default() };
         }
-        if let Some(signs) = self.signs.take() {
+        let signs = self.signs.take();
+        let notes_missing = signs.is_none() && *self.scope == PartitionScope::All;
+        if let Some(signs) = signs {
             signs.tell(&mut self.listing);
         }
         let depth = self.listing.keys.len();
@@ -528,9 +529,7 @@ impl Walk<'_> {
         if let Some(note) = self.lists.note() {
             self.findings.note(note);
         }
-        drop(self.tree);
-        self.listing.files.list.sort_by_path();
-        self.unloads.compare(&self.listing.files.list, self.findings);
+        self.omit_leftovers(notes_missing);
         if let Some(first) = &self.met_subfolder {
             self.findings.note(ListingNote::SubfoldersRead { first_folder: first.clone() });
         }

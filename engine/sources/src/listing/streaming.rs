@@ -1,38 +1,28 @@
-//! Folders that a file sink of Spark's structured streaming writes. Spark shows only the files that `_spark_metadata` lists; Hive
-//! shows all, and so does the new table.
+//! Reads `_spark_metadata`, in which a file sink of Spark's structured streaming lists the files that it has committed.
 
 use std::collections::HashSet;
 use std::io;
 use std::path::Path;
 
+use skein_engine_formats::schema::partitions::decode;
 use skein_engine_storage::places::object;
-use skein_model::note::ListingNote;
+use skein_model::problem::Problem;
 
 use super::Walk;
+use crate::location::unreadable;
 
 pub(crate) const SINK_LOG: &str = "_spark_metadata";
 
 impl Walk<'_> {
-    /// Says whether Spark and Hive show the same rows.
-    pub(super) fn note_sink(&mut self, log: &Path) {
-        // A poll shows no notes, and the log grows with the table.
-        if self.signs.is_some() {
-            return;
+    /// The names of the committed files, if the table is such a sink.
+    pub(super) fn sink_log(&mut self) -> Option<HashSet<String>> {
+        let log = self.root.join(SINK_LOG);
+        if !self.tree.is_folder(&log) {
+            return None;
         }
-        let listed = match self.tree.open(self.roots.places(), log).and_then(|()| self.listed(log)) {
-            Ok(listed) => listed,
-            Err(error) => {
-                return self.findings.first_note(ListingNote::SinkLogUnreadable { error: error.to_string() });
-            }
-        };
-        let is_listed = |relative: &str| relative.rsplit('/').next().is_some_and(|name| listed.contains(name));
-        let mut others = self.listing.files.list.iter().map(|file| file.path).filter(|relative| !is_listed(relative));
-        match others.next() {
-            None => self.findings.note(ListingNote::SinkLogComplete),
-            Some(first) => {
-                self.findings.first_note(ListingNote::NotInSinkLog { files: 1 + others.count(), first_file: first })
-            }
-        }
+        let listed = self.tree.open(self.roots.places(), &log).and_then(|()| self.listed(&log));
+        let next = "It says which data files are committed. Restore it, or move it away to copy every file".to_owned();
+        listed.map_err(|error| self.findings.add(Problem { next, ..unreadable(&log, &error) })).ok()
     }
 
     /// The names of the files in the log. A compacted batch has those of all earlier ones.
@@ -56,11 +46,18 @@ impl Walk<'_> {
             for line in places.read_stated(&path)?.split(|byte| *byte == b'\n').skip(1).filter(|line| !line.is_empty())
             {
                 let entry: serde_json::Value = serde_json::from_slice(line)?;
-                listed.extend(entry["path"].as_str().and_then(|path| path.rsplit('/').next()).map(str::to_owned));
+                let Some(name) = entry["path"].as_str().and_then(|path| path.rsplit('/').next()) else { continue };
+                // The path is a URI.
+                listed.insert(decode(name).unwrap_or_else(|_| name.to_owned()));
             }
         }
         Ok(listed)
     }
+}
+
+/// Whether the file at `path` is among the `listed` ones. Its name is unique, and the table may have been moved.
+pub(super) fn is_in_log(listed: &HashSet<String>, path: &str) -> bool {
+    path.rsplit('/').next().is_some_and(|name| listed.contains(name))
 }
 
 /// The log has batches such as `0` and `9.compact`, and hidden checksum and temporary files.

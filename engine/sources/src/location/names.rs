@@ -20,10 +20,15 @@ fn without_ending<'a>(name: &'a str, endings: &[&str]) -> Option<&'a str> {
     endings.iter().any(|known| known.eq_ignore_ascii_case(ending)).then_some(stem)
 }
 
+/// A file's name or path without the ending of its compression, if it has one.
+pub(crate) fn without_compression(name: &str) -> &str {
+    without_ending(name, &COMPRESSIONS).unwrap_or(name)
+}
+
 /// A data file's name without the endings of its format and compression. None if it has no format's ending.
 pub(crate) fn data_stem(name: &str) -> Option<&str> {
-    let stem = without_ending(without_ending(name, &COMPRESSIONS).unwrap_or(name), &FORMATS)?;
-    Some(without_ending(stem, &COMPRESSIONS).unwrap_or(stem))
+    let stem = without_ending(without_compression(name), &FORMATS)?;
+    Some(without_compression(stem))
 }
 
 /// Whether a file is documentation or code.

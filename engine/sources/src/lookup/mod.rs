@@ -140,14 +140,13 @@ impl IcebergSearch<'_> {
     /// Tables can be up to `levels` below `folder`.
     fn finds_other_data(&mut self, folder: &Path, levels: usize, is_wanted: bool) -> io::Result<bool> {
         let entries = self.places.entries(folder)?;
-        let has = |name: &str| entries.iter().any(|entry| entry.folder && entry.name == name);
-        // Iceberg metadata beside these logs is derived from them, and can be behind.
-        if has("_delta_log") || has(".hoodie") {
-            return Ok(is_wanted);
-        }
-        if has("metadata") && has_metadata(self.places, folder)? {
-            self.has_tables |= is_wanted;
-            return Ok(false);
+        match ManagedFormat::of_table_folder(self.places, folder, &entries)? {
+            Some(ManagedFormat::Iceberg) => {
+                self.has_tables |= is_wanted;
+                return Ok(false);
+            }
+            Some(_) => return Ok(is_wanted),
+            None => {}
         }
         for entry in &entries {
             let name = name_of(&entry.path);

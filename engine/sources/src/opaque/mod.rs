@@ -207,7 +207,7 @@ impl<'a> OpaqueTable<'a> {
             }));
         }
         if !self.located.exists && self.table.placed.is_none() {
-            findings.note(ListingNote::MissingFolderForSpark { location: inspection.location.clone() });
+            findings.note(ListingNote::MissingFolder { location: inspection.location.clone() });
         }
         Ok(())
     }

@@ -245,19 +245,6 @@ fn projected_partitions_are_read_although_none_is_registered() {
 }
 
 #[test]
-fn files_that_a_streaming_sink_does_not_list_are_read_and_named_first() {
-    let warehouse = table(TEXT, "id int", json!({}));
-    for (file, text) in [("a", "1"), ("b", "2"), ("_spark_metadata/9.compact", "v1\n{\"path\":\"file:/x/t/b\"}")] {
-        warehouse.text(&format!("t/{file}"), text);
-    }
-    assert_eq!(read(&warehouse).0, ["1", "2"]);
-    assert!(
-        plan(&warehouse).unwrap().notes.sentences()[0]
-            .starts_with("1 data files are not listed in _spark_metadata (\"a\")")
-    );
-}
-
-#[test]
 fn a_table_of_sparks_own_csv_reader_has_the_schema_and_options_in_its_properties() {
     let schema =
         json!({ "type": "struct", "fields": [{ "name": "Id", "type": "long" }, { "name": "d", "type": "string" }] });

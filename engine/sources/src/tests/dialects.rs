@@ -280,7 +280,7 @@ fn only_a_file_of_the_same_spark_write_settles_that_backslashes_are_escapes() {
         let found = warehouse.inspect("t");
         match expected {
             Some(value) => assert_eq!(rows(&found), [format!("1|{value}"), "2|\"".to_owned()]),
-            None => assert!(found.problems[0].next.contains("\"escape\""), "{:?}", found.problems),
+            None => assert!(found.problems[0].next.contains("--escape"), "{:?}", found.problems),
         }
     }
 }

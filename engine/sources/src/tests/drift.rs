@@ -116,7 +116,8 @@ fn a_published_type_stays_if_it_holds_the_new_values() {
         let warehouse = Warehouse::new(None);
         write(&warehouse, "t/a", vec![("n", array(published, None))]);
         let first = warehouse.inspect("t").as_source().unwrap();
-        let known = KnownColumns::published(&first, &ReadOptions::default(), InspectionPurpose::Round).map(Box::new);
+        let known =
+            KnownColumns::published(&first, &[], &ReadOptions::default(), InspectionPurpose::Round).map(Box::new);
         write(&warehouse, "t/a", vec![("n", array(stored, value))]);
         let found = warehouse.inspect_with("t", &ReadOptions { known, ..ReadOptions::default() });
         assert_eq!(columns(&found), [format!("n {expected}")]);

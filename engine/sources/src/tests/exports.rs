@@ -75,7 +75,8 @@ fn a_manifest_is_compared_with_the_folder() {
     assert!(!tells(&whole, "Redshift's manifest"));
     let changed = table(&[("manifest", &listed), ("d=1/a", ROWS), ("d=1/b", ""), ("d=3/a", ROWS)]);
     assert_eq!(codes(&changed), [Code::SourceUnreadable]);
-    assert!(tells(&changed, r#"lacks ("s3://bucket/unload/d=2/a")"#) && tells(&changed, r#"1 data file ("d=3/a")"#));
+    assert!(tells(&changed, r#"lacks ("s3://bucket/unload/d=2/a")"#));
+    assert!(tells(&changed, r#"(Redshift's manifest does not list them): "d=3/a""#));
 }
 
 #[test]
@@ -99,15 +100,10 @@ fn folder_markers_change_no_layout() {
 #[test]
 fn other_parts_show_that_a_first_row_is_a_header() {
     let parts = |one, other| table(&[("0000_part_00", one), ("0001_part_00", other)]);
-    for (one, other, is_assumed) in [
-        ("id|note\n", ROWS, false),
-        (ROWS, "id|note\nx|y\n", false),
-        ("id\n", "id\n1\n", false),
-        ("id|note\n", "id|note\nx|y\n", true),
-    ] {
-        let found = parts(one, other);
-        assert_eq!(read(&found).len(), 2);
-        assert_eq!(tells(&found, "CANNOT TELL"), is_assumed, "{one:?} {other:?}");
+    for (one, other) in
+        [("id|note\n", ROWS), (ROWS, "id|note\nx|y\n"), ("id\n", "id\n1\n"), ("id|note\n", "id|note\nx|y\n")]
+    {
+        assert_eq!(read(&parts(one, other)).len(), 2);
     }
     for (one, other) in
         [("x|y\n", ROWS), ("v|w\n", "x|y\n"), ("a|b\nv|w\n", "a|b\nx|y\n"), ("open\nshut\n", "open\nshut\n")]

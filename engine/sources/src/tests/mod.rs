@@ -10,6 +10,7 @@ mod legacy;
 mod metastore;
 mod omissions;
 mod skipped;
+mod strict;
 mod undescribed;
 
 use std::fs::{self, File};

@@ -45,7 +45,7 @@ fn a_data_file_in_the_log_of_a_streaming_sink_is_listed() {
     let warehouse = Warehouse::new(None);
     warehouse.parquet("t/a", 1);
     for name in ["0", "9.compact", ".0.crc", ".10.6f1c2a3b.tmp"] {
-        warehouse.text(&format!("t/_spark_metadata/{name}"), "v1");
+        warehouse.text(&format!("t/_spark_metadata/{name}"), "v1\n{\"path\":\"file:/x/t/a\"}");
     }
     assert!(warehouse.inspect("t").omissions.is_empty());
     warehouse.parquet("t/_spark_metadata/x.parquet", 1);

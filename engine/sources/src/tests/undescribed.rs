@@ -41,35 +41,13 @@ fn values_that_differ_from_their_partition_folder_are_counted() {
 
 #[test]
 fn a_doubtful_first_row_is_named_with_the_way_on() {
-    for (text, words) in [
-        ("Anna,Berlin\nBo,Paris\n", "names: Anna, Berlin. If it is data, add --header false"),
-        ("Anna,Berlin\n", "CANNOT TELL"),
-        ("Anna,Berlin,\nBo,Paris,3\n", "CANNOT TELL"),
-        ("Anna,\nBo,3\n", "--header false"),
-        ("country,2022\nDE,1.5\n", "--header true"),
-    ] {
+    for (text, words) in [("Anna,\nBo,3\n", "--header false"), ("country,2022\nDE,1.5\n", "--header true")] {
         assert!(said_of(&[("a.csv", text)]).contains(words), "{text}");
     }
     for part in ["Bo,2\n", "Bo,x\n"] {
         assert!(said_of(&[("f0.csv", "n,c\nAnna,1\n"), ("f1.csv", part)]).contains("join the parts"));
     }
     assert!(!said_of(&[("a.csv", "n,c\nAnna,1\n")]).contains("--header"));
-}
-
-#[test]
-fn first_rows_that_may_be_data_are_counted_as_omissions() {
-    let warehouse = Warehouse::new(Some(r#""confirmed": { "csv": { "header": true } }"#));
-    warehouse.text("confirmed/a.csv", "name,city\nBo,Paris\n");
-    assert_eq!(warehouse.inspect("confirmed").omissions.entries(), []);
-
-    let warehouse = Warehouse::new(None);
-    warehouse.text("evident/a.csv", "name,age\nBo,3\n");
-    warehouse.text("doubtful/a.csv", "Anna,Berlin\nBo,Paris\n");
-    warehouse.text("doubtful/b.csv", "Anna,Berlin\n");
-    assert_eq!(warehouse.inspect("evident").omissions.entries(), []);
-    let omissions = warehouse.inspect("doubtful").omissions;
-    let counts: Vec<_> = omissions.entries().iter().map(|omission| (omission.kind, omission.count)).collect();
-    assert_eq!(counts, [(OmissionKind::SkippedText, 2)]);
 }
 
 #[test]
@@ -91,6 +69,7 @@ fn inspect_knowing(warehouse: &Warehouse, columns: &[SourceColumn], purpose: Ins
     let known = Some(Box::new(KnownColumns {
         has_escapes: false,
         has_bare_quotes: false,
+        detected_encoding: None,
         columns: columns.to_vec(),
         unread: Vec::new(),
         purpose,

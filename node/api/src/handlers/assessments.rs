@@ -238,7 +238,7 @@ impl Job {
             migration: None,
             has_old_rules: false,
             times: match table.times {
-                // Its own wave's policy, which may not be the first, reads these as timestamptz.
+                // A new table keeps these as timestamptz.
                 Some(times) if times.needs_file_types() => Some(StoredTimes::Absent),
                 times => times,
             },

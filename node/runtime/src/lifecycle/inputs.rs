@@ -47,7 +47,7 @@ pub(crate) enum Known<'a> {
     /// Nothing, except that only Spark reads these tables.
     Opaque(&'a [PlanSource]),
     /// The tables as they were published.
-    Published(&'a [PlanSource], InspectionPurpose),
+    Published(&'a Plan, InspectionPurpose),
     /// The columns of the table that they are compared with.
     Compared(&'a KnownColumns),
 }
@@ -55,7 +55,8 @@ pub(crate) enum Known<'a> {
 impl<'a> Known<'a> {
     fn tables(self) -> &'a [PlanSource] {
         match self {
-            Self::Opaque(tables) | Self::Published(tables, _) => tables,
+            Self::Opaque(tables) => tables,
+            Self::Published(rules, _) => rules.sources(),
             Self::Compared(_) => &[],
         }
     }
@@ -159,9 +160,14 @@ impl Subject {
             if let Some(table) = known {
                 reading.spark = table.reading.spark;
             }
+            if let Known::Published(rules, _) = start {
+                // A table that joins a merge is read like the others.
+                let published = known.unwrap_or(&rules.sources()[0]);
+                policy.spec.source.keep_reading(&name, &published.reading, &mut reading);
+            }
             reading.known = match (start, known) {
-                (Known::Published(_, purpose), Some(table)) => {
-                    KnownColumns::published(table, &reading, purpose).map(Box::new)
+                (Known::Published(rules, purpose), Some(table)) => {
+                    KnownColumns::published(table, &rules.readings, &reading, purpose).map(Box::new)
                 }
                 (Known::Compared(columns), _) => Some(Box::new(columns.clone())),
                 _ => None,

@@ -88,6 +88,8 @@ async fn inspect(
 ) -> Result<Inspection, Failure> {
     let mut reading = policy.spec.reading_of(table);
     reading.sampled_files = sampled_files;
+    // Only the columns' names are wanted, and the table may be published under an earlier reading.
+    reading.is_strict = false;
     let request = InspectRequest {
         connection: policy.spec.source.connection.clone(),
         dataset: table.clone(),

@@ -225,6 +225,7 @@ fn status_of(problem: &Problem) -> TableStatus {
     match problem.code {
         _ if problem.kind() == Some(ProblemKind::SparkCouldRead) => TableStatus::Decision,
         Code::NoSchema
+        | Code::SettingNeeded
         | Code::DescriptionInvalid
         | Code::ColumnAmbiguous
         | Code::TargetNameInvalid

@@ -9,7 +9,6 @@ use skein_model::ids::{ConnectionName, TableName};
 use skein_policy::ReadinessKey;
 
 use super::{AssessedTable, TableStatus};
-use crate::readiness::StoredTimes;
 
 /// Tables of one policy. With the longest names its document stays below the limit.
 const POLICY_TABLES: usize = 500;
@@ -113,18 +112,6 @@ impl WaveSettings {
         rules += &format!("  cutover:\n{rename}    require: {}\n", ReadinessKey::recommended_yaml());
         rules
     }
-
-    /// The key `source.read`, if some of these tables would otherwise lose the time zone of their timestamps.
-    fn read_rules(&self, tables: &[&AssessedTable]) -> String {
-        let zoned = tables.iter().filter(|table| table.times.is_some_and(StoredTimes::needs_file_types));
-        let names: String = zoned.map(|table| format!("          - {}\n", json!(table.name))).collect();
-        if names.is_empty() {
-            return String::new();
-        }
-        format!(
-            "    read:\n      # Keeps UTC timestamps as timestamptz.\n      - fileTypes: true\n        datasets:\n{names}"
-        )
-    }
 }
 
 fn kind(table: &AssessedTable) -> usize {
@@ -163,12 +150,11 @@ pub(super) fn assign(
                 skein_model::hash::Hash256::of(format!("{source}\n{team}\n{}", tables[0].name).as_bytes()).short();
             let name = format!("wave-{number}-{part:02}-{}", &whose[..6]);
             let rules = settings.rules(may_follow && tables.iter().any(|table| table.is_active));
-            let read = settings.read_rules(tables);
             let include: String = tables.iter().map(|table| format!("      - {}\n", json!(table.name))).collect();
             let document = format!(
                 "# Wave {number}: tables that are {title}.\napiVersion: skein/v1\nkind: MigrationPolicy\n\
                  metadata: {{ name: {name}, owner: {}, labels: {{ wave: \"{number}\" }} }}\nspec:\n{rules}  \
-                 source:\n    connection: {}\n{read}    include:\n{include}",
+                 source:\n    connection: {}\n    include:\n{include}",
                 json!(team),
                 json!(source)
             );

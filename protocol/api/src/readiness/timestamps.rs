@@ -33,7 +33,7 @@ pub enum StoredTimes {
 }
 
 impl StoredTimes {
-    /// Whether the timestamps lose their time zone unless the policy sets `source.read.fileTypes`.
+    /// Whether the timestamps keep their time zone only with `source.read.fileTypes`.
     #[must_use]
     pub fn needs_file_types(self) -> bool {
         matches!(self, Self::MarkedUtc | Self::OfSparkUndescribed)
@@ -106,7 +106,7 @@ pub(super) fn gap(
     let connection = &policy.spec.source.connection;
     match (times, reading.instants) {
         _ if zone.as_ref().is_some_and(Zone::is_utc) => None,
-        _ if times.needs_file_types() && reading.file_types => None,
+        _ if times.needs_file_types() && policy.spec.source.file_types(dataset) == Some(true) => None,
         (T::Instants | T::MarkedUtc | T::AssumedWallClocks, false) if zone.is_some() => None,
         // Unlike `schema.types.timestamp`, this leaves the local times of other columns and tables as they are.
         (T::MarkedUtc | T::OfSparkUndescribed, false) => open(

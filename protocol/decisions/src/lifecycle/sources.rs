@@ -98,7 +98,9 @@ impl SourceTables {
     pub fn under(mut self, policy: &Policy) -> Self {
         self.connection = policy.spec.source.connection.clone();
         for table in &mut self.tables {
-            table.reading = ReadOptions { spark: table.reading.spark, ..policy.spec.reading_of(&table.dataset) };
+            let mut reading = ReadOptions { spark: table.reading.spark, ..policy.spec.reading_of(&table.dataset) };
+            policy.spec.source.keep_reading(&table.dataset, &table.reading, &mut reading);
+            table.reading = reading;
         }
         self
     }

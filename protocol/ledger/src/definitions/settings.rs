@@ -157,6 +157,7 @@ impl SharedSettings {
             layout,
             folder_columns,
             csv_header,
+            csv,
             table_paths,
         } = files;
         self.set("warehouse", location(warehouse));
@@ -167,6 +168,7 @@ impl SharedSettings {
         self.set_some("layout", layout.map(|kind| serde_json::json!(kind)));
         self.set("folderColumns", ordered(folder_columns));
         self.set_some("csvHeader", *csv_header);
+        self.set_some("csv", (!csv.is_empty()).then(|| serde_json::json!(csv)));
         let paths = table_paths.iter().map(|(table, path)| format!("{table} at {}", location(path)));
         self.set_fingerprint("tablePaths", &ordered(paths));
     }

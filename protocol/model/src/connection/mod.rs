@@ -112,11 +112,38 @@ pub struct HiveFiles {
     /// Whether the first row of CSV files is a header, for tables without a description; by default it is detected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub csv_header: Option<bool>,
+    /// How CSV files are read where no description says so; by default that is detected.
+    #[serde(default, skip_serializing_if = "CsvSettings::is_empty")]
+    pub csv: CsvSettings,
     /// Files and folders that keep their table's name when another one has a name like theirs, such as `Orders.csv` beside
     /// `orders.csv`. A path outside of `warehouse` must be in `allowedRoots`, and no new policy selects it. It applies with
     /// `layout` or `detectLayout`.
     #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
     pub table_paths: std::collections::BTreeMap<crate::ids::TableName, String>,
+}
+
+/// The dialect of CSV files.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", default, deny_unknown_fields)]
+pub struct CsvSettings {
+    /// The character between fields.
+    pub separator: Option<char>,
+    /// The character that may enclose a field; empty if there is none.
+    pub quote: Option<String>,
+    /// The character before a quote within a value; empty if such a quote is written twice.
+    pub escape: Option<String>,
+    /// The number of lines to skip at the start of each file.
+    pub skip_lines: Option<u32>,
+    /// The text of a field that is read as null.
+    pub null_text: Option<String>,
+}
+
+impl CsvSettings {
+    /// Whether everything is left to detection.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// The contents of a folder.
@@ -158,6 +185,7 @@ impl HiveFiles {
             layout: None,
             folder_columns: Vec::new(),
             csv_header: None,
+            csv: CsvSettings::default(),
             table_paths: Default::default(),
         }
     }

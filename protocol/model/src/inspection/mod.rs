@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::hash::Hash256;
 use crate::ids::{ConnectionName, TableName};
 use crate::note::Notes;
 use crate::omission::Omissions;
@@ -26,7 +27,7 @@ use crate::source::SourceFormat;
 use crate::source::SparkReading;
 use crate::source::ViewDefinition;
 use crate::source::{DescribedBy, SourceFiles};
-use crate::source::{Documentation, FilePositions};
+use crate::source::{Documentation, FilePositions, PlainFormat, RecordedReading};
 
 /// The current state of the target's name.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -220,15 +221,21 @@ impl crate::plan::Plan {
 impl KnownColumns {
     /// The columns of a published table, if they may have been inferred and the policy still reads the files in the same way.
     #[must_use]
-    pub fn published(table: &PlanSource, reading: &ReadOptions, purpose: InspectionPurpose) -> Option<Self> {
+    pub fn published(
+        table: &PlanSource,
+        readings: &[RecordedReading],
+        reading: &ReadOptions,
+        purpose: InspectionPurpose,
+    ) -> Option<Self> {
         let may_be_inferred =
             table.described_by == DescribedBy::Footers || matches!(table.format, SourceFormat::Plain(_));
-        let mut quotings = Vec::new();
+        let mut formats = Vec::new();
         for format in table.other_formats.iter().map(|other| &other.format).chain([&table.format]) {
             if let SourceFormat::Plain(plain) = format {
-                quotings.extend(plain.csv.as_ref().map(|csv| csv.quoting));
+                formats.push(plain);
             }
         }
+        let quotings: Vec<_> = formats.iter().filter_map(|plain| Some(plain.csv.as_ref()?.quoting)).collect();
         let before = &table.reading;
         let is_read_alike = before.names == reading.names
             && before.encoding == reading.encoding
@@ -238,7 +245,23 @@ impl KnownColumns {
             unread: before.dropped.clone(),
             has_escapes: quotings.iter().any(|quoting| quoting.escape.is_some()),
             has_bare_quotes: quotings.iter().any(|quoting| quoting.quote.is_none()),
+            detected_encoding: if before.is_strict { None } else { detected_encoding(&formats, readings) },
             purpose,
         })
     }
+}
+
+/// The encoding other than UTF-8 that some published file was read in. A plan has only the `formats` of the files that its round
+/// inspected, and its `readings` have the hashes of all others.
+fn detected_encoding(formats: &[&PlainFormat], readings: &[RecordedReading]) -> Option<String> {
+    for encoding in ["windows-1252", "UTF-16LE", "UTF-16BE"] {
+        for format in formats {
+            let encoded = SourceFormat::Plain(PlainFormat { encoding: encoding.to_owned(), ..(*format).clone() });
+            let hash = Hash256::of_document(&encoded).expect("a format has a JSON form");
+            if format.encoding == encoding || readings.iter().any(|reading| reading.formats.contains(&hash)) {
+                return Some(encoding.to_owned());
+            }
+        }
+    }
+    None
 }

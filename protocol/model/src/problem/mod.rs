@@ -120,6 +120,7 @@ codes! {
     /** A partition is unlike its table's history. */ Anomaly = "ANOMALY",
     /** Spark cannot be reached, or a statement failed there. */ SparkFailed = "SPARK_FAILED",
     /** No reachable node has a plan or evidence that the ledger refers to. */ DocumentMissing = "DOCUMENT_MISSING",
+    /** A value depends on a setting that is not given, such as the encoding or the writer's time zone. */ SettingNeeded = "SETTING_NEEDED",
 }
 
 impl Code {

@@ -20,6 +20,9 @@ pub struct KnownColumns {
     /// Whether some of its CSV files were read without quoting.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_bare_quotes: bool,
+    /// The encoding that an earlier release detected in some of its files. Files that are not UTF-8 are still read in it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detected_encoding: Option<String>,
     /// Why the table is inspected.
     pub purpose: InspectionPurpose,
 }

@@ -26,6 +26,10 @@ pub struct ReadOptions {
     /// Whether Parquet without a description keeps its files' types for instants, UUIDs and partition columns.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub file_types: bool,
+    /// Whether the table is read without guesses: it stops where a value depends on a setting that is not given, and keeps what
+    /// a guess would lose. False for a table that was published before format 11, which keeps its reading.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_strict: bool,
     /// The condition that selects the partitions which are read. Of a compared table, it selects rows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub window: Option<String>,
@@ -68,6 +72,9 @@ pub struct RuleInputs {
     pub keys: Vec<String>,
     /// The columns that decide which duplicate is kept.
     pub order: Vec<String>,
+    /// Whether the spellings of numbers matter in every column, and not only in those that a rule compares.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub keeps_spellings: bool,
 }
 
 impl RuleInputs {

@@ -151,6 +151,9 @@ pub struct TextFormat {
     /// Whether a struct of `member0`, `member1`, … is stored as a `uniontype`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unions: bool,
+    /// Whether a day or an hour that does not exist stops the table, because nothing says which version of Hive shows it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_version: bool,
 }
 
 impl Default for TextFormat {
@@ -167,6 +170,7 @@ impl Default for TextFormat {
             timestamps: None,
             delimiter: None,
             unions: false,
+            needs_version: false,
         }
     }
 }

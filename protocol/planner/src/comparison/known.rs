@@ -38,6 +38,7 @@ pub fn known_columns(policy: &Policy, dataset: &TableName, table: &[SourceColumn
         unread: Vec::new(),
         has_escapes: false,
         has_bare_quotes: false,
+        detected_encoding: None,
         purpose: InspectionPurpose::Comparison,
     }
 }

@@ -423,3 +423,19 @@ fn no_rule_may_depend_on_a_column_that_is_dropped_unread() {
         assert_eq!(revised::revise(&policy(&spec), &plan, BTreeMap::new()).problems, []);
     }
 }
+
+#[test]
+fn padding_is_trimmed_in_a_new_table_and_kept_in_one_that_was_published_with_it() {
+    let is_trimmed = |spec: &str, is_strict: bool| {
+        let mut source = inspection();
+        source.inputs.reading.is_strict = is_strict;
+        let Planned::Ready(plan) = planned(spec, &source) else { panic!("{spec} was refused") };
+        let revised = revised::revise(&policy(spec), &plan, BTreeMap::new()).plan;
+        assert_eq!(revised.target.columns, plan.target.columns);
+        plan.target.columns.iter().any(|column| column.conversion == Conversion::TrimPadding)
+    };
+    assert!(is_trimmed("", true));
+    assert!(!is_trimmed("", false));
+    assert!(!is_trimmed("  schema: { types: { char: keepPadding } }\n", true));
+    assert!(!is_trimmed("  strategy: copy\n", true));
+}

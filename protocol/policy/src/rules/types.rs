@@ -10,9 +10,12 @@ use crate::yaml::values::choice;
 keys! {
     /// How types that Iceberg lacks are carried over. varchar always becomes string.
     TypeRules {
-        defaults {
-            /// How `char(n)` becomes `string`.
+        optional {
+            /// How `char(n)` becomes `string`. By default the padding is trimmed, except with the strategies `copy` and
+            /// `adopt`, and in tables that release 0.6 or earlier published.
             "char" as "char" => char: CharRule,
+        }
+        defaults {
             /// The type that `tinyint` columns become.
             "tinyint" as "tinyint" => tinyint: IntegerRule,
             /// The type that `smallint` columns become.

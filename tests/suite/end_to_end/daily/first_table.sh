@@ -13,6 +13,7 @@ connections:
   legacy:
     kind: hive-files
     warehouse: $WAREHOUSE
+    writerTimeZone: UTC
   lake:
     kind: iceberg
     catalogFile: $PWD/lake/catalog.db

@@ -1,6 +1,6 @@
 //! The cures that `skein copy` prints for lost types work as printed.
 
-use skein_tests::{World, python};
+use skein_tests::World;
 
 use super::shell;
 
@@ -8,35 +8,32 @@ const PLAIN: &str = "SELECT 1 AS id, TIMESTAMP '2024-01-01 10:00:00' AS seen";
 const ZONED: &str = "SELECT 1 AS id, TIMESTAMPTZ '2024-01-01 10:00:00+01' AS seen";
 
 #[test]
-fn file_types_are_offered_before_the_copy_and_refused_only_for_tables_that_they_change() {
+fn a_new_table_keeps_its_files_types_and_a_published_one_keeps_its_reading() {
     let world = World::with(&[("a.db/plain/x", PLAIN), ("a.db/zoned/x", ZONED)]);
-    let copy = |flags: &str, code| {
-        shell(world.root(), &format!("skein copy legacy/warehouse new {flags} 2>&1")).ended_with(code).stdout
-    };
-    let said = copy("", 0);
-    assert!(said.find("--file-types --anew").unwrap() < said.find("2 tables are published").unwrap(), "{said}");
-    let said = copy("--file-types", 1);
-    assert!(said.contains("published a.zoned without --file-types"), "{said}");
+    let enter = |line: &str, code| shell(world.root(), line).ended_with(code).stdout;
+    enter("skein copy legacy/warehouse kept", 0);
+    enter("grep -q timestamptz kept/a/zoned/metadata/*.json", 0);
 
-    copy("--file-types --anew --include a.zoned", 0);
-    shell(world.root(), "grep -q timestamptz new/a/zoned*/metadata/*.json").ended_with(0);
-    world.write(&[("a.db/plain/y", PLAIN)]);
-    let said = copy("--file-types --verify", 0);
+    enter("skein copy legacy/warehouse old --file-types=false", 0);
+    world.write(&[("a.db/zoned/y", ZONED)]);
+    let said = enter("skein copy legacy/warehouse old --verify", 0);
     assert!(said.contains("2 tables are published and equal their sources: 3 rows."), "{said}");
-    let said = copy("", 1);
-    assert!(said.contains("published a.zoned with --file-types") && said.contains("next: add --file-types"), "{said}");
+    enter("grep -q timestamptz old/a/zoned/metadata/*.json", 1);
 }
 
 #[test]
-fn a_terminal_is_asked_about_file_types_and_the_default_is_no() {
-    let world = World::with(&[("a.db/zoned/x", ZONED)]);
-    for (answer, lake, is_kept) in [("y", "kept", true), ("", "lost", false)] {
-        let terminal = format!("'{}' -c 'import pty, sys; pty.spawn(sys.argv[1:])'", python().display());
-        let line = format!("echo {answer} | {terminal} skein copy legacy/warehouse {lake}");
-        let said = shell(world.root(), &line).ended_with(0).stdout;
-        assert!(said.contains("[y/N]"), "{said}");
-        let metadata = shell(world.root(), &format!("cat {lake}/a/zoned/metadata/*.json")).ended_with(0).stdout;
-        assert_eq!(metadata.contains("\"timestamptz\""), is_kept, "{metadata}");
+fn the_flag_that_a_question_names_answers_it() {
+    for (text, flag, answer) in [
+        (r"id,town\n1,Malm\366\n", "--encoding", "windows-1252"),
+        (r"Ada,Oslo\nBo,Bern\n", "--header", "false"),
+        (r"Sales,,\na,b,c\n1,2,3\n", "--skip-lines", "1"),
+        (r"a,b;c\n1,2;3\n", "--separator", ","),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        shell(folder.path(), &format!("printf '{text}' >t.csv")).ended_with(0);
+        let said = shell(folder.path(), "skein copy t.csv lake 2>&1").ended_with(3).stdout;
+        assert!(said.contains(flag), "{said}");
+        shell(folder.path(), &format!("skein copy t.csv lake {flag} {answer}")).ended_with(0);
     }
 }
 

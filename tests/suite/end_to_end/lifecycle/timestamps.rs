@@ -11,7 +11,7 @@ fn gate(answer: &Value) -> &Value {
 }
 
 #[test]
-fn the_cure_that_the_first_plan_names_opens_the_gate_and_leaves_local_times_alone() {
+fn a_new_table_passes_the_gate_and_the_cure_for_a_published_one_leaves_local_times_alone() {
     let world = World::with(&[
         (
             "air.db/flights/x",
@@ -25,22 +25,24 @@ fn the_cure_that_the_first_plan_names_opens_the_gate_and_leaves_local_times_alon
     let dry_run = |code| cli.run(&["cutover", "--policy", "air", "--dry-run", "-o", "json"]).ended_with(code).json();
     let plain = policy("air", "air.*", &format!("{NO_APPROVAL}\ncutover: {{ require: [timestamps] }}"));
 
-    let first = plan(&plain);
-    assert_eq!(gate(&first)["tables"], json!(["air.flights"]));
-    let cure = gate(&first)["cure"].as_str().unwrap().split('`').nth(1).unwrap();
-    let cured = plain.replace("connection: legacy", &format!("connection: legacy, {cure}"));
-    assert_eq!(gate(&plan(&cured))["state"], "met");
+    assert_eq!(gate(&plan(&plain))["state"], "met");
 
     let assessment = cli.document(&["assess", "legacy"]);
     assert_eq!(gate(&assessment)["state"], "met");
     let wave = assessment["waves"][0]["policies"][0]["document"].as_str().unwrap();
     assert_eq!(gate(&plan(wave))["state"], "met", "{wave}");
 
-    // The same cure works for a user who has copied the tables without it.
+    // A table that was published without its zone keeps that reading.
+    cli.apply(
+        &plain.replace("connection: legacy", "connection: legacy, read: [{ datasets: ['*.*'], fileTypes: false }]"),
+    );
     cli.apply(&plain);
+    cli.run(&["sync", "air.flights", "--wait"]).ended_with(0);
     assert_eq!(world.tables()["air.flights"]["columns"]["utc"], "timestamp");
-    assert_eq!(gate(&dry_run(1))["state"], "open");
-    cli.apply(&cured);
+    let blocked = dry_run(1);
+    assert_eq!(gate(&blocked)["state"], "open");
+    let cure = gate(&blocked)["cure"].as_str().unwrap().split('`').nth(1).unwrap();
+    cli.apply(&plain.replace("connection: legacy", &format!("connection: legacy, {cure}")));
     cli.run(&["sync", "air.flights", "--wait"]).ended_with(3);
     cli.approve("air.flights");
     assert_eq!(gate(&dry_run(0))["state"], "met");

@@ -100,7 +100,7 @@ fn a_round_is_compared_with_the_last_approval() {
         let lines = cli.document(&["approvals"])["items"][0]["sinceApproval"]["lines"].take();
         json!(lines.as_array().expect("it has a diff").iter().map(|line| &line["name"]).collect::<Vec<_>>())
     };
-    cli.migrate(&followed(""));
+    cli.migrate(&typed("").replace("fileTypes: true", "fileTypes: false"));
     cli.apply(&typed(""));
     sync(3);
     assert_eq!(changed_names(), json!(["fileTypes", "seen", "seen"]));

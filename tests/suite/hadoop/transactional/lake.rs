@@ -23,7 +23,7 @@ impl Lake {
     /// Migrates all tables, which must have the `expected` rows then.
     #[track_caller]
     pub(super) fn migrates(&self, expected: &Tables) {
-        self.node.cli.migrate(&policy("all", "*.*", ""));
+        self.node.cli.migrate(&policy("all", "*.*", "schema: { types: { char: keepPadding } }"));
         self.holds(expected);
     }
 

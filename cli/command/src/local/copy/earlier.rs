@@ -9,7 +9,7 @@ use skein_ledger::Phase;
 use skein_model::ids::TableName;
 use skein_model::pages::Page;
 use skein_model::plan::{PlanSource, Planned};
-use skein_model::source::{DescribedBy, LoadedPages, SourceFormat};
+use skein_model::source::{DescribedBy, LoadedPages, RecordFormat, SourceFormat};
 use skein_policy::Policy;
 use skein_protocol::api::{MigrationRow, PlannedDataset};
 
@@ -85,7 +85,7 @@ pub(in crate::local) fn read_otherwise(
     document: &str,
     policy: &Policy,
 ) -> Result<Vec<String>> {
-    let has_flags = ["description", "csvHeader"].iter().any(|key| !connections["legacy"][key].is_null());
+    let has_flags = ["description", "csvHeader", "csv"].iter().any(|key| !connections["legacy"][key].is_null());
     let mut before = BTreeMap::new();
     for row in published {
         for source in published_sources(client, row)? {
@@ -153,6 +153,22 @@ fn is_read_otherwise(before: &PlanSource, now: &PlanSource) -> bool {
     let mut files = now.files.iter().zip(0..).filter(|(file, _)| file.rows != Some(0));
     before.reading.encoding != now.reading.encoding
         || files.any(|(file, position)| {
-            positions.get(&file.id()).is_some_and(|earlier| before.format_of(*earlier) != now.format_of(position))
+            positions
+                .get(&file.id())
+                .is_some_and(|earlier| as_set(before.format_of(*earlier)) != as_set(now.format_of(position)))
         })
+}
+
+/// A format without the check that no setting chooses: a fresh plan has it, and a table of an earlier release does not.
+fn as_set(format: &SourceFormat) -> SourceFormat {
+    use SourceFormat as F;
+    let mut format = format.clone();
+    match &mut format {
+        F::Extended(extended) => extended.base = as_set(&extended.base),
+        F::Text(text) | F::SequenceFile(RecordFormat::Text(text)) | F::RcFile(RecordFormat::Text(text)) => {
+            text.needs_version = false;
+        }
+        _ => {}
+    }
+    format
 }

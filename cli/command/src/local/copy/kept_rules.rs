@@ -8,16 +8,15 @@ use anyhow::{Context, Result, bail};
 use serde_json::Value;
 use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
-use skein_policy::Policy;
+use skein_policy::{CharRule, Policy};
 use skein_protocol::api::{MigrationRow, PolicyDetail};
 
+use super::keeps_target;
 use super::result::is_published;
-use super::{file_types, keeps_target};
 use crate::client::Client;
 use crate::commands::status;
 use crate::local::state::settings_of;
-use crate::local::{advice, write};
-use crate::output;
+use crate::local::write;
 
 const FILE_PREFIX: &str = "rules-";
 
@@ -36,7 +35,6 @@ pub(in crate::local) struct KeptRules {
     spec: Value,
     /// The policy's `source.read`, and its window if it has one.
     reading: String,
-    has_file_types: bool,
 }
 
 impl KeptRules {
@@ -44,13 +42,17 @@ impl KeptRules {
         let mut spec = policy.spec.clone();
         spec.approval.max_removed_percent = None;
         spec.validate.tolerances.changed_keys = false;
+        // Earlier releases recorded this default.
+        let exceptions = spec.exceptions.iter_mut().map(|exception| &mut exception.schema);
+        for schema in exceptions.chain([&mut spec.schema]) {
+            schema.types.char.get_or_insert(CharRule::KeepPadding);
+        }
         let mut spec = serde_json::to_value(spec)?;
         spec["source"] = Value::Null;
         spec["run"] = Value::Null;
         let read = &policy.spec.source.read;
-        let has_file_types = read.iter().any(|rule| rule.file_types == Some(true));
         let reading = serde_json::to_string(read)? + policy.spec.source.window().unwrap_or_default();
-        Ok(Self { spec, reading, has_file_types })
+        Ok(Self { spec, reading })
     }
 
     /// The hash of these rules and of the options in `connections`.
@@ -61,8 +63,7 @@ impl KeptRules {
     /// Whether the ledger in `folder` has recorded other rules for this table.
     pub(in crate::local) fn differ_for(&self, folder: &Path, row: &MigrationRow) -> bool {
         // A command that is killed just after it has applied the policy leaves no file.
-        std::fs::read_to_string(file(folder, row.generation))
-            .is_ok_and(|earlier| earlier != self.text(self.has_file_types))
+        std::fs::read_to_string(file(folder, row.generation)).is_ok_and(|earlier| !self.are_in(&earlier))
     }
 
     /// Whether `copy` has applied this version of the policy.
@@ -71,33 +72,22 @@ impl KeptRules {
     }
 
     pub(super) fn record(&self, folder: &Path, generation: Generation) -> Result<()> {
-        write(&file(folder, generation), &self.text(self.has_file_types))
+        write(&file(folder, generation), &self.spec.to_string())
     }
 
-    /// Refuses unless these rules, which are those of `document`, give the published ones among `rows` their present rows and types.
-    pub(super) fn check(
-        &self,
-        folder: &Path,
-        rows: &[MigrationRow],
-        connections: &Value,
-        policy: &Policy,
-        document: &str,
-    ) -> Result<()> {
+    /// Refuses unless the published ones among `rows` were copied with these rules.
+    pub(super) fn check(&self, folder: &Path, rows: &[MigrationRow], policy: &Policy) -> Result<()> {
         let mut generations: BTreeMap<Generation, Vec<&MigrationRow>> = BTreeMap::new();
         for row in rows.iter().filter(|row| is_published(row)) {
             generations.entry(row.generation).or_default().push(row);
         }
-        let mut with_other_flag = Vec::new();
         for (generation, rows) in generations {
             // A command that is killed just after it has applied the policy leaves no file.
             let Ok(earlier) = std::fs::read_to_string(file(folder, generation)) else { continue };
-            if earlier == self.text(!self.has_file_types) {
-                with_other_flag.extend(rows);
-            } else if earlier != self.text(self.has_file_types) {
+            if !self.are_in(&earlier) {
                 let target = &rows[0].target;
                 let next = if keeps_target(policy, rows[0]) {
-                    "pass the same --policy and --file-types as then, or add --anew to copy it from the beginning"
-                        .to_owned()
+                    "pass the same --policy as then, or add --anew to copy it from the beginning".to_owned()
                 } else {
                     format!(
                         "to keep {target} and publish another table, add --state with a new folder. --anew would remove {target}"
@@ -106,31 +96,16 @@ impl KeptRules {
                 bail!(OtherRules(format!("{target} was published with other rules\nnext: {next}")));
             }
         }
-        if with_other_flag.is_empty() {
-            return Ok(());
-        }
-        let unaffected = file_types::unaffected(connections, document)?;
-        with_other_flag.retain(|row| !unaffected.contains(&row.dataset));
-        if with_other_flag.is_empty() {
-            return Ok(());
-        }
-        let names: Vec<String> = with_other_flag.iter().map(|row| row.target.to_string()).collect();
-        let (then, cure) = if self.has_file_types { ("without", "leave out") } else { ("with", "add") };
-        bail!(OtherRules(format!(
-            "an earlier copy published {} {then} --file-types, so the types may differ now\nnext: {cure} --file-types, or {}",
-            output::some_of(&names),
-            advice::ANEW
-        )))
+        Ok(())
     }
 
-    /// Whether a command that kept its progress in `folder` had these rules, with or without `--file-types`.
+    /// Whether a command that kept its progress in `folder` had these rules.
     pub(super) fn were_used_in(&self, folder: &Path) -> Result<bool> {
         let unreadable = || format!("{} cannot be read", folder.display());
-        let texts = [self.text(false), self.text(true)];
         for entry in folder.read_dir().with_context(unreadable)? {
             let entry = entry.with_context(unreadable)?;
             if entry.file_name().to_string_lossy().starts_with(FILE_PREFIX)
-                && texts.contains(&std::fs::read_to_string(entry.path()).with_context(unreadable)?)
+                && self.are_in(&std::fs::read_to_string(entry.path()).with_context(unreadable)?)
             {
                 return Ok(true);
             }
@@ -138,12 +113,11 @@ impl KeptRules {
         Ok(false)
     }
 
-    fn text(&self, has_file_types: bool) -> String {
-        let mut rules = self.spec.clone();
-        if has_file_types {
-            rules["fileTypes"] = Value::Bool(true);
-        }
-        rules.to_string()
+    /// Whether `recorded` has these rules. Earlier releases added `fileTypes`, which each table's plan now keeps.
+    fn are_in(&self, recorded: &str) -> bool {
+        let mut with_file_types = self.spec.clone();
+        with_file_types["fileTypes"] = Value::Bool(true);
+        [&self.spec, &with_file_types].iter().any(|rules| rules.to_string().as_str() == recorded)
     }
 }
 

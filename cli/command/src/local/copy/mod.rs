@@ -1,7 +1,6 @@
 //! `copy`: migrates tables with nothing else set up.
 
 pub(super) mod earlier;
-mod file_types;
 pub(super) mod kept_rules;
 mod overlap;
 mod recheck;
@@ -62,7 +61,7 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
         source: &arguments.source,
         reading: &arguments.reading,
         policy: arguments.policy.as_deref(),
-        file_types: arguments.file_types,
+        rules: &arguments.rules,
         partitions: arguments.partitions.as_deref(),
     })?;
     let reading = &arguments.reading;
@@ -182,19 +181,11 @@ impl CopyJob<'_> {
         let own = sharing.own.iter().filter(|(table, _)| names.contains(table)).collect();
         earlier::check_layout(self.source, &own, &connections["legacy"], self.policy)?;
 
-        let mut document = self.document.to_owned();
-        // A catalog describes its tables, and an interrupted command is already copying under its own rules.
-        let may_offer = connections["legacy"]["kind"] == "hive-files"
-            && ledger.unfinished()?.is_none()
-            && !file_types::is_only_text(Path::new(self.source));
-        if may_offer && file_types::offer(&node.client, &document, self.policy, format)? {
-            document = file_types::set(&document, true)?;
-        }
-        let policy = without_foreign(&document, &sharing)?;
+        let policy = without_foreign(self.document, &sharing)?;
         let settings = KeptRules::of(&policy)?.settings(self.connections);
         let recorded = ledger.table_settings()?;
         let otherwise: Vec<_> = sharing.foreign.keys().filter(|table| recorded.get(table) != Some(&settings)).collect();
-        let document = overlap::excluding(&document, &otherwise)?;
+        let document = overlap::excluding(self.document, &otherwise)?;
         let published = with_selected_source(&node.client, &policy, published)?;
 
         let job = CopyJob { connections: &connections, document: &document, policy: &policy, ..self };
@@ -227,7 +218,7 @@ fn warn_of_dropped(unpublished: &[MigrationRow], own: &[MigrationRow]) {
 
 /// The policy by which a command chooses its own tables among those of the ledger.
 fn without_foreign(document: &str, sharing: &Sharing) -> Result<Policy> {
-    let mut policy = skein_policy::parse(document).map_err(|_| anyhow!("the policy does not allow --file-types"))?;
+    let mut policy = skein_policy::parse(document).map_err(|_| anyhow!("the policy is not valid"))?;
     for table in sharing.foreign.keys() {
         policy.spec.source.exclude.push(table.to_string().parse()?);
     }
@@ -435,7 +426,7 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
     let folder = &ledger.path;
     let before = selected(client, policy)?;
     let rules = KeptRules::of(policy)?;
-    rules.check(folder, &before, connections, policy, document)?;
+    rules.check(folder, &before, policy)?;
     let document = &kept_rules::with_earlier_limit(client, document)?;
     let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "skein copy")], document, None)?;
     rules.record(folder, applied.generation)?;

@@ -20,6 +20,9 @@ use crate::iceberg::head;
 use crate::iceberg::metadata::TOMBSTONE_PROPERTY;
 use crate::iceberg::metadata::file::parse;
 
+/// A table's folder is at most so many levels below its warehouse.
+const WAREHOUSE_LEVELS: usize = 2;
+
 /// The metadata files of a folder, by the version in their names.
 type MetadataVersions = BTreeMap<Option<u64>, Vec<PathBuf>>;
 
@@ -54,8 +57,34 @@ impl LocatedTables {
         Ok(all)
     }
 
-    /// The metadata files of a table's folder that may be its current one: those with the highest version, and any rival.
+    /// The metadata files in a table's folder that the `catalog.db` of its warehouse points at. Only a catalog can tell the last
+    /// commit from one that has failed.
+    fn registered(&self, table: &Path) -> Result<Vec<String>, Failure> {
+        let mut found = Vec::new();
+        let catalogs = table.ancestors().skip(1).map(|folder| folder.join("catalog.db"));
+        for file in catalogs.take(WAREHOUSE_LEVELS).filter(|file| file.is_file()) {
+            for catalog in SqliteCatalog::all_in(&self.files, &file)? {
+                // The catalog in a copy of a warehouse still points to the original, so only the end of a location counts.
+                let own = table.strip_prefix(file.parent().unwrap_or(table)).unwrap_or(table).join("metadata");
+                for location in catalog.tables()?.into_iter().filter_map(|listed| listed.metadata_location) {
+                    let location = Path::new(&location);
+                    if location.parent().is_some_and(|folder| folder.ends_with(&own)) {
+                        found.push(table.join("metadata").join(name_of(location)).display().to_string());
+                    }
+                }
+            }
+        }
+        found.dedup();
+        Ok(found)
+    }
+
+    /// The metadata files of a table's folder that may be its current one: the registered one, or else those with the highest
+    /// version, and any rival.
     fn newest(&self, table: &Path) -> Result<Vec<String>, Failure> {
+        let registered = self.registered(table)?;
+        if !registered.is_empty() {
+            return Ok(registered);
+        }
         // A writer updates the hint after its commit, so a later listing has the file that the hint names.
         let hint = table.join("metadata/version-hint.text");
         let hint = self.read(&hint)?;
@@ -263,6 +292,22 @@ mod tests {
         assert!(tables.load(&name).unwrap().unwrap().metadata_location.ends_with("/v10.gz.metadata.json"));
         write("00010-other");
         assert_eq!(tables.load(&name).unwrap_err().code(), Code::LayoutUnsupported);
+    }
+
+    #[test]
+    fn the_catalog_of_the_warehouse_overrules_the_highest_version() {
+        let folder = tempfile::tempdir().unwrap();
+        let table = folder.path().join("music/plays");
+        std::fs::create_dir_all(table.join("metadata")).unwrap();
+        for stem in ["00001-committed", "00002-failed"] {
+            std::fs::write(table.join(format!("metadata/{stem}.metadata.json")), "{}").unwrap();
+        }
+        let rows = "CREATE TABLE iceberg_tables (catalog_name, table_namespace, table_name, metadata_location, previous_metadata_location);
+            INSERT INTO iceberg_tables VALUES ('c', 'music', 'plays', 'file:///old/music/plays/metadata/00001-committed.metadata.json', NULL)";
+        rusqlite::Connection::open(folder.path().join("catalog.db")).unwrap().execute_batch(rows).unwrap();
+        let tables = LocatedTables::new(Files::new(Default::default()), table.to_str().unwrap());
+        let found = tables.load(&TableName::new("music", "plays")).unwrap().unwrap();
+        assert_eq!(Path::new(&found.metadata_location), table.join("metadata/00001-committed.metadata.json"));
     }
 
     #[test]

@@ -208,8 +208,8 @@ impl DecodedText {
         let (result, _) =
             self.decoder.decode_to_string_without_replacement(&self.bytes, &mut self.window, self.is_ended);
         if result != DecoderResult::InputEmpty {
-            let why = format!("it has bytes that are not {}; set `encoding`", self.decoder.encoding().name());
-            return Err(invalid(self.line + line_breaks(self.window.as_bytes()), why));
+            let line = self.line + line_breaks(self.window.as_bytes());
+            return Err(TextError::Undecodable { line, encoding: self.decoder.encoding().name() });
         }
         Ok(true)
     }

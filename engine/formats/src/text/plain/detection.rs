@@ -1,6 +1,6 @@
-//! Tells a file's syntax, encoding and dialect from its beginning.
+//! Tells a file's syntax and dialect from its beginning. Text is UTF-8, unless a byte order mark or a setting says otherwise.
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use encoding_rs::{Encoding, UTF_8};
 use serde::{Deserialize, Serialize};
 use skein_model::source::{CsvDialect, PlainFormat, Quoting, RuleInputs};
 
@@ -42,6 +42,9 @@ pub struct PlainSettings {
     /// Whether a row may lack its last fields.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub pad_short_rows: bool,
+    /// The encoding of files that are not UTF-8, in a table that was published with it. No description has it.
+    #[serde(skip)]
+    pub detected_encoding: Option<String>,
     /// The policy's demands on the survey. No description has them.
     #[serde(skip)]
     pub rules: RuleInputs,
@@ -93,8 +96,10 @@ pub fn detect(head: &[u8], settings: &PlainSettings) -> Result<PlainFormat, Surv
         }
         (Some((marked, _)), ..) => marked,
         (_, Some(name), _) => encoding(name)?,
-        (.., [1..=255, 0, 1..=255, 0, ..]) => UTF_16LE,
-        (.., [0, 1..=255, 0, 1..=255, ..]) => UTF_16BE,
+        // UTF-16 without a byte order mark can be valid UTF-8.
+        (.., [1..=255, 0, 1..=255, 0, ..] | [0, 1..=255, 0, 1..=255, ..]) => {
+            return Err(SurveyError::NotUtf8 { line: 1, is_partly_utf8: false });
+        }
         _ => UTF_8,
     };
     let head = encoding.decode(head).0.replace("\r\n", "\n").replace('\r', "\n");
@@ -167,6 +172,68 @@ fn sample(body: &str, separator: u8, quoting: Quoting) -> Vec<Vec<String>> {
     all
 }
 
+/// Whether the first row of the CSV file that begins with `head` has the form of the rows below it, and so may be one of them.
+///
+/// `name,country` above `Malmö,SE` is a header, because no value below it is in lower case. `Ada,Oslo` above `Bo,Bern` may be data.
+pub(super) fn has_header_like_rows(head: &[u8], format: &PlainFormat) -> Result<bool, TextError> {
+    const COMMON_NAMES: [&str; 14] = [
+        "id",
+        "name",
+        "key",
+        "value",
+        "code",
+        "type",
+        "title",
+        "description",
+        "text",
+        "label",
+        "status",
+        "city",
+        "country",
+        "email",
+    ];
+    let Some(dialect) = format.csv.as_ref().filter(|dialect| dialect.header) else { return Ok(false) };
+    let text = encoding(&format.encoding)?.decode(head).0;
+    let body: String = text.split_inclusive('\n').skip(format.skip_lines as usize).collect();
+    let rows = sample(&body, dialect.separator, dialect.quoting);
+    let [header, rows @ ..] = rows.as_slice() else { return Ok(false) };
+    let mut is_like_rows = true;
+    for (position, name) in header.iter().enumerate() {
+        let form = FieldForm::of(name);
+        let mut values = rows.iter().filter_map(|row| row.get(position)).filter(|value| !value.is_empty()).peekable();
+        let is_like_values =
+            name.is_empty() || values.peek().is_none() || values.any(|value| FieldForm::of(value) == form);
+        if is_like_values && form.is_address {
+            return Ok(true);
+        }
+        let last_word = name.trim().rsplit('_').next().unwrap_or_default();
+        is_like_rows &= is_like_values && !COMMON_NAMES.contains(&last_word.to_lowercase().as_str());
+    }
+    Ok(is_like_rows)
+}
+
+/// The traits of a string that the values of one column usually share.
+#[derive(PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the traits are independent, and are only compared")]
+struct FieldForm {
+    has_lower_case: bool,
+    has_upper_case: bool,
+    has_digit: bool,
+    /// An email address or a URL.
+    is_address: bool,
+}
+
+impl FieldForm {
+    fn of(text: &str) -> Self {
+        Self {
+            has_lower_case: text.contains(char::is_lowercase),
+            has_upper_case: text.contains(char::is_uppercase),
+            has_digit: text.contains(|c: char| c.is_ascii_digit()),
+            is_address: text.contains("://") || text.split_once('@').is_some_and(|(_, host)| host.contains('.')),
+        }
+    }
+}
+
 /// The reading that the survey tries first. A large file can be split only if this guess is right.
 fn likely_quoting(body: &str, separator: u8, quotings: &[Quoting]) -> Quoting {
     let usual = quotings[0];
@@ -199,7 +266,7 @@ fn likely_separator(body: &str, quotings: &[Quoting]) -> Result<u8, TextError> {
     scores.sort_unstable();
     match scores[..] {
         [.., (second, one), (best, other)] if second == best => Err(TextError::Unsupported(format!(
-            "both {:?} and {:?} may separate its fields; set `separator`",
+            "both {:?} and {:?} may separate its fields; add --separator (a description's `separator`)",
             char::from(one),
             char::from(other)
         ))),

@@ -1,12 +1,12 @@
-//! Chooses how a file is read: tries encodings and ways of quoting until one fits the whole file.
+//! Chooses how a file is read: tries ways of quoting until one fits the whole file.
 
 use std::io::{self, Cursor, Read};
 
-use encoding_rs::{UTF_8, WINDOWS_1252};
+use encoding_rs::UTF_8;
 use skein_model::source::{PlainFormat, Quoting};
 
-use super::detection::PlainSettings;
-use super::survey::{BadLines, LEGACY_ENCODING, detect_named, is_legacy_encoded, read_head};
+use super::detection::{PlainSettings, has_header_like_rows};
+use super::survey::{BadLines, detect_named, is_mostly_utf8, read_head};
 use super::{FileSurvey, SurveyError};
 use crate::text::TextError;
 
@@ -15,29 +15,46 @@ type Open<'a> = &'a dyn Fn() -> io::Result<Box<dyn Read + Send>>;
 
 /// Reads up to `most_rows` of the file called `name`.
 pub fn survey(open: Open<'_>, name: &str, settings: &PlainSettings, most_rows: u64) -> Result<FileSurvey, SurveyError> {
+    let outcome = match survey_as_set(open, name, settings, most_rows) {
+        Err(SurveyError::Text(TextError::Undecodable { line, encoding })) if encoding == UTF_8.name() => {
+            let is_partly_utf8 = open().and_then(is_mostly_utf8).map_err(TextError::Io)?;
+            Err(SurveyError::NotUtf8 { line, is_partly_utf8 })
+        }
+        outcome => outcome,
+    };
+    match outcome {
+        Err(SurveyError::NotUtf8 { is_partly_utf8: false, .. })
+            if settings.encoding.is_none() && settings.detected_encoding.is_some() =>
+        {
+            let settings = PlainSettings { encoding: settings.detected_encoding.clone(), ..settings.clone() };
+            survey_as_set(open, name, &settings, most_rows)
+        }
+        outcome => outcome,
+    }
+}
+
+fn survey_as_set(
+    open: Open<'_>,
+    name: &str,
+    settings: &PlainSettings,
+    most_rows: u64,
+) -> Result<FileSurvey, SurveyError> {
     let mut stream = open().map_err(TextError::Io)?;
     let head = read_head(&mut stream).map_err(TextError::Io)?;
     let format = detect_named(&head, name, settings)?;
     let has_only_collections = format.csv.is_none() && begins_with_collections(&head);
-    let may_be_legacy = settings.encoding.is_none() && format.encoding == UTF_8.name();
+    let has_header_like_rows = has_header_like_rows(&head, &format)?;
     let trials = Trials { open, settings, format, most_rows };
     let mut found = FileSurvey::new(trials.format.clone());
     match found.read(Box::new(Cursor::new(head).chain(stream)), None, settings, BadLines::Fail, most_rows) {
         Ok(()) => {}
-        Err(SurveyError::Text(TextError::Invalid { .. } | TextError::Malformed { .. }))
-            if may_be_legacy && open().and_then(is_legacy_encoded).map_err(TextError::Io)? =>
-        {
-            let settings = PlainSettings { encoding: Some(WINDOWS_1252.name().to_owned()), ..settings.clone() };
-            let mut found = survey(open, name, &settings, most_rows)?;
-            found.remarks.push(LEGACY_ENCODING.to_owned());
-            return Ok(found);
-        }
         Err(error @ SurveyError::Text(TextError::Invalid { .. } | TextError::Malformed { .. })) => {
             found = trials.after_failure(error)?;
         }
         Err(error) => return Err(error),
     }
     trials.check_rivals(&found)?;
+    found.has_header_like_rows = has_header_like_rows;
     if found.rows == 1 && has_only_collections {
         found.remark("is one object of objects or arrays, and is read as ONE row: if it is a whole table, as pandas' to_json writes by default, write it with orient=\"records\", lines=True");
     } else if found.rows == 1 && found.is_beyond_lines && found.fields.has_list_of_objects() {
@@ -68,7 +85,7 @@ impl Trials<'_> {
         let mut found = FileSurvey::new(format);
         match found.read((self.open)().map_err(TextError::Io)?, None, self.settings, bad_lines, self.most_rows) {
             Ok(()) => Ok(Some(found)),
-            Err(error @ SurveyError::Text(TextError::Io(_))) => Err(error),
+            Err(error @ SurveyError::Text(TextError::Io(_) | TextError::Undecodable { .. })) => Err(error),
             Err(_) => Ok(None),
         }
     }

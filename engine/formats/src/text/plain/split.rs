@@ -7,13 +7,13 @@
 use std::io;
 use std::ops::Range;
 
-use encoding_rs::{UTF_8, WINDOWS_1252};
 use skein_engine_storage::files::Opened;
 use skein_engine_storage::threads::map_on_threads;
 use skein_model::source::{PlainFormat, even_borders};
 
 use super::decoded::encoding;
-use super::survey::{BadLines, LEGACY_ENCODING, detect_named, is_legacy_encoded, read_head};
+use super::detection::has_header_like_rows;
+use super::survey::{BadLines, detect_named, read_head};
 use super::{FileSurvey, PlainSettings, SurveyError, open, survey};
 use crate::text::pieces::line_start;
 use crate::text::{TextError, TextPiece, is_seekable};
@@ -110,13 +110,7 @@ impl TextFile<'_> {
     fn without_rows(&self) -> Result<FileSurvey, SurveyError> {
         let head = read_head(&mut self.file.from(0)).map_err(TextError::Io)?;
         let format = detect_named(&head, self.name, self.settings)?;
-        let may_be_legacy = self.settings.encoding.is_none() && format.encoding == UTF_8.name() && !head.is_ascii();
-        if !may_be_legacy || !is_legacy_encoded(Box::new(self.file.from(0))).map_err(TextError::Io)? {
-            return Ok(FileSurvey::new(format));
-        }
-        let settings = PlainSettings { encoding: Some(WINDOWS_1252.name().to_owned()), ..self.settings.clone() };
-        let format = detect_named(&head, self.name, &settings)?;
-        Ok(FileSurvey { remarks: vec![LEGACY_ENCODING.to_owned()], ..FileSurvey::new(format) })
+        Ok(FileSurvey { has_header_like_rows: has_header_like_rows(&head, &format)?, ..FileSurvey::new(format) })
     }
 
     fn survey_piece(&self, bytes: Range<u64>, format: &PlainFormat) -> Result<Option<FileSurvey>, SurveyError> {

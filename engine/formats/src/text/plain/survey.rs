@@ -1,6 +1,6 @@
 //! Reads a file before it is planned, for its format, its columns and the kinds of their values.
 
-use std::io::{self, Read};
+use std::io::{self, BufRead, Read};
 
 use serde::{Deserialize, Serialize};
 use skein_model::source::{CsvDialect, PlainFormat, Quoting, RuleInputs};
@@ -17,7 +17,6 @@ use crate::text::json::tree::Members;
 use crate::text::{TextAccount, TextError};
 
 const HEAD_BYTES: u64 = 64 << 10;
-pub(super) const LEGACY_ENCODING: &str = "is not UTF-8, and is taken as windows-1252: check its accented letters, and if they are wrong, set `encoding` and copy it again with --anew";
 const ENDS_WITH_TOTALS: &str = "seems to end with a row of totals, which is kept as a row";
 
 /// Why a file cannot be planned.
@@ -29,6 +28,14 @@ pub enum SurveyError {
     /// Its first row may be a header, data or a title.
     #[error("{0}")]
     FirstRow(String),
+    /// Nothing names its encoding, and it is not UTF-8.
+    #[error("line {line} is not UTF-8{}", if *.is_partly_utf8 { ", although the rest of the file is" } else { "" })]
+    NotUtf8 {
+        /// From 1.
+        line: u64,
+        /// Whether it also has characters beyond ASCII that are UTF-8, so that no encoding fits all of it.
+        is_partly_utf8: bool,
+    },
     /// It is valid with and without quoting.
     #[error(
         "it has {quoted_rows} rows if its quotes enclose values with line breaks, and {lines} rows if they are ordinary characters"
@@ -72,6 +79,9 @@ pub struct FileSurvey {
     /// They are nulls if the table has a single column, which other files or a description decide.
     #[serde(default)]
     pub has_doubtful_blanks: bool,
+    /// Whether the row that was taken for its header has the form of the other rows.
+    #[serde(default)]
+    pub has_header_like_rows: bool,
     /// Assumptions, as the ends of sentences about the file.
     pub remarks: Vec<String>,
     /// The offset of the end of each piece, and its rows. Empty if the file is not split.
@@ -113,17 +123,21 @@ fn has_ending(path: &str, endings: &[&str]) -> bool {
     name.split('.').skip(1).any(|ending| endings.contains(&ending))
 }
 
-/// Whether the first bytes beyond ASCII are not UTF-8 at all. A file that is partly UTF-8 is damaged, or put together from two.
-pub(super) fn is_legacy_encoded(mut stream: Box<dyn Read + Send>) -> io::Result<bool> {
-    let mut bytes = Vec::new();
-    while bytes.is_ascii() {
-        bytes.clear();
-        if stream.by_ref().take(HEAD_BYTES).read_to_end(&mut bytes)? == 0 {
-            return Ok(false);
+/// Whether most of the bytes beyond ASCII are UTF-8. Such a file is damaged, or put together from two. In other encodings, a few
+/// bytes are valid UTF-8 by chance.
+pub(super) fn is_mostly_utf8(stream: Box<dyn Read + Send>) -> io::Result<bool> {
+    let mut valid = 0;
+    let mut invalid = 0;
+    let mut lines = io::BufReader::new(stream);
+    let mut line = Vec::new();
+    while lines.by_ref().take(HEAD_BYTES).read_until(b'\n', &mut line)? > 0 {
+        for chunk in line.utf8_chunks() {
+            valid += chunk.valid().bytes().filter(|byte| !byte.is_ascii()).count();
+            invalid += chunk.invalid().len();
         }
+        line.clear();
     }
-    stream.take(HEAD_BYTES).read_to_end(&mut bytes)?;
-    Ok(bytes.utf8_chunks().all(|chunk| chunk.valid().is_ascii()))
+    Ok(valid > invalid)
 }
 
 /// Refuses a first row that looks like data or like a title.
@@ -138,7 +152,8 @@ fn check_header(header: &[String], mark: u8) -> Result<(), SurveyError> {
         }
     }
     if header.len() > 1 && header[1..].iter().all(String::is_empty) {
-        let why = "its first row has at most one name; if it is a title, set `skip_lines` in a description";
+        let why =
+            "its first row has at most one name; if it is a title, add --skip-lines 1 (a description's `skip_lines`)";
         return Err(SurveyError::FirstRow(why.to_owned()));
     }
     Ok(())
@@ -151,6 +166,7 @@ impl FileSurvey {
             fields: SeenFields::default(),
             rows: 0,
             has_doubtful_blanks: false,
+            has_header_like_rows: false,
             remarks: Vec::new(),
             pieces: Vec::new(),
             shares_lines: false,
@@ -361,7 +377,7 @@ impl FileSurvey {
                     && header.len() > 1
                     && rows.texts(row).eq(header.iter().map(String::as_str))
                 {
-                    let why = "it repeats the header; remove it, or set `header` to keep it as a row";
+                    let why = "it repeats the header; remove it, or add --header true (a description's `header`) to keep it as a row";
                     return Err(invalid(*line, why).into());
                 }
                 has_empty_rows |= rows.texts(row).all(str::is_empty);

@@ -43,7 +43,7 @@ fn the_files_of_spreadsheets_give_the_same_rows() {
     let utf16 = format!("\u{feff}{}", clean.replace(',', "\t")).encode_utf16().flat_map(u16::to_le_bytes).collect();
     let variants: [Vec<u8>; 6] = [
         utf16,
-        b"name;price\r\nZo\xeb;1,5\r\n".into(),
+        "name;price\r\nZoë;1,5\r\n".into(),
         "\u{feff}\"name\",\"price\"\r\n\"Zoë\",\"1.5\"".into(),
         "sep=|\nname|price\nZoë|1.5".into(),
         clean.replace('\n', "\r").into(),
@@ -101,7 +101,7 @@ fn json_is_read_by_its_keys_at_any_depth() {
 
 #[test]
 fn a_doubtful_file_is_refused_by_its_cause() {
-    let cases: [(&[u8], &str); 11] = [
+    let cases: [(&[u8], &str); 13] = [
         (b"a\x01b\nc\x01d\n", "Hive's text"),
         (b"1,a\n2,b\n", "looks like a value"),
         (b"Sales,,\na,b,c\n1,2,3\n", "skip_lines"),
@@ -109,7 +109,9 @@ fn a_doubtful_file_is_refused_by_its_cause() {
         (b"a,b\n1,\"x\ny\"\n2\n", "line 4: the number of its fields is 1"),
         (b"a,b\n1,\"x\n2,y\n", "line 2: field 2 has a quote"),
         (b"a,b\n1,2\na,b\n", "repeats the header"),
-        (b"a,b\n\xc3\xa9,1\n\xe9,2\n", "line 3: it has bytes that are not UTF-8"),
+        (b"a,b\n\xc3\xa9,1\n\xe9,2\n", "line 3 is not UTF-8, although the rest of the file is"),
+        (b"a,b\nx,1\n\xe9,2\n", "line 3 is not UTF-8"),
+        (b"a\0,\0b\0\n\0", "line 1 is not UTF-8"),
         (b"{\"a\":1},{\"a\":2}\n", "line 1"),
         (b"{\"a\":1,\"a\":2}\n", "twice"),
         (b"[{\"a\":1},2]\n", "object"),

@@ -3,6 +3,10 @@
 //!
 //! In: properties, classes, names in a folder. Out: [`ManagedFormat`], and the refusal with what to do instead.
 
+use std::io;
+use std::path::Path;
+
+use skein_engine_storage::places::{Entry, Places};
 use skein_model::problem::{Code, Problem, ProblemKind};
 
 use super::classes::short;
@@ -134,7 +138,17 @@ impl ManagedFormat {
         }
     }
 
-    /// By the `names` in a folder, and the name that says so. `within` has the names in one of its folders.
+    /// The format that owns a folder with these `entries`.
+    pub(crate) fn of_table_folder(places: &Places, folder: &Path, entries: &[Entry]) -> io::Result<Option<Self>> {
+        let folders = entries.iter().filter(|entry| entry.folder).filter_map(|entry| entry.name.to_str());
+        let has_metadata = folders.clone().any(|name| name == "metadata");
+        let metadata = if has_metadata { places.entries(&folder.join("metadata"))? } else { Vec::new() };
+        let within = |_: &str| metadata.iter().map(|entry| entry.name.to_string_lossy().into_owned()).collect();
+        Ok(Self::of_names(folders, within).map(|(format, _)| format))
+    }
+
+    /// The format that owns a folder with these `names`, and the name that says so. `within` has the names in one of its folders.
+    /// Iceberg comes last, because its metadata beside the log of another format is usually derived from that log.
     pub(crate) fn of_names<'a>(
         names: impl Iterator<Item = &'a str> + Clone,
         within: impl FnOnce(&str) -> Vec<String>,

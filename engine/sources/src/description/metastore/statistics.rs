@@ -44,6 +44,15 @@ pub(super) fn rows(properties: &Properties) -> Option<u64> {
     (rows > 0 || number("totalSize").unwrap_or(0) == 0).then_some(rows)
 }
 
+impl TableDescription {
+    /// Whether it has partition columns and no partition, or statistics that count no file.
+    pub(crate) fn is_declared_empty(&self) -> bool {
+        let has_no_partition =
+            self.partitions.as_ref().is_some_and(Vec::is_empty) && !self.partition_columns.columns.is_empty();
+        has_no_partition || self.properties.get("numFiles").is_some_and(|files| files == "0")
+    }
+}
+
 /// The statistics' number of rows against the files'. It is told and never trusted.
 pub(crate) fn compare_statistics(
     table: &TableDescription,

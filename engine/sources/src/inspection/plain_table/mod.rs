@@ -13,7 +13,7 @@ use skein_engine_formats::text::TextError;
 use skein_engine_formats::text::plain::{
     self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError, TextFile,
 };
-use skein_model::note::{ListingNote, NameList, TextNote};
+use skein_model::note::{ListingNote, NameList, StringReason, TextNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{
@@ -50,6 +50,8 @@ struct TableSurvey {
     /// Remarks, each with the first file that it is true of.
     remarks: BTreeMap<String, String>,
     has_evident_header: bool,
+    /// The first file whose header has the form of its rows.
+    header_like_rows: Option<String>,
     /// Notes on the features of files that nodes of release 0.5 cannot read, each for its first file.
     renamed: Option<TextNote>,
     beyond_lines: Option<TextNote>,
@@ -71,8 +73,12 @@ impl Inspector<'_> {
         findings: &mut Findings,
     ) -> Option<Columns> {
         let encoding = self.reading.encoding.clone().or_else(|| settings.encoding.clone());
-        let header = settings.header.or(self.source.csv_header());
-        let settings = PlainSettings { encoding, header, rules: self.reading.rules.clone(), ..settings.clone() };
+        let known = self.reading.known.as_deref();
+        let detected_encoding = known.and_then(|known| known.detected_encoding.clone());
+        let keeps_spellings = self.reading.is_strict && described.is_empty();
+        let rules = RuleInputs { keeps_spellings, ..self.reading.rules.clone() };
+        let settings = PlainSettings { encoding, detected_encoding, rules, ..self.source.with_csv(settings) };
+        let header = settings.header;
         // An assessment counts the files of a refused table, too.
         seen.files = listing.files.planned();
         let surveying = SurveySettings {
@@ -101,7 +107,6 @@ impl Inspector<'_> {
         for note in [&survey.renamed, &survey.beyond_lines, &survey.bad_lines].into_iter().flatten() {
             findings.note(note.clone());
         }
-        let known = self.reading.known.as_deref();
         let columns = if described.is_empty() {
             let is_published = known.is_some_and(|known| known.purpose != InspectionPurpose::Comparison);
             if survey.fields.names().is_empty() && !is_published {
@@ -112,13 +117,11 @@ impl Inspector<'_> {
             // A first row that has only the known table's names is a header.
             let known_names = self.known_names();
             let is_first_row_known = survey.fields.names().iter().all(|name| known_names.has(name));
-            let is_doubtful = survey.is_csv() && header.is_none() && !survey.has_evident_header;
-            if is_doubtful && !is_first_row_known {
-                findings
-                    .first_note(TextNote::HeaderAssumed { columns: NameList::first(MAX_NOTED, survey.fields.names()) });
-                let files: usize = survey.formats.iter().map(|(_, files)| files.len()).sum();
-                let what = "first rows that were taken for a header and may be data";
-                findings.omit(Omission::skipped_text(None, what, files as u64).in_file(&survey.first_path));
+            let is_doubtful = header.is_none() && !survey.has_evident_header && !is_first_row_known;
+            if let Some(path) = survey.header_like_rows.as_ref().filter(|_| is_doubtful && self.reading.is_strict) {
+                let error = SurveyError::FirstRow("nothing tells its first row from a row of data".to_owned());
+                findings.add(Problem { code: Code::SettingNeeded, ..refusal(path, &error) });
+                return None;
             }
             inferred(&survey, known, &listing.keys, &settings.rules, findings)
         } else {
@@ -323,6 +326,11 @@ impl TableSurvey {
         let own = survey.fields.names().len();
         let before = self.fields.names().len();
         self.has_evident_header |= survey.has_evident_header();
+        if survey.has_header_like_rows {
+            self.header_like_rows.get_or_insert_with(|| file.path.clone());
+        } else if survey.rows > 0 {
+            self.has_evident_header = true;
+        }
         self.fields.merge(survey.fields);
         if (1..self.fields.names().len()).contains(&own.min(before)) {
             survey
@@ -389,23 +397,33 @@ fn refusal(path: &str, error: &SurveyError) -> Problem {
         SurveyError::Nameless(_) => {
             (Code::NoSchema, "Nothing describes the table's columns", format!("Correct the file, or {DESCRIBE}"))
         }
+        SurveyError::NotUtf8 { is_partly_utf8: true, .. } => (
+            Code::FormatUnsupported,
+            "A file mixes encodings",
+            "Correct that line. Another `encoding` would garble the rest of the file".to_owned(),
+        ),
+        SurveyError::NotUtf8 { .. } | SurveyError::Text(TextError::Undecodable { .. }) => (
+            Code::SettingNeeded,
+            "The encoding of a file is not known",
+            "Name it with --encoding (a policy's `source.read.encoding`, a description's `encoding`), such as windows-1252 or \
+             UTF-16LE. If other tables are in UTF-8, select this one with --include"
+                .to_owned(),
+        ),
         SurveyError::Quotes { .. } | SurveyError::MixedQuotes => (
             Code::NoSchema,
             TWO_READINGS,
-            format!(r#"Set "quote": "" if its writer never quotes, and "quote": "\"" otherwise. To do so, {DESCRIBE}"#),
+            format!(r#"Add --quote '' if its writer never quotes, and --quote '"' otherwise. To set `quote` for one table, {DESCRIBE}"#),
         ),
         SurveyError::Escapes => (
             Code::NoSchema,
             TWO_READINGS,
-            format!(
-                r#"Set "escape": "\\" if they are escape characters, and "escape": "" otherwise. To do so, {DESCRIBE}"#
-            ),
+            format!(r"Add --escape '\' if they are escape characters, and --escape '' otherwise. To set `escape` for one table, {DESCRIBE}"),
         ),
         SurveyError::Text(TextError::Malformed { .. }) => (
             Code::FormatUnsupported,
             UNREADABLE,
             format!(
-                "Set such lines aside with `rejects` in the policy (--policy). If a setting such as `separator`, `quote` or `escape` was detected wrongly, {DESCRIBE}"
+                "Set such lines aside with `rejects` in the policy (--policy). If `separator`, `quote` or `escape` was detected wrongly, add --separator, --quote or --escape, or {DESCRIBE}"
             ),
         ),
         SurveyError::Text(_) => (Code::FormatUnsupported, UNREADABLE, format!("Correct the file, or {DESCRIBE}")),
@@ -492,6 +510,16 @@ fn inferred(
     let is_verified = known.is_some_and(|known| known.purpose == InspectionPurpose::Verification);
     for (name, data_type) in columns.iter_mut().filter(|_| !is_verified) {
         let published = start.iter().find(|field| was_published && field.name == *name);
+        // A cast to a number says that the spellings do not matter, and so does a compared table's type.
+        let is_typed = rules.cast_of(name).is_some_and(DataType::is_number)
+            || !was_published && start.iter().any(|field| field.name == *name);
+        if rules.keeps_spellings && !rules.compares(name) && !is_typed {
+            let before = data_type.clone();
+            survey.fields.keep_spellings(name, data_type);
+            if *data_type != before {
+                findings.note(TextNote::StaysString { column: name.clone(), why: StringReason::SeveralSpellings });
+            }
+        }
         match type_for_rules(name, data_type, published.map(|field| &field.data_type), &survey.fields, rules, findings)
         {
             Ok(corrected) => *data_type = corrected,

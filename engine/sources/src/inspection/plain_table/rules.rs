@@ -30,17 +30,18 @@ pub(super) fn type_for_rules(
             Code::SchemaConflict,
             format!("Column {name:?} orders duplicates, and its numbers or times would be read as strings"),
             "as strings, 10 comes before 9, and 02/01/2024 before 31/12/2023",
-            "Cast the column to a number or a time in the policy, or to a string if that order is right. If a text such as NA means null, set `null_text` (`skein docs csv`)",
+            "Cast the column to a number or a time in the policy, or to a string if that order is right. If a text such as NA means null, add --null-text (a description's `null_text`)",
         ));
     }
-    if fields.has_mixed_quoting(name) {
+    let is_compared = rules.compares(name);
+    if is_compared && fields.has_mixed_quoting(name) {
         findings.note(TextNote::QuotesNotCompared { column: name.to_owned() });
     }
     let has_one_spelling = matches!(inferred, DataType::BigInt | DataType::Date) || !inferred.is_primitive();
     let is_number = matches!(inferred, DataType::BigInt | DataType::Double | DataType::Decimal { .. });
-    let mut is_mixed = is_number && fields.has_mixed_spellings(name);
+    let mut is_mixed = is_compared && is_number && fields.has_mixed_spellings(name);
     let is_cast_to_text = rules.cast_of(name) == Some(&DataType::String) && !has_one_spelling;
-    let has_mixed_parts = has_numbers(inferred) && fields.has_mixed_spellings_within(name);
+    let has_mixed_parts = is_compared && has_numbers(inferred) && fields.has_mixed_spellings_within(name);
     if is_mixed && is_published && !is_cast_to_text || has_mixed_parts {
         omit_spellings(name, fields, findings);
         findings.note(TextNote::SpellingsComparedAsNumbers { column: name.to_owned() });

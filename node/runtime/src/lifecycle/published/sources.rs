@@ -35,7 +35,7 @@ impl Published {
         if sources.joining().is_empty() {
             return Ok(Ok(sources));
         }
-        let known = Known::Published(&index.rules.merged, InspectionPurpose::Round);
+        let known = Known::Published(&index.rules, InspectionPurpose::Round);
         let union = Subject::of(migration).inspect_sources(core, policy, Reach::Sample, known).await?;
         if union.problems.is_empty() {
             return Ok(Ok(sources.as_inspected(&union)));

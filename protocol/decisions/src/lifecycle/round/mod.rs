@@ -332,6 +332,16 @@ impl RoundPlanner {
         // Giving a table its first identifier fields would rewrite it.
         inspection.inputs.identifier_loss =
             approved.target.identifier_fields.is_empty().then_some(IdentifierLoss::PublishedWithout);
+        // Without a description, a column's comment comes from the files that have the column, and a round may see none.
+        if inspection.described_by == skein_model::source::DescribedBy::Footers {
+            for column in &approved.target.columns {
+                if let (Some(name), Some(doc)) = (column.origin.source_column(), &column.doc)
+                    && inspection.absent_columns.contains_key(name)
+                {
+                    inspection.documentation.columns.entry(name.to_owned()).or_insert_with(|| doc.clone());
+                }
+            }
+        }
         rules::keep_column_order(&approved.source.columns, &mut inspection);
         inspection
     }

@@ -5,11 +5,7 @@ use crate::shown;
 sentences! {
     /// Findings of a listing.
     pub enum ListingNote {
-        MissingFolder { location: String } => (
-            "{location} does not exist: the table is taken as empty, as Hive shows it. Check that nothing is \
-             missing.",
-        ),
-        MissingFolderForSpark { location: String } => ("{location} does not exist: the table is taken as empty."),
+        MissingFolder { location: String } => ("{location} does not exist, so the table has no rows."),
         ProjectedPartitions => (
             "The partitions are those of the table's partition projection, as Athena and Trino show them; Hive \
              shows only those that are registered.",
@@ -39,26 +35,11 @@ sentences! {
             "{partitions} partitions lie outside of the table's folder ({first_partition:?}): their rows are \
              migrated.",
         ),
-        SinkLogUnreadable { error: String } => (
-            "_spark_metadata cannot be read ({error}). All files are migrated, as Hive shows them; Spark shows only \
-             those that it lists.",
-        ),
-        SinkLogComplete => ("_spark_metadata lists all data files, so Spark and Hive show the same rows."),
-        NotInSinkLog { files: usize, first_file: String } => (
-            "{files} data files are not listed in _spark_metadata ({first_file:?}): Spark does not show their rows, \
-             which may repeat others. Hive shows them, and they are migrated. To leave them out, move them away and \
-             plan again.",
-        ),
         ReadAsExport => ("The files are read as the export of a cloud service (`skein docs exports`)."),
         MissingUnloadedFiles { files: usize, first_file: String } => (
             "The export may be INCOMPLETE: Redshift's manifest lists {} that the table's folder lacks \
              ({first_file:?}). Those rows are not migrated.",
             shown::counted(*files as u64, "file"),
-        ),
-        NotInUnloadManifest { files: usize, first_file: String } => (
-            "Redshift's manifest does not list {} ({first_file:?}). Such files are migrated. If an \
-             earlier UNLOAD left them, they repeat rows: move them away and plan again.",
-            shown::counted(*files as u64, "data file"),
         ),
         DatesInFileNames { one: String, other: String } => (
             "The file names have dates, as in {one:?} and {other:?}, which the table does NOT keep. If no column has them, \

@@ -36,11 +36,6 @@ sentences! {
             optional(*has_more, ", …"),
             types_of.as_deref().map(borrowed_types).unwrap_or_default(),
         ),
-        HeaderAssumed { columns: NameList } => (
-            "Skein CANNOT TELL whether the first row is a header, and takes it as the columns' names: {columns}. If \
-             it is data, add --header false (a connection's `csvHeader`, a description's `header`), and --anew if \
-             the table is published. --header true confirms the names.",
-        ),
         Remark { file: String, remark: String } => ("At least one file ({file}) {remark}."),
         MoreStayStrings { columns: usize } => ("{columns} more columns stay strings for such reasons."),
         DescribedButAbsent { columns: NameList } => (
@@ -113,9 +108,7 @@ sentences! {
         ),
         SeveralTypes => ("its values have several types"),
         AmbiguousMark => ("the mark before its last three digits may begin a fraction or group thousands"),
-        SeveralSpellings => (
-            "a rule looks for duplicates in it, and one number may have two spellings there, such as 2.1 and 2.10",
-        ),
+        SeveralSpellings => ("one number may have two spellings there, such as 2.1 and 2.10"),
         TooManyDigits => ("neither a double nor a decimal holds all the digits of its numbers"),
     }
 }

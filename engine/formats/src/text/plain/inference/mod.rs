@@ -62,7 +62,7 @@ pub(super) struct SeenValues {
     /// The marks in values such as 1.234, in a file whose writer may group thousands.
     #[serde(skip_serializing_if = "stored::is_default")]
     doubtful_marks: u8,
-    /// Collected only where a rule compares the values.
+    /// Collected only where [`skein_model::source::RuleInputs`] asks for them.
     #[serde(skip_serializing_if = "stored::is_default")]
     spellings: spellings::Spellings,
     /// The form of the first string. Notes never show values.

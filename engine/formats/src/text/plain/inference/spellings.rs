@@ -1,6 +1,6 @@
 //! Notices columns in which one number may be written in two ways, such as `2.1` and `2.10`.
 //!
-//! As numbers, such values are equal, so a rule that removes duplicates would remove a row whose text differs. Remembering every
+//! As numbers, such values are equal, so the table would lose their difference, and a rule would take them for duplicates. Remembering every
 //! value would take too much memory. But equal numbers have the same magnitude and the same significant digits. If all numbers of
 //! such a class have one shape, equal numbers have equal texts. That holds for `2.10` and `2.50`, and for `2.1`, `2.25` and `7`.
 //! While a column has few different numbers, each is a class of its own, so that `2.50` beside `7.5` raises no doubt.
@@ -24,6 +24,12 @@ pub(super) struct Spellings {
     classes: Shapes,
     /// By a hash of each number.
     numbers: Shapes,
+    /// A bit for each number of digits of the integers that are written as such. Most numbers are, so they skip the classes.
+    #[serde(default)]
+    plain_integers: u64,
+    /// The same for integers with a fraction of zeros or an exponent, and for `-0`.
+    #[serde(default)]
+    other_integers: u64,
     /// The layouts of the values of a column that orders duplicates, all in one class.
     #[serde(default)]
     layouts: Shapes,
@@ -59,6 +65,13 @@ impl Shapes {
 
 impl Spellings {
     fn add(&mut self, numeral: &Numeral<'_>, text: &str) {
+        let is_plain_integer = numeral.fraction.is_empty() && numeral.exponent.is_empty() && text != "-0";
+        if is_plain_integer {
+            self.plain_integers |= 1 << numeral.whole.len().min(63);
+            if self.numbers.may_differ {
+                return;
+            }
+        }
         let digits = || numeral.whole.iter().chain(numeral.fraction);
         let length = numeral.whole.len() + numeral.fraction.len();
         let leading_zeros = digits().take_while(|digit| **digit == b'0').count();
@@ -75,7 +88,12 @@ impl Spellings {
             usize::from(text.contains('E')) + 2 * usize::from(significant == 0 && numeral.is_negative),
         ];
         let shape = parts.into_iter().fold(0, |shape, part| shape << 10 | part as u64 & 0x3ff);
-        self.classes.add(class, shape, MAX_CLASSES);
+        if !is_plain_integer {
+            self.classes.add(class, shape, MAX_CLASSES);
+            if significant == 0 || magnitude >= significant as i64 {
+                self.other_integers |= 1 << if significant == 0 { 1 } else { magnitude.min(63) };
+            }
+        }
         if !self.numbers.may_differ {
             // Two numbers with one hash can only raise a needless doubt.
             let mix = |hash: i64, digit: &u8| hash.wrapping_mul(0x0100_0000_01b3).wrapping_add(i64::from(*digit));
@@ -84,7 +102,7 @@ impl Spellings {
     }
 
     fn is_mixed(&self) -> bool {
-        self.classes.may_differ && self.numbers.may_differ
+        (self.classes.may_differ || self.plain_integers & self.other_integers != 0) && self.numbers.may_differ
     }
 
     pub(super) fn add_layout(&mut self, layout: u64) {
@@ -99,6 +117,8 @@ impl Spellings {
         self.layouts.merge(other.layouts, 1);
         self.quoted_kinds |= other.quoted_kinds;
         self.bare_kinds |= other.bare_kinds;
+        self.plain_integers |= other.plain_integers;
+        self.other_integers |= other.other_integers;
         self.classes.merge(other.classes, MAX_CLASSES);
         self.numbers.merge(other.numbers, MAX_NUMBERS);
     }
@@ -147,6 +167,19 @@ impl SeenValues {
         self.spellings.quoted_kinds & self.spellings.bare_kinds != 0 || parts.any(Self::has_mixed_quoting)
     }
 
+    fn keep_spellings(&self, data_type: &mut DataType) {
+        match (&mut *data_type, &self.items) {
+            (DataType::Array(element), Some(items)) => items.keep_spellings(element),
+            (DataType::Struct(fields), _) => {
+                for field in fields {
+                    self.fields.keep_spellings(&field.name, &mut field.data_type);
+                }
+            }
+            (number, _) if number.is_number() && self.spellings.is_mixed() => *data_type = DataType::String,
+            _ => {}
+        }
+    }
+
     fn has_mixed_parts(&self) -> bool {
         let mut parts = self.items.as_deref().into_iter().chain(&self.fields.values);
         parts.any(|part| part.has_only(NUMBERS) && part.spellings.is_mixed() || part.has_mixed_parts())
@@ -154,7 +187,7 @@ impl SeenValues {
 }
 
 impl SeenFields {
-    /// Adds a block of CSV to the columns of numbers that the `rules` compare.
+    /// Adds a block of CSV to the columns of numbers whose spellings matter to the `rules`.
     pub(in crate::text::plain) fn add_spellings<'a, Texts: Iterator<Item = Option<&'a str>>>(
         &mut self,
         rules: &RuleInputs,
@@ -162,7 +195,8 @@ impl SeenFields {
         mark: u8,
     ) {
         for (position, (name, seen)) in self.names.iter().zip(&mut self.values).enumerate() {
-            if !seen.has_only(NUMBERS) || seen.spellings.is_mixed() || !rules.compares(name) {
+            if !seen.has_only(NUMBERS) || seen.spellings.is_mixed() || !(rules.keeps_spellings || rules.compares(name))
+            {
                 continue;
             }
             for text in column(position).flatten() {
@@ -175,11 +209,19 @@ impl SeenFields {
 
     /// The same for the members of a JSON object that has been added.
     pub(in crate::text::plain) fn add_member_spellings(&mut self, rules: &RuleInputs, members: &Members<'_>) {
-        for (key, value) in members.iter() {
-            if rules.compares(key) {
-                let position = self.position(key);
+        for (index, (key, value)) in members.iter().enumerate() {
+            if rules.keeps_spellings && !matches!(value, Json::Text(_)) || rules.compares(key) {
+                let is_in_place = self.names.get(index).is_some_and(|name| name == key);
+                let position = if is_in_place { index } else { self.position(key) };
                 self.values[position].add_json_spellings(value);
             }
+        }
+    }
+
+    /// Makes strings of the numbers in a column's type that may have two spellings.
+    pub fn keep_spellings(&self, name: &str, data_type: &mut DataType) {
+        if let Some(seen) = self.values_of(name) {
+            seen.keep_spellings(data_type);
         }
     }
 

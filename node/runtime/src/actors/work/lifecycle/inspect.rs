@@ -28,7 +28,7 @@ impl Worker {
         let inferred = (migration.step() == skein_ledger::Phase::Preparation).then_some(migration.inferred);
         let subject =
             Subject { id: context.id, dataset, merged, target: planner.index.rules.target.name.clone(), inferred };
-        let known = Known::Published(planner.index.rules.sources(), purpose);
+        let known = Known::Published(&planner.index.rules, purpose);
         let mut inspection = subject.inspect_sources(core, policy, reach, known).await?;
         inspection.dataset.clone_from(&context.dataset);
         if !sources.keeps_labels() {

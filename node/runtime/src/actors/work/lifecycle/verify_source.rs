@@ -78,7 +78,7 @@ impl Worker {
         let merged = rules.merged.iter().map(|table| table.dataset.clone()).collect();
         let subject = Subject { merged, ..Subject::of(migration) };
         let reach = Reach::Scope(PartitionScope::NoFiles);
-        let known = Known::Published(rules.sources(), InspectionPurpose::Verification);
+        let known = Known::Published(rules, InspectionPurpose::Verification);
         match subject.inspect_sources(&self.core, &planner.policy, reach, known).await {
             Ok(inspection) => {
                 let changed = source_columns::changed_tables(rules, &inspection);
