@@ -34,6 +34,9 @@ fn a_crash_at_any_point_of_publishing_or_taking_back_with_any_fault_of_the_catal
             assert!(text.lines().any(|line| line.starts_with(&row) && !line.contains('–')), "{row}\n{text}");
         }
     }
+    for crash in ["at a disk operation", "before Stage", "after Register"] {
+        assert!(text.contains(&format!("| accept | {crash} |")), "{crash}\n{text}");
+    }
     println!("{text}");
 }
 

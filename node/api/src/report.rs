@@ -12,6 +12,7 @@ use skein_model::evidence::{BatchEvidence, Difference, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::plan::{Batch, Plan, StageKind};
+use skein_model::problem::Code;
 use skein_model::source::window_label;
 use skein_model::witness::Scope;
 use skein_node_runtime::core::{Core, DocumentError};
@@ -229,6 +230,9 @@ async fn differing(
         return Ok(Differing { table: None, batch: Some((id.to_string(), result.evidence)), difference });
     }
     let evidence: TableEvidence = core.document("the table's evidence", blob).await?;
-    let difference = plan.and_then(|plan| judge::whole(plan, &evidence));
+    let mut difference = plan.and_then(|plan| judge::whole(plan, &evidence));
+    if migration.problem_code() == Some(Code::ToleranceExceeded) {
+        difference = difference.or_else(|| judge::beyond_tolerance(plan?, &evidence, false));
+    }
     Ok(Differing { table: Some(evidence), batch: None, difference })
 }

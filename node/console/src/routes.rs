@@ -81,6 +81,7 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/migrations/{id}/consumers", "a table's consumers", get(migration::consumers::consumers)),
         page("/console/migrations/{id}/rounds", "a table's history", get(migration::rounds)),
         page("/console/migrations/{id}/verification", "a table's verification", get(migration::report)),
+        form("/console/migrations/{id}/accept", "accepting a loss", &[Operate], post(migration::losses::accept)),
         form("/console/migrations/{id}/rollback", "a partial rollback", &[Operate], post(tasks::roll_back)),
         form_page(
             "/console/migrations/{id}/retirement",

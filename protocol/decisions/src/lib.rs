@@ -11,6 +11,7 @@ pub mod fleet;
 pub mod guard;
 pub mod judge;
 pub mod lifecycle;
+pub mod losses;
 pub mod machine;
 pub mod packing;
 pub mod scaling;

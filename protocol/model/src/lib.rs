@@ -14,6 +14,7 @@ pub mod ids;
 pub mod inspection;
 mod legacy;
 pub mod lifecycle;
+pub mod loss;
 pub mod note;
 pub mod omission;
 pub mod outgoing;

@@ -9,7 +9,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::TableName;
-use crate::{shown, wording};
+use crate::loss::LossKind;
+use crate::{legacy, shown, wording};
 
 /// Most example files of one entry.
 const MAX_EXAMPLES: usize = 5;
@@ -110,11 +111,32 @@ pub struct Omission {
     /// The paths of up to five of the files or folders.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub examples: Vec<String>,
+    /// The kind of loss, if the entry is about data that a person must agree to lose.
+    // Decisions read `Omission::loss`, which also knows the entries of earlier releases.
+    #[serde(default, rename = "loss", skip_serializing_if = "Option::is_none")]
+    pub stated_loss: Option<LossKind>,
 }
 
 impl Omission {
     fn new(kind: OmissionKind) -> Self {
-        Self { kind, table: None, column: None, type_name: None, detail: None, count: 0, examples: Vec::new() }
+        let examples = Vec::new();
+        Self { kind, table: None, column: None, type_name: None, detail: None, count: 0, examples, stated_loss: None }
+    }
+
+    /// Marks the entry as a loss, which stops its table until a person accepts it.
+    #[must_use]
+    pub fn losing(self, kind: LossKind) -> Self {
+        Self { stated_loss: Some(kind), ..self }
+    }
+
+    /// The kind of its loss. `None` for an entry such as a header line or a hidden folder, which is no data of the table.
+    #[must_use]
+    pub fn loss(&self) -> Option<LossKind> {
+        match self.kind {
+            OmissionKind::OverriddenValues => Some(LossKind::OverriddenValues),
+            OmissionKind::LeftoverFiles => Some(LossKind::LeftoverFiles),
+            _ => self.stated_loss.or_else(|| legacy::losses::loss_of(self)),
+        }
     }
 
     /// One file, or one folder whose `path` ends with `/`. A list adds up the entries that differ only in the path.
@@ -377,6 +399,13 @@ impl Omissions {
         self.0.retain(|omission| !omission.kind.is_of_files() || omission.count > 0);
     }
 
+    /// Even a full list takes the first loss of each kind, which would otherwise be published without a question.
+    fn has_room_for(&self, omission: &Omission) -> bool {
+        self.0.len() < MAX_ENTRIES
+            || omission.detail.as_deref() == Some(NOT_LISTED)
+            || omission.loss().is_some_and(|kind| self.0.iter().all(|known| known.loss() != Some(kind)))
+    }
+
     fn insert(&mut self, omission: Omission, combine: fn(u64, u64) -> u64) {
         let found = self.0.binary_search_by(|known| known.subject().cmp(&omission.subject()));
         match found {
@@ -388,9 +417,7 @@ impl Omissions {
                     known.count = known.count.max(known.examples.len() as u64);
                 }
             }
-            Err(position) if self.0.len() < MAX_ENTRIES || omission.detail.as_deref() == Some(NOT_LISTED) => {
-                self.0.insert(position, omission);
-            }
+            Err(position) if self.has_room_for(&omission) => self.0.insert(position, omission),
             Err(_) => self.add(Omission { count: 1, ..Omission::new(OmissionKind::Other).with_detail(NOT_LISTED) }),
         }
     }

@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::expr::{Expression, Kind as ExpressionKind};
 use skein_model::ids::{PolicyName, TableName};
+use skein_model::loss::LossAnswer;
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{ReadOptions, RuleInputs, SourceFormat, SparkReading};
@@ -111,6 +112,12 @@ pub struct Spec {
     /// Checks that must hold before a table is published.
     #[serde(default)]
     pub validate: Validate,
+    /// The kinds of data that the tables may lose in reading: `nulledValues`, `shortenedValues`, `invalidBytes`, `skippedText`,
+    /// `missingColumns`, `overriddenValues`, `fileNames` and `leftoverFiles`. A table with any other loss pauses before it is
+    /// published. A later round asks again if it loses more than twice the share that its table lost at first. An entry such as
+    /// `nulledValues=5%` sets that limit, as a share of one column's values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accept: Vec<LossAnswer>,
     /// Writes the rows that break a rule to a separate table. Without this section, such a row stops its migration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rejects: Option<Rejects>,
@@ -305,6 +312,7 @@ impl Decode for Spec {
             clean: fields.or("clean", Vec::new()),
             filter: fields.with("filter", filter).flatten(),
             validate: fields.or("validate", Validate::default()),
+            accept: fields.or("accept", Vec::new()),
             rejects: fields.optional("rejects"),
             examples: fields.or("examples", Vec::new()),
             follow: fields.optional("follow"),
@@ -327,6 +335,7 @@ impl Decode for Spec {
             clean: Vec::new(),
             filter: None,
             validate: Validate::default(),
+            accept: Vec::new(),
             rejects: None,
             examples: Vec::new(),
             follow: None,

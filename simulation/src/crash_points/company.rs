@@ -332,7 +332,7 @@ impl FromStr for CompanyTrial {
             _ => return Err(unknown()),
         };
         Ok(Self {
-            scenario: Scenario::ALL.into_iter().find(|one| one.name() == scenario).ok_or_else(unknown)?,
+            scenario: Scenario::OF_COMMITS.into_iter().find(|one| one.name() == scenario).ok_or_else(unknown)?,
             fault: CatalogFault::ALL.into_iter().find(|one| one.name() == fault).ok_or_else(unknown)?,
             at,
             blow: Blow::ALL.into_iter().find(|one| one.name() == blow).ok_or_else(unknown)?,

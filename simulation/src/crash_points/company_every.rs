@@ -29,7 +29,7 @@ pub(super) fn every(all: bool, jobs: usize) -> Result<(Tables, Vec<String>, u64)
     let faults: &[CatalogFault] = if all { &CatalogFault::ALL } else { &SAMPLE };
     let mut failures = Vec::new();
     let mut trials = VecDeque::new();
-    for scenario in Scenario::ALL {
+    for scenario in Scenario::OF_COMMITS {
         for fault in faults {
             let calm = CompanyTrial { scenario, fault: *fault, at: None, blow: Blow::Pause };
             let (calls, failed) = heard(&calm, &start(&calm)?.wait_with_output()?)?;

@@ -150,6 +150,9 @@ fn every(all: bool) -> (Table, Vec<String>) {
     let (mut table, mut failures) = (Table::default(), Vec::new());
     for scenario in Scenario::ALL {
         for (number, fault) in (0_u64..).zip(CatalogFault::ALL) {
+            if fault != CatalogFault::None && !Scenario::OF_COMMITS.contains(&scenario) {
+                continue;
+            }
             let calm = Trial { scenario, fault, point: None };
             let outcome = calm.run();
             failures.extend(told(&calm, &outcome));

@@ -18,6 +18,8 @@ pub(super) enum Scenario {
     Cancel,
     /// From the request to retry, right after a rollback, until the target is there again.
     Again,
+    /// From the validation that finds a loss, through the pause and the answer, to the committed target.
+    Accept,
 }
 
 /// What a client does next.
@@ -27,6 +29,8 @@ pub(super) enum Next {
     Submit,
     /// Ask for this action; the wire is armed before, if that is so.
     Act { action: &'static str, arms: bool },
+    /// Accept the loss for which the migration is paused.
+    Accept,
     /// Wait.
     Wait,
     /// Nothing: this is the end.
@@ -34,7 +38,9 @@ pub(super) enum Next {
 }
 
 impl Scenario {
-    pub(super) const ALL: [Self; 4] = [Self::Publish, Self::Rollback, Self::Cancel, Self::Again];
+    pub(super) const ALL: [Self; 5] = [Self::Publish, Self::Rollback, Self::Cancel, Self::Again, Self::Accept];
+    /// Those that are also tried with faults of the catalog, and in a fleet. An accepted loss is published like any table.
+    pub(super) const OF_COMMITS: [Self; 4] = [Self::Publish, Self::Rollback, Self::Cancel, Self::Again];
 
     pub(super) fn name(self) -> &'static str {
         match self {
@@ -42,12 +48,13 @@ impl Scenario {
             Self::Rollback => "rollback",
             Self::Cancel => "cancel",
             Self::Again => "again",
+            Self::Accept => "accept",
         }
     }
 
     /// The call that arms the wire, where no request of a client does.
     pub(super) fn armed_by(self) -> Option<Call> {
-        (self == Self::Publish).then_some(Call::Stage)
+        matches!(self, Self::Publish | Self::Accept).then_some(Call::Stage)
     }
 
     /// What a client does when this is what the ledger says. `rests`: nothing is left to do for the node.
@@ -60,6 +67,7 @@ impl Scenario {
             (Self::Again, Phase::Committed, Run(1)) => act("rollback", false),
             (Self::Again, Phase::RolledBack, Run(1)) => act("retry", true),
             (Self::Cancel, Phase::Commit, _) => act("cancel", true),
+            (Self::Accept, Phase::Paused, _) => Next::Accept,
             (_, phase, _) => end(phase.is_end()),
         }
     }
@@ -73,7 +81,8 @@ impl Scenario {
         must: &Contents,
     ) -> Result<(), String> {
         let wanted: &[Phase] = match self {
-            Self::Publish | Self::Again => &[Phase::Committed],
+            Self::Accept if !acknowledged => return Err("its loss was never asked about".to_owned()),
+            Self::Publish | Self::Again | Self::Accept => &[Phase::Committed],
             Self::Rollback => &[Phase::RolledBack],
             Self::Cancel if acknowledged => &[Phase::Cancelled],
             // A request that nobody answered may have been lost.

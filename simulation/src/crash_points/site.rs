@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, ensure};
 use axum::body::{Body, to_bytes};
 use axum::http::Request;
 use serde_json::{Value, json};
@@ -111,6 +111,7 @@ impl Site {
                     let _ = self.post("/v1/policies", client.policy.to_owned()).await?;
                 }
                 (Next::Act { action, arms }, _) => self.act(client, action, arms).await?,
+                (Next::Accept, _) => self.accept(client).await?,
                 _ => {}
             }
             sleep(LOOK).await;
@@ -134,6 +135,14 @@ impl Site {
             hold.release();
         }
         Ok(())
+    }
+
+    async fn accept(&self, client: &mut Client<'_>) -> Result<()> {
+        let target = self.node.read(|state| state.migrations().values().next().map(|one| one.target.clone()));
+        ensure!(client.world.read(&target.context("no migration")?).is_none(), "it is visible before the answer");
+        // The answer may be recorded although the machine loses its power before it responds.
+        client.acknowledged = true;
+        self.post("/v1/policies/p/accept", json!({ "answer": "shortenedValues" }).to_string()).await.map(drop)
     }
 
     /// Makes a call; nothing when there is no answer, as from a machine without power.

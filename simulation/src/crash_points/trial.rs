@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use skein_model::data_plane::Failure;
+use skein_model::evidence::ColumnReading;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
@@ -141,6 +142,9 @@ impl Trial {
         let (host, world, table) = (MemoryHost::new(seed), World::new(seed), TableName::new("db", "t"));
         world.add_partitioned(&table, &[vec![1, 2, 2, 5, 7], vec![10, 11, 11]], 2);
         world.rows_per_file(2);
+        if self.scenario == Scenario::Accept {
+            world.misread(&table, &ColumnReading { shortened: 2, ..ColumnReading::default() });
+        }
         let recipe = recipe();
         world.expect(&table, &table, recipe.clone());
         let trip = Trip::new(self.point, &host.storage, self.scenario.armed_by());

@@ -127,6 +127,9 @@ pub(crate) struct CopyArgs {
     /// Rules and checks: a policy, or only keys of its `spec`.
     #[arg(long, value_name = "FILE")]
     pub(crate) policy: Option<PathBuf>,
+    /// Publish the tables although they lose this kind of data, such as nulledValues. Skein names the kind when it asks.
+    #[arg(long, value_name = "KIND", value_delimiter = ',')]
+    pub(crate) accept: Vec<skein_model::loss::LossAnswer>,
     /// A REST catalog (https://…), a Hive Metastore (thrift://…) or Glue (glue://REGION); by default the SQLite file catalog.db.
     #[arg(long, value_name = "URL")]
     pub(crate) catalog: Option<String>,

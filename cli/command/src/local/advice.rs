@@ -21,6 +21,9 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
             names as a column. If each folder and file is a table, add --layout database. Otherwise move it away, or correct the --description"
             .to_owned(),
         Code::LocationForbidden if problem.kind() == Some(ProblemKind::OutsideRoots) => "Add --root FOLDER if the data there may be copied".to_owned(),
+        Code::ToleranceExceeded if matches!(problem.kind(), Some(ProblemKind::OnlyNulls { has_other_separator: false, .. })) => {
+            "Correct the column's type where the table is described. If nulls are right, add --accept nulledValues=100%".to_owned()
+        }
         Code::TargetNameInvalid => "Rename its folder, or set target.name in --policy FILE".to_owned(),
         Code::NoSchema if !given.contains("--") => format!("{given} (--description FILE; `skein docs table-description`)"),
         Code::SourceChanged => "Run the same command again when nothing writes the source".to_owned(),

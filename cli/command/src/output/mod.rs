@@ -2,6 +2,7 @@
 
 mod code;
 pub(crate) mod diff;
+mod losses;
 mod markdown;
 mod next;
 mod omissions;
@@ -20,6 +21,7 @@ use skein_protocol::api::MigrationRow;
 use skein_terminal::{Stream, escaped_json, is_control, quoting_arguments};
 
 pub(crate) use code::{reader, shell, sql};
+pub(crate) use losses::{losses_of_copy, losses_of_policies};
 pub(crate) use markdown::page;
 pub(crate) use next::{end_of_page, next, next_within, none, quoted, repeat_options, repeated_options, suggest_first};
 pub(crate) use omissions::omissions;

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use skein_model::loss::LossKind;
 use skein_model::omission::{Omission, Omissions};
 
 use super::TextError;
@@ -30,6 +31,17 @@ pub(crate) enum Skipped {
 }
 
 impl Skipped {
+    fn omission(self, key: Option<&str>, count: u64) -> Omission {
+        let omission = Omission::skipped_text(key, self.plural(), count);
+        match self {
+            // The table's settings say that these lines are no rows.
+            Self::HeaderLine | Self::FooterLine | Self::CommentLine => omission,
+            Self::SurplusField | Self::Key | Self::FurtherRecord | Self::EscapeCharacter => {
+                omission.losing(LossKind::SkippedText)
+            }
+        }
+    }
+
     fn plural(self) -> &'static str {
         match self {
             Self::HeaderLine => "header lines",
@@ -167,9 +179,9 @@ impl TextAccount {
 
     /// The skipped parts of the file at `path`.
     pub fn omissions(&self, path: &str) -> Omissions {
-        let parts = self.skipped.iter().map(|(why, count)| Omission::skipped_text(None, why.plural(), *count));
+        let parts = self.skipped.iter().map(|(why, count)| why.omission(None, *count));
         let keys = self.skipped_keys.iter();
-        let keys = keys.map(|(key, count)| Omission::skipped_text(Some(key), Skipped::Key.plural(), *count));
+        let keys = keys.map(|(key, count)| Skipped::Key.omission(Some(key), *count));
         parts.chain(keys).map(|omission| omission.in_file(path)).collect()
     }
 }

@@ -19,6 +19,7 @@ use skein_engine_formats::schema::file_schema::{FileSchema, plain_name, type_in_
 use skein_engine_formats::schema::reading::{Reading, Typing};
 use skein_engine_formats::tail::Tail;
 use skein_engine_rows::types::is_same_name;
+use skein_model::loss::LossKind;
 use skein_model::note::{ColumnNote, FilesLike};
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::{Code, Problem, ProblemKind};
@@ -517,7 +518,8 @@ impl Differences {
             }
         }
         for (name, seen) in self.extra {
-            let omission = Omission::missing_column(&name, NOT_SHOWN).in_file(&seen.first);
+            let omission =
+                Omission::missing_column(&name, NOT_SHOWN).losing(LossKind::MissingColumns).in_file(&seen.first);
             findings.omit(Omission { count: seen.files as u64, ..omission });
         }
     }

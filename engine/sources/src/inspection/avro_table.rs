@@ -11,6 +11,7 @@ use serde_json::Value;
 use skein_engine_formats::avro::{TableSchema, Type};
 use skein_engine_formats::schema::file_schema::{FileSchema, NOT_FOUND};
 use skein_engine_rows::types::arrow_type;
+use skein_model::loss::LossKind;
 use skein_model::note::{ColumnNote, TimestampNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
@@ -152,7 +153,7 @@ fn made(
     }
     for name in &resolved.extra {
         if name.contains('.') {
-            findings.omit(Omission::missing_column(name, NOT_SHOWN).in_file(path));
+            findings.omit(Omission::missing_column(name, NOT_SHOWN).losing(LossKind::MissingColumns).in_file(path));
         } else {
             fields.push(Field::new(format!("{NOT_FOUND}{name}"), ArrowType::Null, true));
         }

@@ -10,7 +10,7 @@ use skein_model::source::{AvroFormat, OrcFormat, ParquetFormat, SourceFormat, em
 use skein_model::types::DataType;
 
 use super::stored_types::{self, ChosenTypes, StoredTypes};
-use super::{Inspector, known_columns, note_file_names, with_partitions};
+use super::{Inspector, known_columns, with_partitions};
 use crate::columns;
 use crate::findings::{Findings, unsupported};
 use crate::listing::{self, Partitions};
@@ -51,7 +51,6 @@ impl Inspector<'_> {
                 findings.first_note(note);
             }
         }
-        note_file_names(&listing, findings);
         let format = match first_magic(self.roots.places(), &listing, findings) {
             Some(Magic::SelfDescribing(format)) => format,
             Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
@@ -163,6 +162,7 @@ impl Inspector<'_> {
         seen.absent_columns = tails.absent(columns.iter().map(|(name, _)| name.as_str()));
         seen.misread =
             columns::adoption::misread(seen.format.as_ref(), (&columns, &listing.keys), &seen.files, tails.by_file());
+        self.check_file_dates(&listing, seen, &columns, findings);
         seen.columns = with_partitions(columns, keys);
     }
 }

@@ -5,6 +5,7 @@
 
 pub(crate) mod avro_table;
 mod column_order;
+mod file_dates;
 mod folder_table;
 mod folder_values;
 mod known_columns;
@@ -28,7 +29,6 @@ use skein_engine_formats::schema::reading::Reading;
 use skein_model::connection::HiveVersion;
 use skein_model::ids::TableName;
 use skein_model::note::{ColumnNote, ListingNote, SourceNote};
-use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{AvroFormat, DescribedBy, ParquetFormat, ReadOptions, SourceColumn, SourceFormat};
 use skein_model::time::zone::Zone;
@@ -44,7 +44,7 @@ use super::description::{Description, TableDescription, declared_format, metasto
 use super::findings::{Findings, unsupported};
 use super::hive::HiveSource;
 use super::listing::{self, Listing, described_partitions};
-use super::location::{Located, Roots, unrelated};
+use super::location::{Located, Roots};
 use super::lookup::table_folder;
 use super::seen::Seen;
 use super::seen_files::{Tails, first_magic};
@@ -183,9 +183,6 @@ impl Inspector<'_> {
         if table.buckets > 0 {
             findings.note(SourceNote::Bucketed { buckets: table.buckets });
         }
-        if !self.is_hives(table) {
-            note_file_names(&listing, findings);
-        }
         if let Some(settings) = &table.plain {
             if let Some(columns) = self.plain(settings, file_columns, &listing, seen, findings) {
                 seen.columns = with_partitions(columns, partition_columns);
@@ -229,6 +226,9 @@ impl Inspector<'_> {
                 self.at_own_formats(others, table, &file_columns, &keys, seen, findings);
                 // The files have other positions now.
                 seen.absent_columns.clear();
+            }
+            if !self.is_hives(table) {
+                self.check_file_dates(&listing, seen, &file_columns, findings);
             }
             seen.columns = with_partitions(file_columns, partition_columns);
         }
@@ -497,14 +497,6 @@ fn has_folder(table: &TableDescription, located: &Located, is_strict: bool, find
                 named _KEEP in it, or leave the table out";
     findings.problem(Code::SourceUnreadable, format!("{location} does not exist"), why, next);
     false
-}
-
-/// Tells of dates that may be only in the names of the files.
-fn note_file_names(listing: &Listing, findings: &mut Findings) {
-    if let Some([one, other]) = unrelated::with_other_dates(listing.files.iter().map(|found| found.relative)) {
-        findings.omit(Omission::other("the dates in the names of files").in_file(&one).in_file(&other));
-        findings.first_note(ListingNote::DatesInFileNames { one, other });
-    }
 }
 
 fn with_partitions(columns: Vec<(String, DataType)>, partitions: Vec<(String, DataType)>) -> Vec<SourceColumn> {

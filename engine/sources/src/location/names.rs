@@ -63,7 +63,7 @@ pub(super) fn series(stem: &str) -> Option<String> {
 
 /// The date in a data file's name, as the digits of its year and of up to two further parts. None for a name that a job has
 /// generated: its numbers count parts, or tell when it was written.
-pub(super) fn date(name: &str) -> Option<String> {
+pub(crate) fn date(name: &str) -> Option<String> {
     let stem = data_stem(name)?;
     let is_id = |word: &str| {
         word.len() >= 8 && word.chars().all(|c| c.is_ascii_hexdigit()) && word.contains(char::is_alphabetic)

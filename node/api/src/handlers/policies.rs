@@ -19,7 +19,8 @@ use skein_node_runtime::lifecycle::masks;
 use skein_node_runtime::policies;
 use skein_policy::{MAX_DOCUMENT_BYTES, Policy, UnusedMask};
 use skein_protocol::api::{
-    ApplyAnswer, ApplyQuery, GivenApproval, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow, version_summary,
+    AcceptLossRequest, ApplyAnswer, ApplyQuery, GivenApproval, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow,
+    version_summary,
 };
 use skein_protocol::next_step;
 
@@ -27,7 +28,7 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::migrations::versions;
 use crate::request::auth::Caller;
-use crate::request::extract::{Params, idempotency_key, reason, text};
+use crate::request::extract::{Params, idempotency_key, json, reason, text};
 use crate::request::paging;
 use crate::request::visibility::{hidden_tables, sees_policy};
 use crate::rows::{generations, policy_row};
@@ -80,6 +81,34 @@ pub async fn apply_for(
     let mut answer = policies::record(core, name, entry, &caller.name).await?;
     answer.warnings.extend(unused_masks.iter().map(UnusedMask::warning));
     Ok(ApplyAnswer { unused_masks, ..answer })
+}
+
+pub(crate) async fn accept(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    Path(name): Path<String>,
+    body: Body,
+) -> Result<Json<ApplyAnswer>, ApiError> {
+    accept_loss(&api, &caller, &PolicyName(name), json(body).await?).await.map(Json)
+}
+
+/// Applies the policy with one more answer. The new version needs the same rights and approvals as any other.
+pub async fn accept_loss(
+    api: &Arc<Api>,
+    caller: &Caller,
+    name: &PolicyName,
+    request: AcceptLossRequest,
+) -> Result<ApplyAnswer, ApiError> {
+    let document = api.core.ledger.read(|state| {
+        let record = state.policies().get(name).filter(|record| sees_policy(&caller.rights, record))?;
+        // A rejected version must not come back with the answer.
+        Some(record.pending().map_or(&record.policy, |pending| &pending.policy).document.clone())
+    });
+    let document = document.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
+    let mut policy = skein_policy::parse(&document).map_err(ApiError::policy)?;
+    request.answer.add_to(&mut policy.spec.accept);
+    let reason = reason(&request.reason)?;
+    apply_for(api, caller, &policy, None, format!("accepts {}. {reason}", request.answer).trim().to_owned()).await
 }
 
 /// Whoever applies a policy acts for its team, and for the one that it belonged to before.

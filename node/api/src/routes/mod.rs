@@ -17,14 +17,14 @@ use skein_ledger::audit::{Head, Record};
 use skein_planner::difference::PlanDifference;
 use skein_policy::Policy;
 use skein_protocol::api::{
-    ActionAnswer, ActionRequest, ApplyAnswer, ApplyQuery, ApprovalFilter, ApprovalRow, AuditFilter, AuditHeadQuery,
-    AuditPage, CauseRow, DecisionRequest, DifferenceQuery, Digest, DrainRequest, EventFilter, EventPage, Facets,
-    Filter, FleetBottleneck, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken, LintAnswer, LogQuery,
-    MessageTest, MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow, Page, PendingVersion,
-    PlanFiles, PlanFilesQuery, PlanLine, PlanQuery, PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, Preview,
-    PreviewQuery, PreviewRequest, QuarantineFilter, QuarantineRequest, QuarantineRow, RemoveQuery, Report, ReportQuery,
-    RevokeQuery, RevokedToken, RoundRow, RoundsQuery, RowsPreview, Status, Summary, SyncRequest, TokenRequest,
-    TokenRow, ViewRequest, ViewRow,
+    AcceptLossRequest, ActionAnswer, ActionRequest, ApplyAnswer, ApplyQuery, ApprovalFilter, ApprovalRow, AuditFilter,
+    AuditHeadQuery, AuditPage, CauseRow, DecisionRequest, DifferenceQuery, Digest, DrainRequest, EventFilter,
+    EventPage, Facets, Filter, FleetBottleneck, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken,
+    LintAnswer, LogQuery, MessageTest, MessageTests, MigrationDetail, MigrationLog, MigrationRow, NodeDetail, NodeRow,
+    Page, PendingVersion, PlanFiles, PlanFilesQuery, PlanLine, PlanQuery, PlannedDataset, PolicyDetail, PolicyFilter,
+    PolicyRow, Preview, PreviewQuery, PreviewRequest, QuarantineFilter, QuarantineRequest, QuarantineRow, RemoveQuery,
+    Report, ReportQuery, RevokeQuery, RevokedToken, RoundRow, RoundsQuery, RowsPreview, Status, Summary, SyncRequest,
+    TokenRequest, TokenRow, ViewRequest, ViewRow,
 };
 
 use super::Api;
@@ -170,6 +170,12 @@ fn of_policies() -> Vec<Route> {
         Route::get("/v1/policies", "List policies", json::<Page<PolicyRow>>(), get(policies::list))
             .query(of::<PolicyFilter>),
         Route::get("/v1/policies/{name}", "One policy", json::<PolicyDetail>(), get(policies::show)),
+        Route::post(
+            "/v1/policies/{name}/accept",
+            "Accept a kind of loss: apply the policy with one more entry in `spec.accept`",
+            (json::<AcceptLossRequest>(), json::<ApplyAnswer>()),
+            post(policies::accept),
+        ),
     ]
 }
 

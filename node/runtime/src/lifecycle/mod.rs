@@ -8,6 +8,7 @@ pub mod drift;
 pub mod first;
 mod gather;
 pub mod inputs;
+pub(crate) mod losses;
 pub mod masks;
 pub mod matching;
 pub(crate) mod others;

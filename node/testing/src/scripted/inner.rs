@@ -76,6 +76,8 @@ pub(super) struct Inner {
     pub(super) catalog: BTreeMap<Name, String>,
     /// Whether the catalog chooses locations, and publishes only into reservations.
     pub(super) places_tables: bool,
+    /// The losses that reading each source reports.
+    pub(super) losses: BTreeMap<TableName, skein_model::omission::Omissions>,
     /// Whether the catalog describes other tables to its readers than the metadata files do.
     pub(super) misreports: bool,
     /// The marks of reservations, by their metadata files.
@@ -103,6 +105,7 @@ impl Inner {
             random: ChaCha8Rng::seed_from_u64(seed ^ 0x77_6f72_6c64),
             longest_call_micros: LONGEST_CALL_MICROS,
             places_tables: false,
+            losses: BTreeMap::new(),
             misreports: false,
             reservations: BTreeMap::new(),
             base: Duration::ZERO,

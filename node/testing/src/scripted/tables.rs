@@ -62,7 +62,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         documentation: Documentation::default(),
         problems: Vec::new(),
         notes: Default::default(),
-        omissions: Default::default(),
+        omissions: inner.losses.get(&dataset).cloned().unwrap_or_default(),
         target: target_state(inner, &(target_connection, target)),
         dataset,
         inputs: Default::default(),

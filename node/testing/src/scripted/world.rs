@@ -91,6 +91,11 @@ impl World {
         self.lock().rows_per_file = rows.max(1);
     }
 
+    /// From now on, each reading of the source reports these changes in its first column.
+    pub fn misread(&self, table: &TableName, reading: &skein_model::evidence::ColumnReading) {
+        self.lock().losses.insert(table.clone(), reading.omissions("id").into_iter().collect());
+    }
+
     /// Makes a source one whose types must be inferred from its rows, in batches if it is large.
     pub fn make_undescribed(&self, table: &TableName) {
         self.lock().sources.get_mut(table).expect("the table was added").needs_inference = true;

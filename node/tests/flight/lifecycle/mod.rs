@@ -3,6 +3,7 @@
 mod check_batches;
 pub(crate) mod confirming;
 mod inference;
+mod losses;
 mod missing_rows;
 mod programme;
 mod removals;

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use skein_ledger::entry::Request;
 use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;
+use skein_model::loss::LossAnswer;
 use skein_model::problem::Problem;
 
 use super::{DecidedVersion, Seen, VersionDecision};
@@ -55,6 +56,17 @@ pub struct ActionRequest {
     #[serde(default)]
     pub seen: Vec<Seen>,
     /// The reason, for the history.
+    #[serde(default)]
+    pub reason: String,
+}
+
+/// Adds an answer to a policy's `spec.accept`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct AcceptLossRequest {
+    /// The answer, as a question names it.
+    pub answer: LossAnswer,
+    /// The reason, for the audit log.
     #[serde(default)]
     pub reason: String,
 }

@@ -36,7 +36,9 @@ pub use access::{
     AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, MAX_ACCESS_TOKEN_SECONDS, PortalRow,
     RevokeQuery, WhoAmI,
 };
-pub use actions::{Action, ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction};
+pub use actions::{
+    AcceptLossRequest, Action, ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction,
+};
 pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval};
 pub use audit::{AuditFilter, AuditHeadQuery, AuditPage};
 pub use bulk::{BulkAction, IncompleteTable, Preview, PreviewRequest, Refusals, Seen};

@@ -254,6 +254,7 @@ impl StepSubject<'_> {
         let can_retry = !is_alert && self.state.allows(table, Request::Retry).is_ok();
         match code {
             _ if scope == Scope::Several => inspect("See the problem", &["show", &id]),
+            Code::LossNotAccepted => inspect("See what would be lost", &["report", &id]),
             Code::Anomaly => inspect("See the findings", &["anomalies", &id]),
             Code::SourceChanged | Code::PlanChanged if can_retry => {
                 let summary = format!("The plan of {} is out of date.", table.dataset);

@@ -11,6 +11,7 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::proposals::{ProposalKind, ProposalState};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{MigrationId, PolicyName, TableName};
+use skein_model::loss::{LossKind, LossQuestion};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
@@ -93,6 +94,9 @@ pub struct InboxItem {
     /// The tables that it keeps from starting through `spec.run.after`. The summary has their number too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocks: Option<BlockedTables>,
+    /// The loss that its tables ask about, added up over them. `POST /v1/policies/{name}/accept` takes its answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loss: Option<LossQuestion>,
     /// Its tables.
     #[serde(skip)]
     pub migrations: Vec<MigrationId>,
@@ -116,6 +120,7 @@ struct ItemKey<'a> {
     code: Option<Code>,
     resource: Option<&'a Resource>,
     blocks_others: bool,
+    loss: Option<LossKind>,
 }
 
 /// One reason for which a table waits.
@@ -141,6 +146,10 @@ impl Wait<'_> {
     /// Missing rows share the kind `Lagging`, because released clients fail on a kind that they do not know.
     fn missing_rows(&self) -> Option<MissingRows> {
         if self.kind == InboxKind::Lagging && self.outage.is_none() { MissingRows::of(self.table) } else { None }
+    }
+
+    fn questions(&self) -> &[LossQuestion] {
+        self.problem.map_or(&[], LossQuestion::of)
     }
 
     fn code(&self) -> Option<Code> {
@@ -188,14 +197,24 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
         for wait in all.filter(|wait| !wait.is_due_to_missing_documents(state)) {
             let resource = wait.outage.map(|outage| &outage.cause.resource);
             let blocks_others = is_awaited && wait.table.is_unfinished();
-            causes
-                .entry(ItemKey { kind: wait.kind, code: wait.code(), resource, blocks_others })
-                .or_default()
-                .push(wait);
+            // A table that asks about several kinds of loss is in the item of each.
+            let mut losses: Vec<_> = wait.questions().iter().map(|question| Some(question.answer.kind)).collect();
+            if losses.is_empty() {
+                losses.push(None);
+            }
+            for loss in losses {
+                let key = ItemKey { kind: wait.kind, code: wait.code(), resource, blocks_others, loss };
+                causes.entry(key).or_default().push(wait);
+            }
         }
         for (key, waits) in &causes {
             let Some(mut item) = of_tables(record, waits) else { continue };
             item.summary = state.with_node_names(&item.summary);
+            let questions = waits.iter().flat_map(Wait::questions).copied();
+            item.loss = questions.filter(|one| Some(one.answer.kind) == key.loss).reduce(LossQuestion::joined);
+            if let Some(loss) = item.loss {
+                item.summary = format!("{} would lose {loss}", shown::counted(item.tables, "table"));
+            }
             items.push(if key.blocks_others { item.blocking(state, &dependants) } else { item });
         }
         if is_awaited {
@@ -497,6 +516,7 @@ fn of_policy(record: &PolicyRecord, kind: InboxKind, summary: String, since: u64
         is_mine: false,
         next: None,
         blocks: None,
+        loss: None,
         migrations: Vec::new(),
     }
 }

@@ -118,10 +118,7 @@ pub fn changed_keys<'a>(batches: impl IntoIterator<Item = &'a BatchEvidence>) ->
 #[must_use]
 pub fn whole(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
     let checks = &plan.checks;
-    let totals = evidence
-        .totals
-        .clone()
-        .unwrap_or_else(|| RowCounts::of(evidence.source.rows, &evidence.removed, &evidence.columns));
+    let totals = totals(evidence);
     if let Some(sentence) = evidence.file_differences.first() {
         return Some(difference("staged files against the ledger's record", "equal", sentence));
     }
@@ -145,7 +142,6 @@ pub fn whole(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
         .or_else(|| shares(plan, evidence))
         .or_else(|| rejects(plan, evidence, &totals))
         .or_else(|| emptied(plan, evidence))
-        .or_else(|| only_nulls::difference(plan, evidence))
         .or_else(|| evidence.partition_read.iter().chain(&evidence.checks).find(|check| !check.holds).map(broken))
         .or_else(|| tolerances(checks, &totals))
         .or_else(|| evidence.witness.as_ref().and_then(witness::first_difference))
@@ -375,8 +371,21 @@ fn tolerances(checks: &PlannedChecks, totals: &RowCounts) -> Option<Difference> 
             return Some(difference);
         }
     }
-    let most = checks.invalid_utf8_percent?;
-    totals.invalid_strings.iter().find_map(|(column, &(replaced, values))| {
+    None
+}
+
+fn totals(evidence: &TableEvidence) -> RowCounts {
+    evidence.totals.clone().unwrap_or_else(|| RowCounts::of(evidence.source.rows, &evidence.removed, &evidence.columns))
+}
+
+/// The first column that has lost all of its values, or has more invalid strings than the policy tolerates.
+#[must_use]
+pub fn beyond_tolerance(plan: &Plan, evidence: &TableEvidence, allows_empty_columns: bool) -> Option<Difference> {
+    if !allows_empty_columns && let Some(difference) = only_nulls::difference(plan, evidence) {
+        return Some(difference);
+    }
+    let most = plan.checks.invalid_utf8_percent?;
+    totals(evidence).invalid_strings.iter().find_map(|(column, &(replaced, values))| {
         let found = exceeded(Tolerance::InvalidUtf8, most, replaced, values)?;
         Some(Difference { column: Some(column.clone()), ..found })
     })

@@ -13,6 +13,7 @@ use skein_model::ids::{Run, TableUuid};
 use skein_model::lifecycle::{
     FileGroup, GroupChange, GroupKind, LocationKey, Output, Partition, PlannedRound, TargetFile, TargetHead,
 };
+use skein_model::loss::AcceptedLosses;
 use skein_model::note::RoundNote;
 use skein_model::plan::change::{ChangeEvidence, ChangeMode};
 use skein_model::plan::{Plan, PlanKind, PlanTarget};
@@ -20,7 +21,6 @@ use skein_model::sums::{RowSum, Sum128};
 
 use super::compaction::Compacted;
 use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
-use super::index::hidden_values::extra_columns;
 use super::index::profiles;
 use super::removal::{RowRemoval, dropped_rows, shrunk_rows};
 use super::source_columns::{self, ColumnChange};
@@ -238,6 +238,12 @@ impl RoundOutcome {
         RowRemoval::of(&self.target, dropped + shrunk, rows_after, is_reversible)
     }
 
+    /// The consent to losses that the table's earlier rounds have recorded.
+    #[must_use]
+    pub fn accepted_losses(&self) -> &AcceptedLosses {
+        &self.index.accepted_losses
+    }
+
     /// The data files of other writers that the run takes out of the table.
     #[must_use]
     pub fn displaced_files(&self) -> &[TargetFile] {
@@ -379,7 +385,7 @@ impl RoundOutcome {
             compacted_files: is_compaction.then_some(self.target.removed.len() as u64),
             profiles: self.changed_profiles,
             omissions: plan.omissions.clone(),
-            extra_columns: extra_columns(plan),
+            extra_columns: BTreeSet::new(),
             // The note for approvers says nothing of a round that has ended.
             notes: plan.notes.without(&RoundNote::ApprovalOfRules.into()),
             aggregates: self.aggregates,

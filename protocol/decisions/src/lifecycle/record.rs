@@ -72,7 +72,7 @@ pub struct RoundRecord {
     /// The omissions of its plan.
     #[serde(default, skip_serializing_if = "Omissions::is_empty")]
     pub omissions: Omissions,
-    /// The [extra columns](super::HiddenValues::extra_columns) of the files that it read.
+    /// The [extra columns](super::HiddenValues::extra_columns) of the files that it read. Only releases up to 0.6 wrote them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub extra_columns: BTreeSet<String>,
     /// The [aggregates](TableIndex::aggregates) that its checks computed.
@@ -104,7 +104,6 @@ impl RoundRecord {
         }
         index.aggregates.extend(self.aggregates.clone());
         super::omissions::add_round(index, self);
-        index.hidden_values.add(&self.extra_columns, &self.evidence);
         if !self.profiles.is_empty() {
             history::update(&mut index.profiles, &index.rules.source.columns, &self.profiles);
         }

@@ -9,6 +9,7 @@ mod definitions;
 mod findings;
 mod joins;
 mod kept;
+mod losses;
 mod members;
 mod outages;
 mod outboxes;

@@ -8,7 +8,7 @@ use skein_model::ids::{Attempt, Epoch, Generation, MigrationId, NodeId, PolicyNa
 use skein_model::problem::{Code, Problem};
 use skein_wire::Format;
 
-use super::{Joining, Kept, Stamp, end_unpublished, joins, ownership, remember, rounds, versions};
+use super::{Joining, Kept, Stamp, end_unpublished, joins, losses, ownership, remember, rounds, versions};
 use crate::due::Place;
 use crate::entry::{Answer, AppliedPolicy, RequestKey};
 use crate::migration::history::HistoryEvent;
@@ -91,9 +91,10 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
     if let Err(problem) = super::cutovers::keeps_window(state, policy) {
         return Answer::Refused(problem);
     }
+    let is_narrow = is_proposal || known.is_some_and(|record| losses::only_answers(record.newest(), policy));
     let mut record = versions::next_record(state, stamp, policy, generation);
     record.migrations.iter().for_each(|id| state.migrations.mark_changed(*id));
-    let (superseded, kept) = supersede(state, stamp, &record, policy, is_proposal);
+    let (superseded, kept) = supersede(state, stamp, &record, policy, is_narrow);
     let kept_datasets: BTreeSet<TableName> =
         kept.iter().filter_map(|id| state.migrations.get(id)).flat_map(Migration::datasets).cloned().collect();
     let mut created = Vec::new();
@@ -129,6 +130,9 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
     ownership::leave_unfit_owners(state, stamp, Some(&kept));
     if !is_pending {
         super::tasks::left_out::by_selection(state, stamp, policy, &kept);
+        for id in &kept {
+            losses::judge_again(state, stamp, *id);
+        }
     }
     kept.iter().for_each(|id| rounds::open_if_requested(state, stamp, *id));
     Answer::PolicyApplied { generation, created, superseded, kept }
@@ -212,16 +216,17 @@ fn in_a_circle(policy: &AppliedPolicy, circle: &[PolicyName]) -> Problem {
     )
 }
 
-/// Ends the migrations of earlier generations, but for those that stay as they are.
+/// Ends the migrations of earlier generations, but for those that stay as they are. A narrow version, such as an accepted
+/// proposal, retries no table that it does not change.
 fn supersede(
     state: &mut State,
     stamp: Stamp<'_>,
     next: &PolicyRecord,
     policy: &AppliedPolicy,
-    is_proposal: bool,
+    is_narrow: bool,
 ) -> (Vec<MigrationId>, Vec<MigrationId>) {
     let generation = next.generation;
-    let stays = if is_proposal { state.kept_by_proposal(policy) } else { state.kept_by(policy) };
+    let stays = if is_narrow { state.kept_by_proposal(policy) } else { state.kept_by(policy) };
     let (mut superseded, mut kept) = (Vec::new(), Vec::new());
     for id in &next.migrations {
         let Some(migration) = state.migrations.get(id) else { continue };
@@ -239,7 +244,7 @@ fn supersede(
             state.change(*id, stamp, |migration| {
                 migration.stands_for = generation;
                 // The new version may be meant as the cure for a round that needs a person.
-                if !is_proposal && next.proposed.is_none() && rounds::is_stuck(migration) {
+                if !is_narrow && next.proposed.is_none() && rounds::is_stuck(migration) {
                     rounds::discard(migration);
                 }
                 Some(match why {

@@ -203,7 +203,7 @@ fn is_held_back(migration: &Migration) -> bool {
     migration.phase == Phase::Paused && migration.problem.as_ref().is_some_and(|why| why.code == Code::Lagging)
 }
 
-fn resume(migration: &mut Migration) -> RequestOutcome {
+pub(super) fn resume(migration: &mut Migration) -> RequestOutcome {
     let from = migration.from.take().unwrap_or(Phase::Queued);
     // A pause may have lasted for weeks, or served to restore a file.
     migration.end_checking();

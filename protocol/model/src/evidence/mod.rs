@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash256;
 use crate::ids::BatchId;
-use crate::omission::Omissions;
+use crate::loss::AcceptedLosses;
+use crate::omission::{Omission, Omissions};
 use crate::problem::Tolerance;
 use testimonies::facts::Facts;
 use testimonies::testimony::Testimony;
@@ -297,9 +298,17 @@ pub struct TableEvidence {
     /// Spark's part in the work. If it has read the source, `source` is of its export.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spark_role: Option<crate::plan::SparkRole>,
+    /// The consent to each kind of data that this run has lost in reading.
+    #[serde(default, skip_serializing_if = "AcceptedLosses::is_empty")]
+    pub accepted_losses: AcceptedLosses,
 }
 
 impl TableEvidence {
+    /// The values of its columns that reading has changed.
+    pub fn changed_values(&self) -> impl Iterator<Item = Omission> {
+        self.columns.iter().flat_map(|column| column.reading.omissions(&column.column))
+    }
+
     /// The rows in the new data files: those kept, and those that an upsert has carried over.
     #[must_use]
     pub fn written_rows(&self) -> u64 {

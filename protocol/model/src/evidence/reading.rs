@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::loss::LossKind;
 use crate::omission::Omission;
 use crate::shown;
 
@@ -136,19 +137,17 @@ impl ColumnReading {
     /// The same counts as entries of the list of what the target lacks, which has no values.
     #[must_use]
     pub fn omissions(&self, column: &str) -> Vec<Omission> {
-        let changes = [
-            (self.nulled, "read as null"),
-            (self.shortened, "shortened to fit the column's type"),
-            (self.replaced, "read with U+FFFD in place of invalid bytes"),
-            (self.rebased, "converted from the Julian calendar"),
+        let changed = |how, count| Omission::changed_values(column, how, count);
+        let skipped = "nested fields or keys that a column's type has no place for";
+        let all = [
+            changed("read as null", self.nulled).losing(LossKind::NulledValues),
+            changed("shortened to fit the column's type", self.shortened).losing(LossKind::ShortenedValues),
+            changed("read with U+FFFD in place of invalid bytes", self.replaced).losing(LossKind::InvalidBytes),
+            // The target shows the same date as the source.
+            changed("converted from the Julian calendar", self.rebased),
+            Omission::skipped_text(Some(column), skipped, self.skipped).losing(LossKind::SkippedText),
         ];
-        let found = changes.into_iter().filter(|(count, _)| *count > 0);
-        let mut all: Vec<Omission> = found.map(|(count, how)| Omission::changed_values(column, how, count)).collect();
-        if self.skipped > 0 {
-            let what = "nested fields or keys that a column's type has no place for";
-            all.push(Omission::skipped_text(Some(column), what, self.skipped));
-        }
-        all
+        all.into_iter().filter(|omission| omission.count > 0).collect()
     }
 
     /// The path and counts of the first field, at any depth, that has values in the files of which none fits.

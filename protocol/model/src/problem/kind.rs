@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Code;
+use crate::loss::LossQuestion;
 
 /// What exactly went wrong. Only problems that a program tells apart within their code have a kind.
 ///
@@ -65,6 +66,8 @@ pub enum ProblemKind {
     TokenUnusable,
     /// The pool has as many nodes as its join token allows.
     PoolFull,
+    /// The table waits for the answers to these `questions`, one for each kind of loss.
+    Losses { questions: Vec<LossQuestion> },
 }
 
 impl ProblemKind {
@@ -95,7 +98,8 @@ impl ProblemKind {
             | Self::TargetNotIntact
             | Self::CommandFailed { .. }
             | Self::TokenUnusable
-            | Self::PoolFull => None,
+            | Self::PoolFull
+            | Self::Losses { .. } => None,
         }
     }
 }

@@ -121,6 +121,7 @@ codes! {
     /** Spark cannot be reached, or a statement failed there. */ SparkFailed = "SPARK_FAILED",
     /** No reachable node has a plan or evidence that the ledger refers to. */ DocumentMissing = "DOCUMENT_MISSING",
     /** A value depends on a setting that is not given, such as the encoding or the writer's time zone. */ SettingNeeded = "SETTING_NEEDED",
+    /** Reading loses data, and nobody has accepted that. */ LossNotAccepted = "LOSS_NOT_ACCEPTED",
 }
 
 impl Code {

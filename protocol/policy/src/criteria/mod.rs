@@ -9,12 +9,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::expr::{Expression, Kind};
 use skein_model::ids::PolicyName;
+use skein_model::loss::{LossAnswer, LossKind, UnknownLoss};
 
 use super::error::PolicyCode;
 use super::quantity::{MemorySize, Percent};
 use super::rules::IfMissing;
 use super::witness::Witness;
-use super::yaml::decode::{Decode, Decoder};
+use super::yaml::decode::{BadText, Decode, Decoder};
 use super::yaml::names;
 use super::yaml::tree::Node;
 use super::yaml::values::choice;
@@ -161,7 +162,7 @@ pub struct Tolerances {
     /// pauses the migration, since the usual cause is a wrong type in the table's definition.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub only_nulls: Vec<ColumnGlob>,
-    /// The share of a column's values that may contain invalid bytes, which become U+FFFD; no limit by default.
+    /// The share of a column's values that may contain invalid bytes, which become U+FFFD. Setting it accepts that loss.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invalid_utf8_percent: Option<Percent>,
     /// Whether `clean` and an upsert may compare values that reading has changed, such as timestamps that lost their nanoseconds.
@@ -357,6 +358,17 @@ impl Decode for Tolerances {
 
     fn blank() -> Self {
         Self::default()
+    }
+}
+
+impl Decode for LossAnswer {
+    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
+        let parse = |text: &str| text.parse().map_err(|error: UnknownLoss| BadText::new(error.to_string()));
+        decoder.parse(node, PolicyCode::PolicyBadName, parse).unwrap_or_else(Self::blank)
+    }
+
+    fn blank() -> Self {
+        Self { kind: LossKind::NulledValues, percent: None }
     }
 }
 

@@ -83,6 +83,7 @@ const FIELDS: &[Field] = &[
     field("spec.validate.tolerances.invalidUtf8Percent", Shape::Bare, ""),
     field("spec.validate.tolerances.changedKeys", Shape::Bare, "false"),
     field("spec.validate.tolerances.onlyNulls", Shape::Lines, ""),
+    field("spec.accept", Shape::Lines, ""),
     field("spec.follow.every", Shape::Text, ""),
     field("spec.follow.settle", Shape::Text, ""),
     field("spec.cutover.require", Shape::Lines, ""),

@@ -268,7 +268,8 @@ fn a_later_run_takes_reordered_columns_prints_notes_and_refuses_another_reading(
         let answer = shell(world.root(), command).ended_with(code);
         format!("{} {}", answer.stdout, answer.stderr).split_whitespace().collect::<Vec<_>>().join(" ")
     };
-    let dropping = "skein copy legacy/warehouse typed --verify --policy - <<<'schema: {drop: [gap]}'";
+    let dropping =
+        "skein copy legacy/warehouse typed --verify --accept overriddenValues --policy - <<<'schema: {drop: [gap]}'";
     assert!(run(dropping, 0).contains("Values changed in reading: 1."));
     run(dropping, 0);
 

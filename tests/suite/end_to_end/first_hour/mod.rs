@@ -7,6 +7,7 @@ mod cures;
 mod exports;
 mod iceberg;
 mod large_text;
+mod losses;
 mod overlapping;
 mod pipelines;
 mod removals;

@@ -9,6 +9,7 @@ import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
 import { Actions } from './Actions';
 import { LifeSteps } from './LifeSteps';
+import { Losses } from './Losses';
 
 const FIX_IS_READY = "Review the agent's fix, which changes the policy and leaves the source as it is";
 
@@ -40,6 +41,7 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
       {problemsOf(detail).map((problem, index) => (
         <ProblemAlert key={index} problem={problem} />
       ))}
+      <Losses detail={detail} />
       {row.follow?.question && (
         <Alert icon status="warning" title={`The next round needs an approval: ${row.follow.question}.`} />
       )}

@@ -6,6 +6,7 @@ use skein_model::problem::Code;
 use skein_protocol::api::{
     CauseRow, FacetName, Facets, MigrationDetail, MigrationRow, Page, PolicyDetail, QuarantineRow, Status,
 };
+use skein_protocol::programme::InboxItem;
 
 use crate::client::Client;
 use crate::commands::warnings;
@@ -91,13 +92,19 @@ impl Scope<'_> {
         let codes = facets.facets.iter().filter(|facet| facet.name == FacetName::Code).flat_map(|facet| &facet.values);
         let mut told = 0;
         for code in codes.filter(|code| code.count > 0).take(SHOWN_CAUSES) {
+            told += code.count;
+            if code.value == Code::LossNotAccepted.as_str() {
+                let mut items: Vec<InboxItem> = self.client.get("/v1/inbox", &[])?;
+                items.retain(|item| self.policy.is_none_or(|policy| item.policy.0 == policy));
+                output::tell(&output::losses_of_policies(&items));
+                continue;
+            }
             let page = self.client.migrations(&self.query(&[paused, ("code", &code.value)]), NAMED)?;
             let is_warned_of =
                 |row: &MigrationRow| row.problem == Some(Code::LateWrite) && row.missing_rows().is_some();
             if page.total > u64::from(NAMED) || !page.items.iter().all(is_warned_of) {
                 self.explain(&page.items, page.total)?;
             }
-            told += code.count;
         }
         if facets.total > told {
             note!("\n`skein list --phase paused` lists all {} paused tables", facets.total);

@@ -42,6 +42,7 @@ impl KeptRules {
         let mut spec = policy.spec.clone();
         spec.approval.max_removed_percent = None;
         spec.validate.tolerances.changed_keys = false;
+        spec.accept.clear();
         // Earlier releases recorded this default.
         let exceptions = spec.exceptions.iter_mut().map(|exception| &mut exception.schema);
         for schema in exceptions.chain([&mut spec.schema]) {

@@ -2,6 +2,7 @@
 
 pub(super) mod earlier;
 pub(super) mod kept_rules;
+mod losses;
 mod overlap;
 mod recheck;
 mod result;
@@ -169,6 +170,7 @@ impl CopyJob<'_> {
         } else {
             "interrupted: the same command goes on, and repeats no finished batch"
         })?;
+        let document = losses::with_answers(&node.client, self.document, &self.arguments.accept)?;
         discard_stopped_rounds(&node.client, &without_foreign(self.document, &sharing)?)?;
         if ledger.record_missing_paths(&node.client, &connections["legacy"])? {
             node.stop()?;
@@ -181,11 +183,11 @@ impl CopyJob<'_> {
         let own = sharing.own.iter().filter(|(table, _)| names.contains(table)).collect();
         earlier::check_layout(self.source, &own, &connections["legacy"], self.policy)?;
 
-        let policy = without_foreign(self.document, &sharing)?;
+        let policy = without_foreign(&document, &sharing)?;
         let settings = KeptRules::of(&policy)?.settings(self.connections);
         let recorded = ledger.table_settings()?;
         let otherwise: Vec<_> = sharing.foreign.keys().filter(|table| recorded.get(table) != Some(&settings)).collect();
-        let document = overlap::excluding(self.document, &otherwise)?;
+        let document = overlap::excluding(&document, &otherwise)?;
         let published = with_selected_source(&node.client, &policy, published)?;
 
         let job = CopyJob { connections: &connections, document: &document, policy: &policy, ..self };
@@ -306,6 +308,7 @@ impl CopyJob<'_> {
             return node.stop().map(|()| Vec::new());
         }
         let document = overlap::narrowed(self.document, shared.iter().map(|row| &row.dataset))?;
+        let document = losses::with_answers(&node.client, &document, &self.arguments.accept)?;
         let policy = skein_policy::parse(&document).map_err(|_| anyhow!("a policy cannot name these tables"))?;
         discard_stopped_rounds(&node.client, &policy)?;
         let published = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();

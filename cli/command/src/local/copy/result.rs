@@ -252,6 +252,9 @@ fn tell_failures(stopped: &[&CopiedTable]) {
     if stopped.iter().map(|table| table.row()).any(|row| is_published(row) && row.problem.is_none() && !is_held(row)) {
         note!("to take the source as it is now, however many rows that removes, {}", advice::ANEW);
     }
+    let named = problems.iter().map(|(name, problem)| (name.to_string(), problem));
+    output::tell(&output::losses_of_copy(named));
+    problems.retain(|(_, problem)| problem.code != Code::LossNotAccepted);
     if !problems.is_empty() {
         let problems = problems.iter().map(|(name, problem)| (name.to_string(), problem));
         output::tell(&format!("\n{}", output::all_by_cause("stopped", problems)));

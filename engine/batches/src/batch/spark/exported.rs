@@ -11,6 +11,7 @@ use skein_engine_rows::types::source_schema;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::{ColumnReading, SparkSum};
 use skein_model::lifecycle::partition_name;
+use skein_model::loss::LossKind;
 use skein_model::omission::{Omission, Omissions};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
@@ -91,7 +92,7 @@ impl<'a> ExportReader<'a> {
         // A file can have bytes and no rows, so this is no refusal.
         if self.rows == 0 && file.bytes > 0 {
             let what = "partitions that have files, and in which Spark shows no rows";
-            omissions.add(Omission::skipped_text(None, what, 1).in_file(&file.path));
+            omissions.add(Omission::skipped_text(None, what, 1).losing(LossKind::SkippedText).in_file(&file.path));
         }
         for (field, count) in self.schema.fields().iter().zip(&self.after_gaps).filter(|(_, count)| **count > 0) {
             let how = "just after a daylight saving gap in the zone of Spark's JVM, and may have been moved there from the gap";

@@ -243,7 +243,7 @@ fn values_of_text_that_do_not_fit_are_counted_and_a_column_without_any_other_is_
             warehouse.run(plan.clone()).results.into_iter().map(|result| result.evidence).collect();
         let reading = TableReading { manifest_rows: 4, summary_rows: 4, ..TableReading::default() };
         let table = judge::table("", &evidence, reading);
-        (judge::whole(&plan, &table), table.columns)
+        (judge::whole(&plan, &table).or_else(|| judge::beyond_tolerance(&plan, &table, false)), table.columns)
     };
     let (difference, columns) = judged("");
     let read: Vec<_> = columns.iter().map(|column| (column.reading.fitting, column.reading.nulled)).collect();

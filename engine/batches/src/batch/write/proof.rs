@@ -7,7 +7,7 @@ use skein_engine_rows::extremes::Columns;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference, RuleCheck};
-use skein_model::plan::Rule;
+use skein_model::plan::{Origin, Plan, Rule};
 use skein_model::sums::Sum128;
 
 use super::expected::Expected;
@@ -92,6 +92,12 @@ pub(crate) fn evidence(
     found: Found<'_>,
     first_difference: Option<Difference>,
 ) -> Result<BatchEvidence, Failure> {
+    let mut skipped = passed.skipped;
+    for (column, reading) in passed.readings.iter().filter(|(_, reading)| reading.misfits().is_some()) {
+        if is_only_in_expressions(work.plan(), column) {
+            skipped.extend(reading.omissions(column));
+        }
+    }
     Ok(BatchEvidence {
         footer_rows: passed.footer_rows,
         source: passed.source,
@@ -105,13 +111,34 @@ pub(crate) fn evidence(
             .map_err(|error| internal("comparing columns", error.to_string()))?,
         spark: passed.spark,
         sources: passed.sources,
-        skipped: passed.skipped,
+        skipped,
         changed_keys: passed.changed_keys,
         rules: passed.checks,
         first_difference,
         summed: is_summed(work),
         witness: passed.witness.zip(found.witness).map(|(source, table)| source.join(table)),
     })
+}
+
+/// Whether a filter or a computed column reads a source column that the target lacks, and whose reading no column's evidence has.
+fn is_only_in_expressions(plan: &Plan, column: &str) -> bool {
+    let mut expressions = Vec::new();
+    for target in &plan.target.columns {
+        if target.origin.source_column() == Some(column) {
+            return false;
+        }
+        if let Origin::Computed { sql, .. } = &target.origin {
+            expressions.push(sql);
+        }
+    }
+    for planned in &plan.rules {
+        if let Rule::Filter { sql } = &planned.rule {
+            expressions.push(sql);
+        }
+    }
+    // Plans quote every name. A string constant that looks like one costs only a needless question.
+    let quoted = format!("`{}`", column.replace('`', "``"));
+    expressions.iter().any(|sql| sql.contains(&quoted))
 }
 
 fn columns(

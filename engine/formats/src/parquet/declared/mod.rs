@@ -12,6 +12,7 @@ use parquet::basic::{ConvertedType, LogicalType};
 use parquet::file::metadata::FileMetaData;
 use parquet::schema::types::Type;
 use serde_json::Value;
+use skein_model::loss::LossKind;
 use skein_model::omission::{Omission, OmissionKind};
 
 use crate::schema::avro_schema;
@@ -90,7 +91,7 @@ impl Declared {
         let indexes = pandas["index_columns"].as_array().into_iter().flatten();
         for index in indexes.filter(|index| index["kind"] == "range" && !index["name"].is_null()) {
             let why = "it is a RangeIndex of pandas, which only the footer describes; call reset_index() before to_parquet() to store it";
-            self.omissions.push(Omission::missing_column(&plain(&index["name"]), why));
+            self.omissions.push(Omission::missing_column(&plain(&index["name"]), why).losing(LossKind::MissingColumns));
         }
     }
 

@@ -13,6 +13,7 @@ use skein_engine_formats::text::TextError;
 use skein_engine_formats::text::plain::{
     self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError, TextFile,
 };
+use skein_model::loss::LossKind;
 use skein_model::note::{ListingNote, NameList, StringReason, TextNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
@@ -158,6 +159,7 @@ impl Inspector<'_> {
             survey.stored_keys[file].iter().find(|column| column.name.eq_ignore_ascii_case(key)).cloned()
         };
         self.compare_with_folders(listing, seen, stored, findings);
+        self.check_file_dates(listing, seen, &columns, findings);
         Some(columns)
     }
 
@@ -271,7 +273,9 @@ impl Inspector<'_> {
                     check_described(&file.path, &survey, &described_names, &keys)?;
                     for column in survey.fields.left_out(&described_fields).iter().filter(|name| !keys.has(name)) {
                         findings.omit(
-                            Omission::missing_column(column, "the description leaves it out").in_file(&file.path),
+                            Omission::missing_column(column, "the description leaves it out")
+                                .losing(LossKind::MissingColumns)
+                                .in_file(&file.path),
                         );
                     }
                 }

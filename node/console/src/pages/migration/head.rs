@@ -42,6 +42,7 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
             }
             @if let Some(follow) = &row.follow { (lag(follow, problem.is_some())) }
             @if let Some(problem) = problem { (problem_box(problem, (!has_fix).then_some(problem.next.as_str()))) }
+            @if let Some(problem) = problem { (super::losses::buttons(visitor, row, problem)) }
             @if let Some(next) = next { @if !is_repetition { (next.render()) } }
             (actions(visitor, subject, tab))
         }

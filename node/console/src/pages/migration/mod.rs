@@ -8,6 +8,7 @@ mod evidence;
 mod head;
 mod lifecycle;
 mod log;
+pub(crate) mod losses;
 mod plan;
 mod raw;
 mod rounds;

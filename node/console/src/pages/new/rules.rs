@@ -227,12 +227,18 @@ fn checks(sheet: &Sheet) -> Markup {
         div.columns {
             (only("if-deduplicated", text(sheet, "spec.validate.tolerances.removedRowsPercent", "Maximum duplicates, % of the rows", hint("More than that stops the migration."))))
             (only("if-filtered", text(sheet, "spec.validate.tolerances.filteredRowsPercent", "Maximum rows removed by the filter, %", hint("More than that stops the migration."))))
-            (text(sheet, "spec.validate.tolerances.invalidUtf8Percent", "Maximum strings with invalid bytes in a column, %", hint("Such bytes become U+FFFD, as in Hive. Empty: no limit.")))
+            (text(sheet, "spec.validate.tolerances.invalidUtf8Percent", "Maximum strings with invalid bytes in a column, %", hint("Such bytes become U+FFFD, as in Hive. Empty: Skein asks.")))
             (tick(sheet, "spec.validate.tolerances.changedKeys", "Duplicates may be found by values that reading has changed", ("true", "false")))
             (text(sheet, "spec.validate.tolerances.onlyNulls", "Columns that may become empty", Look { hint: "Where no value fits the column's type, Hive shows nulls. One per line.", example: "music.plays.rating", lines: Some(2), list: None }))
+            (text(sheet, "spec.accept", "Accepted losses", Look { hint: "A table with any other loss pauses and asks. One per line.", example: "shortenedValues", lines: Some(2), list: None }))
         }
     };
-    folded("Checks", "what the new tables must satisfy", sheet.says(&[list, "spec.validate.tolerances"]), content)
+    folded(
+        "Checks",
+        "what the new tables must satisfy",
+        sheet.says(&[list, "spec.validate.tolerances", "spec.accept"]),
+        content,
+    )
 }
 
 fn approval(sheet: &Sheet) -> Markup {

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use skein_decisions::anomaly;
 use skein_decisions::checking::{KnownFiles, Prepared};
-use skein_decisions::lifecycle::{RoundOutcome, TableIndex, guest};
+use skein_decisions::lifecycle::{RoundOutcome, TableIndex, guest, omissions};
+use skein_decisions::losses::{self, LossVerdict};
 use skein_decisions::machine::outcome;
 use skein_ledger::Entry;
 use skein_ledger::entry::Work;
@@ -20,6 +21,7 @@ use skein_model::evidence::{RejectsEvidence, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableUuid;
 use skein_model::lifecycle::{Output, TargetHead};
+use skein_model::loss::AcceptedLosses;
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::problem::{Code, Problem};
 
@@ -29,6 +31,7 @@ use super::witness::Heard;
 use super::{WorkError, Worker, defect};
 use crate::actors::job::{End, JobError};
 use crate::lifecycle::inputs::check_folders;
+use crate::lifecycle::losses::answers;
 use crate::lifecycle::others::repeated_load;
 use crate::lifecycle::published::pages::with_sections;
 
@@ -165,7 +168,17 @@ impl Worker {
                 self.core.compute(move || (outcome.score(&plan, &expected, now), outcome)).await?;
         }
         let anomaly = || anomaly::problem(&plan, evidence.anomalies.as_ref()?, &self.expected());
-        if let Some(problem) = outcome::table_problem(&plan, target.table.as_ref(), &evidence).or_else(anomaly) {
+        let mut problem = outcome::table_problem(&plan, target.table.as_ref(), &evidence);
+        if problem.is_none() {
+            match self.judge_losses(&plan, &outcome, &evidence).await? {
+                LossVerdict::Publish(accepted) => {
+                    problem = anomaly();
+                    evidence.accepted_losses = accepted;
+                }
+                LossVerdict::Ask(found) | LossVerdict::Refuse(found) => problem = Some(found),
+            }
+        }
+        if let Some(problem) = problem {
             return self.differs(&plan, problem, evidence).await;
         }
 
@@ -290,6 +303,21 @@ impl Worker {
             self.core.act(|plane| plane.register(request)).await?;
         }
         Ok(staged)
+    }
+
+    async fn judge_losses(
+        &self,
+        plan: &Plan,
+        outcome: &RoundOutcome,
+        evidence: &TableEvidence,
+    ) -> Result<LossVerdict, WorkError> {
+        let migration = self.migration()?;
+        let mut earlier = AcceptedLosses::new();
+        if let Some(first) = migration.first_publication().filter(|_| losses::has_any(plan, evidence)) {
+            let first: TableEvidence = self.core.document("the table's evidence", first.intent.evidence).await?;
+            earlier = omissions::consent(&first, outcome.accepted_losses(), &[]);
+        }
+        Ok(losses::decide(plan, evidence, &answers(&self.core, &migration), &earlier))
     }
 
     /// The entry for evidence that is not good.

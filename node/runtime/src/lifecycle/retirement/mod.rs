@@ -5,20 +5,18 @@ mod surroundings;
 
 use std::collections::BTreeSet;
 
-use skein_decisions::lifecycle::omissions;
 use skein_decisions::lifecycle::retire::{self, EntryNaming, HandoverFacts, Inventory, RetirementRecord};
 use skein_ledger::Migration;
 use skein_ledger::access::Rights;
 use skein_ledger::fitness::Confirmation;
 use skein_model::connection::{Connection, HiveMetastore};
 use skein_model::data_plane::{Class, Failure, FileReading, FileReadings};
-use skein_model::evidence::TableEvidence;
 use skein_model::ids::TableName;
 use skein_model::lifecycle::{
     ContentsRequest, EntryChange, EntryRequest, ListRequest, PartitionScope, SourceContents, SourceEntry, backup_name,
 };
 use skein_model::note::RetirementNote;
-use skein_model::plan::{Plan, PlanSource};
+use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::SourceFormat;
 
@@ -26,6 +24,7 @@ use super::FollowError;
 use super::published::{Published, read_files};
 use super::second_node::{PAUSES_OF_JOB, PAUSES_OF_REQUEST, SecondNode};
 use crate::core::{Core, DocumentError};
+use crate::lifecycle::losses::FirstCopy;
 
 /// A request reads a new table of up to this size. A larger one is read only by the task that retires it.
 const READ_BY_REQUEST_BYTES: u64 = 64 << 20;
@@ -277,18 +276,13 @@ pub async fn advise(
     inventory: &Inventory,
     rights: &Rights,
 ) -> Result<RetirementRecord, FollowError> {
-    let mut first_copy = None;
-    if let Some(first) = table.first_publication() {
-        let plan: Plan = core.document("the plan", first.intent.plan).await?;
-        let evidence: TableEvidence = core.document("the table's evidence", first.intent.evidence).await?;
-        first_copy = Some((plan, evidence));
-    }
+    let first_copy = FirstCopy::of(core, table).await?;
     let connection = tables.first().and_then(|facts| core.config.connections.get(&facts.index.rules.source.connection));
     let mut records = Vec::new();
     let mut views = BTreeSet::new();
     for mut facts in tables {
-        if let Some((plan, evidence)) = &first_copy {
-            facts.index.omissions = omissions::of_table(plan, Some(evidence), Some(&facts.index));
+        if let Some(first) = &first_copy {
+            first.complete(&mut facts.index);
         }
         views.extend(surroundings::unscanned_views(core, table, &facts, inventory, rights));
         let surroundings = surroundings::of(core, table, &facts, inventory, rights).await;

@@ -12,6 +12,7 @@ use skein_model::problem::Problem;
 use skein_protocol::readiness::{ViewDoubt, ViewScan};
 
 use crate::core::Core;
+use crate::lifecycle::losses::FirstCopy;
 use crate::lifecycle::published::Published;
 
 const HIDDEN_TABLE: &str = "a table of another team";
@@ -121,7 +122,11 @@ async fn retired_neighbours(wording: &Wording<'_>, id: MigrationId) -> Result<Ve
     let tables = super::facts_for_request(core, &table, &published)
         .await
         .map_err(|error| wording.cause(&error.into_problem()))?;
-    let neighbour = |facts: HandoverFacts| {
+    let first_copy = FirstCopy::of(core, &table).await.map_err(|error| wording.cause(&error.into()))?;
+    let neighbour = |mut facts: HandoverFacts| {
+        if let Some(first) = &first_copy {
+            first.complete(&mut facts.index);
+        }
         let source = &facts.index.rules.source;
         RetiredNeighbour { label: wording.table(&source.connection, &source.dataset), facts }
     };

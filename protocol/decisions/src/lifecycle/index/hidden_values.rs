@@ -1,10 +1,9 @@
-//! The part of a table's omissions that format 8 stores: names of columns, without counts or reasons. It is still written,
-//! because nodes of format 8 read it, and is shown only through [`crate::lifecycle::omissions`].
+//! The omissions that earlier releases stored as names of columns, without counts or reasons. They are shown through
+//! [`crate::lifecycle::omissions`].
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use skein_model::evidence::TableEvidence;
 use skein_model::note::NoteKind;
 use skein_model::omission::{Omission, OmissionKind, Omissions};
 use skein_model::plan::Plan;
@@ -25,12 +24,6 @@ pub struct HiddenValues {
 impl HiddenValues {
     pub(in crate::lifecycle) fn of_plan(plan: &Plan) -> Self {
         Self { extra_columns: extra_columns(plan), misfit_columns: BTreeSet::new() }
-    }
-
-    pub(in crate::lifecycle) fn add(&mut self, extra_columns: &BTreeSet<String>, evidence: &TableEvidence) {
-        self.extra_columns.extend(extra_columns.iter().cloned());
-        let misfits = evidence.columns.iter().filter(|column| column.reading.misfits().is_some());
-        self.misfit_columns.extend(misfits.map(|column| column.column.clone()));
     }
 
     pub(in crate::lifecycle) fn merge(&mut self, other: Self) {
@@ -75,7 +68,7 @@ impl HiddenValues {
 }
 
 /// Plans of format 8 have these columns only in the inspection's notes.
-pub(in crate::lifecycle) fn extra_columns(plan: &Plan) -> BTreeSet<String> {
+fn extra_columns(plan: &Plan) -> BTreeSet<String> {
     let name = |kind: &NoteKind| {
         let NoteKind::Omission(Omission { kind, table, column: Some(column), .. }) = kind else { return None };
         match (kind, table) {

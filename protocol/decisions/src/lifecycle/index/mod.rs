@@ -17,6 +17,7 @@ use skein_model::ids::Run;
 use skein_model::lifecycle::{
     FileGroup, FileId, Fingerprint, GroupChange, GroupId, GroupKind, Output, Partition, SourceListing, TargetFile,
 };
+use skein_model::loss::AcceptedLosses;
 use skein_model::omission::Omissions;
 use skein_model::plan::Plan;
 use skein_model::sums::RowCounts;
@@ -48,7 +49,13 @@ pub struct TableIndex {
     /// What the plans of its first copy and its rounds have left in the source. [`super::omissions::of_table`] completes it.
     #[serde(default, skip_serializing_if = "Omissions::is_empty")]
     pub omissions: Omissions,
-    /// The values that rounds have left in the source. The first copy's are found in its plan and evidence.
+    /// The consent to the losses of its rounds. That of the first copy is in its evidence.
+    #[serde(default, skip_serializing_if = "AcceptedLosses::is_empty")]
+    pub accepted_losses: AcceptedLosses,
+    /// Whether one round has read the whole source again, so that the losses of the first copy no longer count.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_read_again: bool,
+    /// The values that the rounds of releases up to 0.6 have left in the source.
     #[serde(default, skip_serializing_if = "HiddenValues::is_empty")]
     pub hidden_values: HiddenValues,
     /// The aggregates of the checks over each group's files, by a hash of both.
@@ -89,6 +96,8 @@ impl TableIndex {
             profiles: Vec::new(),
             replaced_columns: BTreeSet::new(),
             omissions: plan.omissions.clone(),
+            accepted_losses: AcceptedLosses::new(),
+            is_read_again: false,
             hidden_values: HiddenValues::default(),
             aggregates: BTreeMap::new(),
             last_changed: BTreeSet::new(),

@@ -1,6 +1,7 @@
 //! Puts together what a table lacks of its source, from the plan and evidence of its first copy and from its rounds.
 
 use skein_model::evidence::TableEvidence;
+use skein_model::loss::{AcceptedLosses, LossAnswer, LossConsent};
 use skein_model::omission::{OmissionKind, Omissions};
 use skein_model::plan::Plan;
 
@@ -10,24 +11,16 @@ use super::{HiddenValues, RoundRecord, TableIndex};
 #[must_use]
 pub fn of_table(first: &Plan, evidence: Option<&TableEvidence>, index: Option<&TableIndex>) -> Omissions {
     let mut list = index.map_or(&first.omissions, |index| &index.omissions).clone();
-    if index.is_some() {
+    let mut hidden = index.map(|index| index.hidden_values.clone()).unwrap_or_default();
+    if !index.is_some_and(|index| index.is_read_again) {
         // An index that a node of format 8 has written again has lost its list. Only rounds know which files are left.
         let mut of_contents = first.omissions.clone();
         of_contents.retain(|omission| !omission.kind.is_of_files());
         list.unite(&of_contents);
-    }
-    let mut hidden = HiddenValues::of_plan(first);
-    if let Some(index) = index {
-        hidden.merge(index.hidden_values.clone());
-    }
-    for column in evidence.iter().flat_map(|evidence| &evidence.columns) {
-        // The first copy's count is wrong for a column in which rounds have changed values too.
-        if !hidden.misfit_columns.contains(&column.column) {
-            list.extend(column.reading.omissions(&column.column));
+        hidden.merge(HiddenValues::of_plan(first));
+        if let Some(evidence) = evidence {
+            list.add_all(&in_reading(evidence));
         }
-    }
-    if let Some(evidence) = evidence {
-        list.add_all(&evidence.skipped);
     }
     hidden.add_to(&mut list);
     // The description may have gained a column since.
@@ -39,6 +32,22 @@ pub fn of_table(first: &Plan, evidence: Option<&TableEvidence>, index: Option<&T
         omission.kind != OmissionKind::MissingColumn || !omission.column.as_ref().is_some_and(is_gained)
     });
     list.keep_window(source.reading.window.as_deref());
+    list
+}
+
+/// The consent to a published table's losses: that of its first copy, of its rounds, and the policy's present `answers`.
+#[must_use]
+pub fn consent(first: &TableEvidence, of_rounds: &AcceptedLosses, answers: &[LossAnswer]) -> AcceptedLosses {
+    let mut all = AcceptedLosses::new();
+    all.extend(answers.iter().map(|answer| (answer.kind, LossConsent::Percent(answer.percent.unwrap_or(100)))));
+    all.extend(&first.accepted_losses);
+    all.extend(of_rounds);
+    all
+}
+
+fn in_reading(evidence: &TableEvidence) -> Omissions {
+    let mut list = evidence.skipped.clone();
+    list.extend(evidence.changed_values());
     list
 }
 
@@ -54,15 +63,28 @@ pub(super) fn add_round(index: &mut TableIndex, record: &RoundRecord) {
             index.omissions.forget_files(|path| folders.iter().any(|folder| path.starts_with(folder)));
         }
     }
+    if has_read_everything(record) {
+        index.omissions.retain(|omission| omission.kind.is_of_files());
+        index.hidden_values = HiddenValues::default();
+        index.is_read_again = true;
+    }
     index.omissions.unite(&record.omissions);
+    index.hidden_values.extra_columns.extend(record.extra_columns.iter().cloned());
+    index.accepted_losses.extend(&record.evidence.accepted_losses);
     let rules = record.rules.as_ref().unwrap_or(&index.rules);
     index.omissions.keep_window(rules.source.reading.window.as_deref());
     // Rows that a round replaces were read before, so their skipped parts would count twice.
-    if record.rows_removed == 0 && !record.is_rollback {
-        index.omissions.add_all(&record.evidence.skipped);
+    if has_read_everything(record) || record.rows_removed == 0 && !record.is_rollback {
+        index.omissions.add_all(&in_reading(&record.evidence));
     } else {
-        index.omissions.add_all(&record.evidence.skipped.uncounted());
+        index.omissions.add_all(&in_reading(&record.evidence).uncounted());
     }
+}
+
+/// Whether every row of the table comes from this round's reading of the source.
+fn has_read_everything(record: &RoundRecord) -> bool {
+    let is_copy = !record.is_rollback && record.compacted_files.is_none() && record.evidence.change.is_none();
+    is_copy && record.table.rows > 0 && record.evidence.kept.rows == record.table.rows && record.postponed == 0
 }
 
 #[cfg(test)]

@@ -114,9 +114,16 @@ pub fn advise(facts: &HandoverFacts, surroundings: &Surroundings) -> RetirementR
     RetirementRecord { advice, folders: facts.contents.folders.clone(), auxiliary, merged: Vec::new() }
 }
 
+/// The reasons why the new table may lack data of its source.
+fn gaps(facts: &HandoverFacts) -> Vec<String> {
+    let mut gaps = facts.doubts();
+    gaps.extend(outside_window(facts));
+    gaps.extend(only_in_source::unaccepted_losses(facts));
+    gaps
+}
+
 fn obstacles(facts: &HandoverFacts, surroundings: &Surroundings) -> Vec<String> {
-    let mut obstacles = facts.doubts();
-    obstacles.extend(outside_window(facts));
+    let mut obstacles = gaps(facts);
     obstacles.extend(statements::obstacle(facts));
     obstacles.extend(set_aside::obstacles(facts));
     if facts.contents.is_migrated_in_place && !surroundings.are_hive_neighbours_known {
@@ -143,7 +150,7 @@ fn obstacles(facts: &HandoverFacts, surroundings: &Surroundings) -> Vec<String> 
         let mut inner = other.contents.folder_keys();
         inner.retain(|key| key.parent().is_within(&folders));
         let has_strays = other.strays().iter().any(|file| file.key.is_within(&inner));
-        if is_affected && (has_strays || !other.doubts().is_empty() || outside_window(other).is_some()) {
+        if is_affected && (has_strays || !gaps(other).is_empty()) {
             obstacles.push(format!("{label} uses its folders and is retired, but is not proved to be migrated"));
             foreign_folders.extend(inner);
         }

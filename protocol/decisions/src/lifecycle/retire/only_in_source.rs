@@ -3,15 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::lifecycle::{LiveTable, Output, StoredFile};
-use skein_model::omission::OmissionKind;
+use skein_model::loss::LossQuestion;
+use skein_model::omission::{OmissionKind, Omissions};
 use skein_model::plan::{Conversion, Origin, Plan, Rule};
 
 use super::{HandoverFacts, listed};
 use crate::lifecycle::verify::target_name;
+use crate::losses;
 
 pub(super) fn of(facts: &HandoverFacts) -> Vec<String> {
     let mut lost = by_rules(&facts.index.rules);
-    lost.extend(omitted(facts));
+    lost.extend(omitted(facts).sentences());
     let rejected: u64 = facts.index.files(Output::Rejects).map(|file| file.rows).sum();
     if let Some(table) = facts.index.rules.table(Output::Rejects).filter(|_| rejected > 0) {
         lost.push(format!("{} rejected rows, unless {} stays", skein_model::shown::number(rejected), table.name));
@@ -45,7 +47,7 @@ pub(super) fn of(facts: &HandoverFacts) -> Vec<String> {
 }
 
 /// The entries of the table's list that a removal ends. The caller has completed the list in the index.
-fn omitted(facts: &HandoverFacts) -> Vec<String> {
+fn omitted(facts: &HandoverFacts) -> Omissions {
     let mut list = facts.index.omissions.clone();
     // The files of a table format's earlier versions are named with its history.
     let is_table_format = facts.index.rules.source.described_by.is_table_format();
@@ -64,7 +66,18 @@ fn omitted(facts: &HandoverFacts) -> Vec<String> {
         let is_stored = |file: StoredFile| file.path == path || path.ends_with('/') && file.path.starts_with(path);
         !is_outside && !stored.iter().any(is_stored)
     });
-    list.sentences()
+    list
+}
+
+/// A reason against the removal for each kind of loss that nobody has accepted.
+pub(super) fn unaccepted_losses(facts: &HandoverFacts) -> Vec<String> {
+    let list = omitted(facts);
+    let all = losses::of_table(list.entries(), &facts.index.rules.checks, &facts.index.accepted_losses);
+    let reason = |loss: LossQuestion| {
+        let how = losses::how_to_accept([loss.answer].into_iter());
+        format!("only the source has {loss}, and nobody has accepted that loss. To accept it, {how}")
+    };
+    all.filter(|(_, is_accepted)| !is_accepted).map(|(loss, _)| reason(loss)).collect()
 }
 
 fn by_rules(plan: &Plan) -> Vec<String> {

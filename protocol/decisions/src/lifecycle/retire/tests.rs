@@ -1,3 +1,4 @@
+mod losses;
 mod two_steps;
 mod users;
 mod window;

@@ -11,7 +11,7 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::changed_keys;
 use skein_wire::Format;
 
-use super::{Joining, Stamp, end_unpublished, joins, kept, next_run, pause, rounds, tasks};
+use super::{Joining, Stamp, end_unpublished, joins, kept, losses, next_run, pause, rounds, tasks};
 use crate::access::Approval;
 use crate::entry::{Answer, AppliedPolicy, Entry};
 use crate::migration::history::{ApprovalNeed, HistoryEvent};
@@ -276,6 +276,8 @@ pub(super) fn enact_if_approved(state: &mut State, stamp: Stamp<'_>, name: &Poli
     record.needs = Default::default();
     let current = current_migrations(state, name);
     for id in &current {
+        let has_same_rules = !tables.contains(id);
+        let is_judged_again = has_same_rules && losses::judge_again(state, stamp, *id);
         state.change(*id, stamp, |migration| {
             let was_proposed = std::mem::take(&mut migration.is_proposed);
             // A plan that the approvers have seen stays theirs to approve or reject.
@@ -285,7 +287,7 @@ pub(super) fn enact_if_approved(state: &mut State, stamp: Stamp<'_>, name: &Poli
             let mut event = None;
             if was_proposed {
                 migration.approval_required = policy.approval_required;
-            } else if rounds::is_stuck(migration) {
+            } else if !is_judged_again && rounds::is_stuck(migration) {
                 event = discard_round(migration);
             }
             if migration.is_settled() && tables.contains(id) && is_covered(migration) {

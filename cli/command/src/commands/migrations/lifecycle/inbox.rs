@@ -32,6 +32,7 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool, format: Form
         let why = example.why.as_deref().unwrap_or_default();
         note!("warning: {}", output::one_line(&format!("{}: {why}", example.dataset)));
     }
+    output::tell(&output::losses_of_policies(&shown));
     for item in &shown {
         if let Some(blocked) = &item.blocks {
             let subject = item.example.as_ref().map_or_else(|| item.policy.to_string(), |one| one.dataset.to_string());

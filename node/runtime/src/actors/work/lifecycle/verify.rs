@@ -8,6 +8,7 @@ use std::sync::Arc;
 use skein_decisions::lifecycle::compaction::Occasion;
 use skein_decisions::lifecycle::verify::{self, Findings, Verification};
 use skein_decisions::lifecycle::{RoundPlanner, TableIndex};
+use skein_decisions::losses;
 use skein_ledger::tasks::{Comparison, Depth, TaskEnd, Verified};
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Failure, FileReadings, Survey};
@@ -17,6 +18,7 @@ use skein_model::problem::{Code, Problem};
 use super::verify_source::unreadable_source;
 use crate::actors::work::{WorkError, Worker};
 use crate::lifecycle::list_all;
+use crate::lifecycle::losses::FirstCopy;
 use crate::lifecycle::others::{Judgement, RejectsTable};
 use crate::lifecycle::published::{Published, read_files};
 
@@ -178,6 +180,14 @@ impl Worker {
         self.end_verification(migration, findings, depth, None).await
     }
 
+    /// Both sides of a verification are read alike, so only the table's records show what reading has lost.
+    async fn lost_in_reading(&self, migration: &Migration) -> Result<Option<String>, WorkError> {
+        let Some(first) = FirstCopy::of(&self.core, migration).await? else { return Ok(None) };
+        let mut index = Self::published(migration)?.index_root(&self.core).await?;
+        first.complete(&mut index);
+        Ok(losses::caveat(losses::of_table(index.omissions.entries(), &index.rules.checks, &index.accepted_losses)))
+    }
+
     /// The table is paused if it differs, and otherwise by the `obstacle`.
     async fn end_verification(
         &self,
@@ -189,6 +199,9 @@ impl Worker {
         let at_millis = migration.round().map_or(0, |round| round.opened_at);
         let rounds = migration.following.as_ref().map_or(0, |following| following.rounds);
         let mut verification = findings.finish(depth, at_millis);
+        if let Some(caveat) = Box::pin(self.lost_in_reading(migration)).await? {
+            verification.report.summary = format!("{}. {caveat}", verification.report.summary.trim_end_matches('.'));
+        }
         if let Some(last) = migration.verified().filter(|last| verification.leaves_standing(last, rounds)) {
             let earlier: Verification = self.core.document("the last verification", last.document).await?;
             verification = earlier.repeated(at_millis);

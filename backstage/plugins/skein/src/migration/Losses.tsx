@@ -1,0 +1,25 @@
+import { Text } from '@backstage/ui';
+import type { MigrationDetail } from '@skein/backstage-plugin-common';
+import { useRights } from '../api/rights';
+import { Ask } from '../lifecycle/Confirm';
+import styles from '../parts/styles.module.css';
+
+/** The buttons that accept the losses for which a table is paused. */
+export function Losses({ detail: { row, problem } }: { detail: MigrationDetail }): JSX.Element | null {
+  const rights = useRights();
+  const kind = problem?.kind;
+  if (typeof kind !== 'object' || !kind || !('losses' in kind)) return null;
+  if (!rights.mayApply || !rights.may('resume', row.team)) return null;
+  return (
+    <div className={styles.wrap}>
+      {kind.losses.questions.map(({ answer }) => (
+        <Ask key={answer} verb={`Accept ${answer}`} path={`/policies/${row.policy}/accept`} body={{ answer }} destructive>
+          <Text as="p">
+            All tables of policy {row.policy} are published with this kind of loss. That data is gone once their sources
+            are deleted. The answer becomes a new version of the policy, which may need an approval.
+          </Text>
+        </Ask>
+      ))}
+    </div>
+  );
+}

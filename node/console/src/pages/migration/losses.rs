@@ -1,0 +1,67 @@
+//! The buttons that accept the losses for which a table is paused.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use axum::response::{IntoResponse, Redirect, Response};
+use maud::{Markup, html};
+use skein_ledger::access::Permission;
+use skein_model::loss::{LossAnswer, LossQuestion, UnknownLoss};
+use skein_model::problem::Problem;
+use skein_node_api::Api;
+use skein_node_api::error::ApiError;
+use skein_node_api::handlers::policies::accept_loss;
+use skein_protocol::api::{AcceptLossRequest, MigrationRow};
+
+use super::{AT, Subject};
+use crate::Visitor;
+use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
+use crate::parts::form::Fields;
+use crate::parts::page::ErrorPage;
+
+pub(super) fn buttons(visitor: &Visitor, row: &MigrationRow, problem: &Problem) -> Markup {
+    let questions = LossQuestion::of(problem);
+    html! { @if !questions.is_empty() && visitor.may_in(&row.team, Permission::Operate) {
+        form method="post" action={ (AT) "/" (row.id) "/accept" } {
+            (ask_for_comment())
+            input type="hidden" name="csrf" value=(visitor.csrf);
+            div.row { @for question in questions {
+                button.danger type="submit" name="answer" value=(question.answer) { "Accept " (question.answer) }
+            } }
+        }
+    } }
+}
+
+pub(crate) async fn accept(
+    State(api): State<Arc<Api>>,
+    Extension(visitor): Extension<Visitor>,
+    Path(name): Path<String>,
+    fields: Fields,
+) -> Result<Response, ErrorPage> {
+    fields.only(&["csrf", "answer", "reason", CONFIRMED])?;
+    let row = Subject::find(&api, &visitor, &name).await?.detail.row;
+    let invalid = |error: UnknownLoss| ApiError::invalid("the answer", error.to_string(), "use the table's buttons");
+    let answer: LossAnswer = fields.one("answer").parse().map_err(invalid)?;
+    let back = format!("{AT}/{}", row.id);
+    let question = Question {
+        at: AT,
+        address: &format!("{back}/accept"),
+        title: format!("Accept {answer} for all tables of policy {}?", row.policy),
+        does: &format!(
+            "The tables are published without their {}. That data is gone once their sources are deleted. The answer \
+             becomes a new version of the policy, which may need an approval.",
+            LossQuestion { answer, count: 0 }
+        ),
+        button: "Accept the loss",
+        ends: true,
+        back: &back,
+    };
+    if let Some(page) = question.page(&visitor, &fields) {
+        return Ok(page.into_response());
+    }
+    let request = AcceptLossRequest { answer, reason: fields.one("reason").to_owned() };
+    let applied = accept_loss(&api, &visitor.caller, &row.policy, request).await?;
+    let next = if applied.pending.is_some() { format!("/console/policies/{}", row.policy) } else { back };
+    Ok(Redirect::to(&next).into_response())
+}
