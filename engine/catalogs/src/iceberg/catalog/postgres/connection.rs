@@ -2,11 +2,13 @@
 //!
 //! In: the connection's configuration. Out: a client whose tables exist. Not here: statements about tables.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use skein_model::connection::PostgresCatalog as Config;
 use skein_trust::Authorities;
 use tokio_postgres::Client;
+use tokio_postgres::config::{Host, SslMode};
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 use super::super::SQL_TABLES;
@@ -32,10 +34,25 @@ pub(super) struct Open {
     pub(super) has_type: bool,
 }
 
-async fn connect(config: &Config) -> Result<Client, String> {
-    let mut parsed: tokio_postgres::Config =
-        config.url.expose().parse().map_err(|error: tokio_postgres::Error| format!("its url: {}", sentence(&error)))?;
+/// The settings of a URL or a connection string. Unless it states `sslmode`, TLS is required of any server on another host.
+fn settings(url: &str) -> Result<tokio_postgres::Config, String> {
+    let mut parsed: tokio_postgres::Config = url.parse().map_err(|error| format!("its url: {}", sentence(&error)))?;
+    let states_mode = url.split(['?', '&', ' ']).any(|setting| setting.split('=').next() == Some("sslmode"));
+    let is_local = |host: &Host| match host {
+        Host::Tcp(name) => name == "localhost" || name.parse::<IpAddr>().is_ok_and(|address| address.is_loopback()),
+        Host::Unix(_) => true,
+    };
+    let stays_on_host =
+        parsed.get_hosts().iter().all(is_local) && parsed.get_hostaddrs().iter().all(IpAddr::is_loopback);
+    if !states_mode && !stays_on_host {
+        parsed.ssl_mode(SslMode::Require);
+    }
     parsed.connect_timeout(CONNECT_TIMEOUT).application_name("skein");
+    Ok(parsed)
+}
+
+async fn connect(config: &Config) -> Result<Client, String> {
+    let parsed = settings(config.url.expose())?;
     let tls = MakeRustlsConnect::new(Authorities::with_file(config.ca_file.as_ref())?.tls());
     let (client, connection) = parsed.connect(tls).await.map_err(|error| sentence(&error))?;
     tokio::spawn(async move {
@@ -85,5 +102,27 @@ pub(super) fn sentence(error: &tokio_postgres::Error) -> String {
         (Some(database), _) => format!("{}: {}", database.code().code(), database.message()),
         (None, Some(cause)) => format!("{error}: {cause}"),
         (None, None) => error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tls_is_required_of_other_hosts_unless_a_mode_is_stated() {
+        for (url, mode) in [
+            ("postgresql://me@db.example.org/lake", SslMode::Require),
+            ("postgresql://me:sslmode=x@10.0.0.5/lake", SslMode::Require),
+            ("postgresql://localhost,db.example.org/lake", SslMode::Require),
+            ("host=localhost hostaddr=10.0.0.5", SslMode::Require),
+            ("postgresql://db.example.org/lake?user=me&sslmode=prefer", SslMode::Prefer),
+            ("host=db.example.org sslmode = disable", SslMode::Disable),
+            ("postgresql://localhost/lake", SslMode::Prefer),
+            ("postgresql://[::1]:5432/lake", SslMode::Prefer),
+            ("host=/run/postgresql", SslMode::Prefer),
+        ] {
+            assert_eq!(settings(url).unwrap().get_ssl_mode(), mode, "{url}");
+        }
     }
 }
