@@ -49,8 +49,7 @@ impl OwnNode {
 
     /// The same, with another `name` for the files of its configuration and log.
     fn start_as(name: &str, folder: &Path, connections: &Value) -> Result<Self> {
-        let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
-        made.with_context(|| format!("{} cannot be made", folder.display()))?;
+        create_private(folder).with_context(|| format!("{} cannot be made", folder.display()))?;
         let file = folder.join(format!("{name}.yaml"));
         let data = folder.join("data");
         let mut config = json!({ "node": { "listen": "127.0.0.1:0", "tls": "off", "dataDir": data }, "connections": connections, "agent": { "background": false } });
@@ -104,6 +103,12 @@ impl Drop for OwnNode {
         // Its folder may be removed next. There is nothing to do about a failure to wait.
         let _ = self.child.wait();
     }
+}
+
+/// Creates a folder that only its owner can open. The folders above it follow the umask, because one may be a new lake.
+fn create_private(folder: &Path) -> std::io::Result<()> {
+    folder.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+    DirBuilder::new().recursive(true).mode(0o700).create(folder)
 }
 
 /// Plans for an empty target, so that tables that are published already are planned, too.

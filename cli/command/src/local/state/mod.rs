@@ -9,9 +9,8 @@ mod sharing;
 mod table_paths;
 
 use std::collections::BTreeSet;
-use std::fs::{DirBuilder, File, TryLockError};
+use std::fs::{File, TryLockError};
 use std::io::ErrorKind;
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
@@ -205,8 +204,8 @@ impl LedgerFolder {
     }
 
     fn lock_file(&self) -> Result<File> {
-        let made = DirBuilder::new().recursive(true).mode(0o700).create(&self.path);
-        made.and_then(|()| File::create(self.path.join(LOCK)))
+        super::create_private(&self.path)
+            .and_then(|()| File::create(self.path.join(LOCK)))
             .with_context(|| format!("{} cannot be made", self.path.display()))
     }
 }
