@@ -439,6 +439,12 @@ impl NodeHandle {
         let removed = async move {
             // The sender lives as long as the node.
             let _ = session.wait_for(|state| *state == SessionState::Removed).await;
+            // The host may be given away, and the key would let its next owner into the fleet.
+            let files = self.core.env.files.clone();
+            let erased = self.core.env.blocking.call(move || files.remove(pki::AUTHORITY_KEY)).await;
+            if let Err(error) = erased.map_err(std::io::Error::other).flatten() {
+                tracing::error!(%error, "ca.key cannot be erased: remove it from the data folder");
+            }
             NodeError::Removed
         };
         tokio::select! {

@@ -91,6 +91,7 @@ async fn a_removed_node_is_refused_and_its_connections_are_closed() {
     assert!(matches!(&pending, Err(CallError::Unknown { why }) if why.contains("removed")), "{pending:?}");
     let reason = why(one.ask(&two, 1).await);
     assert!(reason.contains("not a member"), "{reason}");
+    assert!(one.answering.knows_of_removal.load(std::sync::atomic::Ordering::Relaxed));
     let reason = why(two.ask(&one, 1).await);
     assert!(reason.contains("was removed from the fleet"), "{reason}");
     assert_eq!(two.asked().len(), 2, "nothing of the removed node was answered");

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -77,6 +78,7 @@ impl Site {
             env: env.clone(),
             asked: Mutex::default(),
             removed: Mutex::default(),
+            knows_of_removal: AtomicBool::new(false),
             tokens: Mutex::default(),
             heard,
         });
@@ -122,6 +124,7 @@ pub(crate) struct Numbers {
     env: Env,
     pub(crate) asked: Mutex<Vec<(Peer, Kind)>>,
     pub(crate) removed: Mutex<BTreeSet<NodeId>>,
+    pub(crate) knows_of_removal: AtomicBool,
     /// Tokens that are good for one join.
     pub(crate) tokens: Mutex<Vec<JoinToken>>,
     heard: mpsc::UnboundedSender<(Peer, u64)>,
@@ -176,6 +179,10 @@ impl Answering for Numbers {
 
     fn heard(&self, from: Peer, frame: Vec<u8>) {
         let _ = self.heard.send((from, skein_wire::decode(Kind::Gossip, &frame).unwrap()));
+    }
+
+    fn was_removed(&self) {
+        self.knows_of_removal.store(true, Ordering::Relaxed);
     }
 
     fn admits(&self, node: NodeId) -> bool {

@@ -105,3 +105,21 @@ fn a_restored_backup_leaves_the_tables_that_were_published_after_it_as_they_are(
     assert_eq!(node.ended(), Some(0));
     lake.agrees(&tables);
 }
+
+#[test]
+fn a_voter_that_missed_its_removal_erases_the_authoritys_key_and_exits() {
+    let scratch = Scratch::new("removed");
+    let lake = Lake::new(scratch.path());
+    let mut fleet = Fleet::start(scratch.path(), 3, Options::new(Program::Node, 1, lake.connections()));
+    let key = fleet.nodes[2].data.join("ca.key");
+    until("the third node votes", || key.exists().then_some(()));
+    fleet.healthy();
+    let client = fleet.client().among(0..2);
+    fleet.nodes[2].freeze();
+    until("its session has expired", || (fleet.row(&client, 2)?["standing"] == "expired").then_some(()));
+    let id = fleet.nodes[2].id.to_string();
+    fleet.nodes[0].cli().run(&["node", "remove", &id, "--yes"]).ended_with(0);
+    fleet.nodes[2].thaw();
+    assert_eq!(fleet.nodes[2].ended(), Some(1));
+    assert!(!key.exists());
+}

@@ -50,6 +50,9 @@ pub trait Answering: Send + Sync + 'static {
 
     /// Whether `node` belongs to the fleet. Connections of a node that does not are refused and closed.
     fn admits(&self, node: NodeId) -> bool;
+
+    /// A member has refused this node, because the fleet has removed it. The ledger's entry about that may never arrive.
+    fn was_removed(&self);
 }
 
 /// One node's end of the fabric.

@@ -123,6 +123,12 @@ impl Answering for FrameRouter {
             !is_removed(&core, node) || core.ledger.read(|state| state.successor(node).is_some())
         })
     }
+
+    fn was_removed(&self) {
+        if let Some(core) = self.core() {
+            core.fleet.session.removed(core.env.clock.monotonic());
+        }
+    }
 }
 
 fn is_removed(core: &Core, node: NodeId) -> bool {

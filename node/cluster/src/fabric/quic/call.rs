@@ -56,7 +56,24 @@ async fn attempt(
         return Err(unreachable(format!("node {}, which answers at {to}, was removed from the fleet", dialled.node)));
     }
     drop(answering);
-    let opened = dialled.connection.open_bi().await;
+    let answer = exchange(shared, &dialled.connection, sealed, deadline, sent).await;
+    if let Some(quinn::ConnectionError::ApplicationClosed(close)) = dialled.connection.close_reason()
+        && close.error_code == codes::EXPELLED
+        && let Some(answering) = shared.answering()
+    {
+        answering.was_removed();
+    }
+    answer
+}
+
+async fn exchange(
+    shared: &Arc<Shared>,
+    connection: &quinn::Connection,
+    sealed: Vec<u8>,
+    deadline: Duration,
+    sent: &AtomicBool,
+) -> Result<Vec<u8>, CallError> {
+    let opened = connection.open_bi().await;
     let (mut request, mut answer) = opened.map_err(|error| unreachable(codes::why(&error)))?;
     let millis = u32::try_from(deadline.as_millis()).unwrap_or(u32::MAX);
     stream::write(&mut request, &millis.to_le_bytes(), sealed).await.map_err(|error| codes::of_write(&error))?;

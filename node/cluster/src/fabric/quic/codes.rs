@@ -16,6 +16,8 @@ pub(super) const REMOVED: VarInt = VarInt::from_u32(4);
 pub(super) const UNUSED: VarInt = VarInt::from_u32(5);
 /// There are too many connections; none of the streams was read.
 pub(super) const FULL: VarInt = VarInt::from_u32(6);
+/// The peer was removed from the fleet and has no successor, so it must stop; none of its streams was read.
+pub(super) const EXPELLED: VarInt = VarInt::from_u32(7);
 
 /// The stream's bytes are not what they should be; nothing was done.
 pub(super) const MALFORMED: VarInt = VarInt::from_u32(16);
@@ -37,7 +39,7 @@ pub(super) fn of_connection(error: &ConnectionError) -> CallError {
     let never_read = match error {
         ConnectionError::ConnectionClosed(close) => CRYPTO.contains(&u64::from(close.error_code)),
         ConnectionError::ApplicationClosed(close) => {
-            [NOT_ADMITTED, NO_CERTIFICATE, UNUSED, FULL].contains(&close.error_code)
+            [NOT_ADMITTED, NO_CERTIFICATE, UNUSED, FULL, EXPELLED].contains(&close.error_code)
         }
         ConnectionError::TransportError(_) | ConnectionError::VersionMismatch | ConnectionError::CidsExhausted => false,
         ConnectionError::Reset | ConnectionError::TimedOut | ConnectionError::LocallyClosed => false,

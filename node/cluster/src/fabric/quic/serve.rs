@@ -63,9 +63,10 @@ fn refuse(connection: &Connection, at: SocketAddr, code: VarInt, why: &str) {
 }
 
 async fn member(shared: &Arc<Shared>, connection: Connection, peer: Peer) {
-    let admitted = peer.node.is_some_and(|node| shared.answering().is_some_and(|answering| answering.admits(node)));
-    if !admitted {
-        return refuse(&connection, peer.at, codes::NOT_ADMITTED, "the caller is not a member of the fleet");
+    match peer.node.zip(shared.answering()).map(|(node, answering)| answering.admits(node)) {
+        Some(true) => {}
+        Some(false) => return refuse(&connection, peer.at, codes::EXPELLED, "the caller is not a member of the fleet"),
+        None => return refuse(&connection, peer.at, codes::NOT_ADMITTED, "this node is stopping"),
     }
     connection.set_receive_window(MEMBER_WINDOW);
     connection.set_max_concurrent_bi_streams(MEMBER_CALLS);

@@ -33,6 +33,8 @@ impl Answering for Successor {
         self.heard.lock().unwrap().push(skein_wire::decode(Kind::Gossip, &frame).unwrap());
     }
 
+    fn was_removed(&self) {}
+
     fn admits(&self, node: NodeId) -> bool {
         !self.removed.lock().unwrap().contains(&node)
     }
