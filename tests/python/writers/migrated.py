@@ -27,6 +27,7 @@ COPIES = {
     "added": "FROM rows LIMIT 0",
     "added_twice": "FROM rows",
     "misplaced": "FROM rows",
+    "narrow_bounds": "FROM rows",
     "nanoseconds": "FROM rows",
     "repeated_key": "FROM rows",
     "missing": None,
@@ -59,11 +60,14 @@ def main(folder: Path) -> None:
         table.append(copy)
         if name == "added":
             table.add_files([str(path) for path in source.glob("*/*")])
-        if name in ("added_twice", "misplaced"):
+        if name in ("added_twice", "misplaced", "narrow_bounds"):
             files = [task.file for task in table.scan().plan_files()]
             if name == "misplaced":
                 table.delete()
                 files[0].partition[0] = None
+            if name == "narrow_bounds":
+                table.delete()
+                files[0].upper_bounds[1] = (100).to_bytes(4, "little")
             with table.transaction() as change, change.update_snapshot().fast_append() as append:
                 for file in files:
                     append.append_data_file(file)

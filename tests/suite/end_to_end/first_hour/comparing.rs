@@ -37,6 +37,7 @@ fn each_fault_of_another_tools_copy_is_named_and_neither_side_is_written() {
         ("misplaced", json!([2, "part=null", [], "a lost partition value"])),
         ("lost_column", json!([1, null, [], null])),
         ("repeated_key", json!([1, null, [], null])),
+        ("narrow_bounds", json!([1, null, [], null])),
     ] {
         let findings = report(name)["comparison"]["findings"].as_array().unwrap_or_else(|| panic!("{}", report(name)));
         let last = findings.last().unwrap_or_else(|| panic!("{name} is called equal"));

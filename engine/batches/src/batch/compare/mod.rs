@@ -2,6 +2,7 @@
 
 mod conform;
 mod placement;
+mod statistics;
 mod sums;
 mod window;
 
@@ -19,6 +20,7 @@ use crate::batch::input::{Readings, Sources};
 use crate::batch::work::Work;
 use crate::checks;
 use conform::Conformer;
+use statistics::ManifestStatistics;
 use sums::SideSums;
 use window::WindowRows;
 
@@ -120,6 +122,8 @@ fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
 
     let first = u32::try_from(plan.source.files.len()).expect("plans count in 32 bits");
     let inputs = work.batch()?.inputs.iter().map(|input| BatchInput { file: input.file - first, ..*input });
+    let positions = inputs.clone().map(|input| input.file).collect();
+    let mut statistics = ManifestStatistics::of(work.files, &planned.table, &positions)?;
     let mut sources = Sources::of(&reading, inputs.collect(), TextForm::Dictionary);
     let mut sums = SideSums::new(work, planned, &conformer.schema)?;
     let mut misplaced = BTreeMap::new();
@@ -127,6 +131,9 @@ fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
     while let Some((rows, place)) = sources.next()? {
         let found = placement::wrong_partition(plan, planned, place.file, &rows)?;
         misplaced.extend(found.map(|found| (place.file, found)));
+        if let Some(statistics) = &mut statistics {
+            statistics.add(place.file, &rows)?;
+        }
         let rows = window.select(rows)?;
         if rows.num_rows() > 0 {
             sums.add(first + place.file, &conformer.apply(&rows).map_err(failed)?)?;
@@ -134,5 +141,6 @@ fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
     }
     let mut checks = changed_values("table", &sources.readings);
     checks.extend(repeated_keys(&sources.readings));
+    checks.extend(statistics.into_iter().flat_map(ManifestStatistics::finish));
     Ok(VerifiedBatch { damaged: misplaced.into_values().collect(), checks, ..sums.finish(false) })
 }

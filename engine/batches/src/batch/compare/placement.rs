@@ -70,7 +70,7 @@ fn partition_values(field: &PartitionField, rows: &StructArray) -> Result<ArrayR
 }
 
 /// The column or nested field with this full name. A field of a null struct is null.
-fn column_at(parent: &StructArray, path: &str) -> Result<Option<ArrayRef>, ArrowError> {
+pub(super) fn column_at(parent: &StructArray, path: &str) -> Result<Option<ArrayRef>, ArrowError> {
     for (field, column) in parent.fields().iter().zip(parent.columns()) {
         if field.name() == path {
             return Ok(Some(Arc::clone(column)));

@@ -126,6 +126,25 @@ pub(super) fn entries_of(
     Ok(read_decoded(files, location, decode)?.entries)
 }
 
+/// The manifest entries of those data files of the current snapshot whose locations are wanted.
+pub fn current_data_files(
+    files: &Files,
+    metadata: &TableMetadata,
+    is_wanted: impl Fn(&str) -> bool,
+) -> Result<Vec<iceberg::spec::DataFile>, Failure> {
+    let mut manifests = manifests_of(files, metadata, metadata.current_snapshot_id())?;
+    manifests.retain(|manifest| manifest.content == iceberg::spec::ManifestContentType::Data);
+    let files = &reading_manifests(files, &manifests);
+    let mut found = Vec::new();
+    for manifest in &manifests {
+        let entries = entries_of(files, metadata, manifest)?.into_iter();
+        found.extend(
+            entries.filter(|entry| entry.is_alive() && is_wanted(entry.file_path())).map(|entry| entry.data_file),
+        );
+    }
+    Ok(found)
+}
+
 pub(super) fn partition_of(entry: &ManifestEntry) -> Vec<Option<PrimitiveLiteral>> {
     entry
         .data_file
