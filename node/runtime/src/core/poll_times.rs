@@ -82,7 +82,7 @@ impl PollTimes {
         let Known { times, in_step, cursor, polled, .. } = &mut *self.lock();
         let in_step_at = |table: &Migration| {
             let recorded = table.following.as_ref().map_or(0, |following| following.lag.as_of);
-            let polled = times.get(&table.id).map(|(_, time)| time.as_of);
+            let polled = times.get(&table.id).map(|(_, time)| time.as_of.min(time.scanned_at));
             state.follows(table).then(|| recorded.max(polled.or(table.committed_at).unwrap_or(0)))
         };
         let polled = std::mem::take(polled).into_iter().filter_map(|id| state.migration(id));
@@ -113,7 +113,7 @@ mod tests {
     use super::*;
 
     fn poll(migration: MigrationId, as_of: u64) -> PollTime {
-        PollTime { migration, as_of, scanned_at: 0 }
+        PollTime { migration, as_of, scanned_at: as_of }
     }
 
     #[test]
@@ -146,5 +146,7 @@ mod tests {
         assert_eq!(oldest(&scenario.state), Some(published_at + 50_000));
         scenario.request(ids[1], Request::Rollback);
         assert_eq!(oldest(&scenario.state), Some(published_at + 70_000));
+        times.note(PollTime { as_of: published_at + 90_000, ..poll(ids[0], published_at + 70_000) });
+        assert_eq!(oldest(&scenario.state), Some(published_at + 70_000), "that poll skipped partitions");
     }
 }

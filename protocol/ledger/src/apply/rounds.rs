@@ -158,7 +158,10 @@ pub(super) fn closed(
             }
             following.lag.behind = behind;
             if behind == 0 {
-                following.lag = Lag { as_of: round.opened_at, ..Lag::default() };
+                // Unlike a sync, the round of a poll has seen only the partitions that the poll listed.
+                let is_partial = round.settled.is_some() && following.lag.is_partial;
+                let as_of = if is_partial { following.lag.as_of } else { round.opened_at };
+                following.lag = Lag { as_of, ..Lag::default() };
             }
         }
         let is_committed = recorded.is_some_and(|round| round.is_committed);

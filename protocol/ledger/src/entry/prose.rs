@@ -65,7 +65,8 @@ mod tests {
         let fence = scenario.fence(id);
         let long = || "x".repeat(5 << 20);
         let problem = || Problem::new(Code::FileDamaged, long(), "it is damaged", "restore it");
-        let lag = Lag { behind: 0, as_of: 0, problem: Some(Box::new(problem())), overdue_since: None };
+        let lag =
+            Lag { behind: 0, as_of: 0, problem: Some(Box::new(problem())), overdue_since: None, is_partial: false };
         for mut entry in [
             Entry::Differs { fence, batch: None, problem: problem(), evidence: None },
             Entry::Replanned { fence, batch: None, why: long() },

@@ -121,6 +121,9 @@ pub struct Lag {
     pub problem: Option<Box<Problem>>,
     /// Since when the lag exceeds the policy's `maxLag`.
     pub overdue_since: Option<u64>,
+    /// Whether the poll skipped partitions. `as_of` is then no later than the last complete listing.
+    #[serde(default)]
+    pub is_partial: bool,
 }
 
 /// A round's record, as its last entry names it.

@@ -136,6 +136,9 @@ impl Poll {
             again_at = Some(now + 1_000);
         }
         self.judge_age(&mut lag, memory.since, waiting, now);
+        // The age above is that of the changes that polls have seen. The ledger claims only what holds for every partition.
+        lag.is_partial = memory.watch.scanned_at < memory.watch.polled_at;
+        lag.as_of = lag.as_of.min(memory.watch.scanned_at.max(self.lag.as_of));
         memory.next_at = next_slot(id, self.follow.every.millis(), now).min(again_at.unwrap_or(u64::MAX));
         if let Err(error) = self.record(core, settled, lag, began).await {
             tracing::warn!(migration = %id, %error, "a poll's result was not recorded");

@@ -126,11 +126,13 @@ impl FollowStatus {
         Some(status.summarised(migration.phase))
     }
 
-    /// The same after a poll that the ledger does not record.
+    /// The same after a poll that the ledger does not record. A poll that skipped partitions says nothing about those, so the
+    /// table is in sync only as of the last complete listing.
     #[must_use]
     pub fn polled(self, phase: Phase, as_of: u64, scanned_at: u64) -> Self {
         let known = |at: u64| Some(at).filter(|at| *at > 0);
-        Self { as_of: self.as_of.max(known(as_of)), scanned_at: known(scanned_at), ..self }.summarised(phase)
+        Self { as_of: self.as_of.max(known(as_of.min(scanned_at))), scanned_at: known(scanned_at), ..self }
+            .summarised(phase)
     }
 
     fn summarised(self, phase: Phase) -> Self {

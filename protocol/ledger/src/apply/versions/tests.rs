@@ -228,6 +228,18 @@ fn polls_go_on_under_the_version_in_force() {
 }
 
 #[test]
+fn the_round_of_a_poll_that_skipped_partitions_does_not_prove_the_table_in_sync() {
+    for is_partial in [true, false] {
+        let mut team = Team::published();
+        let fence = team.table("a").fence();
+        let lag = Lag { behind: 1, is_partial, ..Lag::default() };
+        team.scenario.fact(Entry::RoundOpened { fence, settled: Hash256::default(), polled_at: 1, lag });
+        team.find_nothing("a");
+        assert_eq!(team.table("a").following.as_ref().unwrap().lag.as_of == 0, is_partial);
+    }
+}
+
+#[test]
 fn an_approved_version_answers_for_its_rules_once_and_never_for_the_source() {
     let mut team = Team::published();
     team.apply("olga", masks("phone"));
