@@ -12,6 +12,7 @@ use skein_model::data_plane::{Class, Failure, InspectRequest};
 use skein_model::ids::Generation;
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{PartitionScope, SourceListing};
+use skein_model::omission::OmissionKind;
 use skein_model::plan::{PlanSource, Planned};
 use skein_model::problem::Code;
 use skein_policy::{Policy, Strategy};
@@ -67,10 +68,17 @@ async fn plan_knowing(
         },
     };
     let Some(Ok((follow, (sources, listing)))) = listed else {
-        let inspection = subject.inspect(core, &policy, false).await?;
+        let mut inspection = subject.inspect(core, &policy, false).await?;
         let found = inspection.opaque_tables();
         if listed.is_some() && found.len() > opaque.len() {
             return Box::pin(plan_knowing(core, policy, (subject, generation), since, &found)).await;
+        }
+        // Only a listing tells the age and the partitions of a staging folder.
+        let has_staging = inspection.omissions.entries().iter().any(|one| one.kind == OmissionKind::UncommittedFiles);
+        if has_staging && since.is_some() && listed.is_none() && inspection.problems.is_empty() {
+            let (_, listing) = list(core, &policy, subject, &found).await?;
+            let running = first::running_job(&listing, &inspection.columns, core.now());
+            inspection.problems.extend(running.map(|problem| problem.of(&subject.dataset)));
         }
         let of = policy.clone();
         let deletes = deletes_of(&inspection);

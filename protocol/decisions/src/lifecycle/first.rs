@@ -1,7 +1,7 @@
 //! The first copy of a followed table. It waits a little for partitions that are being written, and leaves those that stay busy
-//! to the first rounds.
+//! to the first rounds. A table that is not followed has no such rounds, and is refused while a job writes it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::RulesApproval;
 use skein_model::defects::{self, Defect};
@@ -10,6 +10,8 @@ use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{Partition, PartitionFiles, PartitionScope, SourceListing, partition_name};
 use skein_model::note::RoundNote;
 use skein_model::plan::Planned;
+use skein_model::problem::{Code, Problem};
+use skein_model::source::SourceColumn;
 use skein_policy::{Follow, Policy};
 
 use super::poll::hold;
@@ -44,12 +46,9 @@ pub fn readiness(listing: &SourceListing, follow: &Follow, waiting_since: u64, n
             until = until.max(modified_at + settle);
         }
     }
-    let all = listed.iter().map(|(partition, files)| (partition, files.fingerprint()));
-    for (partition, fingerprint) in all.chain(listing.emptied.iter().map(|partition| (partition, 0))) {
-        if hold(listing, (partition, fingerprint), follow, now, true).is_some() {
-            busy.insert(partition.clone());
-            until = until.max(now + settle);
-        }
+    for partition in written_by_jobs(listing, &listed, follow, now) {
+        busy.insert(partition.clone());
+        until = until.max(now + settle);
     }
     let has_others = listed.keys().any(|partition| !busy.contains(partition));
     if busy.is_empty() || has_others && now >= waiting_since + PATIENCE * settle {
@@ -58,6 +57,37 @@ pub fn readiness(listing: &SourceListing, follow: &Follow, waiting_since: u64, n
     let why =
         format!("{} of its partitions changed within the last {}, or a job is writing them", busy.len(), follow.settle);
     Readiness::Wait(until, format!("the plan waits for the source to settle: {why}"))
+}
+
+fn written_by_jobs<'a>(
+    listing: &'a SourceListing,
+    listed: &'a BTreeMap<Partition, PartitionFiles>,
+    follow: &'a Follow,
+    now: u64,
+) -> impl Iterator<Item = &'a Partition> {
+    let all = listed.iter().map(|(partition, files)| (partition, files.fingerprint()));
+    all.chain(listing.emptied.iter().map(|partition| (partition, 0)))
+        .filter(move |partition| hold(listing, *partition, follow, now, true).is_some())
+        .map(|(partition, _)| partition)
+}
+
+/// The problem of a table that is not followed, if a job is writing one of its partitions.
+#[must_use]
+pub fn running_job(listing: &SourceListing, columns: &[SourceColumn], now: u64) -> Option<Problem> {
+    if listing.is_atomic {
+        return None;
+    }
+    let follow = Follow::default();
+    let listed = listing.partitions();
+    let partition = written_by_jobs(listing, &listed, &follow, now).next()?;
+    let what = format!("partition {} is being written", partition_name(columns, partition));
+    let why = format!(
+        "it has the staging folder of a job, such as `_temporary`, that changed within the last {} minutes. Its files may be only \
+         a part of that job's output. If the job has failed, check the partition and remove that folder",
+        follow.max_lag_millis() / 60_000
+    );
+    let next = "retry when the job has finished";
+    Some(Problem::new(Code::SourceChanged, what, why, next))
 }
 
 /// The scope of an inspection that leaves `busy` out.
