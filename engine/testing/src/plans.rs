@@ -169,5 +169,6 @@ pub fn stage_request(plan: &Arc<Plan>, files: Vec<StagedFile>) -> StageRequest {
         at_millis: 1_700_000_000_000,
         summary: [("skein.migration".to_owned(), plan.migration.to_string())].into(),
         is_draft: false,
+        properties: Default::default(),
     }
 }

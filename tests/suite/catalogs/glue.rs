@@ -291,6 +291,7 @@ fn a_merge_leaves_out_its_own_target_and_no_source_that_only_has_the_targets_nam
     for name in ["orders_de", "orders_fr"] {
         create(&aws, ("shop", name), &folder(&world.warehouse().join(name)), &[], &[]);
     }
+    std::fs::write(world.warehouse().join("orders_fr/part.csv"), "id,title\n3,c\n4,d\n").unwrap();
     let source = json!({ "kind": "glue", "endpoint": aws.text("url"), "allowedRoots": [world.warehouse()], "storage": aws_keys() });
     let glue = json!({ "endpoint": aws.text("url") });
     let same_catalog =

@@ -141,6 +141,7 @@ impl Lake {
             at_millis: AT_MILLIS,
             summary: BTreeMap::new(),
             is_draft: false,
+            properties: Default::default(),
         };
         self.runtime.block_on(self.engine.stage(request))
     }

@@ -151,6 +151,7 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
     };
     let follow = plan.follow.as_ref().map(|_| read.iter().zip(&files).map(share).collect());
     let counts = std::mem::take(&mut passed.counts);
+    let file_sums = std::mem::take(&mut passed.file_sums);
     let expected = expecting.expected;
     let (lossless, rows, columns) = (expected.lossless, expected.rows, expected.columns.clone());
     let found = Found { lossless, rows, columns, distinct: None, witness, file_sums: Default::default() };
@@ -164,6 +165,7 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
         follow,
         adopted_sums,
         counts,
+        file_sums,
         profiles: profiler.map(Profiler::finish),
         ..BatchResult::default()
     }))

@@ -2,15 +2,21 @@
 //!
 //! In: a plan and a run. Out: a metadata file. Holds: nothing. Not here: pointing the name at it (`catalog`).
 
+use std::collections::BTreeMap;
+
 use skein_engine_storage::failure;
 use skein_engine_storage::files::Files;
 use skein_model::data_plane::{Failure, TombstoneRequest};
 use skein_model::ids::{Attempt, Epoch};
 
-use super::folder::{Version, next_version, write_metadata_files};
+use super::folder::{Version, is_revealed, next_version, write_metadata_files};
 use super::metadata::{MetadataPart, document};
 use super::names::{MetadataNames, TOMBSTONE};
 use super::schema::TableShape;
+
+/// The version of a cover in a folder that cannot be listed. Any writer may have committed to the table, so it is higher than any
+/// version that a table reaches. The next table of that name gets another folder.
+const ABOVE_ALL_VERSIONS: u64 = 999_999_999;
 
 /// Writes a tombstone's metadata file, durable when it returns; its location.
 ///
@@ -45,6 +51,7 @@ fn metadata(request: &TombstoneRequest, location: &str) -> Result<Vec<u8>, Failu
         at_millis,
         snapshot: None,
         tombstone: true,
+        properties: &BTreeMap::new(),
     };
     Ok(document(&part))
 }
@@ -59,20 +66,11 @@ fn metadata(request: &TombstoneRequest, location: &str) -> Result<Vec<u8>, Failu
 pub fn cover(files: &Files, request: &TombstoneRequest) -> Result<(), Failure> {
     let (plan, run) = (&request.plan, request.run);
     let names = MetadataNames::of(files, &plan.target.location, "cover", plan.migration, run, Epoch(0), Attempt(0))?;
-    match next_version(files, &names)? {
-        Some(Version::Free(version @ 1..)) => {
-            let document = metadata(request, names.place())?;
-            write_metadata_files(files, &[(names.numbered_metadata(version), document)])
-        }
+    let version = match next_version(files, &names)? {
+        Some(Version::Free(version @ 1..)) => version,
+        None if !is_revealed(files, &names.numbered_metadata(ABOVE_ALL_VERSIONS))? => ABOVE_ALL_VERSIONS,
         // The folder is covered, or has no table.
-        Some(_) => Ok(()),
-        // The tombstone was just written here, so the keys work. They have never allowed numbering the metadata files.
-        None => {
-            tracing::warn!(
-                folder = names.place(),
-                "the folder cannot be listed, so its readers still see rolled-back rows"
-            );
-            Ok(())
-        }
-    }
+        Some(_) | None => return Ok(()),
+    };
+    write_metadata_files(files, &[(names.numbered_metadata(version), metadata(request, names.place())?)])
 }

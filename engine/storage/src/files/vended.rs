@@ -16,14 +16,13 @@ use object_store::aws::AwsCredential;
 use object_store::{CredentialProvider, ObjectStore};
 use serde::{Deserialize, Serialize};
 use skein_model::connection::{StorageOptions, in_store};
+pub use skein_model::data_plane::BESIDE;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::secret::{Secret, Secrets};
 
 use super::objects::{client, generic, invalid};
 
-/// Follows a table's name in the names of further folders beside its own, which the table's credentials may cover.
-pub const BESIDE: &str = "_skein_";
 /// Most tables whose clients are kept: each has connections of its own. More than the batches that a node runs at once.
 const MAX_KEPT: usize = 128;
 /// Folders whose credentials are kept, before those that have ended are let go.

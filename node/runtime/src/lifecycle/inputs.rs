@@ -7,7 +7,7 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use skein_decisions::lifecycle::{loads, staging};
 use skein_decisions::machine::misreported::Misreported;
 use skein_ledger::Migration;
-use skein_model::data_plane::{BatchResult, Class, Failure, FolderContents, InspectRequest, is_placed};
+use skein_model::data_plane::{BESIDE, BatchResult, Class, Failure, FolderContents, InspectRequest, is_placed};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -234,6 +234,11 @@ impl Subject {
         }
         self.place(policy, &mut inspection.target);
         inspection.inputs.rejects = self.rejects_state(core, policy, is_preview).await?;
+        if !is_preview {
+            for state in inspection.inputs.rejects.iter_mut().chain([&mut inspection.target]) {
+                self.take_free_folder(core, policy, state).await?;
+            }
+        }
         let Some(mode) = policy.spec.target.change_mode().filter(|_| inspection.target.occupied_by.is_some()) else {
             inspection.target.occupied_by.take_if(|_| is_preview);
             return Ok(inspection);
@@ -268,6 +273,34 @@ impl Subject {
         {
             target.location = location;
         }
+    }
+
+    /// Moves a new table to a folder beside its usual one if that has another Iceberg table, such as one that was renamed. In a
+    /// shared folder, the removal of one table's orphan files deletes the other's rows.
+    async fn take_free_folder(&self, core: &Core, policy: &Policy, state: &mut TargetState) -> Result<(), Failure> {
+        if state.occupied_by.is_some() || is_placed(&state.location) {
+            return Ok(());
+        }
+        let usual = state.location.clone();
+        for number in 1_u32.. {
+            match core.act(|plane| plane.folder_contents(state.location.clone())).await? {
+                FolderContents::Table => state.location = format!("{usual}{BESIDE}{number}"),
+                FolderContents::Free | FolderContents::Foreign(_) => break,
+                // Without a listing, no metadata file can be numbered above the one that covers a rolled-back table.
+                FolderContents::Unknown => {
+                    let connection = policy.spec.target.connection.clone();
+                    if let Some(tombstone) = core
+                        .act(|plane| plane.load(connection, self.target.clone()))
+                        .await?
+                        .filter(|table| table.tombstone)
+                    {
+                        state.location = format!("{usual}{BESIDE}{}", tombstone.uuid.0.simple());
+                    }
+                    break;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// The state of the name of the policy's table of rejects. One that an earlier run has left does not occupy it.
@@ -377,7 +410,7 @@ pub(crate) async fn check_folders(core: &Core, plan: &Plan) -> Result<Result<Vec
             continue;
         }
         match core.act(|plane| plane.folder_contents(table.location.clone())).await? {
-            FolderContents::Free => {}
+            FolderContents::Free | FolderContents::Table => {}
             FolderContents::Unknown => warnings.push(Warning::FolderNotListed { folder: table.location.clone() }),
             FolderContents::Foreign(example) => {
                 let why = format!("its folder {} has other data, such as {example}", table.location);
@@ -404,7 +437,7 @@ pub(super) async fn tried(
         Err(problem) => Some(problem),
     };
     if let (None, Some(change)) = (&problem, &plan.change) {
-        problem = Box::pin(super::others::repeated_load(core, &plan, &change.base)).await?;
+        problem = Box::pin(super::others::repeated_plan(core, &plan, &change.base)).await?;
     }
     if problem.is_none() {
         problem = Box::pin(super::others::repeated_source(core, &plan)).await?;

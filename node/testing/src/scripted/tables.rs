@@ -128,6 +128,7 @@ pub(super) fn stage(
     };
     let mut properties = snapshot.map(|snapshot| snapshot.properties.clone()).unwrap_or_default();
     if snapshot.is_none() {
+        properties.extend(request.properties.clone());
         properties.insert("skein.migration".to_owned(), plan.migration.to_string());
         properties.insert(loaded_from::property(plan.migration), loaded_from::value(plan, ""));
     }

@@ -75,6 +75,7 @@ impl Hand {
             at_millis: 1,
             summary: BTreeMap::new(),
             is_draft: false,
+            properties: Default::default(),
         };
         self.plane.stage(request).await.unwrap().0
     }
@@ -280,6 +281,7 @@ fn a_second_publication_of_one_run_and_one_that_just_goes_are_violations() {
             at_millis: 1,
             summary: BTreeMap::new(),
             is_draft: false,
+            properties: Default::default(),
         };
         let second = hand.plane.stage(request).await.unwrap().0;
         hand.register(&second.metadata_location).await;

@@ -22,6 +22,7 @@ use skein_model::sums::{RowSum, Sum128};
 use super::compaction::Compacted;
 use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
 use super::index::profiles;
+use super::loads::LoadedRows;
 use super::removal::{RowRemoval, dropped_rows, shrunk_rows};
 use super::source_columns::{self, ColumnChange};
 use super::{RoundRecord, TableIndex, reading, rules};
@@ -50,6 +51,8 @@ pub struct RoundOutcome {
     pub properties: BTreeMap<String, String>,
     /// The evidence of the batches that read the source.
     pub batches: Vec<BatchEvidence>,
+    /// The digests of the rows that they read and wrote.
+    pub loaded: LoadedRows,
     /// The rows that the batches wrote to the table of rejects.
     pub rejected_rows: u64,
     /// The versions of the new objects that the batches have read back from the store.
@@ -80,6 +83,7 @@ impl RoundOutcome {
     pub fn of(mut index: TableIndex, plan: &Plan, run: Run, results: Vec<BatchResult>) -> Self {
         let kind = plan.kind();
         let mut results = packing::joined(plan, results);
+        let loaded = LoadedRows::of(plan, &index.rules, &results);
         let damage = results.iter().find_map(|result| result.damage.clone());
         let read_back = results.iter_mut().flat_map(|result| std::mem::take(&mut result.read_back)).collect();
         let mut lost_in_packing = packing::differences(plan, &results);
@@ -193,6 +197,7 @@ impl RoundOutcome {
             changes_rejects_schema,
             properties,
             batches: copies.into_iter().map(|result| result.evidence).collect(),
+            loaded,
             rejected_rows,
             read_back,
             damage,

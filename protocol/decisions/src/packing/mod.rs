@@ -86,6 +86,7 @@ pub fn differences(plan: &Plan, joined: &[BatchResult]) -> Vec<String> {
 fn add_written(unit: &mut BatchResult, batch: &mut BatchResult, scope: Option<&Scope<'_>>) {
     add_evidence(&mut unit.evidence, &batch.evidence, scope);
     unit.counts.append(&mut batch.counts);
+    unit.file_sums.append(&mut batch.file_sums);
     unit.read_back.extend(batch.rejects.iter().filter_map(|file| batch.read_back.remove_entry(&file.location)));
     unit.rejects.append(&mut batch.rejects);
     unit.reject_shares.append(&mut batch.reject_shares);

@@ -39,7 +39,7 @@ pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRo
 pub use sketch::RowSketch;
 pub use spark::{SparkExport, SparkRequest, StagingId, StagingScope, StagingTable};
 pub use target::{
-    CommitRequest, FolderContents, ReadRoundRequest, SnapshotExpiry, StageRoundRequest, StagedRound, Survey,
+    BESIDE, CommitRequest, FolderContents, ReadRoundRequest, SnapshotExpiry, StageRoundRequest, StagedRound, Survey,
     SurveyRequest,
 };
 pub use traits::{BatchRunner, DataPlane, SourceReader, TargetCatalog, TargetStore};
@@ -272,6 +272,9 @@ pub struct BatchResult {
     /// Present if the batch infers types.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inference: Option<Box<crate::source::BatchSurvey>>,
+    /// The rows that it has read of each source file, by the file's position in the plan. Empty in a plan of very many files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub file_sums: Vec<(u32, crate::sums::RowSum)>,
 }
 
 /// Asks for manifests and a metadata file over staged data files.
@@ -296,6 +299,8 @@ pub struct StageRequest {
     /// Whether a new table's metadata file gets its name only when it is registered, so that readers of the folder never see
     /// unproved rows. Nodes of format 8 cannot register such a file.
     pub is_draft: bool,
+    /// The properties of a new table that its plan cannot know.
+    pub properties: BTreeMap<String, String>,
 }
 
 /// A complete table that nobody can see yet.

@@ -127,11 +127,16 @@ pub struct SnapshotExpiry {
     pub keep_millis: u64,
 }
 
+/// Follows a table's name in the names of further folders beside its own, which the table's credentials may cover.
+pub const BESIDE: &str = "_skein_";
+
 /// The result of listing a new table's folder.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FolderContents {
-    /// It is missing, or has only Iceberg's folders and hidden files.
+    /// It is missing, or has only hidden files and the remains of Iceberg tables that were rolled back or never published.
     Free,
+    /// It has an Iceberg table that was not rolled back. A catalog may have that table under any name.
+    Table,
     /// This file or folder in it has the data of another kind of table.
     Foreign(String),
     /// The store does not allow listing it.

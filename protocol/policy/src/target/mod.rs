@@ -69,7 +69,7 @@ pub struct Target {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub distinct_counts: bool,
     /// At most 100 properties of the new tables, each of at most 256 characters. They override the source's. Properties
-    /// that Iceberg, a Hive Metastore or Skein (`skein.*`) manages cannot be set.
+    /// that Iceberg, a Hive Metastore or Skein (`skein.*`) manages cannot be set, except `skein.disjoint.*`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = properties::MAX_PROPERTIES))]
     pub table_properties: BTreeMap<String, String>,

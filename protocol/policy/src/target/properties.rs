@@ -93,7 +93,7 @@ fn name(text: &str) -> Result<(), BadText> {
     }
     // A metastore's database may compare without regard to case.
     let lower = text.to_ascii_lowercase();
-    if lower.starts_with(OWN) {
+    if lower.starts_with(OWN) && !text.starts_with(skein_model::plan::loaded_from::DISJOINT) {
         return Err(BadText::new(format!("`{text}`: names that begin with {OWN} are Skein's")));
     }
     match TAKEN.iter().find(|(taken, _)| *taken == lower) {

@@ -5,6 +5,8 @@ use skein_tests::{World, policy};
 use super::shell;
 
 const FEW: &str = "SELECT i AS id FROM range(3) t(i)";
+const OTHERS: &str = "SELECT i AS id FROM range(3, 6) t(i)";
+const FURTHER: &str = "SELECT i AS id FROM range(6, 9) t(i)";
 
 /// Runs a line as a person who has named no node, and returns all that it prints.
 fn without_node(world: &World, line: &str, code: i32) -> String {
@@ -149,7 +151,7 @@ fn a_table_of_the_same_name_from_another_folder_is_not_taken_over() {
 
 #[test]
 fn runs_with_separate_states_neither_lose_nor_double_nor_delete_each_others_rows() {
-    let world = World::with(&[("jan/t/x", FEW), ("feb/t/x", FEW), ("mar/t/x", FEW)]);
+    let world = World::with(&[("jan/t/x", FEW), ("feb/t/x", OTHERS), ("mar/t/x", FURTHER)]);
     let append = |month: &str, code| {
         let lake = world.lake();
         let line = format!(
@@ -179,6 +181,75 @@ fn runs_with_separate_states_neither_lose_nor_double_nor_delete_each_others_rows
     let tables = read();
     assert_eq!(tables["default.kept"]["rows"], 9);
     assert_eq!(tables["default.t"]["rows"], 3);
+    assert!(world.lake().join("default/t_skein_1/metadata").is_dir(), "the renamed table keeps its folder");
+}
+
+/// The property that a refusal names.
+fn statement_in(refusal: &str) -> &str {
+    refusal.split_whitespace().find(|word| word.starts_with("skein.disjoint.")).expect("it names a property")
+}
+
+#[test]
+fn a_part_of_a_copy_is_appended_only_after_a_person_has_allowed_it() {
+    let world = World::with(&[("inbox/t/dt=1/x", FEW), ("inbox/t/dt=2/x", OTHERS), ("archive/t/dt=3/x", FURTHER)]);
+    let append = |folder: &str, code| {
+        let line = format!("skein copy legacy/warehouse/{folder}/t new --policy - <<<'target: {{ifExists: append}}'");
+        without_node(&world, &line, code)
+    };
+    append("inbox", 0);
+    shell(&world.warehouse(), "cp -r inbox/t/dt=2 archive/t").ended_with(0);
+    let refusal = append("archive", 3);
+    assert!(refusal.contains("TARGET_COLLISION"), "{refusal}");
+
+    let catalog = world.root().join("new/catalog.db").display().to_string();
+    let statement = format!("table.transaction().set_properties({{'{}': 'true'}})", statement_in(&refusal));
+    world.outside(&["--catalog", &catalog, "eval", "default.t", &format!("{statement}.commit_transaction() and None")]);
+    append("archive", 0);
+    append("inbox", 0);
+    assert_eq!(world.outside(&["--catalog", &catalog, "list"])["default.t"]["rows"], 12);
+}
+
+#[test]
+fn tables_with_equal_rows_are_merged_only_after_a_person_has_allowed_it() {
+    let world = World::with(&[("a.db/de/x", FEW), ("a.db/fr/x", OTHERS)]);
+    let merge = |name: &str, properties: &str, code| {
+        let policy = format!("{{strategy: merge, target: {{name: b.{name}, tableProperties: {{{properties}}}}}}}");
+        without_node(&world, &format!("skein copy legacy/warehouse new --state {name} --policy - <<<'{policy}'"), code)
+    };
+    merge("early", "", 0);
+    world.write(&[("a.db/fr_backup/x", OTHERS)]);
+    let joining = merge("early", "", 3);
+    assert!(joining.contains("TARGET_COLLISION"), "{joining}");
+
+    let refusal = merge("late", "", 3);
+    let said = merge("late", &format!("{}: \"true\"", statement_in(&refusal)), 0);
+    assert!(said.contains("9 rows"), "{said}");
+}
+
+#[test]
+fn a_table_that_is_copied_again_after_a_rename_leaves_the_folder_to_the_renamed_one() {
+    let world = World::with(&[("jan/t/x", FEW)]);
+    let rename = r#"import sqlite3; sqlite3.connect('new/catalog.db').executescript(\"UPDATE iceberg_tables SET table_name = 'kept'\")"#;
+    let copy = "skein copy legacy/warehouse/jan/t new";
+    without_node(&world, &format!("{copy} && python3 -c \"{rename}\" && {copy}"), 0);
+    assert!(world.root().join("new/default/t_skein_1/metadata").is_dir());
+}
+
+#[test]
+fn a_new_lake_follows_the_umask_and_its_ledger_is_private() {
+    let world = World::with(&[("jan/t/x", FEW)]);
+    let line = "umask 022; skein copy legacy/warehouse/jan/t new > /dev/null 2>&1; stat -c %a new new/.skein/*/";
+    assert_eq!(without_node(&world, line, 0), "755\n700\n");
+}
+
+#[test]
+fn a_partition_is_not_copied_beside_the_staging_folder_of_a_running_job() {
+    let world = World::with(&[("jan/t/dt=1/x", FEW), ("jan/t/dt=1/_temporary/0/y", OTHERS)]);
+    let copy = "skein copy legacy/warehouse/jan/t new";
+    let refusal = without_node(&world, copy, 3);
+    assert!(refusal.contains("partition dt=1 is being written"), "{refusal}");
+    let abandon = "find legacy/warehouse/jan/t/dt=1/_temporary -exec touch -t 202001010000 {} +";
+    assert!(without_node(&world, &format!("{abandon}; {copy}"), 0).contains("3 rows"));
 }
 
 #[test]
@@ -240,7 +311,7 @@ fn a_table_is_not_published_in_a_folder_that_got_other_data_after_the_copy() {
 
 #[test]
 fn a_merge_does_not_read_an_earlier_merge_of_its_sources() {
-    let world = World::with(&[("a.db/t_de/x", FEW), ("a.db/t_fr/x", FEW)]);
+    let world = World::with(&[("a.db/t_de/x", FEW), ("a.db/t_fr/x", OTHERS)]);
     let run = |line: &str, code| without_node(&world, line, code).split_whitespace().collect::<Vec<_>>().join(" ");
     let merge = |excluded: &str, name: &str, code| {
         let policy = format!("{{strategy: merge, source: {{exclude: [{excluded}]}}, target: {{name: a.{name}}}}}");
@@ -262,7 +333,7 @@ fn a_merge_does_not_read_an_earlier_merge_of_its_sources() {
 
 #[test]
 fn a_merge_does_not_read_two_copies_of_one_hive_table() {
-    let world = World::with(&[("a.db/t_de/x", FEW), ("a.db/t_fr/x", FEW)]);
+    let world = World::with(&[("a.db/t_de/x", FEW), ("a.db/t_fr/x", OTHERS)]);
     let run = |line: &str, code| without_node(&world, line, code).split_whitespace().collect::<Vec<_>>().join(" ");
     let merge = |source: &str, name: &str, code| {
         let policy = format!("{{strategy: merge, target: {{name: a.{name}}}}}");
@@ -311,7 +382,7 @@ fn copies_of_one_table_are_merged_once_each_is_stated_to_share_no_row() {
 
 #[test]
 fn a_command_finds_an_earlier_merge_by_any_of_its_sources() {
-    let world = World::with(&[("a.db/de/x", FEW), ("a.db/fr/x", FEW), ("a.db/it/x", FEW)]);
+    let world = World::with(&[("a.db/de/x", FEW), ("a.db/fr/x", OTHERS), ("a.db/it/x", FURTHER)]);
     let run = |line: &str, code| without_node(&world, line, code).split_whitespace().collect::<Vec<_>>().join(" ");
     let merge = |options: &str, name: &str, code| {
         let policy = format!("{{strategy: merge, target: {{name: b.{name}}}}}");

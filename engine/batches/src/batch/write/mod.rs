@@ -42,6 +42,7 @@ pub(super) use sorter::Sorter;
 pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let Written { files, unsynced, mut passed, expected, partitions, rejects, profiles } = write_files(work)?;
     let counts = std::mem::take(&mut passed.counts);
+    let file_sums = std::mem::take(&mut passed.file_sums);
     let verify = || unsynced.sync_during(|| prove(work, &files, passed, expected));
     let (evidence, synced) = Counters::time(&work.counters.verify_micros, verify);
     if let Err(error) = synced {
@@ -53,7 +54,17 @@ pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
         files.iter().zip(partitions).filter(|(file, _)| sums.contains_key(&file.location)).map(share).collect()
     });
     let (rejects, reject_shares) = rejects.into_iter().unzip();
-    Ok(BatchResult { files, evidence, follow, rejects, reject_shares, counts, profiles, ..BatchResult::default() })
+    Ok(BatchResult {
+        files,
+        evidence,
+        follow,
+        rejects,
+        reject_shares,
+        counts,
+        file_sums,
+        profiles,
+        ..BatchResult::default()
+    })
 }
 
 /// The files of a batch before they are read back.

@@ -5,6 +5,8 @@
 //!
 //! A pass can be made twice (a difference is looked up in a second one) and keeps the same rows each time.
 
+use std::collections::BTreeMap;
+
 use arrow::array::{BooleanArray, BooleanBufferBuilder, RecordBatch};
 use arrow::buffer::BooleanBuffer;
 use arrow::compute::{filter_record_batch, not};
@@ -30,6 +32,9 @@ use super::witness::WitnessRows;
 use crate::batch::failures::{placed, refused};
 use crate::batch::input::{Input, Place, Readings, Sources};
 use crate::batch::work::{Counters, Work};
+
+/// The table's owner holds the results of all batches at once, so a plan of more files gets no sums of single files.
+const MAX_SUMMED_FILES: usize = 10_000;
 
 /// Rows that are kept, from one record batch.
 pub(crate) struct Kept<'a> {
@@ -68,6 +73,7 @@ pub(crate) struct RowPass<'a> {
     removed: Vec<RowSum>,
     rejected: RowSum,
     sources: Vec<SourceEvidence>,
+    file_sums: BTreeMap<u32, RowSum>,
     filter_check: FilterCheck,
     changed_keys: ChangedKeys<'a>,
     partition: Option<u32>,
@@ -86,9 +92,10 @@ pub(crate) struct RowPassTotals<'a> {
     pub(crate) readings: Readings,
     pub(crate) skipped: Omissions,
     pub(crate) changed_keys: Vec<ChangedKey>,
-    pub(crate) audits: std::collections::BTreeMap<u32, skein_engine_formats::parquet::audit::Audited>,
+    pub(crate) audits: BTreeMap<u32, skein_engine_formats::parquet::audit::Audited>,
     pub(crate) sources: Vec<SourceEvidence>,
     pub(crate) counts: Vec<(Partition, RowCounts)>,
+    pub(crate) file_sums: Vec<(u32, RowSum)>,
 }
 
 #[derive(Default)]
@@ -128,6 +135,7 @@ impl<'a> RowPass<'a> {
             removed: vec![RowSum::default(); plan.rules.len()],
             rejected: RowSum::default(),
             sources: Vec::new(),
+            file_sums: BTreeMap::new(),
             filter_check: FilterCheck::default(),
             changed_keys: ChangedKeys::of(plan),
             partition: None,
@@ -169,6 +177,9 @@ impl<'a> RowPass<'a> {
             counts.rejected += self.rejected.rows - rejected.rows;
             for ((rule, now), before) in plan.rules.iter().zip(&self.removed).zip(removed) {
                 counts.add_removed(&rule.id, now.rows - before.rows);
+            }
+            if self.summed && plan.source.files.len() <= MAX_SUMMED_FILES {
+                self.file_sums.entry(file).or_default().merge(&self.source.without(source));
             }
             if let Some((table, _)) = plan.merged.first().and_then(|_| plan.table_of(file)) {
                 let share = SourceEvidence::of(&mut self.sources, &table.dataset);
@@ -388,6 +399,7 @@ impl<'a> RowPass<'a> {
             self.work.plan().rejects.as_ref().map(|_| Removed { rule: REJECTS.to_owned(), rows: self.rejected });
         Ok(RowPassTotals {
             sources: self.sources,
+            file_sums: self.file_sums.into_iter().collect(),
             footer_rows: sources.footer_rows,
             source: self.source,
             removed: removed.chain(rejected).collect(),

@@ -16,6 +16,7 @@ use skein_model::connection::{is_metadata_file, is_object};
 use skein_model::data_plane::{Failure, FolderContents};
 use uuid::Uuid;
 
+use super::head;
 use super::names::{METADATA_FOLDER, MetadataNames};
 
 const PUBLISHED: &str = ".metadata.json";
@@ -142,13 +143,14 @@ pub(super) fn names_in(files: &Files, folder: &str) -> io::Result<Vec<String>> {
     std::fs::read_dir(path)?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
 }
 
-/// Searches `location` for the data of another kind of table, such as a Hive table.
+/// Searches `location` for the data of another table, of Iceberg or of another kind.
 ///
 /// # Errors
 /// When the store fails. Skein needs no right to list a target, so a denied listing is no error.
 pub fn folder_contents(files: &Files, location: &str) -> Result<FolderContents, Failure> {
     match find_foreign_entry(files, location) {
-        Ok(found) => Ok(found.map_or(FolderContents::Free, FolderContents::Foreign)),
+        Ok(Some(name)) => Ok(FolderContents::Foreign(name)),
+        Ok(None) => Ok(if has_table(files, location)? { FolderContents::Table } else { FolderContents::Free }),
         // The first write says what is wrong with a path that cannot be a folder.
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
             Ok(FolderContents::Free)
@@ -158,6 +160,23 @@ pub fn folder_contents(files: &Files, location: &str) -> Result<FolderContents, 
         }
         Err(error) => Err(of_io("listing a new table's folder", location, &error)),
     }
+}
+
+/// Whether the highest version in the folder is that of a table, and not the cover of one that was rolled back.
+fn has_table(files: &Files, location: &str) -> Result<bool, Failure> {
+    let folder = format!("{location}/{METADATA_FOLDER}");
+    let mut names = match names_in(files, &folder) {
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => return Ok(false),
+        names => names.map_err(|error| of_io("listing a table's metadata files", &folder, &error))?,
+    };
+    names.retain(|name| is_metadata(name));
+    let highest = names.iter().map(|name| version_of(name)).max();
+    for name in names.iter().filter(|name| Some(version_of(name)) == highest) {
+        if !head::load(files, format!("{folder}/{name}"))?.tombstone {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn find_foreign_entry(files: &Files, location: &str) -> io::Result<Option<String>> {

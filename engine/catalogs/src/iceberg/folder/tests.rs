@@ -114,7 +114,7 @@ fn a_draft_never_stands_in_for_a_revealed_file_with_other_bytes() {
 }
 
 #[test]
-fn only_the_data_of_other_kinds_of_table_is_foreign() {
+fn a_folder_is_free_unless_it_has_a_table_of_any_kind() {
     let lake = Lake::new();
     let location = &lake.plan.target.location;
     let foreign = || folder_contents(&lake.files, location).unwrap();
@@ -125,7 +125,10 @@ fn only_the_data_of_other_kinds_of_table_is_foreign() {
     for (harmless, content) in [("_SUCCESS", "{}"), (".DS_Store", "x"), ("data_$folder$", "")] {
         std::fs::write(folder.join(harmless), content).unwrap();
     }
-    assert_eq!(foreign(), FolderContents::Free);
+    assert_eq!(foreign(), FolderContents::Table);
+    lake.cover(1, 1);
+    lake.stage(2);
+    assert_eq!(foreign(), FolderContents::Free, "a covered table and a draft leave it free");
     std::fs::write(folder.join("_day=1/hour=2/part-0"), "row").unwrap();
     assert_eq!(foreign(), FolderContents::Foreign("_day=1".to_owned()));
     std::fs::write(folder.join("000000_0"), "row").unwrap();

@@ -56,6 +56,8 @@ pub(super) struct MetadataPart<'a> {
     pub(super) snapshot: Option<SnapshotPart>,
     /// Whether the table only keeps a name.
     pub(super) tombstone: bool,
+    /// The properties that the plan cannot know.
+    pub(super) properties: &'a BTreeMap<String, String>,
 }
 
 /// The document.
@@ -110,7 +112,11 @@ pub(super) fn document(part: &MetadataPart<'_>) -> Vec<u8> {
 
 fn properties(part: &MetadataPart<'_>) -> Map<String, Value> {
     let (plan, target) = (part.plan, &part.plan.target);
-    let carried = target.properties.iter().map(|(name, value)| (name.clone(), Value::String(value.clone())));
+    let carried = target
+        .properties
+        .iter()
+        .chain(part.properties)
+        .map(|(name, value)| (name.clone(), Value::String(value.clone())));
     let mut properties: Map<String, Value> = carried.collect();
     let mut set = |name: &str, value: String| properties.insert(name.to_owned(), Value::String(value));
     set("write.format.default", "parquet".to_owned());

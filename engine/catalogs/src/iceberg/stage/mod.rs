@@ -96,6 +96,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<(StagedTable, Chec
             summary: totals.summary(request),
         }),
         tombstone: false,
+        properties: &request.properties,
     });
     if target.distinct_counts {
         pending.write()?;

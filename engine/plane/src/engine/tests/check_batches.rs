@@ -49,6 +49,7 @@ impl Validation {
             at_millis: 1,
             summary: BTreeMap::new(),
             is_draft: true,
+            properties: Default::default(),
         };
         let table = engine.stage(stage).await.unwrap().0;
         let check = check_request(&plan, &table, &files);

@@ -110,6 +110,7 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         at_millis: 1_700_000_000_000,
         summary: BTreeMap::new(),
         is_draft: false,
+        properties: Default::default(),
     };
     let table = engine.stage(stage).await.unwrap().0;
     let read = ReadRequest {

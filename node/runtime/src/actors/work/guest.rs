@@ -6,7 +6,7 @@ use std::sync::Arc;
 use skein_decisions::lifecycle::commit::GuestMarker;
 use skein_decisions::lifecycle::guest::doubled_keys::{self, FilesAfterRollback, KeyComparison};
 use skein_decisions::lifecycle::guest::{self, ChangeFit, MAX_REPLANS};
-use skein_decisions::lifecycle::loads;
+use skein_decisions::lifecycle::loads::{self, LoadedRows};
 use skein_ledger::Entry;
 use skein_ledger::migration::RunKind;
 use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
@@ -42,13 +42,21 @@ impl Worker {
     }
 
     /// The snapshot of a change on `base`.
-    pub(super) fn guest_draft<'a>(&self, plan: Arc<Plan>, delta: &'a FileDelta, base: TargetHead) -> SnapshotDraft<'a> {
+    pub(super) fn guest_draft<'a>(
+        &self,
+        plan: Arc<Plan>,
+        delta: &'a FileDelta,
+        rows: &LoadedRows,
+        base: TargetHead,
+    ) -> SnapshotDraft<'a> {
+        let mut properties = self.guest_marker(&plan).applied();
+        properties.extend(rows.record(&plan, &base.ownership));
         SnapshotDraft {
             base,
             delta,
             round: None,
             changes_schema: plan.round().is_some_and(|round| round.changes_schema),
-            properties: self.guest_marker(&plan).applied(),
+            properties,
             last_written: None,
             plan,
         }
@@ -60,6 +68,7 @@ impl Worker {
         &self,
         plan: &Plan,
         delta: &FileDelta,
+        rows: &LoadedRows,
         table: Option<ExistingTable>,
         harmless: &mut BTreeSet<LocationKey>,
     ) -> Result<Result<TargetHead, Entry>, WorkError> {
@@ -75,7 +84,7 @@ impl Worker {
                 if let Err(problem) = self.core.ledger.read(|state| loads::check(state, plan, &table.head.ownership)) {
                     return Ok(Err(self.load_refused(problem)));
                 }
-                if let Some(problem) = Box::pin(repeated_load(&self.core, plan, &table.head)).await? {
+                if let Some(problem) = Box::pin(repeated_load(&self.core, plan, &table.head, rows)).await? {
                     return Ok(Err(self.load_refused(problem)));
                 }
                 new.retain(|file| !harmless.contains(&file.key()));

@@ -99,6 +99,7 @@ impl Worker {
             at_millis,
             summary,
             is_draft: true,
+            properties: BTreeMap::new(),
         }
     }
 
@@ -108,9 +109,10 @@ impl Worker {
         plan: &Arc<Plan>,
         files: Vec<StagedFile>,
         uuid: TableUuid,
+        properties: BTreeMap<String, String>,
         prepared: &Prepared,
     ) -> Result<Staged, Failure> {
-        let request = self.stage_request(plan, files, uuid, self.context.staged_at);
+        let request = StageRequest { properties, ..self.stage_request(plan, files, uuid, self.context.staged_at) };
         let added = request.files.clone();
         let (table, findings) = match prepared.tables.iter().find(|(name, _)| *name == plan.target.name) {
             Some((_, table)) => (table.clone(), CheckedFiles::default()),
@@ -212,7 +214,7 @@ impl Worker {
         }
         let Some(base) = head.filter(|head| head.uuid == uuid) else {
             let files = wanted.iter().map(|file| file.to_staged()).collect();
-            return Ok(Some(self.stage_table(&own, files, uuid, prepared).await?));
+            return Ok(Some(self.stage_table(&own, files, uuid, BTreeMap::new(), prepared).await?));
         };
         let table = JudgedTable { index: &outcome.index, output: Output::Rejects, guests: &[] };
         let request = table.survey(&base.metadata_location, false).expect("the index has the plan's table of rejects");

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use skein_decisions::anomaly;
 use skein_decisions::checking::{KnownFiles, Prepared};
-use skein_decisions::lifecycle::{RoundOutcome, TableIndex, guest, omissions};
+use skein_decisions::lifecycle::{RoundOutcome, TableIndex, guest, loads, omissions};
 use skein_decisions::losses::{self, LossVerdict};
 use skein_decisions::machine::outcome;
 use skein_ledger::Entry;
@@ -20,7 +20,7 @@ use skein_model::defects::{self, Defect};
 use skein_model::evidence::{RejectsEvidence, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableUuid;
-use skein_model::lifecycle::{Output, TargetHead};
+use skein_model::lifecycle::{Output, Ownership, TargetHead};
 use skein_model::loss::AcceptedLosses;
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::problem::{Code, Problem};
@@ -256,9 +256,15 @@ impl Worker {
     ) -> Result<Result<Option<TargetHead>, Entry>, WorkError> {
         if plan.change.is_some() {
             let table = self.existing_table(guest::needs_files(plan, &outcome.target)).await?;
-            return Ok(self.fitting_base(plan, &outcome.target, table, &mut outcome.own_files()).await?.map(Some));
+            return Ok(self
+                .fitting_base(plan, &outcome.target, &outcome.loaded, table, &mut outcome.own_files())
+                .await?
+                .map(Some));
         }
-        let Some(round) = plan.round() else { return Ok(Ok(None)) };
+        let Some(round) = plan.round() else {
+            let verdict = loads::check_merged_rows(plan, &outcome.loaded, &Ownership::default());
+            return Ok(verdict.map(|()| None).map_err(|problem| self.load_refused(problem)));
+        };
         let head = self
             .core
             .act(|plane| plane.target_head(plan.target.connection.clone(), self.context.target.clone()))
@@ -266,7 +272,7 @@ impl Worker {
         let Some(head) = head.filter(|head| head.accepts_commit_on(&round.base)) else {
             return Ok(Err(self.replanned("another writer committed to the table")));
         };
-        if let Some(problem) = Box::pin(repeated_load(&self.core, plan, &head)).await? {
+        if let Some(problem) = Box::pin(repeated_load(&self.core, plan, &head, &outcome.loaded)).await? {
             return Ok(Err(self.load_refused(problem)));
         }
         Ok(Ok(Some(head)))
@@ -274,15 +280,17 @@ impl Worker {
 
     fn draft<'a>(&self, plan: &Arc<Plan>, outcome: &'a RoundOutcome, base: TargetHead) -> SnapshotDraft<'a> {
         let Some(round) = plan.round().filter(|_| plan.change.is_none()) else {
-            return self.guest_draft(plan.clone(), &outcome.target, base);
+            return self.guest_draft(plan.clone(), &outcome.target, &outcome.loaded, base);
         };
+        let mut properties = outcome.properties.clone();
+        properties.extend(outcome.loaded.record(plan, &base.ownership));
         SnapshotDraft {
             plan: plan.clone(),
             base,
             delta: &outcome.target,
             round: Some(round.number),
             changes_schema: round.changes_schema,
-            properties: outcome.properties.clone(),
+            properties,
             last_written: Some(outcome.last_written.clone()),
         }
     }
@@ -295,7 +303,8 @@ impl Worker {
     ) -> Result<Staged, Failure> {
         let fence = self.context.fence;
         let uuid = TableUuid::derive(fence.migration, fence.run, &self.plan_hash()?);
-        let staged = self.stage_table(plan, take(&mut outcome.target.added), uuid, prepared).await?;
+        let properties = outcome.loaded.record(plan, &Ownership::default()).into_iter().collect();
+        let staged = self.stage_table(plan, take(&mut outcome.target.added), uuid, properties, prepared).await?;
         if defects::is(Defect::PublishBeforeIntent) {
             let (connection, name) = (self.context.target_connection.clone(), self.context.target.clone());
             let request =

@@ -1,10 +1,17 @@
+use skein_model::data_plane::BatchResult;
+use skein_model::evidence::SourceEvidence;
 use skein_model::hash::Hash256;
-use skein_model::ids::Run;
+use skein_model::ids::{Run, TableName};
 use skein_model::lifecycle::{FileGroup, GroupId, GroupKind, GroupSource};
+use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{PlannedRule, Rule};
+use skein_model::source::{SourceColumn, SourceFiles};
+use skein_model::sums::{RowSum, Sum128};
+use skein_model::types::DataType;
 
+use super::earlier::statement_of_policies;
 use super::*;
-use crate::lifecycle::fixture;
+use crate::lifecycle::{TableIndex, fixture};
 
 fn other() -> MigrationId {
     fixture::migration().in_ledger(&Hash256::of(b"another ledger"))
@@ -22,8 +29,29 @@ fn table(properties: &[(String, &str)]) -> Ownership {
     Ownership { properties, ..Ownership::default() }
 }
 
+fn verdict(plan: &Plan, table: &Ownership, index: Option<&TableIndex>, facts: LoadFacts<'_>) -> Result<(), Problem> {
+    check(&State::default(), plan, table)?;
+    earlier_loads(&State::default(), plan, table)?.iter().try_for_each(|load| load.check(plan, index, facts))
+}
+
+fn with_rows(plan: &Plan, table: &Ownership, rows: &LoadedRows) -> Result<(), Problem> {
+    verdict(plan, table, None, LoadFacts { rows, whole_source: &SourceFiles::new() })
+}
+
 fn is_refused(plan: &Plan, table: &Ownership) -> bool {
-    check(&State::default(), plan, table).is_err()
+    with_rows(plan, table, &LoadedRows::default()).is_err()
+}
+
+/// The verdict on `plan` if the ledger has the index of the table's other load.
+fn check_known_load(plan: &Plan, known: &TableIndex, stated: &Ownership) -> Result<(), Problem> {
+    let mut table = table(&[(marker_property(other()), "1"), (loaded_from::property(other()), "/old/jan")]);
+    table.properties.extend(stated.properties.clone());
+    verdict(plan, &table, Some(known), LoadFacts { rows: &LoadedRows::default(), whole_source: &SourceFiles::new() })
+}
+
+fn state_what_is_advised(refusal: &Problem, properties: &mut BTreeMap<String, String>) {
+    let name = refusal.next.split(' ').find(|word| word.starts_with(loaded_from::DISJOINT)).unwrap();
+    properties.insert(name.to_owned(), "true".to_owned());
 }
 
 #[test]
@@ -54,7 +82,7 @@ fn a_load_that_is_rolled_back_or_that_a_person_has_cleared_can_be_repeated() {
 fn a_load_without_a_record_refuses_appends_until_a_person_names_its_source() {
     let mut table = table(&[(marker_property(other()), "1")]);
     assert!(is_refused(&plan(ChangeMode::Append, "/old/feb"), &table));
-    table.properties.insert(EARLIER_LOADS.to_owned(), "/old/jan".to_owned());
+    table.properties.insert("skein.loaded-from.earlier".to_owned(), "/old/jan".to_owned());
     assert!(!is_refused(&plan(ChangeMode::Append, "/old/feb"), &table));
     assert!(is_refused(&plan(ChangeMode::Append, "/old/jan"), &table));
 }
@@ -66,7 +94,113 @@ fn a_source_is_recognised_by_its_files_after_it_has_moved() {
     let mut moved = plan(ChangeMode::Append, "/archive/jan");
     assert!(is_refused(&moved, &table));
     moved.source.files.update(|file| file.version.push('2'));
+    assert!(is_refused(&moved, &table), "the files were moved to another disk");
+    moved.source.files.update(|file| file.modified_nanos += 1);
     assert!(!is_refused(&moved, &table), "other files of the same names and sizes");
+}
+
+#[test]
+fn a_window_of_a_moved_source_is_recognised_by_the_files_outside_of_it() {
+    let first = plan(ChangeMode::Append, "/old/jan");
+    let recorded = loaded_from::value(&first, "");
+    let table = table(&[(marker_property(other()), "1"), (loaded_from::property(other()), &recorded)]);
+    let mut window = plan(ChangeMode::Append, "/archive/jan");
+    window.source.reading.window = Some("dt = '2'".to_owned());
+    window.source.files.update(|file| file.path.push('2'));
+    assert!(earlier_loads(&State::default(), &window, &table).unwrap()[0].needs_whole_source(&window));
+    let facts = LoadFacts { rows: &LoadedRows::default(), whole_source: &first.source.files };
+    assert!(verdict(&window, &table, None, facts).is_err());
+}
+
+fn rows(sum: u128) -> RowSum {
+    RowSum { rows: 2, sum: Sum128(sum) }
+}
+
+/// The digests of a load whose files have these checksums. In a merge, each file is a table.
+fn loaded(plan: &Plan, files: &[u128]) -> LoadedRows {
+    let mut result =
+        BatchResult { file_sums: (0..).zip(files.iter().copied().map(rows)).collect(), ..BatchResult::default() };
+    result.evidence.summed = true;
+    result.evidence.source = files.iter().copied().map(rows).sum();
+    result.evidence.found = result.evidence.source;
+    if !plan.merged.is_empty() {
+        for (file, read) in result.file_sums.clone() {
+            let dataset = TableName::new("shop", format!("t{file}"));
+            result.evidence.sources.push(SourceEvidence { dataset, read, kept: read });
+        }
+    }
+    LoadedRows::of(plan, plan, &[result])
+}
+
+/// A table into which another ledger has appended files with these checksums.
+fn table_with(files: &[u128]) -> Ownership {
+    let first = Plan { migration: other(), ..plan(ChangeMode::Append, "/inbox") };
+    let mut table = table(&[(marker_property(other()), "1"), (loaded_from::property(other()), "/inbox")]);
+    table.properties.extend(loaded(&first, files).record(&first, &table));
+    table
+}
+
+#[test]
+fn a_copy_is_refused_if_it_has_the_rows_of_an_earlier_load_or_of_one_of_its_files() {
+    let table = table_with(&[10, 20, 40]);
+    let copy = plan(ChangeMode::Append, "/archive");
+    for (files, is_refused) in
+        [(&[10, 20, 40][..], true), (&[20], true), (&[7, 40], true), (&[1, 2, 67], true), (&[7, 8], false)]
+    {
+        assert_eq!(with_rows(&copy, &table, &loaded(&copy, files)).is_err(), is_refused, "{files:?}");
+    }
+}
+
+#[test]
+fn a_statement_allows_equal_rows_for_the_rounds_of_both_loads_and_for_no_third_one() {
+    let mut table = table_with(&[10]);
+    let second = plan(ChangeMode::Append, "/archive");
+    let rows = loaded(&second, &[10]);
+    state_what_is_advised(&with_rows(&second, &table, &rows).unwrap_err(), &mut table.properties);
+    assert_eq!(with_rows(&second, &table, &rows), Ok(()));
+
+    table.properties.extend([record(&second, &table).unwrap(), rows.record(&second, &table).unwrap()]);
+    table.properties.insert(marker_property(second.migration), "1".to_owned());
+    let third = Plan { migration: fixture::migration(), ..second };
+    assert!(with_rows(&third, &table, &rows).is_err());
+
+    table.properties.remove(&marker_property(other()));
+    let first = Plan { migration: other(), ..plan(ChangeMode::Append, "/inbox") };
+    assert_eq!(with_rows(&first, &table, &rows), Ok(()));
+}
+
+#[test]
+fn the_digests_of_many_files_stay_short_and_are_marked_as_a_sample() {
+    assert!(LoadedRows::recorded(other(), &table_with(&[1, 2])).is_complete);
+    let table = table_with(&Vec::from_iter(1..5_000));
+    assert!(!LoadedRows::recorded(other(), &table).is_complete);
+    assert!(table.properties.values().all(|value| value.len() <= 2048));
+}
+
+#[test]
+fn a_load_that_withholds_a_column_records_no_digest_of_source_rows() {
+    let mut plan = plan(ChangeMode::Append, "/inbox");
+    plan.target.columns.remove(0);
+    let (_, recorded) = loaded(&plan, &[10, 20]).record(&plan, &Ownership::default()).unwrap();
+    assert_eq!(recorded.lines().nth(1), Some(""));
+}
+
+#[test]
+fn a_merge_of_tables_with_equal_rows_needs_a_statement_or_a_rule_for_duplicates() {
+    let mut merge = fixture::plan(None);
+    merge.merged.push(merge.source.clone());
+    let verdict = |plan: &Plan, tables: &[u128]| check_merged_rows(plan, &loaded(plan, tables), &Ownership::default());
+    assert_eq!(verdict(&merge, &[1, 2, 4]), Ok(()));
+    let refusal = verdict(&merge, &[1, 2, 1]).unwrap_err();
+    assert!(refusal.why.contains("shop.t0 has the same row count and checksum as shop.t2"), "{refusal}");
+
+    let mut deduplicating = merge.clone();
+    deduplicating.rules.push(PlannedRule { id: "clean".to_owned(), rule: Rule::DropExactDuplicates });
+    assert_eq!(verdict(&deduplicating, &[1, 2, 1]), Ok(()));
+
+    state_what_is_advised(&refusal, &mut merge.target.properties);
+    assert_eq!(verdict(&merge, &[1, 2, 1]), Ok(()));
+    assert!(verdict(&merge, &[1, 2, 2]).is_err());
 }
 
 fn file_of_other() -> TargetFile {
@@ -118,11 +252,9 @@ fn the_record_of_many_sources_stays_short_and_covers_each_of_them() {
     let recorded = &table.properties[&loaded_from::property(plan.migration)];
     assert!(recorded.len() <= 2048);
     for location in locations {
-        plan.source.location = location;
-        assert!(recorded.lines().any(|line| overlaps_a_source(&plan, line)));
+        assert!(recorded.lines().any(|line| overlap(line, &location)));
     }
-    plan.source.location = "s3://old/crm.db/people".to_owned();
-    assert!(!recorded.lines().any(|line| overlaps_a_source(&plan, line)));
+    assert!(!recorded.lines().any(|line| overlap(line, "s3://old/crm.db/people")));
 }
 
 /// The index of a migration that has copied all files of this plan.
@@ -170,7 +302,7 @@ fn a_refusal_offers_the_statement_only_beside_the_two_filters_that_it_is_about()
 fn a_statement_that_two_loads_share_no_row_holds_only_for_those_policies_and_filters() {
     let low = filtered("low", Some("i < 5"));
     let high = filtered("high", Some("i >= 5"));
-    let stated = table(&[(disjoint_property(&high, &low), "true")]);
+    let stated = table(&[(statement_of_policies(&high, &low), "true")]);
     let is_allowed = |plan: &Plan, known: &Plan| check_known_load(plan, &index_of_known_load(known), &stated).is_ok();
     assert!(is_allowed(&high, &low));
     assert!(is_allowed(&low, &high));
@@ -179,18 +311,40 @@ fn a_statement_that_two_loads_share_no_row_holds_only_for_those_policies_and_fil
     assert!(!is_allowed(&filtered("renamed", Some("i >= 5")), &low));
 }
 
+/// An append of one partition of `/old/jan`. Without a partition column, its values are the labels of an Iceberg table.
+fn window_of(key: Option<&str>, values: &[&str]) -> Plan {
+    let mut plan = plan(ChangeMode::Append, "/old/jan");
+    plan.source.columns.retain(|column| !column.partition);
+    let column = |name: &str| SourceColumn { name: name.to_owned(), data_type: DataType::Int, partition: true };
+    plan.source.columns.extend(key.map(column));
+    plan.source.reading.window = Some("a window".to_owned());
+    plan.source.files.update(|file| file.partition = values.iter().map(|value| Some((*value).to_owned())).collect());
+    plan
+}
+
 #[test]
-fn a_known_load_allows_only_other_partitions_of_its_own_folder() {
-    let known = index_of_known_load(&plan(ChangeMode::Append, "/old/jan"));
-    assert_eq!(check_known_load(&plan(ChangeMode::Append, "/old/feb"), &known, &table(&[])), Ok(()));
+fn a_known_load_allows_only_a_window_of_other_values_of_the_same_partition_columns() {
+    let is_allowed =
+        |first: &Plan, second: &Plan| check_known_load(second, &index_of_known_load(first), &table(&[])).is_ok();
+    let month = |value| window_of(Some("month"), &[value]);
+    assert!(is_allowed(&month("1"), &month("2")));
+    assert!(!is_allowed(&month("1"), &month("1")));
+    assert!(!is_allowed(&month("1"), &month("01")));
+    assert!(!is_allowed(&month("1"), &window_of(Some("day"), &["2"])));
+    assert!(!is_allowed(&window_of(None, &[]), &month("2")));
 
-    let mut rewritten = plan(ChangeMode::Append, "/old/jan");
-    rewritten.source.files.update(|file| file.version.push('2'));
-    assert!(check_known_load(&rewritten, &known, &table(&[])).is_err());
+    let labelled = window_of(None, &["dt=1"]);
+    assert!(is_allowed(&labelled, &window_of(None, &["dt=2"])));
+    assert!(!is_allowed(&labelled, &window_of(None, &["dt=1", "name=a"])));
+    assert!(!is_allowed(&labelled, &window_of(None, &[])), "a merge has no labels");
 
-    for (location, is_refused) in [("/old/jan", false), ("/old/jan/dt=1", true), ("/old", true)] {
-        let mut later = plan(ChangeMode::Append, location);
-        later.source.files.update(|file| file.partition = vec![Some("later".to_owned())]);
-        assert_eq!(check_known_load(&later, &known, &table(&[])).is_err(), is_refused, "{location}");
+    let mut whole = [month("1"), month("2")];
+    whole.iter_mut().for_each(|plan| plan.source.reading.window = None);
+    assert!(!is_allowed(&whole[0], &whole[1]));
+
+    for (location, expected) in [("/old/feb", true), ("/old/jan/month=2", false), ("/old", false)] {
+        let mut later = month("2");
+        later.source.location = location.to_owned();
+        assert_eq!(is_allowed(&month("1"), &later), expected, "{location}");
     }
 }

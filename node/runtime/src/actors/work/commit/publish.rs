@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use skein_decisions::lifecycle::commit::{CommitVerdict, GuestState, commit_verdict};
+use skein_decisions::lifecycle::loads::LoadedRows;
 use skein_decisions::lifecycle::{FirstRecord, RoundRecord, guest};
 use skein_decisions::machine::publishing::{PublishVerdict, publish_verdict};
 use skein_ledger::Entry;
@@ -56,7 +57,13 @@ impl Worker {
             _ if self.context.is_change => {
                 let plan = self.load_plan().await?;
                 let outcome = self.outcome(&plan).await?;
-                let target = GuestSnapshot { plan, harmless: outcome.own_files(), delta: outcome.target, staged };
+                let target = GuestSnapshot {
+                    plan,
+                    harmless: outcome.own_files(),
+                    delta: outcome.target,
+                    rows: outcome.loaded,
+                    staged,
+                };
                 self.commit(AfterRejects { rejects, target }).await?
             }
             Some(staged) => {
@@ -252,6 +259,7 @@ impl Goal for OwnSnapshot {
 struct GuestSnapshot {
     plan: Arc<Plan>,
     delta: FileDelta,
+    rows: LoadedRows,
     staged: Option<StagedRound>,
     harmless: BTreeSet<LocationKey>,
 }
@@ -283,7 +291,7 @@ impl Goal for GuestSnapshot {
         if let Some(entry) = worker.held_up(head)? {
             return Ok(Verdict::End(Err(entry)));
         }
-        let base = match worker.fitting_base(&self.plan, &self.delta, table, &mut self.harmless).await? {
+        let base = match worker.fitting_base(&self.plan, &self.delta, &self.rows, table, &mut self.harmless).await? {
             Ok(base) => base,
             Err(entry) => return Ok(Verdict::End(Err(entry))),
         };
@@ -297,7 +305,7 @@ impl Goal for GuestSnapshot {
                 // The validation has compared the data files.
                 let mut plan = (*self.plan).clone();
                 plan.checks.final_checksum = false;
-                match worker.stage_proved(worker.guest_draft(Arc::new(plan), &self.delta, base)).await {
+                match worker.stage_proved(worker.guest_draft(Arc::new(plan), &self.delta, &self.rows, base)).await {
                     Err(failure) if is_round && failure.code() == Code::StagedFileChanged => {
                         tracing::warn!(dataset = %worker.context.dataset, why = failure.problem.why, "a round is given up");
                         return Ok(Verdict::End(Err(worker.given_up())));

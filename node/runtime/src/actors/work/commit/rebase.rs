@@ -63,6 +63,7 @@ impl Worker {
             at_millis: self.context.staged_at,
             summary: std::collections::BTreeMap::new(),
             is_draft: false,
+            properties: Default::default(),
         };
         let table = match self.core.act(|plane| plane.stage(request)).await {
             Ok((table, _)) => table,

@@ -33,6 +33,9 @@ impl Worker {
     }
 
     async fn roll_back(&self) -> Result<Entry, WorkError> {
+        // A table that has left its name before the rollback may have been renamed, and then still uses its folder.
+        let is_first_try = !self.context.is_change && self.context.tombstone.is_none();
+        let has_left = is_first_try && self.context.committed_at.is_some() && self.load_target().await?.is_none();
         let entry = if self.context.is_change {
             self.commit(Undone).await?
         } else {
@@ -49,19 +52,21 @@ impl Worker {
             self.remove_rejects().await?;
         }
         if matches!(entry, Entry::Withdrawn { tombstone: true, .. }) && !self.context.is_change {
-            self.cover_folders().await?;
+            self.cover_folders(has_left).await?;
         }
         Ok(entry)
     }
 
     /// Hides the rolled-back rows from readers that open a folder without the catalog.
-    async fn cover_folders(&self) -> Result<(), WorkError> {
+    async fn cover_folders(&self, has_left: bool) -> Result<(), WorkError> {
         let plan = self.load_plan().await?;
         if is_placed(&plan.target.location) {
             return Ok(());
         }
-        let request = self.tombstone_request(plan.clone());
-        self.core.act(|plane| plane.cover_folder(request)).await?;
+        if !has_left {
+            let request = self.tombstone_request(plan.clone());
+            self.core.act(|plane| plane.cover_folder(request)).await?;
+        }
 
         let Some(rejects) = plan.of_rejects() else { return Ok(()) };
         let (connection, name) = (rejects.target.connection.clone(), rejects.target.name.clone());
