@@ -31,9 +31,6 @@ spec:
               include:
                 - ${{ parameters.tables }}
             target: { connection: lake }
-            approval: { maxRemovedPercent: 10 }
-            cutover:
-              require: [consumersScanned, writersMoved, views, timestamps, external]
     - id: apply
       name: Submit
       action: skein:apply

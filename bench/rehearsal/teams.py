@@ -45,8 +45,8 @@ class Team:
             "target": {"connection": "lake"},
             **self.rules,
             "follow": {"every": f"{max(LEAST_POLL_SECONDS, tables // POLLS_A_SECOND)}s", "settle": "2s"},
-            "approval": {"required": True, "by": "owner", "notBySubmitter": True},
-            "cutover": {"quiet": f"{QUIET_SECONDS}s", "probation": f"{PROBATION_SECONDS}s"},
+            "approval": {"required": True, "by": "owner", "notBySubmitter": True, "maxRemovedPercent": 100},
+            "cutover": {"quiet": f"{QUIET_SECONDS}s", "probation": f"{PROBATION_SECONDS}s", "require": []},
         }
         metadata = {"name": self.policy_name, "owner": self.name}
         return {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": metadata, "spec": spec}

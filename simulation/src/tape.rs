@@ -17,6 +17,7 @@ use tokio::time::Instant;
 
 use crate::approvals::VersionApprovals;
 use crate::marks;
+use crate::rollbacks;
 
 /// The costly invariants are checked each time that so many entries were applied, and at the end.
 const WHOLE_EACH: u64 = 150;
@@ -98,6 +99,7 @@ impl Tape {
             Fed::Checked(mut violations) => {
                 let Inner { approvals, follower, .. } = &mut *inner;
                 violations.extend(approvals.feed(index, proposal, &applied.answer, follower.state()));
+                violations.extend(rollbacks::revived(index, &applied.answer, follower.state()));
                 inner.violated(violations);
                 inner.violations.extend(refusal_of_guard(&proposal.entry));
                 if let Entry::PolicyApplied { key: Some(key), .. } = &proposal.entry

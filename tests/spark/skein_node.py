@@ -23,7 +23,7 @@ def policy(name: str, include: str, **spec: Any) -> dict[str, Any]:
         "apiVersion": "skein/v1",
         "kind": "MigrationPolicy",
         "metadata": {"name": name.replace("_", "-"), "owner": "team"},
-        "spec": {"source": source, "target": target, "approval": {"required": False}, **spec},
+        "spec": {"source": source, "target": target, "approval": {"required": False, "maxRemovedPercent": 100}, **spec},
     }
 
 

@@ -227,7 +227,7 @@ class Exporting(RulesCase):
 
     def test_a_late_write_is_exported_after_the_swap_of_names(self) -> None:
         self.create("orders", SERDE, orders())
-        migration = self.apply("late", "orders", spark=ONE_RANGE, follow=FOLLOW, cutover={"rename": True, "quiet": "1s"}).wait()
+        migration = self.apply("late", "orders", spark=ONE_RANGE, follow=FOLLOW, cutover={"rename": True, "quiet": "1s", "require": []}).wait()
         migration.run("cutover", "--yes", exit_code=3)
         migration.run("cutover", "--confirm")
         self.sql("INSERT INTO orders_skein_backup VALUES (1000, 1, 'a', '1', 'late')")

@@ -53,7 +53,7 @@ class Story(SparkCase):
         self.assertIn("Base64SerDe", refusal)
         self.assertIn("spark", refusal)
 
-        cutover = {"rename": True, "quiet": "1s"}
+        cutover = {"rename": True, "quiet": "1s", "require": []}
         migration = self.apply("serde", "playlists", spark=ONE_RANGE, follow=FOLLOW, cutover=cutover, approval={"required": True})
         migration.wait(exit_code=3)
         self.assertIn("INSERT INTO", migration.run("show", "--script"))

@@ -180,6 +180,8 @@ pub fn contents(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 
 /// A policy over `include`; `more` are further lines of its `spec`.
 pub fn policy(name: &str, include: &str, more: &str) -> String {
+    // The tables of tests are tiny, so most changes of a source would exceed the default limit for removals.
+    let more = more.replace("approval: { required: false }", "approval: { required: false, maxRemovedPercent: 100 }");
     let more: String = more.lines().map(|line| format!("  {line}\n")).collect();
     format!(
         "apiVersion: skein/v1

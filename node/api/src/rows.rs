@@ -64,6 +64,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         bytes: plan.map_or(0, |plan| plan.bytes),
         changed_at: migration.changed_at,
         follow,
+        question: migration.question().cloned(),
         old_rules: None,
         unmasked: Vec::new(),
         warnings: MissingRows::of(migration).iter().map(MissingRows::warning).collect(),

@@ -168,7 +168,7 @@ fn a_hand_over_swaps_the_names_without_the_documents() {
         let (source, target) = (table("a"), TableName::new("new", "a"));
         company.world.add_partitioned(&source, &[vec![1, 2], vec![10, 11]], 2);
         company.world.expect(&target, &source, Default::default());
-        let renaming = policy(&format!("{FOLLOW}\n  cutover: {{ quiet: 1s, rename: true }}"));
+        let renaming = policy(&format!("{FOLLOW}\n  cutover: {{ quiet: 1s, rename: true, require: [] }}"));
         let founder = &company.sites[0];
         founder.apply(&renaming.replace("connection: lake", r#"connection: lake, name: "new.{table}""#)).await;
         founder.until_committed().await;

@@ -178,6 +178,11 @@ pub const ALL: &[Invariant] = &[
         Check::Log,
         "Once a policy is approved, another version takes effect only with the approvals that the version in force demands.",
     ),
+    other(
+        "rollback-lasts",
+        Check::Log,
+        "No new version of a policy migrates a rolled-back table again. Only a retry does.",
+    ),
     step(
         "one-intent",
         publishing::one_intent,

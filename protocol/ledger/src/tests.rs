@@ -189,7 +189,7 @@ fn an_intent_is_unique_and_only_its_own_table_commits() {
     scenario.finish(id, started);
     let table = scenario.intend(id);
     let (fence, plan) = (scenario.fence(id), scenario.migration(id).plan.as_ref().unwrap().hash);
-    let again = Entry::PublishIntent { fence, plan, table, evidence: Hash256::default() };
+    let again = Entry::PublishIntent { fence, plan, table, evidence: Hash256::default(), removed_rows: 0 };
     assert!(refused_with(&scenario.apply(again), Code::WrongPhase));
     let other = Entry::Committed { fence, metadata_location: "/elsewhere".to_owned() };
     assert!(refused_with(&scenario.apply(other), Code::Stale));

@@ -274,7 +274,7 @@ fn finish(draft: Planned, policy: &Policy, inspection: &Inspection) -> Planned {
     }
     spark::assign(&mut plan, policy, inspection.inputs.is_round);
     plan.anomalies = anomalies::planned(policy, &plan, false);
-    note_kind(&mut plan, policy);
+    note_kind(&mut plan, policy, inspection.inputs.is_round);
     let on_readers = readers::notes(&plan);
     plan.notes.extend(on_readers);
     let on_row_ids = readers::row_lineage(policy, &plan);
@@ -330,11 +330,13 @@ fn new_table(policy: &Policy, name: &TableName, location: &str, columns: Vec<Tar
 }
 
 /// Says what a change, a table of rejects or a write property means for the migration.
-fn note_kind(plan: &mut Plan, policy: &Policy) {
+fn note_kind(plan: &mut Plan, policy: &Policy, is_round: bool) {
     if is_placed(&plan.target.location) && plan.change.is_none() {
         plan.notes.push(TargetNote::PlacedByCatalog);
     }
     match (policy.spec.target.change_mode(), &plan.change) {
+        // These notes describe the first load. A round may also remove rows, which only its batches can count.
+        _ if is_round => {}
         (Some(mode), Some(_)) => {
             let is_append = mode == ChangeMode::Append;
             plan.notes.push(TargetNote::ChangesExistingTable {

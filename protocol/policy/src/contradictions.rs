@@ -452,7 +452,7 @@ impl Finder<'_> {
 
     fn cutover(&mut self) {
         let Some(rules) = &self.policy.spec.cutover else { return };
-        if rules.require.contains(&super::ReadinessKey::Engines) {
+        if self.policy.spec.cutover_gates().contains(&super::ReadinessKey::Engines) {
             let message = "Skein cannot see how engines are set up, so no cut-over could begin".to_owned();
             self.say(Path::of("spec.cutover.require"), message, Some("leave `engines` out"));
         }

@@ -167,6 +167,18 @@ mod tests {
     }
 
     #[test]
+    fn a_cut_over_needs_a_scan_by_default_only_if_an_unknown_writer_would_go_unnoticed() {
+        let needs_scan =
+            |spec: &str| policy("", spec).spec.cutover_gates().contains(&crate::ReadinessKey::WritersMoved);
+        let mask = "schema: { mask: [{ column: email, with: redact }] }";
+        assert!(!needs_scan("  cutover: { quiet: 1s }\n"));
+        assert!(needs_scan("  cutover: { rename: true }\n"));
+        assert!(needs_scan(&format!("  {mask}\n")));
+        assert!(needs_scan(&format!("  exceptions: [{{ datasets: [d.a], {mask} }}]\n")));
+        assert!(!needs_scan(&format!("  {mask}\n  cutover: {{ require: [] }}\n")));
+    }
+
+    #[test]
     fn another_owner_has_others_who_approve() {
         let mut after = policy("", "");
         after.metadata.owner = "others".to_owned();

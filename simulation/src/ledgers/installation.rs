@@ -38,7 +38,7 @@ impl Installation {
             "spec": {
                 "source": { "connection": "legacy", "include": [format!("{database}.*")] },
                 "target": target,
-                "approval": { "required": false },
+                "approval": { "required": false, "maxRemovedPercent": 100 },
             },
         });
         Self { machine, policy: policy.to_string(), stops: BTreeMap::new() }

@@ -26,6 +26,8 @@ const OTHER_DATABASE: &str = "db2";
 const COMPARE_LESS_EACH: u64 = 5;
 /// Later generations of one policy in so many change nothing for its tables.
 const SAME_TABLES_EACH: u64 = 3;
+/// One policy in so many has the default limit for removals, so that its rounds and loads wait for approvals.
+const ASKS_EACH: u64 = 7;
 /// Submissions come within this time.
 const SUBMITTED_WITHIN_MILLIS: u64 = 6_500;
 
@@ -151,6 +153,10 @@ impl PolicyPlan {
         if let Some(Review { count, not_by_submitter, .. }) = self.review {
             let _ = write!(approval, ", count: {count}, notBySubmitter: {not_by_submitter}");
         }
+        // People approve seldom before the caretaker comes, so most tables must not wait for them after each removal.
+        if (self.follows || matches!(self.arrival, Arrival::Change(_))) && !self.priority.is_multiple_of(ASKS_EACH) {
+            approval.push_str(", maxRemovedPercent: 100");
+        }
         let _ = writeln!(text, "  approval: {{ {approval} }}");
         text.push_str(self.validation());
         if self.compares.is_some() {
@@ -166,7 +172,7 @@ impl PolicyPlan {
         if self.follows {
             let compact_at = self.compact_at.map(|files| format!(", compactAt: {files}")).unwrap_or_default();
             let _ = writeln!(text, "  follow: {{ every: 1s, settle: 1s{compact_at} }}");
-            let rename = if self.renames { ", rename: true" } else { "" };
+            let rename = if self.renames { ", rename: true, require: []" } else { "" };
             let _ = writeln!(text, "  cutover: {{ quiet: 1s, timeout: 8s, probation: 1s{rename} }}");
         }
         let mut run = format!("priority: {}, attempts: {}", (self.priority + generation - 1) % 101, self.attempts);

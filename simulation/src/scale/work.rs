@@ -307,7 +307,13 @@ impl Model<'_> {
         if let Some(problem) = outcome::table_problem(plan, Some(&table), &evidence) {
             return Entry::Differs { fence, batch: None, problem, evidence: Some(document) };
         }
-        outcome::validated(fence, (plan, Warehouse::plan_hash(migration.id)), table, document, &plan.source.files)
+        Entry::PublishIntent {
+            fence,
+            plan: Warehouse::plan_hash(migration.id),
+            table,
+            evidence: document,
+            removed_rows: 0,
+        }
     }
 
     /// The intended table goes under its name, create-if-absent. What stands there afterwards, shortened.

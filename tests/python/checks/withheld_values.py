@@ -150,7 +150,7 @@ class Walk:
         """Brings a table into each state that has rows, bounds or examples to show."""
         self.migrate("waiting", "approval")
 
-        self.migrate("published", "committed", validate=BOUNDS, cutover={"quiet": "1s"})
+        self.migrate("published", "committed", validate=BOUNDS, cutover={"quiet": "1s", "require": []})
         self.node.run("cutover", "crm.published", "--yes").expect(3)
         self.admin.document("/v1/cutovers/1/decision", {"decision": "approve"})
         self.node.run("cutovers", "1", "--wait").expect(3)

@@ -131,7 +131,7 @@ class Series:
         spec = {
             "source": {"connection": "legacy", "include": ["db.*"]},
             "target": {"connection": "lake", "name": policy + ".{table}"},
-            "approval": {"required": False},
+            "approval": {"required": False, "maxRemovedPercent": 100},
             "clean": self.rules,
         }
         document = {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": {"name": policy, "owner": "team"}, "spec": spec | more}

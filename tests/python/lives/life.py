@@ -154,7 +154,7 @@ class Life:
             status = self.status(table)
             follow = status.get("follow") or {}
             if status["phase"] == "approval":
-                has_reason = may_ask or self.may_ask_about_keys() or self.may_ask_about_displacing(follow.get("question") or "")
+                has_reason = may_ask or self.may_ask_about_keys()
                 require(has_reason, f"it asks for an approval without a reason: {follow.get('question')}")
                 self.run("approve", table, "--yes").expect(0)
                 self.note("approval")
@@ -180,11 +180,6 @@ class Life:
     def may_ask_about_keys(self) -> bool:
         """After a compaction by others, an upsert cannot prove that a leaving key is its own."""
         return bool(self.compactions) and bool(self.leaving_keys()) and not self.their_leaving_keys()
-
-    def may_ask_about_displacing(self, question: str) -> bool:
-        """After a partial rollback, a replacement asks before it displaces rows that others have added."""
-        may_displace = self.policy.if_exists == "replacePartitions" and bool(self.model.theirs)
-        return may_displace and self.effects["resume"] > 0 and "it would displace" in question
 
     def restore_their_keys(self) -> None:
         """Follows the advice of an upsert that has refused to delete keys."""

@@ -256,8 +256,8 @@ class Policy:
             "source": {"connection": "lake" if self.is_from_iceberg else "legacy", "include": ["old.t*" if self.strategy == "merge" else SOURCE]},
             "target": target,
             "strategy": self.strategy,
-            "approval": {"required": self.needs_approval},
-            "cutover": {"quiet": "1s", "probation": "1s"},
+            "approval": {"required": self.needs_approval, "maxRemovedPercent": 100},
+            "cutover": {"quiet": "1s", "probation": "1s", "require": []},
         }
         if self.window_sql:
             spec["source"]["partitions"] = self.window_sql

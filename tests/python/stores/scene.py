@@ -104,7 +104,7 @@ class Scene(Node):
 
     def apply(self, policy: str, tables: list[str], connection: str = "legacy", **spec: Any) -> None:
         source = {"connection": connection, "include": [f"db.{table}" for table in tables]}
-        spec = {"source": source, "target": {"connection": "lake"}, "approval": {"required": False}} | spec
+        spec = {"source": source, "target": {"connection": "lake"}, "approval": {"required": False, "maxRemovedPercent": 100}} | spec
         document = {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": {"name": policy, "owner": "team"}, "spec": spec}
         (self.folder / "policy.json").write_text(json.dumps(document))
         self.run("apply", str(self.folder / "policy.json")).expect(0)

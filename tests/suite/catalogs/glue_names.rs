@@ -88,8 +88,7 @@ impl Tables {
         tables.write(0);
         tables.write(partitions - 1);
         let node = tables.place.world.start_with(&tables.options());
-        let rules =
-            "approval: { required: false }\nrun: { attempts: 20 }\ncutover: { quiet: 1s, probation: 1s, rename: true }";
+        let rules = "approval: { required: false }\nrun: { attempts: 20 }\ncutover: { require: [], quiet: 1s, probation: 1s, rename: true }";
         let text = policy("plays", &tables.source.to_string(), rules);
         node.cli.apply(&text.replace("connection: lake", "connection: lake, name: '{database}_iceberg.{table}'"));
         node.cli.expect(&tables.source.to_string(), "committed", "");

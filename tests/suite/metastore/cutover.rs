@@ -95,8 +95,8 @@ fn spark_writes_before_and_after_a_cutover_with_kills_and_no_row_is_lost_or_doub
         let policy = format!(
             "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: {name}, owner: team }}\nspec:\n  \
              source: {{ connection: legacy, include: [{table}] }}\n  target: {{ connection: {catalog}, name: 'moved.{{table}}' }}\n  \
-             approval: {{ required: false }}\n  run: {{ attempts: 10 }}\n  follow: {{ every: 1s, settle: 1s }}\n  \
-             cutover: {{ stop: command, quiet: 2s, probation: 1s, rename: {renames} }}\n"
+             approval: {{ required: false, maxRemovedPercent: 100 }}\n  run: {{ attempts: 10 }}\n  follow: {{ every: 1s, settle: 1s }}\n  \
+             cutover: {{ require: [], stop: command, quiet: 2s, probation: 1s, rename: {renames} }}\n"
         );
         let cli = fleet.nodes[0].cli();
         cli.run_with(&["apply", "-", "--wait"], &policy).ended_with(0);
@@ -175,7 +175,7 @@ fn a_metastores_tables_survive_the_retirement_of_their_neighbours_and_of_the_sta
         ),
         ..Default::default()
     });
-    let rules = "approval: { required: false }\ncutover: { quiet: 1s, probation: 1s, rename: true }";
+    let rules = "approval: { required: false }\ncutover: { require: [], quiet: 1s, probation: 1s, rename: true }";
     let policy = skein_tests::policy("ret", "ret.t_*", rules);
     node.cli.apply(&policy.replace("connection: lake", "connection: lake, name: 'ret_stage.{table}'"));
     let grants = |table: &str, users: &[&str]| -> Value {

@@ -64,7 +64,8 @@ fn a_delta_table_has_sparks_rows_after_each_round_and_is_retired_only_when_nothi
     let world = World::empty();
     let node = world.start_with(&create(&spark, &world));
     let cli = &node.cli;
-    let rules = "approval: { required: false }\nfollow: { every: 1h }\ncutover: { quiet: 1s, probation: 1s }";
+    let rules =
+        "approval: { required: false }\nfollow: { every: 1h }\ncutover: { require: [], quiet: 1s, probation: 1s }";
     cli.apply(&policy("music", TABLE, rules));
     cli.expect(TABLE, "committed", "");
     assert_equal(&spark, "the first copy");

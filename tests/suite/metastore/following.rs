@@ -75,7 +75,7 @@ impl Site {
             let policy = format!(
                 "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: {catalog}, owner: team }}\nspec:\n  \
                 source: {{ connection: legacy, include: ['live.*'] }}\n  target: {{ connection: {catalog}, name: 'copy.{{table}}' }}\n  \
-                approval: {{ required: false }}\n  run: {{ attempts: 10 }}\n  \
+                approval: {{ required: false, maxRemovedPercent: 100 }}\n  run: {{ attempts: 10 }}\n  \
                 follow: {{ every: 2s, settle: 2s, newColumns: add, maxDropPercent: 100 }}\n"
             );
             site.fleet.nodes[0].cli().run_with(&["apply", "-"], &policy).ended_with(0);
@@ -255,7 +255,7 @@ fn tables_of_others_are_changed_kept_in_step_handed_over_and_restored(site: &Sit
         ));
         let policy = format!(
             "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: {{ name: {catalog}-{name}, owner: team }}\nspec:\n  \
-            source: {{ connection: legacy, include: [fixes.rows] }}\n  approval: {{ required: false }}\n  cutover: {{ quiet: 1s }}\n  \
+            source: {{ connection: legacy, include: [fixes.rows] }}\n  approval: {{ required: false, maxRemovedPercent: 100 }}\n  cutover: {{ require: [], quiet: 1s }}\n  \
             target: {{ connection: {catalog}, name: copy.{name}, ifExists: {mode}{keys} }}\n"
         );
         cli.run_with(&["apply", "-"], &policy).ended_with(0);

@@ -38,7 +38,7 @@ fn a_table_that_is_handed_over_after_many_small_rounds_needs_no_compaction() {
     arrive(0);
     let lake = json!({ "kind": "iceberg", "catalogFile": world.catalog(), "catalogName": "layout", "warehouse": world.lake() });
     let node = world.start_with(&Options { further: Some(json!({ "layout": lake })), ..Options::default() });
-    let rules = "approval: { required: false }\ncutover: { quiet: 1s }";
+    let rules = "approval: { required: false }\ncutover: { require: [], quiet: 1s }";
     let target =
         "connection: layout, partitioning: [{ column: kind }], sortBy: [{ column: title }], distinctCounts: true";
     node.cli.apply(&policy("music", "music.*", rules).replace("connection: lake", target));

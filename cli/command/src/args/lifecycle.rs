@@ -28,7 +28,7 @@ pub(crate) struct CutoverArgs {
     /// Show its steps and what is in its way, and begin nothing.
     #[arg(long, group = "verb")]
     pub(crate) dry_run: bool,
-    /// Go on although `skein consumers` found writers that have not moved.
+    /// Go on although `skein consumers` found writers that have not moved, or without a scan if no job writes the tables.
     #[arg(long)]
     pub(crate) ignore_writers: bool,
     /// Go on although the new tables have only the partitions in the policy's window (source.partitions).

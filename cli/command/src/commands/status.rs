@@ -141,6 +141,7 @@ pub(crate) fn verdict(status: &Status) -> String {
         (count(status, &[Phase::Quarantined, Phase::Paused]), "needs attention", "need attention"),
         (status.lacking_rows.into(), "lacks rows", "lack rows"),
         (status.held.into(), "has held partitions", "have held partitions"),
+        (status.rows_removed_from_tables, "row removed by the last change", "rows removed by the last change"),
         (count(status, &[Phase::Approval]), "awaits approval", "await approval"),
         (status.pending_versions.into(), "policy change pending", "policy changes pending"),
         (status.rejected_versions.into(), "policy change rejected", "policy changes rejected"),

@@ -140,11 +140,11 @@ fn continuing(copied: &Policy, first: &str) -> Result<String> {
     let mut policy = copied.clone();
     policy.metadata.owner = first.metadata.owner;
     policy.spec.source.include = first.spec.source.include;
-    policy.spec.cutover = first.spec.cutover;
     // What a person has allowed for one copy is not allowed for every table and round.
-    let limits = [policy.spec.approval.max_removed_percent, first.spec.approval.max_removed_percent];
+    let default_limit = first.spec.approval.removal_limit();
     policy.spec.approval = first.spec.approval;
-    policy.spec.approval.max_removed_percent = limits.into_iter().flatten().min();
+    policy.spec.approval.max_removed_percent =
+        copied.spec.approval.max_removed_percent.filter(|limit| *limit < default_limit);
     policy.spec.validate.tolerances.changed_keys = false;
     Ok(format!(
         "# What moves where. `skein docs policy` has every key, and `skein lint` checks this file.
@@ -294,17 +294,11 @@ spec:
     include: {}{read}
   target:
     connection: lake{name}
-  # Each plan waits for `skein approve`, and so does a sync that would remove more than this share of a table's rows.
-  approval: {{ required: true, maxRemovedPercent: {} }}
-  # No cut-over begins until these items are met: `skein docs readiness`.
-  cutover: {{ require: {} }}
   # For tables that are still written:
   # follow: {{ every: 1h }}
 ",
         json!(team),
-        json!(patterns.split(',').map(str::trim).collect::<Vec<_>>()),
-        skein_policy::Approval::LARGE_REMOVAL_PERCENT,
-        skein_policy::ReadinessKey::recommended_yaml()
+        json!(patterns.split(',').map(str::trim).collect::<Vec<_>>())
     );
     match skein_policy::parse(&document) {
         Ok(policy) => Ok((policy.spec.source.databases(), document)),

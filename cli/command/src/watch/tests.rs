@@ -44,6 +44,7 @@ fn problem(number: u64) -> MigrationRow {
     let dataset = TableName::new("music", format!("songs_{number}"));
     MigrationRow {
         compares: false,
+        question: None,
         stage: None,
         team: "team".to_owned(),
         source_connection: "legacy".into(),

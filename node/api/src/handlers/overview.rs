@@ -239,6 +239,7 @@ fn add(status: &mut Status, failing: &mut Failing, state: &LedgerState, migratio
     status.cut_over += u32::from(migration.handover().is_some());
     status.retired += u32::from(migration.handover().is_some_and(|handover| handover.retired.is_some()));
     status.windows.extend(migration.published_window().map(str::to_owned));
+    status.rows_removed_from_tables += migration.removed_rows();
     status.held += u32::from(migration.held() > 0);
     status.lacking_rows += u32::from(migration.lacks_rows());
     let catches_up = matches!(migration.task(), Some(Task::Release | Task::CopyLate(_)));

@@ -31,6 +31,7 @@ fn each_round_above_the_limit_waits_with_and_without_follow() {
                 let rounds = site.get("/v1/migrations/db.a/rounds").await;
                 assert_eq!(rounds[0]["removal"]["rows"], 2);
                 assert_eq!(rounds[0]["removal"]["rowsBefore"], rows_before);
+                assert_eq!(site.get("/v1/status").await["rowsRemovedFromTables"], 2);
             }
         });
     }

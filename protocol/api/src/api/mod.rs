@@ -70,7 +70,7 @@ pub use migrations::cutover::{
 pub use migrations::evidence_rows::{EvidenceRows, SkippedComparisons, accounts};
 pub use migrations::missing_rows::MissingRows;
 pub use migrations::rounds::{
-    BehindTable, FollowStatus, LargeRemoval, LateRequest, PlanQuery, RoundRow, RoundsQuery, SyncRequest,
+    BehindTable, FollowStatus, LateRequest, PlanQuery, RoundRemoval, RoundRow, RoundsQuery, SyncRequest,
 };
 pub use migrations::traffic::{ConnectionTraffic, TrafficReport};
 pub use migrations::verification::{RollbackPreview, RollbackRequest, VerificationStatus, VerifyRequest};
@@ -183,6 +183,9 @@ pub struct Status {
     /// Tables with partitions that a rollback holds.
     #[serde(default)]
     pub held: u32,
+    /// The rows that the last round of each table, or else its first load, took out of it.
+    #[serde(default)]
+    pub rows_removed_from_tables: u64,
     /// Tables that are cut over, including the retired ones.
     #[serde(default)]
     pub cut_over: u32,

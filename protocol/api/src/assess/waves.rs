@@ -6,7 +6,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use skein_model::ids::{ConnectionName, TableName};
-use skein_policy::ReadinessKey;
 
 use super::{AssessedTable, TableStatus};
 
@@ -106,10 +105,11 @@ impl WaveSettings {
         let name = if self.shares_names { ", name: \"{database}_iceberg.{table}\"" } else { "" };
         let mut rules = format!("  target: {{ connection: {}{name} }}\n", json!(self.target));
         if follows {
-            rules += "  follow: { every: 1h, recreated: accept }\n";
+            rules += "  follow: { every: 1h }\n";
         }
-        let rename = if self.renames { "    rename: true\n" } else { "" };
-        rules += &format!("  cutover:\n{rename}    require: {}\n", ReadinessKey::recommended_yaml());
+        if self.renames {
+            rules += "  cutover:\n    rename: true\n";
+        }
         rules
     }
 }

@@ -52,7 +52,7 @@ fn approval(state: &State, policy: &PolicyName, migrations: &[&Migration]) -> Me
         ),
     };
     let mut details = some(migrations.iter().map(|one| {
-        let question = one.plan.as_ref().and_then(|plan| plan.rules.as_ref()?.question.as_ref());
+        let question = one.question();
         let why =
             question.map(|question| format!(": {}", shown::shortened(question, REASON_CHARS))).unwrap_or_default();
         format!("{} to {}{why}", one.dataset, one.target)

@@ -111,7 +111,11 @@ pub(super) fn cutover_rules(record: &PolicyRecord) -> Option<CutoverRules> {
         cutover: Option<CutoverRules>,
     }
     let document: Document = serde_json::from_str(&record.policy.document).ok()?;
-    Some(document.spec.and_then(|spec| spec.cutover).unwrap_or_default())
+    let mut rules = document.spec.and_then(|spec| spec.cutover).unwrap_or_default();
+    if let Ok(policy) = serde_json::from_str::<skein_policy::Policy>(&record.policy.document) {
+        rules.require = Some(policy.spec.cutover_gates());
+    }
+    Some(rules)
 }
 
 /// Judges the tables of one policy.
@@ -232,7 +236,7 @@ impl<'a, 'f> PolicyNeeds<'a, 'f> {
 
     fn requires(&self, gate: ReadinessKey) -> bool {
         let rules = self.rules.get_or_init(|| cutover_rules(self.record));
-        rules.as_ref().is_none_or(|rules| rules.require.contains(&gate))
+        rules.as_ref().is_none_or(|rules| rules.require.iter().flatten().any(|key| *key == gate))
     }
 }
 

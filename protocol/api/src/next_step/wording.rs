@@ -450,7 +450,7 @@ impl StepSubject<'_> {
         } else if ended.is_empty() {
             format!("Skein has no further work for {}.", self.name())
         } else {
-            format!("Cancelled or rolled back, and so not migrated: {}.", subject(&ended))
+            format!("Cancelled or rolled back, and so not migrated until `skein retry`: {}.", subject(&ended))
         };
         match scope {
             Scope::Table => self.make(NextKind::Done, "See the report", summary, &["report", &self.id()]),

@@ -131,8 +131,9 @@ impl Readiness {
     pub fn of(state: &State, facts: &ReadinessFacts<'_>, tables: &[ReadinessTable]) -> Self {
         let mut readiness = Self::default();
         let judge = items::Judge::new(state, facts, PolicyScans::of(state, &facts.policy.metadata.name));
+        let gates = facts.policy.spec.cutover_gates();
         for (key, name) in items::NAMES {
-            let is_required = facts.policy.spec.cutover.as_ref().is_some_and(|rules| rules.require.contains(&key));
+            let is_required = gates.contains(&key);
             let mut gaps: Vec<(&ReadinessTable, items::Gap)> =
                 tables.iter().filter_map(|table| Some((table, judge.gap(key, table)?))).collect();
             gaps.sort_by_key(|(table, gap)| (std::cmp::Reverse(gap.state), &table.datasets));
@@ -163,14 +164,23 @@ impl Readiness {
         readiness
     }
 
+    /// Whether a scan of the writers is required, and missing.
+    #[must_use]
+    pub fn lacks_scan_of_writers(&self) -> bool {
+        let mut required = self.items.iter().filter(|item| item.is_required);
+        required.any(|item| item.key == ReadinessKey::WritersMoved && item.state == ReadinessState::Unknown)
+    }
+
     /// The problem of a table that lacks a required item. A request that `ignores_writers` waives the one about them.
     #[must_use]
     pub fn obstacle(&self, migration: MigrationId, ignores_writers: bool) -> Option<Problem> {
         let mut unmet = self.unmet.get(&migration)?.iter();
         let (key, why) = unmet.find(|(key, _)| !(ignores_writers && *key == ReadinessKey::WritersMoved))?;
-        let next = format!(
-            "resolve this item, leave the table out with --skip-blocked, or remove {key} from spec.cutover.require"
-        );
+        let waiver = match key {
+            ReadinessKey::WritersMoved => "pass --ignore-writers if no job writes the table".to_owned(),
+            _ => format!("list the required items without {key} in spec.cutover.require"),
+        };
+        let next = format!("resolve this item, leave the table out with --skip-blocked, or {waiver}");
         Some(Problem::new(Code::WrongPhase, "the cut-over", why, next))
     }
 }

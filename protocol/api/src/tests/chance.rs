@@ -167,7 +167,7 @@ fn intent(chance: &mut Random, migration: &Migration) -> Entry {
         rows: done.rows_out,
         bytes: done.bytes_out,
     };
-    Entry::PublishIntent { fence, plan, table, evidence: Hash256::of(b"evidence") }
+    Entry::PublishIntent { fence, plan, table, evidence: Hash256::of(b"evidence"), removed_rows: 0 }
 }
 
 /// Something that could come next for a migration, or could not.

@@ -23,7 +23,7 @@ use super::compaction::Compacted;
 use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
 use super::index::profiles;
 use super::loads::LoadedRows;
-use super::removal::{RowRemoval, dropped_rows, shrunk_rows};
+use super::removal::RowRemoval;
 use super::source_columns::{self, ColumnChange};
 use super::{RoundRecord, TableIndex, reading, rules};
 use crate::anomaly::{self, ScoredTable};
@@ -59,6 +59,8 @@ pub struct RoundOutcome {
     pub read_back: FileReadings,
     /// A published file that a compaction has found damaged.
     pub damage: Option<String>,
+    /// The rows that the run removes, once its [balance](Self::balance) has been judged.
+    pub removal: Option<RowRemoval>,
     /// Empty for a new table, which gains every group of `index`.
     change: GroupChange,
     is_new_table: bool,
@@ -201,6 +203,7 @@ impl RoundOutcome {
             rejected_rows,
             read_back,
             damage,
+            removal: None,
             change,
             is_new_table,
             removed_groups,
@@ -226,21 +229,9 @@ impl RoundOutcome {
         self.index.copied_files().map(TargetFile::key).collect()
     }
 
-    /// The rows that the table loses, if the run copies changes of the source or the policy.
-    #[must_use]
-    pub fn removal(&self, plan: &Plan) -> Option<RowRemoval> {
-        let PlanKind::Update(round) = plan.kind() else { return None };
-        // An adopted file leaves the table because the source has deleted or overwritten it.
-        let has_adopted = self.target.removed.iter().any(|file| self.index.is_shared(file));
-        let is_reversible = self.undo.is_some() && round.partitions.count() > 0 && !has_adopted;
-        let (rows_after, _) = self.index.size();
-        let names: BTreeSet<&String> = round.partitions.dropped.iter().collect();
-        let is_dropped = |partition: &Partition| !names.is_empty() && names.contains(&self.index.name(partition));
-        let dropped: u64 = self.removed_groups.iter().map(|group| dropped_rows(group, is_dropped)).sum();
-        let changed: BTreeSet<&String> = round.partitions.changed.iter().collect();
-        let is_changed = |partition: &Partition| changed.contains(&self.index.name(partition));
-        let shrunk = shrunk_rows(&self.removed_groups, &self.change.added, is_changed);
-        RowRemoval::of(&self.target, dropped + shrunk, rows_after, is_reversible)
+    /// Whether a rollback can lead back to the index before the run.
+    pub(super) fn can_be_undone(&self) -> bool {
+        self.undo.is_some()
     }
 
     /// The consent to losses that the table's earlier rounds have recorded.
@@ -249,10 +240,9 @@ impl RoundOutcome {
         &self.index.accepted_losses
     }
 
-    /// The data files of other writers that the run takes out of the table.
-    #[must_use]
-    pub fn displaced_files(&self) -> &[TargetFile] {
-        &self.displaced.removed
+    /// The rows of other writers that the run takes out of the table.
+    pub(super) fn displaced_rows(&self) -> u64 {
+        self.displaced.replaced_rows()
     }
 
     /// Whether checks and tolerances may give another result than at the last commit.
@@ -371,7 +361,8 @@ impl RoundOutcome {
             postponed: round.postponed,
             changes_schema: round.changes_schema,
             has_compaction: round.regrouped.added.iter().any(is_compacted),
-            removal: self.removal(plan),
+            removal: self.removal,
+            unapproved_loss: self.index.unapproved_loss,
             rows_removed: self.target.removed.iter().map(|file| file.rows).sum(),
             table: TableState {
                 version,

@@ -43,6 +43,9 @@ pub struct RoundRecord {
     /// Those of them that it did not replace. Rollbacks and the rounds of releases up to 0.5 have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub removal: Option<RowRemoval>,
+    /// The table's [unapproved loss](TableIndex::unapproved_loss) afterwards.
+    #[serde(default)]
+    pub unapproved_loss: u64,
     /// The table afterwards.
     pub table: TableState,
     /// The evidence of the files that it wrote.
@@ -102,6 +105,7 @@ impl RoundRecord {
             index.last_changed = changed.iter().chain(added.last()).cloned().collect();
             index.last_modified_nanos = index.last_modified_nanos.max(self.last_modified_nanos);
         }
+        index.unapproved_loss = self.unapproved_loss;
         index.aggregates.extend(self.aggregates.clone());
         super::omissions::add_round(index, self);
         if !self.profiles.is_empty() {

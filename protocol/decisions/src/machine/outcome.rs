@@ -202,20 +202,11 @@ pub fn unwitnessed(fence: Fence, plan: &Plan, if_unavailable: IfUnavailable, fai
     (if_unavailable == IfUnavailable::Pause).then_some(Entry::Differs { fence, batch: None, problem, evidence: None })
 }
 
-/// The entry for a staged table whose evidence is good, once the source was listed again: it is going to be published,
-/// unless the source is not what was planned any more.
+/// The entry for a staged table whose `evidence` is good, if its source is no longer what was planned.
 #[must_use]
-pub fn validated(
-    fence: Fence,
-    (plan, hash): (&Plan, Hash256),
-    table: StagedTable,
-    evidence: Hash256,
-    listed: &SourceFiles,
-) -> Entry {
-    match source_changes::changes(plan, listed).filter(|_| !defects::is(Defect::SourceNotListedAgain)) {
-        Some(problem) => Entry::Differs { fence, batch: None, problem, evidence: Some(evidence) },
-        None => Entry::PublishIntent { fence, plan: hash, table, evidence },
-    }
+pub fn source_changed(fence: Fence, plan: &Plan, evidence: Hash256, listed: &SourceFiles) -> Option<Entry> {
+    let problem = source_changes::changes(plan, listed).filter(|_| !defects::is(Defect::SourceNotListedAgain))?;
+    Some(Entry::Differs { fence, batch: None, problem, evidence: Some(evidence) })
 }
 
 /// The entry for other work that failed. A source that is not what was planned pauses the migration, whether that is seen by
@@ -253,21 +244,11 @@ mod tests {
         let plan = skein_planner::samples::ready("");
         let migration = MigrationId::derive(&PolicyName::from("p"), Generation(1), &plan.source.dataset);
         let fence = Fence { migration, run: Run(1), epoch: Epoch(1) };
-        let table = StagedTable {
-            metadata_location: "/lake/metadata.json".to_owned(),
-            metadata_hash: Hash256::default(),
-            uuid: skein_model::ids::TableUuid::derive(migration, fence.run, &Hash256::default()),
-            files: 1,
-            rows: 1,
-            bytes: 1,
-        };
-        let entry = |listed: &SourceFiles| {
-            validated(fence, (&plan, Hash256::default()), table.clone(), Hash256::default(), listed)
-        };
+        let entry = |listed: &SourceFiles| source_changed(fence, &plan, Hash256::default(), listed);
         let mut listed = plan.source.files.clone();
-        assert!(matches!(entry(&listed), Entry::PublishIntent { .. }));
+        assert!(entry(&listed).is_none());
         listed.update_at(0, |file| file.bytes += 1);
-        assert!(matches!(entry(&listed), Entry::Differs { .. }));
+        assert!(matches!(entry(&listed), Some(Entry::Differs { .. })));
     }
 
     #[test]

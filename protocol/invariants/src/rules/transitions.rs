@@ -15,7 +15,7 @@ pub(crate) fn legal_transitions(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after.phase;
     let Some(before) = step.before else {
         let made = matches!(step.entry, Entry::PolicyApplied { .. } | Entry::TablesFound { .. });
-        return ensure(made && matches!(after, Phase::Queued | Phase::Quarantined), || {
+        return ensure(made && matches!(after, Phase::Queued | Phase::Quarantined | Phase::RolledBack), || {
             format!("it came into being in phase {after} by {}", short(step.entry))
         });
     };
@@ -93,7 +93,7 @@ fn may_pass(step: &AppliedChange<'_>, from: Phase, to: Phase) -> bool {
         Entry::Approved { .. } => from == P::Approval && matches!(to, P::Ready | P::Validation),
         Entry::Rejected { .. } => (from, to) == (P::Approval, P::Cancelled),
         Entry::BatchStarted { .. } => (from, to) == (P::Ready, P::Execution),
-        Entry::ApprovalAsked(..) => has_round && (from, to) == (P::Validation, P::Approval),
+        Entry::ApprovalAsked(..) => (has_round || step.after.is_change) && (from, to) == (P::Validation, P::Approval),
         Entry::ChecksPlanned(..) => (from, to) == (P::Validation, P::Execution),
         Entry::BatchDone { .. } => (from, to) == (P::Execution, P::Validation),
         Entry::BatchFailed { .. } => from == P::Execution && matches!(to, P::Paused | P::Quarantined),

@@ -78,7 +78,11 @@ fn intended(scenario: &mut Scenario, id: MigrationId) -> Scene {
         bytes: 8,
     };
     let fence = scenario.fence(id);
-    Scene::of(scenario, id, Entry::PublishIntent { fence, plan, table, evidence: Hash256::of(b"evidence") })
+    Scene::of(
+        scenario,
+        id,
+        Entry::PublishIntent { fence, plan, table, evidence: Hash256::of(b"evidence"), removed_rows: 0 },
+    )
 }
 
 fn committed(scenario: &mut Scenario, id: MigrationId) -> Scene {

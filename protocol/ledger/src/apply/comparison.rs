@@ -64,7 +64,7 @@ mod tests {
         let fence = scenario.fence(id);
         let plan = scenario.migration(id).plan.as_ref().unwrap().hash;
         let table = scenario.migration(copy).intent.as_ref().unwrap().table.clone();
-        let intent = Entry::PublishIntent { fence, plan, table, evidence: Hash256::default() };
+        let intent = Entry::PublishIntent { fence, plan, table, evidence: Hash256::default(), removed_rows: 0 };
         assert!(matches!(scenario.apply(intent), Answer::Refused(_)));
 
         scenario.fact(compared(fence, None));

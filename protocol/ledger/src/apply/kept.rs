@@ -108,9 +108,9 @@ impl State {
 }
 
 /// What has a problem is tried again by a new version of its policy, which may be meant as the cure: more memory, say. What a person
-/// has stopped stays so.
+/// has stopped stays so. The new version may also answer a question, with a higher limit for removals.
 fn goes_well(migration: &Migration) -> bool {
-    migration.problem.as_ref().is_none_or(|problem| problem.code == Code::ByRequest)
+    migration.question().is_none() && migration.problem.as_ref().is_none_or(|problem| problem.code == Code::ByRequest)
 }
 
 #[cfg(test)]
@@ -178,6 +178,28 @@ mod tests {
             [(Phase::Queued, 1), (Phase::Queued, 2), (Phase::Paused, 1)]
         );
         assert_eq!(scenario.migration(ids[0]).priority, 90, "when it runs is changed where it stands");
+    }
+
+    #[test]
+    fn only_a_retry_ends_a_rollback() {
+        let mut scenario = Scenario::default();
+        scenario.state.raised_to = Some(skein_wire::Format::NEWEST);
+        let version = |scenario: &mut Scenario, tables: &[&str], number: u8| {
+            scenario.policy("p", tables, |policy| policy.hash = Hash256::of(&[number]))
+        };
+        let first = version(&mut scenario, &["a"], 1)[0];
+        scenario.commit(first);
+        scenario.request(first, Request::Rollback);
+        scenario.fact(Entry::Withdrawn { fence: scenario.fence(first), tombstone: false, until: 0 });
+        version(&mut scenario, &["a"], 2);
+        assert_eq!(phases(&scenario), [("a".to_owned(), Phase::RolledBack, 2)]);
+
+        version(&mut scenario, &["b"], 3);
+        let last = version(&mut scenario, &["a"], 4)[0];
+        assert_eq!(phases(&scenario), [("a".to_owned(), Phase::RolledBack, 4)]);
+        scenario.request(last, Request::Retry);
+        scenario.commit(last);
+        assert!(scenario.migration(last).is_published());
     }
 
     #[test]

@@ -224,8 +224,8 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::Compared { fence, verified, problem } => {
             comparison::ended(state, stamp, *fence, verified, problem.as_ref())
         }
-        Entry::PublishIntent { fence, plan, table, evidence } => {
-            publish::intent(state, stamp, *fence, *plan, table, *evidence)
+        Entry::PublishIntent { fence, plan, table, evidence, removed_rows } => {
+            publish::intent(state, stamp, *fence, *plan, table, *evidence, *removed_rows)
         }
         Entry::Committed { fence, metadata_location } => publish::committed(state, stamp, *fence, metadata_location),
         Entry::Requested { migrations, request, reason } => {

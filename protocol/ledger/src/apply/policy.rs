@@ -271,6 +271,16 @@ fn supersede(
     (superseded, kept)
 }
 
+/// Whether the policy's last migration of one of these source tables is rolled back. Only a retry ends that, so the `new`
+/// migration takes the rollback over, with the new version's rules and names.
+fn was_rolled_back(state: &State, new: &Migration) -> bool {
+    new.datasets().any(|dataset| {
+        let earlier =
+            state.named(dataset).filter(|one| one.policy == new.policy && one.datasets().any(|own| own == dataset));
+        earlier.max_by_key(|one| one.generation).is_some_and(|last| last.phase == Phase::RolledBack)
+    })
+}
+
 fn create(
     state: &mut State,
     stamp: Stamp<'_>,
@@ -331,6 +341,9 @@ fn create(
     let claimed = state.claims.get(&key).filter(|_| !defects::is(Defect::ClaimIgnored));
     let merge = state.joining(policy, target).map(|(Joining::Now(id) | Joining::Later(id) | Joining::Never(id))| id);
     match merge.as_ref().or(claimed).and_then(|other| state.migrations.get(other)) {
+        _ if stamp.format >= Format::LASTING_ROLLBACKS && was_rolled_back(state, &migration) => {
+            migration.phase = Phase::RolledBack;
+        }
         _ if policy.compares || policy.changes_tables && merge.is_none() => {}
         Some(other) => {
             let is_foreign = other.policy != policy.name

@@ -100,7 +100,7 @@ pub(super) fn planned(
 pub(super) fn approval_asked(state: &mut State, stamp: Stamp<'_>, fence: Fence, approval: &RulesApproval) -> Applied {
     let migration = state.fenced(fence)?;
     let is_approved = migration.approved_rules.as_deref() == Some(&approval.key);
-    if migration.step() != Phase::Validation || migration.round().is_none() || is_approved {
+    if migration.step() != Phase::Validation || is_approved {
         return Err(wrong_phase(migration, "request for an approval"));
     }
     state.change(fence.migration, stamp, |migration| {

@@ -39,6 +39,7 @@ pub(super) fn intent(
     plan: Hash256,
     table: &StagedTable,
     evidence: Hash256,
+    removed_rows: u64,
 ) -> Applied {
     let migration = state.fenced(fence)?;
     let publishes = migration.run_kind().may_commit();
@@ -53,7 +54,8 @@ pub(super) fn intent(
         let at_millis = stamp.at_millis;
         let said = HistoryEvent::Validated { rows: table.rows, files: table.files };
         let table = table.clone();
-        migration.intent = Some(Box::new(Intent { run: migration.run, plan, table, evidence, at_millis }));
+        migration.intent =
+            Some(Box::new(Intent { run: migration.run, plan, table, evidence, at_millis, removed_rows }));
         migration.end_checking();
         enter(migration, Phase::Commit);
         Some(said)

@@ -145,6 +145,7 @@ pub(super) fn closed(
             following.index = recorded.index.or(following.index);
             following.table = Some(recorded.table);
             following.window.clone_from(&recorded.window);
+            following.removed_rows = migration.intent.as_ref().map_or(0, |intent| intent.removed_rows);
             if let Some(Task::CopyLate(names)) = &task
                 && let Some(files) = following.handover.as_mut().and_then(|handover| handover.late_files.as_mut())
             {

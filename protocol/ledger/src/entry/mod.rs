@@ -152,6 +152,8 @@ pub enum Entry {
         table: StagedTable,
         /// Blob of the table's evidence.
         evidence: Hash256,
+        /// The rows that the commit takes out of the table.
+        removed_rows: u64,
     },
     /// The target's name was seen pointing at the intended metadata file.
     Committed {
@@ -565,7 +567,7 @@ pub enum Entry {
     WarningsLogged(NodeId, Box<super::logs::LoggedWarnings>),
     /// A query history is imported, or forgotten.
     UsageReported(Box<crate::usage::UsageReport>),
-    /// A round's validation has found a change that a person must approve. The finished batches stay.
+    /// A validation has found a removal that a person must approve. The finished batches stay.
     ApprovalAsked(Fence, Box<RulesApproval>),
     /// A node states its connections and masking keys.
     Declared(NodeId, Box<crate::definitions::Declaration>),

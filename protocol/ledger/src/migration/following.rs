@@ -58,6 +58,9 @@ pub struct Following {
     pub left_out: Option<LeftOut>,
     /// The table's window of partitions after the last recorded round.
     pub window: Option<String>,
+    /// The rows that the last recorded round took out of the table.
+    #[serde(default)]
+    pub removed_rows: u64,
 }
 
 /// Why a published table is left out.
@@ -196,6 +199,16 @@ impl Migration {
     #[must_use]
     pub fn first_publication(&self) -> Option<&Publication> {
         self.following.as_ref()?.first.as_ref()
+    }
+
+    /// The rows that its last round, or else its first load, took out of the table.
+    #[must_use]
+    pub fn removed_rows(&self) -> u64 {
+        match self.following.as_deref() {
+            _ if !self.is_published() => 0,
+            Some(following) if following.rounds > 0 => following.removed_rows,
+            _ => self.first_intent().map_or(0, |intent| intent.removed_rows),
+        }
     }
 
     /// The window of partitions that its published rows have, or else that of its plan. The policy may have another one by now.

@@ -213,6 +213,9 @@ pub struct Intent {
     pub evidence: Hash256,
     /// When the intent was recorded, milliseconds since 1970.
     pub at_millis: u64,
+    /// The rows that its commit takes out of the table.
+    #[serde(default)]
+    pub removed_rows: u64,
 }
 
 /// Why a target is taken back.
@@ -390,6 +393,15 @@ impl Migration {
     #[must_use]
     pub fn first_intent(&self) -> Option<&Intent> {
         self.first_publication().map(|first| &first.intent).or(self.intent.as_deref())
+    }
+
+    /// The question that it waits for a person to answer.
+    #[must_use]
+    pub fn question(&self) -> Option<&String> {
+        if self.phase != Phase::Approval {
+            return None;
+        }
+        self.plan.as_ref()?.rules.as_ref()?.question.as_ref()
     }
 
     /// Whether it changes a table that existed before.

@@ -180,8 +180,13 @@ impl Scenario {
             rows: 10,
             bytes: 100,
         };
-        let entry =
-            Entry::PublishIntent { fence: self.fence(id), plan, table: table.clone(), evidence: Hash256::default() };
+        let entry = Entry::PublishIntent {
+            fence: self.fence(id),
+            plan,
+            table: table.clone(),
+            evidence: Hash256::default(),
+            removed_rows: 0,
+        };
         self.fact(entry);
         table
     }

@@ -195,15 +195,19 @@ pub struct Approval {
     /// Whether the person who applied the policy is barred from approving its plans.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub not_by_submitter: bool,
-    /// A round that removes more than this share of a table's rows waits for an approval, even with `required: false`.
-    /// A first copy is not limited. There is no limit by default, but `skein init` and the forms set 10.
+    /// A round or a first load waits for an approval, even with `required: false`, if it leaves a table with more than
+    /// this share of its rows gone since the last approval; by default 10. An append waits before it removes any row, and
+    /// a round of `replacePartitions` before it displaces any. 100 allows all of that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_removed_percent: Option<Percent>,
 }
 
 impl Approval {
-    /// Removing more than this percentage of a table's rows is pointed out. It is also the limit that generated policies have.
-    pub const LARGE_REMOVAL_PERCENT: u8 = 10;
+    /// `maxRemovedPercent`, or its default.
+    #[must_use]
+    pub fn removal_limit(&self) -> Percent {
+        self.max_removed_percent.unwrap_or_else(|| Percent::try_from(10.0).expect("it is a percentage"))
+    }
 }
 
 fn one() -> u8 {

@@ -111,17 +111,6 @@ impl Draft {
         self.put(path, (!items.is_empty()).then_some(Part::List(items)));
     }
 
-    /// Makes cut-overs wait for the [recommended](super::ReadinessKey::RECOMMENDED) items of readiness.
-    pub fn require_recommended_gates(&mut self) {
-        self.set_list("spec.cutover.require", super::ReadinessKey::RECOMMENDED.map(super::ReadinessKey::as_str));
-    }
-
-    /// Makes rounds that remove many rows wait for an approval.
-    pub fn limit_removals(&mut self) {
-        let text = super::Approval::LARGE_REMOVAL_PERCENT.to_string();
-        self.put("spec.approval.maxRemovedPercent", Some(Part::Value { text, bare: true }));
-    }
-
     /// Takes away what stands at a place.
     pub fn remove(&mut self, path: &str) {
         self.put(path, None);

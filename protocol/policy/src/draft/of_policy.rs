@@ -17,7 +17,7 @@ const USUAL: [(&str, &str); 8] = [
     ("onDifference", "pause"),
 ];
 /// Lists that say something by being empty.
-const SAYING: [&str; 2] = ["orderBy", "eachBatch"];
+const SAYING: [&str; 3] = ["orderBy", "eachBatch", "require"];
 /// Mappings whose keys are people's own.
 const NAMED: [&str; 4] = ["labels", "tableProperties", "in", "out"];
 /// Sections of which a blank document has everything that is meant where nothing is said.

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::HOUR;
+use crate::document::Spec;
 use crate::quantity::TimeLimit;
 use crate::yaml::decode::{Decode, Decoder};
 use crate::yaml::tree::Node;
@@ -55,9 +56,10 @@ pub struct CutoverRules {
     pub probation: TimeLimit,
     /// Whether the Iceberg table takes the source's name. Both must be in one metastore whose connection allows it.
     pub rename: bool,
-    /// The items of a table's readiness that must be met before its cut-over begins. The others only warn.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub require: Vec<ReadinessKey>,
+    /// The items of a table's readiness that must be met before its cut-over begins. The others only warn. By default
+    /// they are `views`, `timestamps` and `external`, and also `writersMoved` if the policy has a mask or `rename`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub require: Option<Vec<ReadinessKey>>,
 }
 
 choice! {
@@ -88,16 +90,22 @@ choice! {
     } default InStep
 }
 
-impl ReadinessKey {
-    /// The value of `require` in the policies that Skein writes: the items whose neglect changes or erases rows.
-    /// `init`, `assess`, the console and Backstage all take it from here.
-    pub const RECOMMENDED: [Self; 5] =
-        [Self::ConsumersScanned, Self::WritersMoved, Self::Views, Self::Timestamps, Self::External];
-
-    /// [`Self::RECOMMENDED`] as a YAML list on one line.
+impl Spec {
+    /// The items of readiness that a cut-over needs: `cutover.require`, or else those whose neglect changes or erases rows.
+    ///
+    /// A job that nobody has scanned for keeps writing the old table, and the probation notices that. But nothing notices a job
+    /// that writes clear values into a masked table, or that overwrites the new table under the old name.
     #[must_use]
-    pub fn recommended_yaml() -> String {
-        format!("[{}]", Self::RECOMMENDED.map(Self::as_str).join(", "))
+    pub fn cutover_gates(&self) -> Vec<ReadinessKey> {
+        if let Some(stated) = self.cutover.as_ref().and_then(|rules| rules.require.clone()) {
+            return stated;
+        }
+        let mut gates = vec![ReadinessKey::Views, ReadinessKey::Timestamps, ReadinessKey::External];
+        let mut schemas = self.exceptions.iter().map(|exception| &exception.schema).chain([&self.schema]);
+        if self.renames() || schemas.any(|schema| !schema.mask.is_empty()) {
+            gates.push(ReadinessKey::WritersMoved);
+        }
+        gates
     }
 }
 
@@ -119,7 +127,7 @@ impl Default for CutoverRules {
             timeout: HOUR,
             probation: TimeLimit::of_seconds(14 * DAY_SECONDS),
             rename: false,
-            require: Vec::new(),
+            require: None,
         }
     }
 }
@@ -133,7 +141,7 @@ impl Decode for CutoverRules {
             timeout: fields.or("timeout", usual.timeout),
             probation: fields.or("probation", usual.probation),
             rename: fields.or("rename", usual.rename),
-            require: fields.or("require", Vec::new()),
+            require: fields.optional("require"),
         })
     }
 

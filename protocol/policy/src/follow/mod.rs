@@ -30,7 +30,7 @@ pub struct Follow {
     pub keep: TimeLimit,
     /// The behaviour when the source gets a new column.
     pub new_columns: NewColumns,
-    /// A round that drops several partitions, and more than this share of all, needs an approval.
+    /// A round that leaves a table with several partitions fewer, and more than this share of all, needs an approval.
     pub max_drop_percent: Percent,
     /// The number of small files in a partition at which Skein compacts them; by default 16. 0 turns compaction off,
     /// even before a cut-over.

@@ -64,7 +64,7 @@ fn the_dry_run_prints_the_statement_for_a_view_of_athena() {
     let text = format!("/* Presto View: {} */", STANDARD.encode(view.to_string()));
     tables.create_in_source_database(json!({ "Name": "rated", "TableType": "VIRTUAL_VIEW", "ViewOriginalText": text }));
     let name = format!("{database}.stars");
-    let text = policy("stars", &name, "approval: { required: false }\ncutover: { rename: true }");
+    let text = policy("stars", &name, "approval: { required: false }\ncutover: { require: [], rename: true }");
     node.cli.apply(&text.replace("connection: lake", "connection: lake, name: '{database}_iceberg.{table}'"));
     node.cli.expect(&name, "committed", "");
 

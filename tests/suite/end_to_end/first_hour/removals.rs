@@ -15,36 +15,91 @@ fn paste(folder: &Path, screen: &str, verb: &str) -> String {
     shell(folder, &format!("{} --yes", command.unwrap_or_else(|| panic!("{screen}")))).ended_with(0).stderr
 }
 
+const UNLIMITED: &str = "approval: { maxRemovedPercent: 100 }";
+
 #[test]
-fn a_large_removal_is_told_and_undone_by_the_printed_command_and_waits_under_a_limit() {
+fn a_large_removal_waits_and_is_told_and_undone_by_the_printed_commands() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     shell(folder, "mkdir t; for i in 1 2 3 4; do printf 'id,name\\n%s,x\\n' $i >t/part-$i.csv; done").ended_with(0);
     copy(folder, "{}", 0);
     shell(folder, "rm t/part-[123].csv").ended_with(0);
-    let screen = copy(folder, "{}", 0);
+    let screen = copy(folder, UNLIMITED, 0);
     assert!(screen.contains("published: 1 row. Round 1 of default.t removed 3 of 4 rows (75 %)."), "{screen}");
     paste(folder, &screen, "rollback");
 
-    let limit = "approval: { maxRemovedPercent: 50 }";
-    copy(folder, limit, 3);
-    // The limit stays without its policy.
+    // A higher limit holds only for its own command.
     let screen = paste(folder, &copy(folder, "{}", 3), "resume");
     assert!(screen.contains("it would remove 3 of 4 rows"), "{screen}");
-    paste(folder, &screen, "approve");
-    assert!(copy(folder, limit, 0).contains("published: 1 row."));
+    let screen = paste(folder, &screen, "approve");
+    assert!(screen.contains("removed 3 of 4 rows"), "{screen}");
+    assert!(copy(folder, "{}", 0).contains("published: 1 row."));
 }
 
 #[test]
-fn a_new_source_partition_hides_no_loss_in_a_table_without_partitions() {
+fn small_removals_are_told_and_add_up() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
-    let rules = "{ target: { partitioning: none }, approval: { maxRemovedPercent: 50 } }";
-    shell(folder, "mkdir -p t/dt=1; (echo id; seq 10) >t/dt=1/a.csv").ended_with(0);
-    copy(folder, rules, 0);
-    shell(folder, "mkdir t/dt=2; (echo id; seq 1) >t/dt=1/a.csv; (echo id; seq 11 20) >t/dt=2/a.csv").ended_with(0);
+    shell(folder, "for i in $(seq 15); do mkdir -p t/dt=$i; (echo id; echo $i) >t/dt=$i/a.csv; done").ended_with(0);
+    copy(folder, "{}", 0);
+    shell(folder, "rm -r t/dt=[1-3]; for i in 16 17 18; do cp -r t/dt=9 t/dt=$i; done").ended_with(0);
+    assert!(copy(folder, "{}", 0).contains("removed 3 of 15 rows"));
+    shell(folder, "rm -r t/dt=4").ended_with(0);
+    assert!(copy(folder, "{}", 0).contains("removed 1 of 15 rows"));
+    shell(folder, "rm -r t/dt=5").ended_with(0);
+    let screen = copy(folder, "{}", 3);
+    assert!(screen.contains("2 of 15 rows"), "{screen}");
+    paste(folder, &screen, "approve");
+    shell(folder, "rm -r t/dt=6").ended_with(0);
+    copy(folder, "{}", 0);
+}
+
+#[test]
+fn a_narrower_window_asks_about_a_partition_whose_folder_was_renamed() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    shell(folder, "for i in $(seq 12); do mkdir -p t/m=$i; (echo id; echo $i) >t/m=$i/a.csv; done").ended_with(0);
+    copy(folder, "{}", 0);
+    shell(folder, "mv t/m=1 t/m=01").ended_with(0);
+    let screen = copy(folder, "source: { partitions: cast(m as int) >= 2 }", 3);
+    assert!(screen.contains("outside the window"), "{screen}");
+}
+
+#[test]
+fn an_append_asks_before_a_new_delivery_takes_the_place_of_an_old_one() {
+    let existing = "mkdir -p old/t; (echo id; seq 50) >old/t/a.csv; skein copy old/t lake";
+    for (before, removal) in [(existing, "2 of 52 rows"), ("true", "2 of 2 rows")] {
+        let folder = tempfile::tempdir().unwrap();
+        let folder = folder.path();
+        let rules = "target: { ifExists: append }";
+        shell(folder, before).ended_with(0);
+        shell(folder, "mkdir t; (echo id; seq 51 52) >t/monday.csv").ended_with(0);
+        copy(folder, rules, 0);
+        shell(folder, "rm t/monday.csv; (echo id; seq 53 55) >t/tuesday.csv").ended_with(0);
+        let screen = copy(folder, rules, 3);
+        assert!(screen.contains(&format!("it would remove {removal}")), "{screen}");
+        assert!(paste(folder, &screen, "approve").contains(&format!("removed {removal}")));
+    }
+}
+
+#[test]
+fn a_first_load_waits_before_it_shrinks_a_table_and_its_rollback_lasts_until_a_retry() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let rules = "target: { ifExists: replacePartitions }";
+    shell(folder, "mkdir -p t old/t; (echo id; seq 50) >old/t/a.csv; skein copy old/t lake").ended_with(0);
+    shell(folder, "(echo id; seq 2) >t/a.csv").ended_with(0);
+    assert!(copy(folder, rules, 3).contains("it would remove 50 of 50 rows"));
+    // The question is asked again about the source as it is now.
+    shell(folder, "(echo id; seq 3) >t/a.csv").ended_with(0);
+    let question = copy(folder, rules, 3);
+    let screen = paste(folder, &question, "approve");
+    assert!(screen.contains("1 of 1 table published, 50 rows removed"), "{screen}");
+
+    paste(folder, &question.replace("skein approve", "skein rollback"), "rollback");
     let screen = copy(folder, rules, 3);
-    assert!(screen.contains("it would remove 9 of 10 rows"), "{screen}");
+    assert!(screen.contains("was rolled back, and is not copied again"), "{screen}");
+    assert!(paste(folder, &screen, "retry").contains("1 of 1 table published"));
 }
 
 #[test]
@@ -55,7 +110,7 @@ fn an_upsert_deletes_a_key_that_it_added_and_none_that_the_table_had() {
         .ended_with(0);
     let upsert = |row: &str, code| {
         std::fs::write(folder.join("t/a.csv"), format!("id,day\n{row}\n")).unwrap();
-        copy(folder, "target: { ifExists: upsert, upsert: { key: [id] } }", code)
+        copy(folder, &format!("{{ target: {{ ifExists: upsert, upsert: {{ key: [id] }} }}, {UNLIMITED} }}"), code)
     };
     upsert("1,monday\n9,monday", 0);
     upsert("1,tuesday", 0);

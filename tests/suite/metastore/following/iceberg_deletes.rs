@@ -49,7 +49,7 @@ fn after_each_of_sparks_deletes_the_rows_equal_its_own_and_a_damaged_vector_publ
     node.cli.apply(&policy(
         "music",
         TABLE,
-        "approval: { required: false }\nfollow: { every: 1h }\ncutover: { quiet: 1s }",
+        "approval: { required: false }\nfollow: { every: 1h }\ncutover: { require: [], quiet: 1s }",
     ));
     node.cli.expect(TABLE, "committed", "");
     assert!(rows("mortarget") == rows("morsource"));

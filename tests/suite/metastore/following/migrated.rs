@@ -89,7 +89,8 @@ fn orc_and_avro_tables_of_sparks_migrate_are_proved_and_then_followed_until_they
             spark.run(&format!("ALTER TABLE migrated.inplace.{format} {change}"));
         }
     }
-    let rules = "approval: { required: false }\nfollow: { every: 1h }\ncutover: { quiet: 1s, probation: 1s }";
+    let rules =
+        "approval: { required: false }\nfollow: { every: 1h }\ncutover: { require: [], quiet: 1s, probation: 1s }";
     cli.apply(&policy("inplace", "inplace.*", rules));
     for table in ["inplace.orc", "inplace.avro"] {
         cli.expect(table, "committed", "");

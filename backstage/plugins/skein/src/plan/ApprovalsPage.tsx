@@ -145,7 +145,9 @@ function Group({ approvals, showsSample }: { approvals: ApprovalRow[]; showsSamp
   const size = bytes(rows.reduce((sum, row) => sum + row.bytes, 0));
   const warnings = rows.flatMap(row => [
     ...(row.warnings ?? []),
-    ...(row.follow?.question ? [`The next round of ${row.dataset} needs an approval: ${row.follow.question}.`] : []),
+    ...(row.question
+      ? [`The ${row.follow ? 'next round' : 'load'} of ${row.dataset} needs an approval: ${row.question}.`]
+      : []),
   ]);
   return (
     <Section title={`${groupTitle(rows.length)}, ${size}`}>

@@ -1,5 +1,5 @@
 import { Button, Checkbox, Select, Text, TextAreaField, TextField } from '@backstage/ui';
-import { type ConnectionRow, RECOMMENDED_GATES, type Rights } from '@skein/backstage-plugin-common';
+import type { ConnectionRow, Rights } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { Section } from '../parts/layout';
 import styles from '../parts/styles.module.css';
@@ -7,8 +7,6 @@ import { ColumnRules } from './ColumnRules';
 import { type Draft, emptyDraft, toYaml } from './draft';
 import { Review } from './Review';
 import { TablePicker } from './TablePicker';
-
-const GATE_NAMES = RECOMMENDED_GATES.join(', ').replace(/[A-Z]/g, ' $&').toLowerCase();
 
 function only(values: string[]): string {
   return values.length === 1 ? values[0] : '';
@@ -159,7 +157,7 @@ export function PolicyForm({ connections, grants }: { connections: ConnectionRow
       {draft.strategy !== 'compare' && (
         <Section title="Cut-over">
           <Text as="p">
-            No cut-over begins until these checks are met: {GATE_NAMES}. To change the list, edit the policy as YAML.
+            No cut-over begins until its required checks are met. To choose them, set cutover.require in the YAML.
           </Text>
           <div className={styles.fields}>
             <TextField
@@ -202,9 +200,6 @@ export function PolicyForm({ connections, grants }: { connections: ConnectionRow
         </div>
         <Checkbox isSelected={draft.follow} onChange={follow => change({ follow })}>
           The tables are still written: keep them in sync every hour
-        </Checkbox>
-        <Checkbox isSelected={draft.limitsRemovals} onChange={limitsRemovals => change({ limitsRemovals })}>
-          Ask before a sync removes more than 10 % of the rows
         </Checkbox>
         <Checkbox isSelected={draft.notBySubmitter} onChange={notBySubmitter => change({ notBySubmitter })}>
           Somebody other than me must approve

@@ -1,4 +1,3 @@
-import { RECOMMENDED_GATES } from '@skein/backstage-plugin-common';
 import { parse } from 'yaml';
 import { type Draft, emptyDraft, toYaml } from './draft';
 
@@ -11,7 +10,7 @@ it('keeps what a person types as text', () => {
   expect(spec).toMatchObject({
     filter,
     schema: { rename: [{ from: 'null', to: '[b]' }] },
-    approval: { required: true, maxRemovedPercent: 10 },
+    approval: { required: true },
   });
 });
 
@@ -21,14 +20,9 @@ it('writes the numbers of a rule as numbers, and leaves empty fields out', () =>
   expect(spec.schema).toEqual({ mask: [{ column: '7', with: 'keepLast', last: 4 }] });
 });
 
-it('requires the recommended gates before a cut-over, unless the policy only compares', () => {
+it('has the given times of a cut-over, unless the policy only compares', () => {
   const cutoverOf = (given: Partial<Draft>) => parse(toYaml(emptyDraft(given))).spec.cutover;
-  expect(RECOMMENDED_GATES).toContain('writersMoved');
-  expect(cutoverOf({})).toEqual({ require: RECOMMENDED_GATES });
-  expect(cutoverOf({ quiet: ' 5m', probation: '7d' })).toEqual({
-    quiet: '5m',
-    probation: '7d',
-    require: RECOMMENDED_GATES,
-  });
+  expect(cutoverOf({})).toBeUndefined();
+  expect(cutoverOf({ quiet: ' 5m', probation: '7d' })).toEqual({ quiet: '5m', probation: '7d' });
   expect(cutoverOf({ strategy: 'compare', quiet: '5m' })).toBeUndefined();
 });

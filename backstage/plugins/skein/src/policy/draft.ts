@@ -1,5 +1,5 @@
 // The form's state, and the policy that it means. Skein checks the policy.
-import { RECOMMENDED_GATES, RULE_FORMS } from '@skein/backstage-plugin-common';
+import { RULE_FORMS } from '@skein/backstage-plugin-common';
 import { stringify } from 'yaml';
 
 /** One of `RULE_FORMS`, with what was typed into its fields. */
@@ -24,7 +24,6 @@ export type Draft = {
   timeout: string;
   probation: string;
   notBySubmitter: boolean;
-  limitsRemovals: boolean;
 };
 
 export function emptyDraft(given: Partial<Draft>): Draft {
@@ -46,7 +45,6 @@ export function emptyDraft(given: Partial<Draft>): Draft {
     timeout: '',
     probation: '',
     notBySubmitter: false,
-    limitsRemovals: true,
     ...given,
   };
 }
@@ -70,7 +68,6 @@ export function toYaml(draft: Draft): string {
     quiet: draft.quiet.trim() || undefined,
     timeout: draft.timeout.trim() || undefined,
     probation: draft.probation.trim() || undefined,
-    require: RECOMMENDED_GATES,
   };
   return stringify({
     apiVersion: 'skein/v1',
@@ -90,12 +87,8 @@ export function toYaml(draft: Draft): string {
       clean: draft.dropDuplicates ? [{ dropDuplicates: 'exact' }] : undefined,
       schema: draft.columns.length > 0 ? schema : undefined,
       follow: draft.follow ? { every: '1h', settle: '5m' } : undefined,
-      cutover: draft.strategy === 'compare' ? undefined : cutover,
-      approval: {
-        required: true,
-        notBySubmitter: draft.notBySubmitter,
-        maxRemovedPercent: draft.limitsRemovals ? 10 : undefined,
-      },
+      cutover: draft.strategy === 'compare' || !Object.values(cutover).some(Boolean) ? undefined : cutover,
+      approval: { required: true, notBySubmitter: draft.notBySubmitter },
     },
   });
 }

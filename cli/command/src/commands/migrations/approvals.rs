@@ -163,7 +163,7 @@ pub(super) fn of_policy(plans: &[ApprovalRow]) -> String {
 
     let mut remarks: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for waiting in plans {
-        let question = waiting.row.follow.as_ref().and_then(|follow| follow.question.as_deref());
+        let question = waiting.row.question.as_deref();
         let lacks_diff =
             waiting.diff.is_none() || waiting.approved_before.is_some() && waiting.since_approval.is_none();
         let missing = lacks_diff.then_some("the node sent no diff; use `skein show TABLE --plan` or `--diff`");

@@ -151,7 +151,7 @@ pub(super) fn brief_table(rows: &[MigrationRow]) -> String {
 fn status(row: &MigrationRow) -> String {
     let lag = match &row.follow {
         Some(follow) => Some(follow.question.as_ref().unwrap_or(&follow.summary).clone()),
-        None => row.old_rules.clone(),
+        None => row.question.clone().or_else(|| row.old_rules.clone()),
     };
     let parts = [row.problem.map(|code| code.to_string()), lag];
     Vec::from_iter(parts.into_iter().flatten()).join(", ")

@@ -82,8 +82,9 @@ pub(crate) fn finish(client: &Client, before: Vec<MigrationRow>) -> Result<bool>
     let rows = await_tables(client, before, |_, follow| follow.task.is_some() || follow.step.is_some())?;
     removals::tell(&removals_since(client, &rows, &rounds_before)?);
     for row in &rows {
-        if let Some(question) = row.follow.as_ref().and_then(|follow| follow.question.as_ref()) {
-            note!("the round of {} waits: {question}", row.dataset);
+        if let Some(question) = &row.question {
+            let run = if row.follow.is_some() { "round" } else { "load" };
+            note!("the {run} of {} waits: {question}", row.dataset);
             output::next("if that is intended, approve it", &["approve", &row.id.to_string()]);
         }
     }

@@ -78,8 +78,7 @@ fn for_approver(client: &Client, row: &MigrationRow) -> Result<String> {
         let versions = super::approvals::pending_versions(client, Some(&row.policy.0), None)?;
         text.extend(versions.iter().map(super::approvals::of_version));
     }
-    let question = row.follow.as_ref().and_then(|follow| follow.question.as_deref());
-    text.extend(question.map(|question| output::field("question", 10, question)));
+    text.extend(row.question.iter().map(|question| output::field("question", 10, question)));
     Ok(text)
 }
 
@@ -119,9 +118,9 @@ fn text(detail: &MigrationDetail) -> String {
     if row.phase == Phase::Execution {
         line("batches", &format!("{} of {}", row.batches_done, row.batches));
     }
+    row.question.iter().for_each(|question| line("question", question));
     if let Some(follow) = &row.follow {
         line("status", &follow.summary);
-        follow.question.iter().for_each(|question| line("question", question));
         if let Some(verified) = &follow.verified {
             line("verified", &format!("{}: {}", output::time(verified.at_millis), verified.summary));
         }

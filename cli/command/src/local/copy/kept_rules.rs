@@ -122,13 +122,15 @@ impl KeptRules {
     }
 }
 
-/// The document with the earlier command's limit for removals, unless it has its own. A forgotten `--policy` must not lift it.
+/// The document with the earlier command's limit for removals, if that is below the default and the document has none. A forgotten
+/// `--policy` must not lift it.
 pub(super) fn with_earlier_limit(client: &Client, document: &str) -> Result<String> {
     const LIMIT: &str = "/spec/approval/maxRemovedPercent";
     let mut document: Value = serde_json::from_str(document)?;
     if document.pointer(LIMIT).is_none() && status::get(client, None)?.policies > 0 {
         let earlier: PolicyDetail = client.get(&format!("/v1/policies/{}", super::POLICY), &[])?;
-        if let Some(limit) = earlier.document.pointer(LIMIT) {
+        let default = skein_policy::Approval::default().removal_limit().value();
+        if let Some(limit) = earlier.document.pointer(LIMIT).filter(|limit| limit.as_f64() < Some(default)) {
             document["spec"]["approval"]["maxRemovedPercent"] = limit.clone();
         }
     }

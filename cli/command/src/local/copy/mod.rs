@@ -236,13 +236,17 @@ impl CopyJob<'_> {
         published: Vec<MigrationRow>,
     ) -> Result<(Rechecks, Vec<UnusedMask>)> {
         let Self { arguments, connections, document, policy, .. } = self;
+        let roll_back = |rows: &[MigrationRow], why: &str| {
+            ledger.mark_for_retry(rows)?;
+            anew::roll_back(client, rows, why)
+        };
         if arguments.anew && !published.is_empty() {
             anew::check_sources(client, &published, connections, policy, document)?;
             let (same, moved): (Vec<_>, Vec<_>) = published.into_iter().partition(|row| keeps_target(policy, row));
-            anew::roll_back(client, &same, "copying anew")?;
-            anew::roll_back(client, &moved, "rolling back, because the policy now names another target")?;
+            roll_back(&same, "copying anew")?;
+            roll_back(&moved, "rolling back, because the policy now names another target")?;
         } else {
-            anew::roll_back(client, &anew::erased(client, published)?, "gone from the target, and copied again")?;
+            roll_back(&anew::erased(client, published)?, "gone from the target, and copied again")?;
             let kept: Vec<_> = selected(client, policy)?.into_iter().filter(is_published).collect();
             earlier::check_reading(client, &kept, connections, document, policy)?;
         }
@@ -250,7 +254,7 @@ impl CopyJob<'_> {
         let mut rechecks = recheck::run(client, earlier, arguments.verify)?;
         let gone = anew::gone(client, selected(client, policy)?)?;
         if !gone.is_empty() {
-            anew::roll_back(client, &gone, "gone from the catalog, and copied again")?;
+            roll_back(&gone, "gone from the catalog, and copied again")?;
             let kept: BTreeSet<_> = copy(client, ledger, self)?.earlier.iter().map(|row| row.id).collect();
             rechecks.retain(|id, _| kept.contains(id));
         }
@@ -406,10 +410,13 @@ fn keeps_target(policy: &Policy, row: &MigrationRow) -> bool {
     policy.spec.target.name.render(&row.dataset) == row.target
 }
 
-/// Discards the rounds that an earlier command left stopped or waiting for an approval: the source may have changed since.
+/// Discards the rounds that an earlier command left stopped or waiting for an approval: the source may have changed since. A
+/// first load that waits is paused, so that [`copy`] retries it.
 fn discard_stopped_rounds(client: &Client, policy: &Policy) -> Result<()> {
-    let mut rows = selected(client, policy)?;
-    rows.retain(|row| is_published(row) && matches!(row.phase, Phase::Approval | Phase::Paused | Phase::Quarantined));
+    let (mut rows, mut loads): (Vec<_>, Vec<_>) = selected(client, policy)?.into_iter().partition(is_published);
+    loads.retain(|row| row.question.is_some());
+    anew::act(client, Action::Pause, &loads)?;
+    rows.retain(|row| matches!(row.phase, Phase::Approval | Phase::Paused | Phase::Quarantined));
     let refused: BTreeSet<_> =
         anew::act(client, Action::Cancel, &rows)?.refused.iter().map(|one| one.migration).collect();
     // A round whose commit may have been applied cannot be discarded. If it cannot go on either, its problem is shown at the end.
@@ -441,11 +448,19 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
     }
     let mut rows = selected(client, policy)?;
     ledger.record_settings(&rows, rules.settings(connections))?;
-    let is_stopped = |row: &MigrationRow| matches!(row.phase, Phase::Paused | Phase::Quarantined | Phase::RolledBack);
-    let stopped: BTreeSet<_> = before.iter().filter(|row| is_stopped(row)).map(|row| row.id).collect();
-    rows.retain(|row| is_stopped(row) && stopped.contains(&row.id));
+    let stopped: BTreeSet<_> = before.iter().filter(|row| row.phase.is_stopped()).map(|row| row.id).collect();
+    let mut marked = ledger.marked_for_retry()?;
+    rows.retain(|row| {
+        let is_marked = marked.remove(&row.dataset);
+        match row.phase {
+            // A person's rollback lasts until a person ends it.
+            Phase::RolledBack => is_marked || job.arguments.anew,
+            phase => phase.is_stopped() && stopped.contains(&row.id),
+        }
+    });
     // One that cannot be retried keeps its problem, which is shown at the end.
     anew::act(client, Action::Retry, &rows)?;
+    ledger.store_marks_for_retry(&marked)?;
     wait::until(client, POLICY, wait::at_rest)?;
     ledger.mark_finished()?;
     Ok(Copied { earlier: before.into_iter().filter(is_published).collect(), unused_masks: applied.unused_masks })

@@ -36,7 +36,7 @@ pub(super) struct Recheck {
     pub(super) checked: Checked,
     /// Changes, damage and refusals, in order.
     pub(super) events: Vec<String>,
-    /// The rounds that have removed many rows.
+    /// The rounds that have removed rows.
     #[serde(skip)]
     pub(super) removals: Vec<RoundRow>,
     /// The notes of its rounds, sorted by their sentences.

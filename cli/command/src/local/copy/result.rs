@@ -74,17 +74,16 @@ impl CopiedTable {
         rounds.filter_map(|round| TableRemoval::of(&self.row().target, round, &options)).collect()
     }
 
-    /// The sentence for a first change of an existing table, if it left over a tenth fewer rows in the place of those that it replaced.
-    fn shrinkage(&self) -> Option<String> {
+    /// The sentence for a first load that has replaced rows of an existing table.
+    fn replacement(&self) -> Option<String> {
         if self.recheck.is_some() {
             return None;
         }
         let evidence = self.report.table.as_ref()?;
         let replaced = evidence.change.as_ref()?.replaced_rows();
-        let added = evidence.found.rows;
-        (replaced.saturating_sub(added) > replaced / 10).then(|| {
-            format!("The copy replaced {} of {} by {}.", counted(replaced, "row"), self.row().target, number(added))
-        })
+        let added = number(evidence.found.rows);
+        (replaced > 0)
+            .then(|| format!("The copy replaced {} of {} by {added}.", counted(replaced, "row"), self.row().target))
     }
 
     /// Suggests a command that acts on this table.
@@ -162,7 +161,7 @@ pub(super) fn show(
         return Ok(exit);
     }
     let mut caveats: Vec<String> = masked_nothing.chain(removals::verdict(&removals)).collect();
-    caveats.extend(done.iter().filter_map(|table| table.shrinkage()).take(LISTED));
+    caveats.extend(done.iter().filter_map(|table| table.replacement()).take(LISTED));
     if done.iter().any(|table| !table.report.omissions.is_empty()) {
         caveats.push("The notes below list what was omitted or changed in reading.".to_owned());
     }
@@ -170,9 +169,6 @@ pub(super) fn show(
     let sentences = [vec![verdict(&done, &stopped)], caveats].concat();
     output::verdict(if stopped.is_empty() { tone } else { Tone::Bad }, &sentences.join(" "))?;
     output::print(&removals::details(&removals))?;
-    for table in done.iter().filter(|table| table.shrinkage().is_some()).take(LISTED) {
-        table.suggest(&format!("if that was not intended, restore {}", table.row().target), "rollback");
-    }
     tell_failures(&stopped);
     let sources: Vec<&PlanSource> = done.iter().flat_map(|table| &table.source).collect();
     if output::is_verbose() {
@@ -196,7 +192,8 @@ pub(super) fn show(
     {
         show_readers(first)?;
     }
-    if stopped.iter().any(|table| table.obstacle.is_none()) {
+    let has_own_step = |row: &MigrationRow| row.question.is_some() || row.phase == Phase::RolledBack;
+    if stopped.iter().any(|table| table.obstacle.is_none() && !has_own_step(table.row())) {
         note!("\nnext: fix the causes above, and run the same command again");
     }
     Ok(exit)
@@ -236,6 +233,14 @@ fn tell_failures(stopped: &[&CopiedTable]) {
             (Some(problem), _) => {
                 problems.push((&row.dataset, advice::within_copy(problem.clone(), is_published(row))))
             }
+            (None, None) if row.phase == Phase::RolledBack => {
+                note!("{} was rolled back, and is not copied again", row.target);
+                table.suggest("to publish it again, retry it", "retry");
+            }
+            (None, None) if let Some(question) = &row.question => {
+                note!("{} is not loaded into {}: {question}", row.dataset, row.target);
+                table.suggest("if that is intended, approve it", "approve");
+            }
             (None, Some(follow)) if !rounds::is_complete(follow) || follow.question.is_some() => {
                 note!("{} is behind its source: {}", row.dataset, follow.question.as_ref().unwrap_or(&follow.summary));
                 if follow.question.is_some() {
@@ -247,9 +252,11 @@ fn tell_failures(stopped: &[&CopiedTable]) {
             (None, _) => note!("{} is not verified", row.dataset),
         }
     }
-    // Copying anew would discard the rows that a rollback has restored.
+    // Copying anew would discard the rows that a rollback has restored, and a question has its own answer.
     let is_held = |row: &MigrationRow| row.follow.as_ref().is_some_and(|follow| follow.held > 0);
-    if stopped.iter().map(|table| table.row()).any(|row| is_published(row) && row.problem.is_none() && !is_held(row)) {
+    let rows = stopped.iter().map(|table| table.row());
+    if rows.filter(|row| row.question.is_none()).any(|row| is_published(row) && row.problem.is_none() && !is_held(row))
+    {
         note!("to take the source as it is now, however many rows that removes, {}", advice::ANEW);
     }
     let named = problems.iter().map(|(name, problem)| (name.to_string(), problem));

@@ -18,6 +18,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use skein_model::connection::is_object;
 use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
+use skein_protocol::api::MigrationRow;
 
 use super::connections::absolute;
 use crate::output::note;
@@ -36,6 +38,8 @@ const LOCK: &str = "lock";
 const SOURCES: &str = "sources.json";
 /// Exists while a command has tables left to copy, and names its source.
 const UNFINISHED: &str = "unfinished";
+/// Names the tables that `copy` has rolled back in order to copy them again.
+const TO_RETRY: &str = "to-retry.json";
 /// Names the configuration of the node that has taken the ledger over.
 const TAKEN_OVER: &str = "taken-over";
 
@@ -154,6 +158,25 @@ impl LedgerFolder {
 
     pub(super) fn mark_finished(&self) -> Result<()> {
         remove(&self.path.join(UNFINISHED))
+    }
+
+    /// The source tables that `copy` has rolled back itself, and has not begun to copy again.
+    pub(super) fn marked_for_retry(&self) -> Result<BTreeSet<TableName>> {
+        Ok(read_json(&self.path.join(TO_RETRY))?.unwrap_or_default())
+    }
+
+    /// Call it before the rollback, so that the next command continues after an interruption.
+    pub(super) fn mark_for_retry(&self, rows: &[MigrationRow]) -> Result<()> {
+        let mut marked = self.marked_for_retry()?;
+        marked.extend(rows.iter().map(|row| row.dataset.clone()));
+        self.store_marks_for_retry(&marked)
+    }
+
+    pub(super) fn store_marks_for_retry(&self, marked: &BTreeSet<TableName>) -> Result<()> {
+        if *marked == self.marked_for_retry()? {
+            return Ok(());
+        }
+        replace(&self.path.join(TO_RETRY), &serde_json::to_string(marked)?)
     }
 
     /// The configuration of the node that has the ledger now.

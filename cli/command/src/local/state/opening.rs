@@ -4,17 +4,20 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use skein_ledger::Phase;
 use skein_model::ids::TableName;
 use skein_model::problem::Code;
+use skein_protocol::api::MigrationDetail;
 
 use super::{FOR_STORE, IN_TARGET, LedgerFolder};
 use crate::args::Connection;
 use crate::client::Refused;
 use crate::client::subjects::is_table;
 use crate::commands::migrations::rounds;
+use crate::commands::{status, wait};
 use crate::exit::Exit;
 use crate::local::OwnNode;
-use crate::output::quoted;
+use crate::output::{self, quoted};
 
 /// Finds the ledger for a command about these tables or policies. `named` is a target, a state folder or a ledger's own folder.
 /// Without it, the working folder and the folders in it are searched, and there may be no ledger.
@@ -112,6 +115,15 @@ pub(crate) fn with_ledger(ledger: &LedgerFolder, command: impl FnOnce(Connection
     let node = OwnNode::launch(&ledger.config(), BTreeMap::new())?;
     let before = node.client.migrations(&[], u32::MAX)?.items;
     let exit = command(node.connection.clone())?;
+    // An approval or a retry lets a first copy go on, and nothing else would finish it.
+    for row in
+        before.iter().filter(|row| row.follow.is_none() && matches!(row.phase, Phase::Approval | Phase::RolledBack))
+    {
+        if node.client.get::<MigrationDetail>(&format!("/v1/migrations/{}", row.id), &[])?.row.phase != row.phase {
+            output::note!("{}", status::verdict(&wait::until(&node.client, &row.policy.0, wait::at_rest)?));
+            break;
+        }
+    }
     let has_stopped = rounds::finish(&node.client, before)?;
     node.stop().map(|()| if has_stopped && exit == Exit::Success { Exit::NotCommitted } else { exit })
 }

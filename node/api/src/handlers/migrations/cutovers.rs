@@ -22,7 +22,7 @@ use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
 use skein_protocol::next_step;
-use skein_protocol::readiness::{Readiness, commit_obstacle, rename_obstacle, source_obstacle};
+use skein_protocol::readiness::{commit_obstacle, rename_obstacle, source_obstacle};
 
 use super::actions::{MAX_ITEMS, check_decision};
 use super::{Api, ApiError, Caller, find, none};
@@ -49,7 +49,7 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
     let mut preview = preview(api, caller, &asked).await?;
     let mut migrations: Vec<MigrationId> = preview.tables.iter().map(|table| table.migration).collect();
     migrations.sort_unstable();
-    preview.unmoved_writers = core.ledger.read(|state| state.unmoved_writers(&preview.policy, &migrations));
+    preview.unmoved_writers.extend(core.ledger.read(|state| state.unmoved_writers(&preview.policy, &migrations)));
     let mut problem = preview.tables.iter().find_map(|table| table.problem.clone());
     if let Some(refusal) = writers_problem(&preview.unmoved_writers) {
         reason = format!("{reason} ({})", refusal.why).trim_start().to_owned();
@@ -117,10 +117,7 @@ async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<C
         Ok((preview, policy, renamed.collect::<BTreeMap<_, _>>()))
     })?;
     let commits = readiness::commits(core, migrations.clone(), Freshness::Now).await;
-    let mut ready = Readiness::default();
-    if asked.dry_run || policy.spec.cutover.as_ref().is_some_and(|rules| !rules.require.is_empty()) {
-        ready = readiness::judge(core, &policy, &readiness::tables(core, migrations).await, Freshness::Now).await;
-    }
+    let mut ready = readiness::judge(core, &policy, &readiness::tables(core, migrations).await, Freshness::Now).await;
     let mut unswappable = check_renames(api, &policy.spec.source.connection, renamed).await;
     for table in preview.tables.iter_mut().filter(|table| table.problem.is_none()) {
         let of_source = source_obstacle(core.config.connections.get(&policy.spec.source.connection));
@@ -132,9 +129,13 @@ async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<C
     if asked.skip_blocked && preview.tables.iter().any(|table| table.problem.is_none()) {
         (preview.tables, preview.skipped) = preview.tables.into_iter().partition(|table| table.problem.is_none());
     }
-    if asked.dry_run && !preview.skipped.is_empty() {
+    if !preview.skipped.is_empty() {
         let remaining: Vec<MigrationId> = preview.tables.iter().map(|table| table.migration).collect();
         ready = readiness::judge(core, &policy, &readiness::tables(core, remaining).await, Freshness::Now).await;
+    }
+    // Forms ask about these writers, and the history names them.
+    if ready.lacks_scan_of_writers() {
+        preview.unmoved_writers.push("any job that writes the old tables, because no scan has covered them".to_owned());
     }
     Ok(CutoverView { readiness: ready.items, ..preview })
 }

@@ -317,18 +317,13 @@ fn line(waiting: &ApprovalRow, mine: bool, ticked: bool) -> Markup {
     html! { tr {
         @if mine { td.tick { input type="checkbox" name="chosen" value={ (row.id) ":" (plan) } checked[ticked] aria-label={ "Tick " (row.dataset) }; } }
         th scope="row" { a href={ (AT) "/" (row.id) } { (row.dataset) } @if row.target != row.dataset { br; small { "to " (row.target) } } }
-        td.wrap data-label="What is new" { (warnings(&row.warnings)) @if let Some(question) = question(waiting) { (question) } @else if waiting.approved_before.is_some() { "changed since an approval" } @else { "the first plan" } }
+        td.wrap data-label="What is new" { (warnings(&row.warnings)) @if let Some(question) = &row.question { (question) } @else if waiting.approved_before.is_some() { "changed since an approval" } @else { "the first plan" } }
         td data-label="Strategy" { @if let Some(strategy) = &row.strategy { (strategy) } }
         td.number data-label="Rows to read" { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "unknown" } } }
         td.number data-label="Size" { (shown::bytes(row.bytes)) }
         td.number data-label="Notes" { (waiting.notes) }
         td.wrap data-label="Approvals" { (given(waiting)) @if let Some(refused) = &waiting.refused { p.hint { (refused.why) } } }
     } }
-}
-
-/// The change of a followed table's source that the plan waits for.
-fn question(waiting: &ApprovalRow) -> Option<&String> {
-    waiting.row.follow.as_ref()?.question.as_ref()
 }
 
 /// Who has approved a plan so far.
@@ -397,7 +392,7 @@ pub(crate) async fn review(
         section.card aria-label="Decide" {
             (warnings(&row.warnings))
             p { "Plan " code { (present.short()) } " of policy " a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } ", applied by " (waiting.submitted_by) "." }
-            @if let Some(question) = question(&waiting) { p.notice { "It is a round of a published table: " (question) "." } }
+            @if let Some(question) = &row.question { p.notice { @if row.follow.is_some() { "It is a round of a published table: " } @else { "It loads into an existing table: " } (question) "." } }
             @if difference.is_none() { p { "This is the first plan of the table." } }
             (advice)
             p { "Approvals: " (given(&waiting)) }

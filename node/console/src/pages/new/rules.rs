@@ -252,12 +252,9 @@ fn approval(sheet: &Sheet) -> Markup {
             }
             (tick(sheet, "spec.approval.notBySubmitter", "The submitter may not approve", ("true", "false")))
         }))
-        (text(sheet, "spec.approval.maxRemovedPercent", "Maximum rows that a sync removes unasked, %", Look { hint: "A larger removal waits for an approval. Empty: no limit.", ..Look::default() }))
+        (text(sheet, "spec.approval.maxRemovedPercent", "Maximum rows that a sync removes unasked, %", Look { hint: "A larger removal waits for an approval. Empty: 10.", ..Look::default() }))
     };
-    // Every new policy has the limit, so that alone does not unfold the section.
-    let keys = ["spec.approval.required", "spec.approval.by", "spec.approval.count", "spec.approval.notBySubmitter"];
-    let is_open = sheet.says(&keys) || !sheet.faults("spec.approval.maxRemovedPercent").0.is_empty();
-    folded("Approval", "who approves the plans", is_open, content)
+    folded("Approval", "who approves the plans", sheet.says(&["spec.approval"]), content)
 }
 
 fn follow(sheet: &Sheet) -> Markup {
@@ -273,7 +270,7 @@ fn follow(sheet: &Sheet) -> Markup {
 fn cutover(sheet: &Sheet) -> Markup {
     let duration = |hint, example| Look { hint, example, ..Look::default() };
     let gates = Look {
-        hint: "One item per line. No cut-over begins until these items are met; the others only warn.",
+        hint: "One item per line. No cut-over begins until these items are met; the others only warn. Empty: views, timestamps and external, and writersMoved with a mask or a rename.",
         lines: Some(5),
         ..Look::default()
     };
@@ -285,9 +282,7 @@ fn cutover(sheet: &Sheet) -> Markup {
             (text(sheet, "spec.cutover.probation", "Probation", duration("How long the old table is watched before it can be retired.", "14d")))
         }
     };
-    let is_open = sheet.says(&["spec.cutover.quiet", "spec.cutover.timeout", "spec.cutover.probation"])
-        || sheet.is_faulty("spec.cutover.require");
-    folded("Cut-over", "required checks, quiet time and probation", is_open, content)
+    folded("Cut-over", "required checks, quiet time and probation", sheet.says(&["spec.cutover"]), content)
 }
 
 fn order(sheet: &Sheet) -> Markup {

@@ -72,12 +72,10 @@ impl Sheet {
         {
             draft.remove(item);
         }
-        // A comparison has no cut-over, so the gates leave and return with the choice of that strategy.
+        // A comparison has no cut-over.
         let compares = |draft: &Draft| draft.text("spec.strategy") == Some("compare");
-        match (compares(&shown), compares(&draft)) {
-            (false, true) => draft.remove("spec.cutover"),
-            (true, false) if !draft.has("spec.cutover.require") => draft.require_recommended_gates(),
-            _ => {}
+        if compares(&draft) && !compares(&shown) {
+            draft.remove("spec.cutover");
         }
         // What the form left alone stays as it was written, comments included.
         let text = if draft == shown { text } else { draft.write() };

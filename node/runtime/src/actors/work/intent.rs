@@ -22,6 +22,7 @@ impl Worker {
         plan: &Arc<Plan>,
         target: Staged,
         evidence: TableEvidence,
+        removed_rows: u64,
     ) -> Result<Entry, WorkError> {
         let (fence, hash) = (self.context.fence, self.plan_hash()?);
         let table = target.table.ok_or_else(|| Failure::permanent(defect("its first copy has staged nothing")))?;
@@ -29,11 +30,13 @@ impl Worker {
             return Ok(self.paused(problem));
         }
         let (document, _) = self.core.store(FirstRecord { evidence, staged: target.snapshot }).await?;
-        if plan.follow.is_some() {
-            // Later changes of the source belong to the first round.
-            return Ok(Entry::PublishIntent { fence, plan: hash, table, evidence: document });
+        // Later changes of a followed source belong to the first round.
+        if plan.follow.is_none()
+            && let Some(entry) = outcome::source_changed(fence, plan, document, &self.list_again(plan).await?)
+        {
+            return Ok(entry);
         }
-        Ok(outcome::validated(fence, (plan, hash), table, document, &self.list_again(plan).await?))
+        Ok(Entry::PublishIntent { fence, plan: hash, table, evidence: document, removed_rows })
     }
 
     async fn list_again(&self, plan: &Arc<Plan>) -> Result<SourceFiles, Failure> {
@@ -73,7 +76,9 @@ impl Worker {
         let (blob, record) = self.core.store(record).await?;
         match target.table {
             Some(table) => {
-                Ok(Entry::PublishIntent { fence: self.context.fence, plan: self.plan_hash()?, table, evidence: blob })
+                let removed_rows = record.removal.map_or(0, |removal| removal.rows);
+                let plan = self.plan_hash()?;
+                Ok(Entry::PublishIntent { fence: self.context.fence, plan, table, evidence: blob, removed_rows })
             }
             None => self.recorded(blob, &record).await,
         }

@@ -1,57 +1,43 @@
-//! Gathers the facts about rounds that remove rows. `skein_decisions::lifecycle::removal` decides which need an approval.
+//! Gathers the facts about runs that remove rows. `skein_decisions::lifecycle::removal` decides which need an approval.
 
 use std::collections::BTreeSet;
 
-use skein_decisions::lifecycle::removal::{DisplacedKeys, Displacement, KeyCounts, RowRemoval};
+use skein_decisions::lifecycle::removal::{DisplacedKeys, KeyCounts, RemovalVerdict};
 use skein_decisions::lifecycle::{RoundOutcome, RoundPlanner, RoundPlanning};
+use skein_ledger::Entry;
 use skein_ledger::entry::RulesApproval;
 use skein_ledger::migration::RunKind;
-use skein_ledger::tasks::Task;
-use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Class, Failure};
-use skein_model::lifecycle::{PartitionScope, PlannedRound, SourceListing, TargetFile};
+use skein_model::lifecycle::{PartitionScope, SourceListing, TargetFile};
 use skein_model::plan::Plan;
-use skein_model::plan::change::ChangeMode;
 use skein_model::problem::Code;
 
 use super::{WorkError, Worker, defect};
 
 impl Worker {
-    /// The entry that makes a round wait, if it removes rows that need an approval. Only the finished batches tell that.
-    pub(super) async fn ask_about_removal(
+    /// The entry that makes a run wait, if it removes rows that need an approval. Only the finished batches tell that. The
+    /// `outcome` gets the removal, and its table's new count of unapproved losses.
+    pub(super) fn ask_about_removal(
         &self,
         plan: &Plan,
-        outcome: &RoundOutcome,
+        outcome: &mut RoundOutcome,
     ) -> Result<Option<Entry>, WorkError> {
-        let Some(round) = plan.round() else { return Ok(None) };
         let migration = self.migration()?;
-        let mut needed = match outcome.removal(plan) {
-            Some(removal) => self.approval_of_removal(&migration, round, removal)?,
-            None => None,
-        };
-        let files = outcome.displaced_files();
-        if plan.change_mode() == Some(ChangeMode::ReplacePartitions) && !files.is_empty() {
-            let records = Self::published(&migration)?.kept_records(&self.core).await?;
-            let is_release = migration.open_task() == Some(&Task::Release);
-            needed = Displacement { files, records: &records, is_release }.approval(round, needed);
-        }
-        let missing = needed.filter(|needed| migration.approved_rules.as_deref() != Some(&needed.key));
-        Ok(missing.map(|approval| Entry::ApprovalAsked(self.context.fence, Box::new(approval))))
-    }
-
-    /// The approval that `approval.maxRemovedPercent` demands.
-    fn approval_of_removal(
-        &self,
-        migration: &Migration,
-        round: &PlannedRound,
-        removal: RowRemoval,
-    ) -> Result<Option<RulesApproval>, Failure> {
         let policy = self.core.ledger.read(|state| self.core.parsed_policy(state.policies().get(&migration.policy)?));
         let policy = policy.ok_or_else(|| Failure::permanent(defect("its policy cannot be read")))?;
-        let Some(limit) = policy.spec.approval.max_removed_percent else { return Ok(None) };
-        let planned = migration.plan.as_ref().and_then(|plan| plan.rules.as_deref());
-        let planned = planned.ok_or_else(|| Failure::permanent(defect("its round has no rules")))?;
-        Ok(removal.approval(round, limit, planned))
+        let Some(balance) = outcome.balance(plan, &policy) else { return Ok(None) };
+        outcome.removal = (balance.removal.rows > 0).then_some(balance.removal);
+        outcome.index.unapproved_loss = match balance.judge(policy.spec.approval.removal_limit()) {
+            RemovalVerdict::Passes { unapproved_loss } => unapproved_loss,
+            RemovalVerdict::Asks(question) => {
+                let approval = outcome.removal_approval(plan, question);
+                if migration.approved_rules.as_deref() != Some(&approval.key) {
+                    return Ok(Some(Entry::ApprovalAsked(self.context.fence, Box::new(approval))));
+                }
+                0
+            }
+        };
+        Ok(None)
     }
 
     /// Stops the round of an upsert that would delete keys of the table, or adds a question if that cannot be ruled out.

@@ -104,9 +104,10 @@ impl Worker {
             Ok(outcome) => outcome,
             Err(entry) => return Ok(entry),
         };
-        if let Some(entry) = self.ask_about_removal(&plan, &outcome).await? {
+        if let Some(entry) = self.ask_about_removal(&plan, &mut outcome)? {
             return Ok(entry);
         }
+        let removed_rows = outcome.removal.map_or(0, |removal| removal.rows);
 
         // Stage both outputs. A table without rows has had no batch that could have reserved it.
         self.reserve_tables(&plan).await?;
@@ -187,7 +188,7 @@ impl Worker {
         }
 
         if !is_round {
-            return self.intend_first(&plan, target, evidence).await;
+            return self.intend_first(&plan, target, evidence, removed_rows).await;
         }
         self.intend_round(&plan, outcome, target, rejects.snapshot, evidence).await
     }

@@ -22,7 +22,7 @@ pub struct CutoverRequest {
     pub migrations: Vec<MigrationId>,
     /// Only tell what it would do, and what is in its way.
     pub dry_run: bool,
-    /// Go on although scans found writers that have not moved. The history names them.
+    /// Go on although scans found writers that have not moved, or although the writers were not scanned. The history names them.
     pub ignore_writers: bool,
     /// Go on although the new tables have only the partitions in this window, which must be the `window` of a dry run.
     #[serde(skip_serializing_if = "Option::is_none")]

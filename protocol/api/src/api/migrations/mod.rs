@@ -90,6 +90,9 @@ pub struct MigrationRow {
     /// How its published table stands to the source, if it is followed or was synced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<super::FollowStatus>,
+    /// The change that waits for an approval whatever the policy requires, such as a removal of rows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub question: Option<String>,
     /// In a few words, that its published table lacks the policy's present rules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_rules: Option<String>,

@@ -87,7 +87,6 @@ impl FollowStatus {
         let none = Default::default();
         let following = migration.following.as_deref().unwrap_or(&none);
         let first = migration.first_intent();
-        let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
         let status = Self {
             summary: String::new(),
             is_followed,
@@ -100,7 +99,7 @@ impl FollowStatus {
                 .outage_of(migration)
                 .map(Outage::problem)
                 .or_else(|| following.lag.problem.as_deref().cloned()),
-            question: rules.filter(|_| migration.phase == Phase::Approval).and_then(|rules| rules.question.clone()),
+            question: migration.question().cloned(),
             rounds: following.rounds,
             step: migration
                 .round()
@@ -255,9 +254,9 @@ pub struct RoundRow {
     pub rows_added: u64,
     /// Rows that it removed.
     pub rows_removed: u64,
-    /// Present if it removed more than a tenth of the table's rows without replacing them.
+    /// Present if it removed rows without replacing them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub removal: Option<LargeRemoval>,
+    pub removal: Option<RoundRemoval>,
     /// Rows of the table afterwards.
     pub rows: u64,
     /// Id of its snapshot. Absent if no row changed.
@@ -272,11 +271,11 @@ pub struct RoundRow {
     pub record: Hash256,
 }
 
-/// A round's removal of more than a tenth of a table's rows.
+/// The rows that a round removed without replacing them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct LargeRemoval {
-    /// The rows by which the table's partitions shrank.
+pub struct RoundRemoval {
+    /// Their number.
     pub rows: u64,
     /// The table's rows before the round.
     pub rows_before: u64,
@@ -286,9 +285,9 @@ pub struct LargeRemoval {
     pub undo: Option<String>,
 }
 
-impl LargeRemoval {
+impl RoundRemoval {
     fn of(migration: MigrationId, record: &RoundRecord) -> Option<Self> {
-        let removal = record.removal.filter(|removal| removal.is_large())?;
+        let removal = record.removal?;
         let mut summary = format!("removed {}", removal.share());
         if !removal.is_reversible {
             summary += ", which no rollback can undo: restore the source or the earlier policy, and sync again";
@@ -308,7 +307,7 @@ impl RoundRow {
     /// The row of the record in this blob.
     #[must_use]
     pub fn of(migration: MigrationId, blob: Hash256, record: RoundRecord) -> Self {
-        let removal = LargeRemoval::of(migration, &record);
+        let removal = RoundRemoval::of(migration, &record);
         let mut named = record.partitions;
         let [changed, dropped] = if record.is_rollback { ["rolled back", "took out"] } else { ["changed", "dropped"] };
         let kinds = [("added", &mut named.added), (changed, &mut named.changed), (dropped, &mut named.dropped)];

@@ -70,6 +70,9 @@ pub struct TableIndex {
     /// The modification time of the newest source file that was ever copied. Absent if a release up to 0.5 stored the index.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_modified_nanos: Option<u64>,
+    /// The rows by which rounds have shrunk the table since a person last approved one. Rows that they add reduce it.
+    #[serde(default)]
+    pub unapproved_loss: u64,
 }
 
 /// What the index knows of a source partition.
@@ -103,6 +106,7 @@ impl TableIndex {
             last_changed: BTreeSet::new(),
             had_labels: false,
             last_modified_nanos: last_modified_nanos(plan),
+            unapproved_loss: 0,
         }
     }
 

@@ -1,18 +1,15 @@
+use skein_ledger::entry::RulesApproval;
+use skein_model::data_plane::FileDelta;
+use skein_model::hash::Hash256;
 use skein_model::ids::Run;
-use skein_model::lifecycle::GroupId;
-use skein_model::plan::change::ChangeMode;
+use skein_model::lifecycle::{FileGroup, FileId, GroupId, GroupKind, GroupSource, PlannedRound, TargetFile};
+use skein_model::source::{SourceFile, SourceFiles};
 use skein_model::sums::RowCounts;
 
+use super::count::{dropped_rows, lost_in_partitions, vanished_rows};
 use super::*;
 use crate::lifecycle::fixture::{files, head, index, plan};
 use crate::lifecycle::rules;
-
-/// The removal by a round on a table of 100 rows. A file has ten rows, and the first letter of its name is its partition.
-fn removal(removed: &str, added: &str) -> Option<RowRemoval> {
-    let delta = FileDelta { removed: files(removed), added: files(added).iter().map(TargetFile::to_staged).collect() };
-    let rows_after = 100 + 10 * delta.added.len() - 10 * delta.removed.len();
-    RowRemoval::of(&delta, 0, rows_after as u64, true)
-}
 
 fn unasked() -> RulesApproval {
     RulesApproval { key: Hash256::default(), are_new: false, question: None }
@@ -22,57 +19,126 @@ fn percent(value: f64) -> Percent {
     Percent::try_from(value).unwrap()
 }
 
+/// A round that drops partitions with `dropped` rows, and adds others.
+fn round(rows_before: u64, dropped: u64, added: u64) -> RowBalance {
+    RowBalance {
+        removal: RowRemoval { rows: dropped, rows_before, ..RowRemoval::default() },
+        net_loss: dropped.saturating_sub(added),
+        net_gain: added.saturating_sub(dropped),
+        ..RowBalance::default()
+    }
+}
+
+fn asks(balance: RowBalance, limit: f64) -> bool {
+    matches!(balance.judge(percent(limit)), RemovalVerdict::Asks(_))
+}
+
+/// The positions of the rounds that ask, on a table of 100 rows. Each drops and adds so many rows, and is approved if it asks.
+fn asking(rounds: &[(u64, u64)]) -> Vec<usize> {
+    let mut rows = 100;
+    let mut earlier_loss = 0;
+    let mut asking = Vec::new();
+    for (position, (dropped, added)) in rounds.iter().copied().enumerate() {
+        let balance = RowBalance { earlier_loss, ..round(rows, dropped, added) };
+        earlier_loss = match balance.judge(percent(10.0)) {
+            RemovalVerdict::Passes { unapproved_loss } => unapproved_loss,
+            RemovalVerdict::Asks(_) => {
+                asking.push(position);
+                0
+            }
+        };
+        rows = rows + added - dropped;
+    }
+    asking
+}
+
+#[test]
+fn small_losses_add_up_until_they_are_approved() {
+    assert_eq!(asking(&[(10, 0)]), [0; 0]);
+    assert_eq!(asking(&[(11, 0)]), [0]);
+    assert_eq!(asking(&[(4, 0); 6]), [2, 5]);
+}
+
+#[test]
+fn a_rolling_retention_passes_in_one_round_or_in_two() {
+    assert_eq!(asking(&[(30, 30); 20]), [0; 0]);
+    assert_eq!(asking(&[(8, 0), (0, 8)].repeat(20)), [0; 0]);
+}
+
+#[test]
+fn growth_does_not_pay_for_a_later_loss() {
+    assert_eq!(asking(&[(0, 900), (800, 0)]), [1]);
+}
+
+#[test]
+fn the_question_names_the_loss_since_the_last_approval() {
+    let verdict = RowBalance { earlier_loss: 6, ..round(94, 6, 0) }.judge(percent(10.0));
+    let question = "it would remove 6 of 94 rows (6 %), which makes 12 of 100 rows (12 %) since the last approval, and \
+                    approval.maxRemovedPercent is 10";
+    assert_eq!(verdict, RemovalVerdict::Asks(question.to_owned()));
+}
+
+#[test]
+fn an_append_and_a_displacement_ask_about_one_row_unless_everything_is_allowed() {
+    let append = RowBalance { mode: Some(ChangeMode::Append), ..round(1000, 1, 5) };
+    let displacement = RowBalance { displaced: 1, ..round(1000, 1, 5) };
+    for balance in [append, displacement] {
+        assert!(asks(balance, 50.0));
+        assert!(!asks(balance, 100.0));
+    }
+}
+
+#[test]
+fn an_approved_drop_needs_a_second_approval_only_if_other_partitions_shrink() {
+    for mode in [None, Some(ChangeMode::Append)] {
+        assert!(!asks(RowBalance { approved: 50, mode, ..round(100, 50, 0) }, 0.0));
+        assert!(asks(RowBalance { approved: 50, mode, ..round(100, 56, 0) }, 10.0));
+    }
+}
+
 #[test]
 fn rewritten_rows_are_not_removed_and_new_partitions_hide_no_loss() {
-    assert_eq!(removal("a1 a2", "a3 a4 a5"), None);
-    assert_eq!(removal("a1 a2 b1", "a3 c1 c2 c3").unwrap().share(), "20 of 100 rows (20 %)");
+    // A file has ten rows, and the first letter of its name is its partition.
+    let lost = |removed: &str, added: &str| {
+        let added = files(added).iter().map(TargetFile::to_staged).collect();
+        lost_in_partitions(&FileDelta { removed: files(removed), added })
+    };
+    assert_eq!(lost("a1 a2", "a3 a4 a5"), 0);
+    assert_eq!(lost("a1 a2 b1", "a3 c1 c2 c3"), 20);
 }
 
-#[test]
-fn a_dropped_source_partition_counts_although_new_rows_fill_its_iceberg_partition() {
+fn source(day: &str, files: Vec<FileId>) -> GroupSource {
     let counts = Some(RowCounts { read: 7, filtered: 2, ..RowCounts::default() });
-    let source = |day: &str| GroupSource {
-        partition: vec![Some(day.to_owned())],
-        files: Vec::new(),
-        context: 0,
-        counts: counts.clone(),
-    };
+    GroupSource { partition: vec![Some(day.to_owned())], files, context: 0, counts }
+}
+
+#[test]
+fn a_dropped_source_partition_counts_although_it_shares_a_data_file() {
     let mut group = FileGroup::new(GroupId(Run(1), 0), GroupKind::Copied, files("a1"));
-    group.sources = vec![source("1"), source("2")];
+    group.sources = vec![source("1", Vec::new()), source("2", Vec::new())];
     assert_eq!(dropped_rows(&group, |_| true), 10);
-    assert_eq!(dropped_rows(&group, |partition| *partition == source("1").partition), 5);
-    let delta = FileDelta { removed: files("a1"), added: vec![files("a2")[0].to_staged()] };
-    assert_eq!(RowRemoval::of(&delta, 5, 10, true).unwrap().rows, 5);
+    assert_eq!(dropped_rows(&group, |partition| *partition == group.sources[0].partition), 5);
 }
 
 #[test]
-fn exactly_a_tenth_is_not_large() {
-    assert!(!removal("a1", "").unwrap().is_large());
-    assert!(removal("a1 a2", "").unwrap().is_large());
-}
-
-#[test]
-fn an_approval_covers_neither_a_larger_removal_nor_a_later_round() {
-    let key = |removed: &str, round: u64| {
-        Some(removal(removed, "")?.approval(&PlannedRound::empty(round, head()), percent(10.0), &unasked())?.key)
+fn the_rows_of_a_vanished_file_count_although_a_new_file_has_as_many() {
+    let sample = plan(None).source.files.at(0);
+    let vanished = |before: &str, after: &str, rows: Option<u64>| {
+        let read = |names: &str| -> SourceFiles {
+            names.split(' ').map(|name| SourceFile { path: name.into(), rows, ..sample.clone() }).collect()
+        };
+        let group = |names: &str| FileGroup {
+            sources: vec![source("1", read(names).iter().map(|file| file.id()).collect())],
+            ..FileGroup::new(GroupId(Run(1), 0), GroupKind::Copied, files(names))
+        };
+        let vanished = vanished_rows(&[group(before)], &[group(after)], &read(after));
+        (vanished.rows, vanished.is_upper_bound)
     };
-    assert_eq!(key("a1", 1), None);
-    let approved = key("a1 a2", 1).unwrap();
-    assert_eq!(key("a1 a2", 1).unwrap(), approved);
-    assert_ne!(key("a1 a2 a3", 1).unwrap(), approved);
-    assert_ne!(key("a1 a2", 2).unwrap(), approved);
-}
-
-#[test]
-fn an_approved_drop_needs_a_second_approval_only_if_other_partitions_change() {
-    let planned = RulesApproval { question: Some("partitions are gone".to_owned()), ..unasked() };
-    let removal = removal("a1 b1", "").unwrap();
-    let mut round = PlannedRound::empty(1, head());
-    round.partitions.dropped.push("a".to_owned());
-    assert!(removal.approval(&round, percent(0.0), &unasked()).is_some());
-    assert_eq!(removal.approval(&round, percent(0.0), &planned), None);
-    round.partitions.changed.push("b".to_owned());
-    assert!(removal.approval(&round, percent(0.0), &planned).is_some());
+    assert_eq!(vanished("mon", "mon tue", None), (0, false));
+    assert_eq!(vanished("mon", "tue", None), (10, false));
+    assert_eq!(vanished("mon tue", "tue", None), (10, false));
+    assert_eq!(vanished("mon tue", "tue wed", Some(10)), (10, false));
+    assert_eq!(vanished("mon tue", "tue wed", None), (20, true));
 }
 
 /// The question of an upsert's round, or why it is refused. `rest` is the kind of the file that it carried rows into.

@@ -215,7 +215,7 @@ impl RoundPlanner {
         if may_mix || (is_rewritten || change.outdates_rejects) && choice.blocks_rewrite {
             return self.postponed_rewrite(&choice, &known);
         }
-        if self.window_waits(&listing, &choice, &known) {
+        if self.window_waits(&listing, &choice, &known, &partitions) {
             return self.postponed_rewrite(&choice, &known);
         }
         if let Some(tied) = choice.tied_to_held.as_ref().filter(|_| choice.ready.is_empty())
@@ -283,7 +283,8 @@ impl RoundPlanner {
         let is_gone = |(partition, fingerprint): &(&Partition, &Fingerprint)| {
             **fingerprint == 0 && !listing.is_outside_window(partition)
         };
-        let of_source = self.question(&change, choice.ready.iter().filter(is_gone).count(), copied);
+        let of_source =
+            self.question(&change, choice.ready.iter().filter(is_gone).count(), round.partitions.added.len(), copied);
         let of_window = self.window_question(&listing, &choice, &partitions);
         let question = of_source.into_iter().chain(of_window).reduce(|one, other| format!("{one}; {other}"));
         plan.notes.extend(question.clone().map(|question| RoundNote::Question { question }));
@@ -470,12 +471,13 @@ impl RoundPlanner {
     }
 
     /// The change that a person must approve.
-    fn question(&self, change: &RulesChange, dropped: usize, known: usize) -> Option<String> {
+    fn question(&self, change: &RulesChange, dropped: usize, added: usize, known: usize) -> Option<String> {
         let follow = self.policy.spec.follow.unwrap_or_default();
         let is_allowed = matches!(change.outdated, Outdated::FilesWith(_)) && follow.new_columns == NewColumns::Add
             || change.is_rebuilt && follow.recreated == Some(Recreated::Accept);
-        let is_large =
-            (dropped > 1 || dropped == known) && !follow.max_drop_percent.allows(dropped as u64, known as u64);
+        // Under a rolling retention, new partitions take the place of the oldest ones, but never of all.
+        let lost = if dropped == known { dropped } else { dropped.saturating_sub(added) };
+        let is_large = (lost > 1 || lost == known) && !follow.max_drop_percent.allows(lost as u64, known as u64);
         let drop = is_large.then(|| format!("{dropped} of {known} partitions are gone from the source"));
         let all: Vec<String> = change.of_source.clone().filter(|_| !is_allowed).into_iter().chain(drop).collect();
         (!all.is_empty()).then(|| all.join("; "))

@@ -22,6 +22,19 @@ impl RoundPlanner {
         self.index.rules.source.reading.window.as_deref() != self.policy.spec.source.window()
     }
 
+    /// Whether a published partition may be outside the window. The listing judges the partitions that the source has now, and
+    /// those may spell a value otherwise, as `month=01` does `month=1`. So under a new window, every published partition that the
+    /// listing lacks counts as outside.
+    fn may_be_outside(
+        &self,
+        partition: &Partition,
+        listing: &SourceListing,
+        listed: &BTreeMap<Partition, PartitionFiles>,
+    ) -> bool {
+        listing.is_outside_window(partition)
+            || !listing.outside_window.is_empty() && !listed.contains_key(partition) && self.has_other_window()
+    }
+
     /// Whether a new window must wait, because a partition that it leaves out is being written or is held. Once the window is in
     /// force, a later round could no longer tell the loss of such files from an overwrite.
     pub(super) fn window_waits(
@@ -29,9 +42,10 @@ impl RoundPlanner {
         listing: &SourceListing,
         choice: &Choice,
         known: &BTreeMap<Partition, Known>,
+        listed: &BTreeMap<Partition, PartitionFiles>,
     ) -> bool {
         self.has_other_window()
-            && choice.blocked.iter().any(|one| known.contains_key(one) && listing.is_outside_window(one))
+            && choice.blocked.iter().any(|one| known.contains_key(one) && self.may_be_outside(one, listing, listed))
     }
 
     /// Lists the partitions outside the window as omitted. The round's inspection has seen only the partitions that changed.
@@ -62,7 +76,7 @@ impl RoundPlanner {
             };
             if loses_files
                 && choice.ready.contains_key(&source.partition)
-                && listing.is_outside_window(&source.partition)
+                && self.may_be_outside(&source.partition, listing, listed)
             {
                 leaving.push(&source.partition);
             }
@@ -73,9 +87,11 @@ impl RoundPlanner {
         if leaving.len() > NAMED {
             names.push(format!("and {} more", leaving.len() - NAMED));
         }
+        let is_certain = leaving.iter().all(|partition| listing.is_outside_window(partition));
+        let or_gone = if is_certain { "" } else { " or gone from the source" };
         (!leaving.is_empty()).then(|| {
             format!(
-                "it would remove the rows of {} outside the window ({}): {}",
+                "it would remove the rows of {} outside the window ({}){or_gone}: {}",
                 shown::partitions(leaving.len() as u64),
                 self.policy.spec.source.window().unwrap_or_default(),
                 names.join(", ")

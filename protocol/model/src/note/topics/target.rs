@@ -41,7 +41,7 @@ sentences! {
         ChangesExistingTable { most_rows: Option<u64>, mode: String, is_append: bool } => (
             "the table exists, and gets {} new rows by {mode} in one commit; {}",
             most_rows.map_or("the".to_owned(), |rows| format!("at most {}", shown::number(rows))),
-            if *is_append { "no existing row or file is touched" } else { "other rows stay" },
+            if *is_append { "that commit removes no row" } else { "the rows that they replace are removed" },
         ),
         RoundsChangeExistingTable { may_displace: bool } => (
             "later rounds keep these rows in step: a row that leaves the source leaves the table{}",

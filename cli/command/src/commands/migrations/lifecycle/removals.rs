@@ -1,18 +1,18 @@
-//! Tells of rounds that have removed many rows, and how to undo them.
+//! Tells of rounds that have removed rows, and how to undo them.
 
 use serde::Serialize;
 use skein_model::ids::TableName;
-use skein_protocol::api::{LargeRemoval, RoundRow};
+use skein_protocol::api::{RoundRemoval, RoundRow};
 
 use crate::output;
 
-/// A large removal by one round of one table.
+/// A removal by one round of one table.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct TableRemoval {
     table: TableName,
     round: u64,
     #[serde(flatten)]
-    removal: LargeRemoval,
+    removal: RoundRemoval,
 }
 
 impl TableRemoval {
@@ -33,7 +33,10 @@ pub(crate) fn verdict(removals: &[TableRemoval]) -> Option<String> {
     match removals {
         [] => None,
         [only] => Some(only.sentence()),
-        several => Some(format!("{} rounds each removed over a tenth of a table's rows.", several.len())),
+        several => {
+            let rows = output::counted(several.iter().map(|one| one.removal.rows).sum(), "row");
+            Some(format!("{} rounds removed {rows}.", several.len()))
+        }
     }
 }
 
