@@ -146,6 +146,7 @@ fn continuing(copied: &Policy, first: &str) -> Result<String> {
     policy.spec.approval.max_removed_percent =
         copied.spec.approval.max_removed_percent.filter(|limit| *limit < default_limit);
     policy.spec.validate.tolerances.changed_keys = false;
+    policy.spec.accept.clear();
     Ok(format!(
         "# What moves where. `skein docs policy` has every key, and `skein lint` checks this file.
 # Keep the name `{POLICY}`: the tables that `skein copy` has published belong to it.
@@ -306,5 +307,20 @@ spec:
             let error = errors.into_iter().next().context("the policy is not valid")?;
             bail!("{}: {}\nnext: correct the team or the patterns", error.path, error.message)
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_consent_of_a_copy_does_not_pass_to_the_policy_of_a_node() {
+        let (_, first) = first_policy("team", "*.*", None, false).unwrap();
+        let consent = "  accept: [nulledValues]\n  approval: { maxRemovedPercent: 100 }\n";
+        let copied = skein_policy::parse(&format!("{first}{consent}")).unwrap();
+        let continued = skein_policy::parse(&continuing(&copied, &first).unwrap()).unwrap();
+        assert!(continued.spec.accept.is_empty());
+        assert_eq!(continued.spec.approval.max_removed_percent, None);
     }
 }
