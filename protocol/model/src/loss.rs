@@ -7,7 +7,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::problem::{Problem, ProblemKind};
 use crate::shown;
@@ -121,7 +121,8 @@ impl fmt::Display for LossKind {
 }
 
 /// A person's consent to a kind of loss, written as `nulledValues` or `nulledValues=5%`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, JsonSchema)]
+#[schemars(with = "String")]
 pub struct LossAnswer {
     /// The kind.
     pub kind: LossKind,
@@ -171,12 +172,26 @@ impl fmt::Display for LossAnswer {
     }
 }
 
-crate::as_text!(LossAnswer, {
-    "type": "string",
-    "pattern": format!("^({})(=[0-9]+%)?$", LossKind::ALL.map(|kind| kind.to_string()).join("|")),
-    "description": "A kind of loss, optionally with the greatest share of a column's values.",
-    "examples": ["shortenedValues", "nulledValues=5%"]
-});
+/// Documents have the written form. A frame has the two fields, so that its layout names the kinds.
+impl Serialize for LossAnswer {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if serializer.is_human_readable() {
+            serializer.collect_str(self)
+        } else {
+            (self.kind, self.percent).serialize(serializer)
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for LossAnswer {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        if deserializer.is_human_readable() {
+            return String::deserialize(deserializer)?.parse().map_err(serde::de::Error::custom);
+        }
+        let (kind, percent) = Deserialize::deserialize(deserializer)?;
+        Ok(Self { kind, percent })
+    }
+}
 
 /// A loss that nobody has accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

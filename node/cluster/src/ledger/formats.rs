@@ -56,7 +56,16 @@ fn traced() -> String {
         .default_borrowed_bytes_value(&[0; 16]);
     let (mut tracer, samples) = (Tracer::new(config), Samples::new());
     enums!(tracer, samples, Code, Class, Phase, Standing, Action, Role, Permission, LogLevel);
-    enums!(tracer, samples, Tolerance, ProblemKind, ApprovalNeed, RequestOutcome, TaskName);
+    enums!(
+        tracer,
+        samples,
+        skein_model::loss::LossKind,
+        Tolerance,
+        ProblemKind,
+        ApprovalNeed,
+        RequestOutcome,
+        TaskName
+    );
     enums!(tracer, samples, skein_ledger::members::HostFault);
     enums!(tracer, samples, skein_ledger::definitions::Identification, skein_ledger::definitions::Shared);
     enums!(tracer, samples, Resource, Work, BlockedJob, OutageChange, skein_protocol::api::BottleneckCause);
