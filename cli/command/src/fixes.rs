@@ -77,8 +77,7 @@ fn of_subject(client: &Client, word: &str) -> Result<ProposalRow> {
 }
 
 /// Writes a change into a file, and returns the diff.
-pub(crate) fn patch(client: &Client, detail: &ProposalDetail, file: &Path) -> Result<String> {
-    client.require_known_values("the proposal")?;
+pub(crate) fn patch(detail: &ProposalDetail, file: &Path) -> Result<String> {
     let (ProposalRow { number, policy, .. }, name) = (&detail.row, file.display());
     let change = detail.body.change.as_ref().with_context(|| format!("proposal {number} has no change"))?;
     let bytes = std::fs::read(file).with_context(|| format!("{name} cannot be read"))?;
@@ -171,9 +170,9 @@ impl LackingFix {
     }
 
     /// Asks a person whether to write the fix into `file`, and does so.
-    pub(crate) fn offer(&self, client: &Client, file: &Path) -> Result<()> {
+    pub(crate) fn offer(&self, file: &Path) -> Result<()> {
         if confirm(&format!("write proposal {} into {}?", self.0.row.number, file.display()), false)? {
-            output::patch(&patch(client, &self.0, file)?)?;
+            output::patch(&patch(&self.0, file)?)?;
         }
         Ok(())
     }

@@ -40,6 +40,11 @@ pub(crate) struct Visitor {
 }
 
 impl Visitor {
+    /// The hidden field that every form must send back.
+    fn csrf_input(&self) -> Markup {
+        maud::html! { input type="hidden" name="csrf" value=(self.csrf); }
+    }
+
     /// Whether the visitor has a permission in some team. The fleet and its tokens belong to no team, so they need it for all.
     fn may(&self, permission: Permission) -> bool {
         let has = |rights: &Rights| match permission {

@@ -211,11 +211,8 @@ fn plans(Server { client, .. }: &Server, given: &ToolArguments) -> Result<Value>
     if !wanted.is_empty() && plans.is_empty() && refusals.is_empty() {
         bail!("the policy has no plan for {wanted}\nnext: leave `dataset` out to list them");
     }
-    // A model does not see standard error.
-    let mut warnings = remarks.warnings;
-    warnings.extend(client.unknown_values().iter().map(ToString::to_string));
     let answer = json!({
-        "warnings": warnings, "published": remarks.published, "totals": totals, "refusals": refusals, "plans": plans,
+        "warnings": remarks.warnings, "published": remarks.published, "totals": totals, "refusals": refusals, "plans": plans,
     });
     Ok(["published", "plans", "refusals"].into_iter().fold(answer, cut))
 }

@@ -54,7 +54,7 @@ pub(crate) fn ask(client: &Client, arguments: &AgentArgs, format: Format) -> Res
     }
     match (&detail.body.change, write) {
         (None, _) => return Ok(Exit::Failure),
-        (Some(_), true) => drop(patch(client, &detail, policy)?),
+        (Some(_), true) => drop(patch(&detail, policy)?),
         (Some(_), false) => suggest_next(&detail, &name),
     }
     Ok(Exit::Success)
@@ -99,7 +99,6 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
             let mut decision = ProposalDecision { reason: reason.clone(), generation: None };
             if !yes {
                 let detail = get(client, number)?;
-                client.require_known_values("the proposal")?;
                 output::tell(&render(&detail));
                 if !confirm(
                     &format!("Accept proposal {number} ({})?", ProposalEffect::label(detail.row.effect)),
@@ -132,7 +131,7 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
         }
         Some(ProposalsCommand::Patch { number, file }) => {
             let detail = get(client, fixes::number_of(client, number)?)?;
-            output::patch(&patch(client, &detail, file)?)?;
+            output::patch(&patch(&detail, file)?)?;
             output::next("see what the file would do", &["plan", &file.to_string_lossy()]);
         }
     }

@@ -1,6 +1,5 @@
 //! The HTTP client: one request, one answer; problem documents become errors.
 
-mod answers;
 pub(crate) mod names;
 mod pages;
 pub(crate) mod sessions;
@@ -10,23 +9,22 @@ pub(crate) mod subjects;
 pub(crate) mod tests;
 pub(crate) mod trust;
 
-use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use skein_model::problem::Code;
-use skein_protocol::api::compatibility::{API_VERSION_HEADER, Answer, ApiVersion, UnknownValue};
+use skein_protocol::api::compatibility::{API_VERSION_HEADER, ApiVersion};
 use skein_protocol::api::{AGE_HEADER, CURRENT_PARAMETER, ProblemDocument};
 use ureq::http::{Response, StatusCode};
 use ureq::{Agent, Body, RequestBuilder};
 
 use crate::args::Connection;
 use crate::output::{one_line, shortened};
-pub(crate) use answers::UPGRADE;
 pub(crate) use stream::Message;
 pub(crate) use trust::ca_file;
 
@@ -37,6 +35,9 @@ const MAX_ANSWER_BYTES: u64 = 256 << 20;
 /// A read that must be current is repeated for this long while the fleet has no leader.
 const ELECTION_PATIENCE: Duration = Duration::from_secs(60);
 const ELECTION_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The cure for an answer of another release.
+pub(crate) const UPGRADE: &str = "next: install the `skein` of the node's release";
 
 /// A problem that the node reported.
 #[derive(Debug)]
@@ -84,8 +85,6 @@ pub(crate) struct Client {
     deadline: Option<Duration>,
     /// Whether a node must catch up with the leader before it answers a read.
     reads_current: bool,
-    /// Values of a later release that answers had.
-    unknown: Arc<Mutex<BTreeSet<UnknownValue>>>,
 }
 
 /// A document and how current it is.
@@ -159,7 +158,6 @@ impl Client {
             sign_in_advice: None,
             deadline: None,
             reads_current: false,
-            unknown: Arc::default(),
         })
     }
 
@@ -189,15 +187,15 @@ impl Client {
     }
 
     /// Gets a document.
-    pub(crate) fn get<T: Answer>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
+    pub(crate) fn get<T: DeserializeOwned>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
         Ok(self.get_dated(path, query)?.document)
     }
 
     /// Gets a document together with its age.
-    pub(crate) fn get_dated<T: Answer>(&self, path: &str, query: &[(&str, String)]) -> Result<Dated<T>> {
+    pub(crate) fn get_dated<T: DeserializeOwned>(&self, path: &str, query: &[(&str, String)]) -> Result<Dated<T>> {
         let answer = self.fetch(path, query)?;
         let age = answer.headers().get(AGE_HEADER).and_then(|age| age.to_str().ok()?.parse().ok());
-        Ok(Dated { document: self.understood(path, answer)?, age_millis: age })
+        Ok(Dated { document: understood(path, answer)?, age_millis: age })
     }
 
     /// Gets a text.
@@ -234,24 +232,24 @@ impl Client {
     }
 
     /// Posts a document and gets one.
-    pub(crate) fn post<T: Answer>(&self, path: &str, body: &impl Serialize) -> Result<T> {
+    pub(crate) fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T> {
         let body = serde_json::to_vec(body)?;
-        self.understood(path, self.send(path, &[], ("application/json", &body), None)?)
+        understood(path, self.send(path, &[], ("application/json", &body), None)?)
     }
 
     /// Posts a CSV file and gets a document.
-    pub(crate) fn post_csv<T: Answer>(&self, path: &str, query: &[(&str, &str)], file: &[u8]) -> Result<T> {
-        self.understood(path, self.send(path, query, ("text/csv", file), None)?)
+    pub(crate) fn post_csv<T: DeserializeOwned>(&self, path: &str, query: &[(&str, &str)], file: &[u8]) -> Result<T> {
+        understood(path, self.send(path, query, ("text/csv", file), None)?)
     }
 
     /// Posts no document and gets one.
-    pub(crate) fn post_nothing<T: Answer>(&self, path: &str) -> Result<T> {
+    pub(crate) fn post_nothing<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
         let call = |server: &str| self.authorized(self.agent.post(format!("{server}{path}"))).send_empty();
-        self.understood(path, self.with_another(false, call)?)
+        understood(path, self.with_another(false, call)?)
     }
 
     /// Deletes something and gets a document.
-    pub(crate) fn delete<T: Answer>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
+    pub(crate) fn delete<T: DeserializeOwned>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
         let answer = self.with_another(false, |server| {
             let mut request = self.agent.delete(format!("{server}{path}"));
             for (key, value) in query {
@@ -259,39 +257,39 @@ impl Client {
             }
             self.authorized(request).call()
         })?;
-        self.understood(path, answer)
+        understood(path, answer)
     }
 
     /// Posts a policy document and gets an answer. With a key the request may be sent again without being done twice.
-    pub(crate) fn post_policy<T: Answer>(
+    pub(crate) fn post_policy<T: DeserializeOwned>(
         &self,
         path: &str,
         query: &[(&str, &str)],
         document: &str,
         key: Option<&str>,
     ) -> Result<T> {
-        self.understood(path, self.send(path, query, ("application/yaml", document.as_bytes()), key)?)
+        understood(path, self.send(path, query, ("application/yaml", document.as_bytes()), key)?)
     }
 
     /// Posts a policy document and gets lines of JSON, one after the other as they come.
-    pub(crate) fn stream_policy<T: Answer>(
+    pub(crate) fn stream_policy<T: DeserializeOwned>(
         &self,
         path: &str,
         query: &[(&str, &str)],
         document: &str,
         mut each: impl FnMut(T) -> Result<()>,
     ) -> Result<()> {
-        self.each_line(self.send(path, query, ("application/yaml", document.as_bytes()), None)?, &mut each)
+        each_line(self.send(path, query, ("application/yaml", document.as_bytes()), None)?, &mut each)
     }
 
     /// Gets lines of JSON, one after the other as they come.
-    pub(crate) fn lines<T: Answer>(
+    pub(crate) fn lines<T: DeserializeOwned>(
         &self,
         path: &str,
         query: &[(&str, String)],
         mut each: impl FnMut(T) -> Result<()>,
     ) -> Result<()> {
-        self.each_line(self.fetch(path, query)?, &mut each)
+        each_line(self.fetch(path, query)?, &mut each)
     }
 
     fn send(
@@ -313,25 +311,7 @@ impl Client {
         })
     }
 
-    fn understood<T: Answer>(&self, path: &str, answer: Response<Body>) -> Result<T> {
-        let document = self.read(&text(answer)?).with_context(|| format!("the answer of {path} is not understood"))?;
-        document.with_context(|| format!("the answer of {path} is of a later release\n{UPGRADE}"))
-    }
-
-    fn each_line<T: Answer>(&self, answer: Response<Body>, each: &mut impl FnMut(T) -> Result<()>) -> Result<()> {
-        for line in BufReader::new(answer.into_body().into_reader()).lines() {
-            let line = line.context("the node's answer broke off")?;
-            if line.trim().is_empty() {
-                continue;
-            }
-            if let Some(document) = self.read(&line).context("a line of the node's answer is not understood")? {
-                each(document)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Says who calls, and which values the caller knows.
+    /// Says who calls, and with which release.
     fn authorized<B>(&self, request: RequestBuilder<B>) -> RequestBuilder<B> {
         let request = request.header(API_VERSION_HEADER, ApiVersion::NEWEST.to_string());
         match &self.token {
@@ -373,8 +353,8 @@ impl Client {
             return Ok(answer);
         }
         let body = text(answer)?;
-        match self.read::<ProblemDocument>(&body) {
-            Ok(Some(mut problem)) => {
+        match serde_json::from_slice::<ProblemDocument>(body.as_bytes()) {
+            Ok(mut problem) => {
                 if let Some(advice) = self.sign_in_advice.filter(|_| problem.code == Code::Unauthorized) {
                     advice.clone_into(&mut problem.next);
                 }
@@ -387,13 +367,33 @@ impl Client {
 
     fn unreachable(&self, error: &ureq::Error) -> anyhow::Error {
         if let Some(trouble) = trust::trouble(error) {
-            return anyhow::anyhow!("{}", trust::explained(self.server(), trouble));
+            return anyhow!("{}", trust::explained(self.server(), trouble));
         }
         let tried = self.servers.join(", ");
-        anyhow::anyhow!(
+        anyhow!(
             "no node answers at {tried}: {error}\nnext: start one (skein-node --config FILE), or name others with --server or SKEIN_SERVER. For the tables of `skein copy`, add --ledger TARGET"
         )
     }
+}
+
+/// Reads one document of an answer. A value that this release does not know is an error, so that it is never taken for a success.
+pub(crate) fn parse<T: DeserializeOwned>(what: &str, json: &str) -> Result<T> {
+    // `from_str` would compile each decoder again, beside those that `from_slice` shares with the crates below.
+    serde_json::from_slice(json.as_bytes()).map_err(|error| anyhow!("{what} is not understood: {error}\n{UPGRADE}"))
+}
+
+fn understood<T: DeserializeOwned>(path: &str, answer: Response<Body>) -> Result<T> {
+    parse(&format!("the answer of {path}"), &text(answer)?)
+}
+
+fn each_line<T: DeserializeOwned>(answer: Response<Body>, each: &mut impl FnMut(T) -> Result<()>) -> Result<()> {
+    for line in BufReader::new(answer.into_body().into_reader()).lines() {
+        let line = line.context("the node's answer broke off")?;
+        if !line.trim().is_empty() {
+            each(parse("a line of the node's answer", &line)?)?;
+        }
+    }
+    Ok(())
 }
 
 /// Addresses in the form in which they are called and compared.

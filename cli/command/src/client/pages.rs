@@ -1,7 +1,7 @@
 //! Lists that the node answers page by page.
 
 use anyhow::Result;
-use skein_protocol::api::compatibility::Answer;
+use serde::de::DeserializeOwned;
 use skein_protocol::api::{MAX_PAGE, MigrationRow, Page};
 
 use super::Client;
@@ -13,7 +13,12 @@ impl Client {
     }
 
     /// Up to `limit` items of a list, over as many pages as it takes.
-    pub(crate) fn pages<T: Answer>(&self, path: &str, query: &[(&'static str, String)], limit: u32) -> Result<Page<T>> {
+    pub(crate) fn pages<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        query: &[(&'static str, String)],
+        limit: u32,
+    ) -> Result<Page<T>> {
         let mut gathered: Option<Page<T>> = None;
         loop {
             let have = gathered.as_ref().map_or(0, |page| u32::try_from(page.items.len()).unwrap_or(u32::MAX));

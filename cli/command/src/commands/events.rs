@@ -42,10 +42,7 @@ pub(crate) fn run(client: &Client, events: &EventsArgs, format: Format) -> Resul
         }
     };
     client.follow(PATH, &filters, after, |message: Message| match message.name.as_str() {
-        "" => match client.read(&message.data).context("an event is not understood")? {
-            Some(event) => show(&event, format),
-            None => Ok(()),
-        },
+        "" => show(&crate::client::parse::<Event>("an event", &message.data)?, format),
         GAP_EVENT => show_gap(serde_json::from_str(&message.data).context("a gap is not understood")?, format),
         _ => Ok(()),
     })?;

@@ -57,7 +57,7 @@ pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format:
     let asks = !wait && !no_wait && key.is_none() && is_dialogue(format);
     let lacking = fixes::warn_of_lacking(client, &text, file);
     if asks && !lacking.is_empty() && file.is_file() {
-        lacking.iter().try_for_each(|fix| fix.offer(client, file))?;
+        lacking.iter().try_for_each(|fix| fix.offer(file))?;
         text = read_policy(file)?;
     } else {
         lacking.iter().for_each(|fix| fix.suggest(file));

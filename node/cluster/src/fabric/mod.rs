@@ -108,8 +108,6 @@ pub enum CallError {
     },
 }
 
-impl CallError {}
-
 /// What opens a fabric for one node.
 #[derive(Debug, Clone)]
 pub struct FabricSetup {

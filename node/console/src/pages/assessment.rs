@@ -37,7 +37,7 @@ pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extens
         p.about { "An assessment reads the metadata of every table and a few samples. It writes nothing to source or target." }
         form.filter method="post" action=(AT) {
             (return_key_sends_nothing())
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             div { label for="connection" { "Connection" } select #connection name="connection" { @for row in &sources { option { (row.name) } } } }
             div { label for="include" { "Only these tables" } input #include name="include" placeholder="sales.*, crm.*"; }
             button.primary type="submit" { "Assess" }

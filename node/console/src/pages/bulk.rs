@@ -140,7 +140,7 @@ pub(crate) async fn preview(
                 (versions::of_plans(&api, &visitor, action, preview.seen.iter().map(|seen| seen.migration)))
                 (return_key_sends_nothing())
                 (back::field(&back))
-                input type="hidden" name="csrf" value=(visitor.csrf);
+                (visitor.csrf_input())
                 input type="hidden" name="query" value=(query);
                 input type="hidden" name="action" value=(action.as_str());
                 input type="hidden" name="seen" value=(written(&preview.seen));

@@ -166,7 +166,7 @@ fn opened(
         p.hint { "Policies: " (policies.join(", ")) }
         form.ticks method="post" action=(AT) {
             (return_key_sends_nothing())
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             input type="hidden" name="cause" value=(cause.key);
             input type="hidden" name="count" value=(cause.count);
             (back::field(here))

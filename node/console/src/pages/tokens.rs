@@ -155,7 +155,7 @@ fn form(visitor: &Visitor, filled: &Fields) -> Markup {
     html! {
         form.token-form method="post" action=(AT) autocomplete="off" {
             (return_key_sends_nothing())
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             div.field {
                 label for="name" { "Name" }
                 input #name name="name" value=(filled.one("name")) required maxlength="64" spellcheck="false";
@@ -209,7 +209,7 @@ fn line(visitor: &Visitor, row: &AccessTokenRow) -> Markup {
         td.action {
             @if row.state == AccessTokenState::Valid {
                 form method="post" action={ (AT) "/" (row.sha256) "/revoke" } {
-                    input type="hidden" name="csrf" value=(visitor.csrf);
+                    (visitor.csrf_input())
                     button.danger type="submit" aria-label={ "Revoke " (row.name) } { "Revoke" }
                 }
             } @else if configured { small { "Remove it from the configuration." } }

@@ -56,7 +56,7 @@ fn card(visitor: &Visitor, row: &UsageImportRow, may_change: bool) -> Markup {
             @if row.unmatched.len() > UNMATCHED_SHOWN { p.hint { code { "skein usage list -o json" } " has the others." } }
         } }
         @if may_change { form.below method="post" action=(FORGET) {
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             input type="hidden" name="connection" value=(row.connection);
             input type="hidden" name="import" value=(row.name);
             button type="submit" { "Forget " (row.name) }
@@ -76,7 +76,7 @@ fn form(api: &Api, visitor: &Visitor) -> Markup {
         }
         form.filter method="post" action=(AT) enctype="multipart/form-data" {
             (return_key_sends_nothing())
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             div { label for="file" { "CSV file" } input #file type="file" name=(FILE) required; }
             div { label for="connection" { "Connection" } select #connection name="connection" { @for row in &sources { option { (row.name) } } } }
             div { label for="import" { "Name" } input #import name="import" placeholder="trino" required; }

@@ -84,7 +84,7 @@ pub(super) fn header(visitor: &Visitor, at: &str) -> Markup {
                     } }
                 } } }
                 form.who method="post" action="/console/sign-out" {
-                    input type="hidden" name="csrf" value=(visitor.csrf);
+                    (visitor.csrf_input())
                     p { strong { (visitor.caller.name) } (roles(visitor)) }
                     button type="submit" { "Sign out" }
                 }

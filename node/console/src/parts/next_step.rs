@@ -122,7 +122,7 @@ impl NextPanel<'_> {
 
     fn action(&self) -> Markup {
         html! { form method="post" action="/console/act" {
-            input type="hidden" name="csrf" value=(self.visitor.csrf);
+            (self.visitor.csrf_input())
             (back::field(self.here))
             (ask_for_comment())
             @for id in &self.step.migrations { input type="hidden" name="chosen" value=(id); }

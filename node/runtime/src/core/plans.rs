@@ -17,8 +17,7 @@ const PAGES_AT_ONCE: usize = 128;
 const PAGE: &str = "a page of the plan";
 
 impl Core {
-    /// Gives a plan its layout and its pages. It is refused if it is too large, or if the guard
-    /// would refuse its commit for its locations.
+    /// Gives a plan its layout and its pages. It is refused if it is too large, or if the guard would refuse its commit for its locations.
     pub(crate) async fn admit_plan(&self, mut planned: Planned) -> Result<Planned, DocumentError> {
         let surroundings = match &planned {
             Planned::Ready(plan) => Some(self.surroundings(plan)),

@@ -73,7 +73,7 @@ fn published_target(migration: &Migration) -> Option<OtherTarget> {
     if !migration.is_published() {
         return None;
     }
-    let intent = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref())?;
+    let intent = migration.first_intent()?;
     Some(OtherTarget {
         name: migration.target.clone(),
         uuid: intent.table.uuid,

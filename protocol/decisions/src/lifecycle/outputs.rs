@@ -36,7 +36,7 @@ impl PolicyOutputs {
             let is_planned = migration.claims_target() && migration.first_plan().is_some();
             if is_planned {
                 outputs.planned.extend(migration.datasets().cloned());
-                let intent = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
+                let intent = migration.first_intent();
                 outputs.uuids.extend(intent.map(|intent| intent.table.uuid));
             }
             if is_planned || migration.tombstone.is_some() {

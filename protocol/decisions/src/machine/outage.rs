@@ -23,7 +23,7 @@ const MOST_OTHER_TABLES: usize = 8;
 pub fn has_tables(state: &State, connection: &ConnectionName, warehouse: &str) -> bool {
     let folder = format!("{}/", warehouse.trim_start_matches("file://").trim_end_matches('/'));
     let is_there = |migration: &Migration| {
-        let first = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
+        let first = migration.first_intent();
         let location = first.map_or("", |intent| intent.table.metadata_location.trim_start_matches("file://"));
         is_object(warehouse) || location.starts_with(&folder)
     };

@@ -53,7 +53,7 @@ impl Milestone {
             return None;
         }
         let is_of_run = matches!(kind, MilestoneKind::Round | MilestoneKind::Stopped(_));
-        let first = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref());
+        let first = migration.first_intent();
         let (plan, run) = match (is_of_run, first) {
             (true, _) => (migration.table_plan()?.hash, migration.run),
             (false, first) => (first?.plan, first?.run),

@@ -1,7 +1,6 @@
 //! The state that the ledger folds into.
 
 mod approvals;
-mod capacity;
 mod consumers;
 mod cutovers;
 mod definitions;

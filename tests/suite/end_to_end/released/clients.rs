@@ -56,7 +56,7 @@ fn source_format(planned: &Value) -> &Value {
 }
 
 #[test]
-fn programs_may_announce_any_release_and_the_command_line_bears_later_values() {
+fn programs_may_announce_any_release_and_the_command_line_refuses_later_values() {
     let folders = Folders::unpacked(WITH_COMPARISONS, "one-node.tar.zst");
     let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
     let path = "/v1/migrations/others.delta/plan";
@@ -65,19 +65,9 @@ fn programs_may_announce_any_release_and_the_command_line_bears_later_values() {
     assert_eq!(source_format(&get(&node.cli, path, &[(API_VERSION_HEADER, "0.4")])), "delta");
     assert_eq!(source_format(&get(&node.cli, path, &[])), "delta");
     let later = with_later_node(&node.cli);
-    let list = later.run(&["list", "--policy", "committed"]).ended_with(0);
-    assert!(list.stdout.contains("committed.t2") && list.stderr.contains("\"archived\""), "{list:?}");
-    for command in ["status", "policies", "inbox", "events", "audit list", "show damaged.t0", "report committed.t0"] {
-        later.run(&command.split(' ').collect::<Vec<_>>()).ended_with(0);
-    }
-    node.cli.run(&["wait", "sorted"]).ended_with(0);
-    later.run(&["wait", "sorted"]).ended_with(3);
-
-    let hash = node.cli.document(&["show", "waits.t0", "--plan"])["hash"].clone();
-    let shown = later.run(&["show", "waits.t0", "--plan"]).ended_with(0);
-    assert!(shown.stdout.contains(hash.as_str().unwrap()), "{shown:?}");
-    let refused = later.run(&["approve", "waits.t0", "--yes"]).ended_with(1);
-    assert!(refused.stderr.contains("nothing was approved") && refused.stderr.contains("cluster"), "{refused:?}");
-    later.run(&["reject", "waits.t0", "--yes"]).ended_with(0);
+    let list = later.run(&["list", "--policy", "committed"]).ended_with(1);
+    assert!(list.stderr.contains("archived") && list.stderr.contains("release"), "{list:?}");
+    later.run(&["approve", "waits.t0", "--yes"]).ended_with(1);
+    node.cli.run(&["reject", "waits.t0", "--yes"]).ended_with(0);
     node.stop();
 }

@@ -328,8 +328,6 @@ fn programs_find_all_that_a_release_offered_them() {
     help.arg("--help");
     let node_options = offered(&skein_tests::run(help, "").ended_with(0).stdout);
 
-    let unhandled = schema::enums_without_a_rule_for_unknown_values(&today);
-    assert!(unhandled.is_empty(), "{}", unhandled.join("\n"));
     for (release, ..) in RELEASES {
         let lost = schema::lost_endpoints(&document(&file(release, "openapi.json")), &today);
         assert!(lost.is_empty(), "the API of {release}:\n{}", lost.join("\n"));

@@ -3,10 +3,9 @@
 //! In: JSON Schemas and OpenAPI documents, a release's and today's. Out: a sentence for each loss.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use serde_json::Value;
-use skein_protocol::api::compatibility::stand_in_for_unknown;
 
 /// Who writes the documents that a schema describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -263,93 +262,6 @@ fn endpoint(old: &Value, new: &Value, released: &Value, today: &Value, place: &s
     }
 }
 
-/// The enums of answers that have no stand-in for unknown values. Our clients leave out the part that has such a value,
-/// which must never turn a failure into a success.
-#[rustfmt::skip]
-const LEFT_OUT_IF_UNKNOWN: &[&str] = &[
-    // A permission, an offer or a detail is missing.
-    "Action", "Audience", "BulkAction", "CutoverDecision", "FacetName", "HistorySpan", "PlanLine", "ProofLevel", "Role", "Rows",
-    "DialFault", "SparkRole", "TransferCause",
-    // Parts of plans. `skein approve` refuses such a plan.
-    "ChangeMode", "Conversion", "DeletionVector", "GroupKind", "LineReader", "Origin", "PackMode", "Planned", "RecordFormat",
-    "Rule", "SparkReading", "TextEncoding",
-    // Parts of proposals, which are neither shown for acceptance nor written to files then.
-    "EditScope", "MaskWith", "PolicyEdit", "Tolerance",
-    // The kinds of problems and the events of a history. Their codes and sentences stay.
-    "ApprovalNeed", "HistoryEvent", "ProblemKind", "RequestOutcome", "TaskName",
-    // The actions of the audit log are read as strings.
-    "Action2",
-];
-
-/// The variants of an enum by their values or tags. Empty for other schemas.
-fn variants(schema: &Value) -> BTreeMap<&str, &Value> {
-    let mut all = BTreeMap::new();
-    for variant in alternatives(schema) {
-        let mut names: Vec<&str> = values(variant).into_iter().filter_map(Value::as_str).collect();
-        if schema.get("oneOf").is_some() && names.is_empty() {
-            let mut fields = variant["properties"].as_object().into_iter().flatten();
-            names.extend(fields.find_map(|(_, field)| field["const"].as_str()).or(variant["required"][0].as_str()));
-        }
-        all.extend(names.into_iter().map(|name| (name, variant)));
-    }
-    all
-}
-
-/// Whether `json` is a variant of the enum `schema`, with all the fields that the variant requires.
-fn is_variant(root: &Value, schema: &Value, json: &str) -> bool {
-    let given: Value = serde_json::from_str(json).expect("a stand-in is JSON");
-    let name = given.as_str().or(given["kind"].as_str()).unwrap_or_default();
-    let has_fields =
-        |variant: &&Value| required(&resolved(root, variant).1).iter().all(|field| given.get(field).is_some());
-    variants(schema).get(name).is_some_and(has_fields)
-}
-
-/// The schemas of all answers of an OpenAPI document, by route, status and media type.
-fn answers(api: &Value) -> BTreeMap<String, Value> {
-    let mut all = BTreeMap::new();
-    for (path, methods) in api["paths"].as_object().expect("it has paths") {
-        for (method, operation) in methods.as_object().expect("a path has methods") {
-            for (status, answer) in operation["responses"].as_object().into_iter().flatten() {
-                for (kind, body) in resolved(api, answer).1["content"].as_object().into_iter().flatten() {
-                    all.insert(format!("{method} {path} {status} {kind}"), body["schema"].clone());
-                }
-            }
-        }
-    }
-    all
-}
-
-/// The enums of answers for which nobody has decided what our clients do with the values of later releases.
-pub(super) fn enums_without_a_rule_for_unknown_values(api: &Value) -> Vec<String> {
-    let mut open: Vec<Value> = answers(api).into_values().collect();
-    let mut reached = BTreeSet::new();
-    while let Some(schema) = open.pop() {
-        if let Some(name) = schema["$ref"].as_str().and_then(|place| place.rsplit('/').next())
-            && reached.insert(name.to_owned())
-        {
-            open.push(api["components"]["schemas"][name].clone());
-        }
-        match schema {
-            Value::Object(fields) => open.extend(fields.into_values()),
-            Value::Array(items) => open.extend(items),
-            _ => {}
-        }
-    }
-    let fault = |name: &String| {
-        let schema = &api["components"]["schemas"][name];
-        match stand_in_for_unknown(name) {
-            _ if variants(schema).is_empty() => None,
-            Some(json) if is_variant(api, schema, json) => None,
-            Some(json) => Some(format!("the stand-in {json} is no {name}")),
-            None if LEFT_OUT_IF_UNKNOWN.contains(&name.as_str()) => None,
-            None => Some(format!(
-                "add {name} to protocol/api/src/api/compatibility/stand_ins.rs, or to LEFT_OUT_IF_UNKNOWN"
-            )),
-        }
-    };
-    reached.iter().filter_map(fault).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -376,27 +288,6 @@ mod tests {
         let demanding = json!({ "required": ["a", "b"], "type": "object", "properties": old["properties"] });
         assert_eq!(losses(old.clone(), demanding.clone(), Written::ByCallers), [".b must be given now"]);
         assert_eq!(losses(demanding, old, Written::ByNodes), [".b may be missing now"]);
-    }
-
-    /// An API whose only answer has a list of optional values of one enum.
-    fn api(name: &str, values: &[&str]) -> Value {
-        let optional = json!({ "anyOf": [{ "$ref": format!("#/components/schemas/{name}") }, { "type": "null" }] });
-        let schema = json!({ "properties": { "all": { "type": "array", "items": optional } } });
-        let answer = json!({ "content": { "application/json": { "schema": schema } } });
-        let variants: Vec<Value> = values.iter().map(|value| json!({ "const": value })).collect();
-        json!({
-            "paths": { "/v1/x": { "get": { "responses": { "200": answer } } } },
-            "components": { "schemas": { name: { "oneOf": variants } } },
-        })
-    }
-
-    #[test]
-    fn a_new_enum_needs_a_rule() {
-        let faults = |name, values: &[&str]| enums_without_a_rule_for_unknown_values(&api(name, values)).len();
-        assert_eq!(
-            [faults("Statistic", &["rows"]), faults("Statistic", &["mean"]), faults("Mood", &["glad"])],
-            [0, 1, 1]
-        );
     }
 
     #[test]

@@ -167,7 +167,6 @@ fn read_json<T: serde::de::DeserializeOwned>(file: &Path, command: &str) -> Resu
 fn planned(client: &Client, file: &Path) -> Result<Mapping> {
     let document = input::read_policy(file)?;
     let (planned, ..) = super::plan::planned(client, &document)?;
-    client.require_known_values("a plan of the policy")?;
     let policy =
         skein_policy::parse(&document).map_err(|_| anyhow!("{} has errors\nnext: run `skein lint`", file.display()))?;
     let tables = planned.into_iter().flat_map(|one| match one.planned {

@@ -260,7 +260,7 @@ fn version_card(visitor: &Visitor, version: &PendingVersion, back: &str) -> Mark
         (versions::describe(version))
         @if let Some(refused) = &version.refused { p.hint { "You cannot approve it: " (refused.why) "." } }
         @if version.may_reject { form method="post" action=(AT) {
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             input type="hidden" name="policy" value=(policy);
             (back::field(back))
             (ask_for_comment())
@@ -288,7 +288,7 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
             (layout.advice)
             form.ticks method="post" action=(AT) {
                 (return_key_sends_nothing())
-                input type="hidden" name="csrf" value=(visitor.csrf);
+                (visitor.csrf_input())
                 input type="hidden" name="policy" value=(policy);
                 input type="hidden" name="seen" value=(group.seen);
                 (back::field(&layout.back))
@@ -412,7 +412,7 @@ fn decision(visitor: &Visitor, waiting: &ApprovalRow) -> Markup {
         @if let Some(refused) = &waiting.refused { p.hint { "You cannot approve it: " (refused.why) ". " (refused.next) "." } }
         @if waiting.refused.is_none() || waiting.may_reject { form method="post" action=(AT) {
             (return_key_sends_nothing())
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             input type="hidden" name="policy" value=(row.policy);
             (back::field(&format!("{AT}/{}", row.id)))
             input type="hidden" name="chosen" value={ (row.id) ":" (row.plan.unwrap_or_default()) };

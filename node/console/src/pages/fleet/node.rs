@@ -44,7 +44,7 @@ pub(crate) fn button(visitor: &Visitor, row: &NodeRow, names: &NodeNames, here: 
     html! {
         @if !matches!(row.standing, Standing::Removed) {
             form method="post" action={ "/console/nodes/" (row.node) "/drain" } {
-                input type="hidden" name="csrf" value=(visitor.csrf);
+                (visitor.csrf_input())
                 input type="hidden" name="cancel" value=(cancel);
                 (back::field(here))
                 button type="submit" aria-label={ (name) ": node " (names.of(row.node)) } { (name) }
@@ -114,7 +114,7 @@ fn change(visitor: &Visitor, row: &NodeRow) -> Markup {
         @if row.standing != Standing::Removed {
             form method="post" action={ "/console/nodes/" (row.node) "/drain" } {
                 (return_key_sends_nothing())
-                input type="hidden" name="csrf" value=(visitor.csrf);
+                (visitor.csrf_input())
                 h2 { "Before a long shutdown" }
                 div.row {
                     div { label for="reason" { "Reason" } input #reason name="reason" maxlength="1000"; }

@@ -92,7 +92,7 @@ pub(crate) async fn show(
             @if !cutover.allowed.is_empty() {
                 form method="post" action={ (AT) "/" (cutover.number) } {
                     (ask_for_comment())
-                    input type="hidden" name="csrf" value=(visitor.csrf);
+                    (visitor.csrf_input())
                     div.row {
                         @for decision in &cutover.allowed {
                             @let (word, button, _) = words(&cutover, *decision);

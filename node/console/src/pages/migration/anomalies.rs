@@ -23,7 +23,7 @@ pub(super) fn section(visitor: &Visitor, row: &MigrationRow, found: &Anomalies) 
         @if found.causes.is_empty() || !visitor.may_in(&row.team, Permission::Operate) { (findings(found, false)) } @else {
             form method="post" action={ (AT) "/" (row.id) "/anomalies" } {
                 (return_key_sends_nothing())
-                input type="hidden" name="csrf" value=(visitor.csrf);
+                (visitor.csrf_input())
                 (findings(found, true))
                 label for="why" { "Why a finding is expected, for the audit log" }
                 input #why name="reason" maxlength="1000";

@@ -130,7 +130,7 @@ fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
         @if !verbs.is_empty() {
             form method="post" action="/console/act" {
                 (ask_for_comment())
-                input type="hidden" name="csrf" value=(visitor.csrf);
+                (visitor.csrf_input())
                 (back::field(&format!("{}/{}{tab}", super::AT, row.id)))
                 input type="hidden" name="chosen" value=(chosen);
                 div.row {

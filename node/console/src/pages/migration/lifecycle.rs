@@ -26,7 +26,7 @@ pub(super) fn verification(visitor: &Visitor, subject: &Subject, report: Option<
         h2 { "Verification" }
         @if is_free && visitor.may_in(&row.team, Permission::Operate) {
             form.row method="post" action="/console/act" {
-                input type="hidden" name="csrf" value=(visitor.csrf);
+                (visitor.csrf_input())
                 input type="hidden" name="chosen" value=(row.id);
                 (back::field(&format!("{}/{}/report", super::AT, row.id)))
                 button type="submit" name="verb" value="verify" { "Verify every row" }

@@ -25,7 +25,7 @@ pub(super) fn buttons(visitor: &Visitor, row: &MigrationRow, problem: &Problem) 
     html! { @if !questions.is_empty() && visitor.may_in(&row.team, Permission::Operate) {
         form method="post" action={ (AT) "/" (row.id) "/accept" } {
             (ask_for_comment())
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             div.row { @for question in questions {
                 button.danger type="submit" name="answer" value=(question.answer) { "Accept " (question.answer) }
             } }

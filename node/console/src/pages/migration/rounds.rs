@@ -74,7 +74,7 @@ fn rollback_form(visitor: &Visitor, migration: MigrationId) -> Markup {
     html! { details #partial {
         summary { "Roll back partitions or a round" }
         form.card method="post" action={ (super::AT) "/" (migration) "/rollback" } {
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             label for="partitions" { "Partitions, one a line" }
             textarea #partitions name="partitions" rows="3" placeholder="dt=2026-01-02" {}
             p { label { input type="checkbox" name="remove"; " Take them out of the table, whatever they held before" } }

@@ -169,7 +169,7 @@ fn saved_views(visitor: &Visitor, filter: &Filter, saved: &[ViewRow]) -> Markup 
                     }
                     @if view.deletable {
                         form method="post" action={ "/console/views/" (view.id) "/delete" } {
-                            input type="hidden" name="csrf" value=(visitor.csrf);
+                            (visitor.csrf_input())
                             input type="hidden" name="query" value=(query);
                             button.plain type="submit" aria-label={ "Delete view " (view.name) } { "×" }
                         }
@@ -179,7 +179,7 @@ fn saved_views(visitor: &Visitor, filter: &Filter, saved: &[ViewRow]) -> Markup 
             details #save-view {
                 summary { "Save this view" }
                 form.stack method="post" action="/console/views" {
-                    input type="hidden" name="csrf" value=(visitor.csrf);
+                    (visitor.csrf_input())
                     input type="hidden" name="query" value=(query);
                     div { label for="view-name" { "Name" } input #view-name name="name" required maxlength="60"; }
                     div {

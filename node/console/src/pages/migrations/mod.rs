@@ -145,7 +145,7 @@ fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
         @if rows.items.is_empty() { p.card.empty { "No migrations match. " a href="/console/migrations" { "Show all migrations" } } } @else {
             form #chosen.ticks method="post" action="/console/bulk" {
                 (return_key_sends_nothing())
-                input type="hidden" name="csrf" value=(visitor.csrf);
+                (visitor.csrf_input())
                 input type="hidden" name="query" value=(filter.query());
                 (back::field(&address(filter, filter.cursor.as_deref())))
                 div.scrolls tabindex="0" role="region" aria-label="Migrations" { table.migrations {

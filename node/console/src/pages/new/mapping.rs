@@ -218,7 +218,7 @@ fn page(visitor: &Visitor, subject: &Subject, form: &Form, outcome: Markup) -> M
     let content = html! {
         p { a href={ "/console/migrations/" (migration.id) } { "Back to the migration" } }
         form.mapping-form method="post" action={ "/console/migrations/" (migration.id) "/mapping" } autocomplete="off" {
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             input type="hidden" name="generation" value=(subject.generation);
             (columns(subject, form))
             (scope(subject, form))

@@ -272,7 +272,7 @@ impl Turn<'_> {
         let named = |wanted: WizardPage| STEPS.iter().find(|(step, ..)| *step == wanted);
         html! {
             form #sheet method="post" action=(AT) autocomplete="off" {
-                input type="hidden" name="csrf" value=(self.visitor.csrf);
+                (self.visitor.csrf_input())
                 input type="hidden" name="step" value=(step.as_str());
                 @if step != WizardPage::Yaml { (carried(sheet)) }
                 // The first button is the one that the return key presses.

@@ -220,7 +220,7 @@ fn migrations(row: &PolicyRow, stages: &StageCounts) -> Markup {
 fn finish(visitor: &Visitor, row: &PolicyRow) -> Markup {
     html! { @if visitor.may_in(&row.owner, Permission::Operate) {
         form.row method="post" action="/console/act" {
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             input type="hidden" name="policy" value=(row.name);
             (back::field(&format!("{AT}/{}", encoded(&row.name.0))))
             (ask_for_comment())

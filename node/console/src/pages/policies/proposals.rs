@@ -83,7 +83,7 @@ pub(super) fn card(api: &Api, visitor: &Visitor, policy: &PolicyRow) -> Markup {
         @if open > 0 { p { a href={ (AT) "?policy=" (encoded(&policy.name.0)) } { (counted_as(open, "proposal waits", "proposals wait")) } } }
         @if may { form.row.decide method="post" action=(AT) {
             (return_key_sends_nothing())
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             input type="hidden" name="policy" value=(policy.name);
             div.grows { label for="wish" { "What should change? Leave it empty for suggestions from the data" }
                 input #wish name="wish" maxlength=(MAX_WISH_CHARS) placeholder="lower-case e-mails, hash ssn"; }
@@ -198,7 +198,7 @@ fn whole(
         } }
         @if row.state == ProposalState::Open && visitor.may_in(&row.team, Permission::Operate) { form.card method="post" action={ (AT) "/" (row.number) } {
             (return_key_sends_nothing())
-            input type="hidden" name="csrf" value=(visitor.csrf);
+            (visitor.csrf_input())
             input type="hidden" name="generation" value=[generation];
             @if row.effect.is_some() { p.hint {
                 "Accepting makes a new version of the policy, which needs the same approval as any other."

@@ -176,7 +176,7 @@ impl Worker {
         };
         let migration = self.migration()?;
         // The table may have had a key twice from the start, and a rollback must be able to return to that.
-        if let Some(intent) = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref()) {
+        if let Some(intent) = migration.first_intent() {
             let first: Plan = self.core.document("the plan", intent.plan).await?;
             files.earlier.extend(first.change.iter().flat_map(|change| &change.files).map(TargetFile::key));
         }

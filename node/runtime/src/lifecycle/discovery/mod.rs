@@ -70,9 +70,7 @@ async fn search(core: &Core, policy: &Arc<Policy>, listed: &mut BTreeMap<Connect
         entry(record, policy, &selected, datasets)
     });
     let Some(entry) = found else { return };
-    if let Err(problem) = core.ledger.read(|state| state.has_room_for(&entry)) {
-        tracing::warn!(policy = %name, %problem, "new tables were not recorded");
-    } else if let Err(error) = core.record(entry).await {
+    if let Err(error) = core.record(entry).await {
         tracing::warn!(policy = %name, %error, "new tables were not recorded");
     }
 }

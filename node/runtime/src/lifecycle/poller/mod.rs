@@ -75,7 +75,7 @@ impl Poll {
         let policy =
             core.policy_of(migration, state).filter(|policy| policy.spec.source.selects(&migration.dataset))?;
         let following = migration.following.as_deref();
-        let first = migration.first_publication().map(|first| &first.intent).or(migration.intent.as_deref())?;
+        let first = migration.first_intent()?;
         Some(Self {
             fence: migration.fence(),
             dataset: migration.dataset.clone(),

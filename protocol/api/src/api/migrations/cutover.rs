@@ -251,7 +251,7 @@ fn summary(state: &State, table: &Migration, settings: &CutoverSettings) -> Stri
     let status = super::rounds::FollowStatus::of(state, table);
     let summary = status.map_or_else(|| table.phase.label().to_owned(), |status| status.summary);
     if settings.rename
-        && let Some(first) = table.first_publication().map(|first| &first.intent).or(table.intent.as_deref())
+        && let Some(first) = table.first_intent()
         && let Some(warning) = staging::warning(&first.table.metadata_location, &table.target, &table.dataset)
     {
         return format!("{summary}; {warning}");

@@ -26,7 +26,7 @@ pub(in crate::actors::work) struct DoneChecks {
 }
 
 impl Worker {
-    /// An empty list of tasks, unless the validation has had its batches or the fleet's format has none.
+    /// An empty list of tasks, unless the validation has had  its batches.
     pub(in crate::actors::work) fn check_tasks(&self) -> Option<CheckTasks> {
         self.context.checking.is_none().then(|| CheckTasks::new(self.core.config.granularity))
     }

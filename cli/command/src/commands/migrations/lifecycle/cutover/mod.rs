@@ -333,10 +333,7 @@ pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<Cu
         matches!(cutover.step, CutoverStep::Approval | CutoverStep::HandOver)
             && cutover.tables.iter().any(|table| table.problem.is_some())
     };
-    // A step of a later release may be an end, or may wait for a person.
-    let is_unknown =
-        || client.unknown_values().iter().any(|one| ["CutoverStep", "CutoverDecision"].contains(&&*one.name));
-    while !cutover.step.is_end() && cutover.waits_for.is_none() && !is_stuck(&cutover) && !is_unknown() {
+    while !cutover.step.is_end() && cutover.waits_for.is_none() && !is_stuck(&cutover) {
         if let Some(problem) = cutover.problem.as_ref().filter(|_| told != cutover.problem) {
             progress.end(&output::one_line(&format!("{}: {}. {}", problem.what, problem.why, problem.next)));
             told.clone_from(&cutover.problem);
