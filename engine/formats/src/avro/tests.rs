@@ -316,7 +316,9 @@ fn logical_types_that_are_read_as_plain_values_are_listed_at_any_depth() {
         {"name": "shops", "type": {"type": "map", "values": shop}},
         {"name": "vector", "type": {"type": "array", "items": "float", "logicalType": "embedding"}},
     ]);
-    let found = Type::parse(record("r", &fields).to_string().as_bytes()).unwrap().omitted_types();
+    let parsed = Type::parse(record("r", &fields).to_string().as_bytes()).unwrap();
+    assert_eq!([0, 1, 2].map(|position| parsed.field_has_local_times(position)), [false, true, false]);
+    let found = parsed.omitted_types();
     let found: Vec<_> =
         found.iter().map(|one| (one.column.as_deref().unwrap(), one.type_name.as_deref().unwrap())).collect();
     assert_eq!(found, [("shops.opens", "time-millis"), ("vector", "embedding")]);

@@ -69,6 +69,20 @@ impl Type {
         self.fields().get(position)?.of.described(Meaning::FileWithTimes).ok()
     }
 
+    /// Whether a record's field has timestamps without a zone, at any depth.
+    pub fn field_has_local_times(&self, position: usize) -> bool {
+        self.fields().get(position).is_some_and(|field| field.of.has_local_times())
+    }
+
+    fn has_local_times(&self) -> bool {
+        match &self.kind {
+            Kind::Array(inner) | Kind::Map(inner) => inner.has_local_times(),
+            Kind::Union(branches) => branches.iter().any(|branch| branch.has_local_times()),
+            Kind::Record(record) => record.fields.iter().any(|field| field.of.has_local_times()),
+            _ => self.logical.as_ref().is_some_and(|logical| logical.name.starts_with("local-timestamp")),
+        }
+    }
+
     /// The logical types in a record's fields, at any depth, that are read as their plain values.
     pub(crate) fn omitted_types(&self) -> Vec<Omission> {
         let mut found = Vec::new();

@@ -364,11 +364,15 @@ pub(crate) fn stored(
                 findings.add(ambiguous_column(first, field.name()));
                 continue;
             }
+            let is_local =
+                |kind: &usize| tails[*kind].avro.as_ref().is_some_and(|own| own.field_has_local_times(position));
             let data_type = match format {
                 SelfDescribing::Parquet => parquet_types::of_column(group, position, &groups, reading.typing, findings),
                 // Such a column has no values, so another file's type replaces this one.
                 SelfDescribing::Avro if field.data_type().is_null() => Ok(DataType::String),
-                SelfDescribing::Avro if reading.typing == Typing::FileTypes => parquet_types::of_avro_field(field),
+                SelfDescribing::Avro if reading.typing == Typing::FileTypes && !group.kinds.iter().any(is_local) => {
+                    parquet_types::of_avro_field(field)
+                }
                 _ => type_in_file(field.data_type()),
             };
             match data_type {

@@ -72,7 +72,7 @@ fn meant(group: &Alike<'_>, position: usize) -> FieldRef {
     })
 }
 
-/// The type of a field of Avro, whose timestamps are all instants.
+/// The type of a field of Avro whose timestamps are all instants.
 pub(super) fn of_avro_field(field: &FieldRef) -> Result<DataType, String> {
     let field = map_leaves(field, &mut |leaf| match leaf.data_type() {
         ArrowType::Timestamp(..) => leaf.with_data_type(arrow_type(&DataType::TimestampTz)),

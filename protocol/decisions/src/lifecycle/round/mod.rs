@@ -478,8 +478,11 @@ impl RoundPlanner {
         // Under a rolling retention, new partitions take the place of the oldest ones, but never of all.
         let lost = if dropped == known { dropped } else { dropped.saturating_sub(added) };
         let is_large = (lost > 1 || lost == known) && !follow.max_drop_percent.allows(lost as u64, known as u64);
-        let drop = is_large.then(|| format!("{dropped} of {known} partitions are gone from the source"));
-        let all: Vec<String> = change.of_source.clone().filter(|_| !is_allowed).into_iter().chain(drop).collect();
+        let of_source = change.of_source.clone().filter(|_| !is_allowed);
+        // An approval covers the round's dropped partitions, so another question names even a small drop.
+        let is_named = is_large || (dropped > 0 && of_source.is_some());
+        let drop = is_named.then(|| format!("{dropped} of {known} partitions are gone from the source"));
+        let all: Vec<String> = of_source.into_iter().chain(drop).collect();
         (!all.is_empty()).then(|| all.join("; "))
     }
 }

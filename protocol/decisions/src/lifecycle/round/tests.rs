@@ -52,6 +52,15 @@ fn an_upsert_that_runs_again_also_replaces_the_rejects_of_its_source_files() {
 }
 
 #[test]
+fn a_question_about_the_source_also_names_a_small_drop() {
+    let (planner, _) = upsert_with_rejects();
+    assert_eq!(planner.question(&RulesChange::default(), 1, 1, 2), None);
+    let change = RulesChange { of_source: Some("it has changed".to_owned()), ..RulesChange::default() };
+    let question = planner.question(&change, 1, 1, 2).unwrap();
+    assert_eq!(question, "it has changed; 1 of 2 partitions are gone from the source");
+}
+
+#[test]
 fn a_round_may_leave_out_only_those_files_of_a_replaced_group_that_have_left_the_source() {
     let (planner, SourceListing { files, .. }) = upsert_with_rejects();
     let replaced: BTreeSet<GroupId> = planner.index.groups.iter().map(|group| group.id).collect();
