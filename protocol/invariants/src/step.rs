@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use skein_ledger::entry::{Answer, Entry, Fence};
 use skein_ledger::migration::{HistoryItem, Phase};
 use skein_model::ids::{MigrationId, NodeId, PolicyName};
+use skein_model::problem::Code;
 
 use super::view::{MigrationView, Seen};
 
@@ -74,6 +75,12 @@ impl AppliedChange<'_> {
         matches!(self.entry, Entry::PolicyApplied { .. })
             && !before.is_published()
             && matches!(phase, Some(Phase::Preparation | Phase::Approval))
+    }
+
+    /// Whether this entry brings a new version of the policy to a table that waits for consent to a loss.
+    pub(crate) fn may_answer_loss(&self) -> bool {
+        let waits_for_consent = self.before.is_some_and(|before| before.problem == Some(Code::LossNotAccepted));
+        waits_for_consent && (self.decides_version || matches!(self.entry, Entry::PolicyApplied { .. }))
     }
 
     /// Whether this entry rejects the version under which the first copy was planned.

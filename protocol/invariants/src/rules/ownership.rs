@@ -23,7 +23,8 @@ pub(crate) fn epochs_grow(step: &AppliedChange<'_>) -> Verdict {
     };
     ensure(after.epoch >= before.epoch, || format!("its epoch fell from {} to {}", before.epoch, after.epoch))?;
     let is_asked = matches!(step.entry, Entry::Requested { request: Request::Retry, .. } | Entry::Replanned { .. });
-    let retried = step.is_fact() && (is_asked || step.may_outdate_plan()) || step.opens_round();
+    let retried =
+        step.is_fact() && (is_asked || step.may_outdate_plan()) || step.may_answer_loss() || step.opens_round();
     let runs = after.run == before.run || retried && after.run == before.run.next();
     ensure(runs || step.is_named_twice(), || format!("its run went from {} to {}", before.run, after.run))?;
     let changed = after.owner != before.owner;

@@ -70,12 +70,8 @@ fn may_stay(step: &AppliedChange<'_>, phase: Phase) -> bool {
 fn may_pass(step: &AppliedChange<'_>, from: Phase, to: Phase) -> bool {
     use Phase as P;
     let has_round = step.after.has_round;
-    let waits_for_consent = step.before.is_some_and(|before| before.problem == Some(Code::LossNotAccepted));
-    let has_new_version = step.decides_version || matches!(step.entry, Entry::PolicyApplied { .. });
     match step.entry {
-        _ if waits_for_consent && has_new_version && from == P::Paused && matches!(to, P::Queued | P::Validation) => {
-            true
-        }
+        _ if step.may_answer_loss() && from == P::Paused && matches!(to, P::Queued | P::Validation) => true,
         Entry::Replanned { .. } => {
             to == P::Queued
                 && (matches!(from, P::Execution | P::Validation)
