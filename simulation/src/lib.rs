@@ -34,7 +34,6 @@ pub mod marks;
 mod net;
 mod plan;
 mod process;
-mod rollbacks;
 mod run;
 pub mod scale;
 mod shim;

@@ -9,7 +9,6 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::problem::{Problem, ProblemKind};
 use crate::shown;
 
 /// A kind of data that the source's files have and the new table would lack.
@@ -204,15 +203,6 @@ pub struct LossQuestion {
 }
 
 impl LossQuestion {
-    /// The questions for which a table is paused. Other problems have none.
-    #[must_use]
-    pub fn of(problem: &Problem) -> &[Self] {
-        match problem.stated_kind.as_deref() {
-            Some(ProblemKind::Losses { questions }) => questions,
-            _ => &[],
-        }
-    }
-
     /// The one question for this loss and another table's loss of the same kind.
     #[must_use]
     pub fn joined(self, other: Self) -> Self {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::TableName;
 use crate::loss::LossKind;
-use crate::{legacy, shown, wording};
+use crate::{shown, wording};
 
 /// Most example files of one entry.
 const MAX_EXAMPLES: usize = 5;
@@ -135,7 +135,7 @@ impl Omission {
         match self.kind {
             OmissionKind::OverriddenValues => Some(LossKind::OverriddenValues),
             OmissionKind::LeftoverFiles => Some(LossKind::LeftoverFiles),
-            _ => self.stated_loss.or_else(|| legacy::losses::loss_of(self)),
+            _ => self.stated_loss.or_else(|| released_loss(self)),
         }
     }
 
@@ -435,6 +435,32 @@ impl FromIterator<Omission> for Omissions {
         list.extend(omissions);
         list
     }
+}
+
+/// Releases up to 0.6 stored losses with a sentence only. These are the beginnings of those details, and must not be reworded.
+const RELEASED_LOSSES: [(&str, LossKind); 14] = [
+    ("read as null", LossKind::NulledValues),
+    ("shortened to fit", LossKind::ShortenedValues),
+    ("read with U+FFFD", LossKind::InvalidBytes),
+    ("nested fields or keys", LossKind::SkippedText),
+    ("fields beyond the last column", LossKind::SkippedText),
+    ("values of JSON keys", LossKind::SkippedText),
+    ("records or text after", LossKind::SkippedText),
+    ("escape characters", LossKind::SkippedText),
+    ("partitions that have files", LossKind::SkippedText),
+    ("Hive does not show it", LossKind::MissingColumns),
+    ("the description leaves it out", LossKind::MissingColumns),
+    ("it is a RangeIndex", LossKind::MissingColumns),
+    ("it is not migrated", LossKind::MissingColumns),
+    ("the dates in the names of files", LossKind::FileNames),
+];
+
+fn released_loss(omission: &Omission) -> Option<LossKind> {
+    if omission.kind.is_of_files() || omission.kind == OmissionKind::OutsideWindow {
+        return None;
+    }
+    let detail = omission.detail.as_deref()?;
+    RELEASED_LOSSES.iter().find(|(start, _)| detail.starts_with(start)).map(|(_, kind)| *kind)
 }
 
 #[cfg(test)]

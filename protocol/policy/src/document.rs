@@ -20,6 +20,7 @@ use super::clean::CleanRule;
 use super::criteria::{Approval, Example, Rejects, Run, Validate};
 use super::error::{Path, PolicyCode};
 use super::follow::Follow;
+use super::follow::finish::ReadinessKey;
 use super::rules::{Exception, SchemaRules};
 use super::selection::Source;
 use super::target::Target;
@@ -349,6 +350,23 @@ impl Decode for Spec {
 }
 
 impl Spec {
+    /// The items of readiness that a cut-over needs: `cutover.require`, or else those whose neglect changes or erases rows.
+    ///
+    /// A job that nobody has scanned for keeps writing the old table, and the probation notices that. But nothing notices a job
+    /// that writes clear values into a masked table, or that overwrites the new table under the old name.
+    #[must_use]
+    pub fn cutover_gates(&self) -> Vec<ReadinessKey> {
+        if let Some(stated) = self.cutover.as_ref().and_then(|rules| rules.require.clone()) {
+            return stated;
+        }
+        let mut gates = vec![ReadinessKey::Views, ReadinessKey::Timestamps, ReadinessKey::External];
+        let mut schemas = self.exceptions.iter().map(|exception| &exception.schema).chain([&self.schema]);
+        if self.renames() || schemas.any(|schema| !schema.mask.is_empty()) {
+            gates.push(ReadinessKey::WritersMoved);
+        }
+        gates
+    }
+
     /// The Spark that may work on `dataset`. Only an inspection tells whether `only_unreadable` leaves it out.
     #[must_use]
     pub fn spark_for(&self, dataset: &TableName) -> Option<&SparkEngine> {

@@ -15,7 +15,6 @@ mod leftovers;
 mod lists;
 mod marks;
 mod placed;
-mod streaming;
 pub(crate) mod transactional;
 mod unions;
 mod unread;
@@ -47,9 +46,9 @@ use coverage::ahead::{list_in_scope, will_open};
 pub(crate) use found::{Found, FoundFiles};
 use free_layout::UnloadManifests;
 use leftovers::Leftovers;
+pub(super) use leftovers::streaming::SINK_LOG;
 use lists::Lists;
 pub(super) use lists::manifest_text;
-pub(super) use streaming::SINK_LOG;
 use transactional::AcidFiles;
 pub(super) use unread::kind_of_hidden_file;
 

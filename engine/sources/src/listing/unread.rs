@@ -5,7 +5,7 @@ use std::path::Path;
 use skein_engine_storage::files::NAMELESS_FOLDER;
 use skein_model::omission::{Omission, OmissionKind, is_known_marker};
 
-use super::streaming::is_log_file;
+use super::leftovers::streaming::is_log_file;
 use super::writers::is_staging;
 use super::{SINK_LOG, Walk};
 use crate::location::names::{data_stem, is_hidden_data};

@@ -19,7 +19,6 @@ pub mod readiness;
 pub mod retirement;
 mod schedule;
 pub(crate) mod second_node;
-mod spread;
 mod sweep;
 pub mod withheld;
 
@@ -49,7 +48,7 @@ pub fn start(core: &Arc<Core>) -> Vec<Task> {
         Task::start(poller::poll_all(core.clone())),
         Task::start(discovery::find_tables(core.clone())),
         Task::start(gather::gather(core.clone())),
-        Task::start(spread::spread(core.clone())),
+        Task::start(poller::spread::spread(core.clone())),
         Task::start(sweep::keep(core.clone())),
         Task::start(cutover::drive(core.clone())),
         Task::start(probation::watch(core.clone())),

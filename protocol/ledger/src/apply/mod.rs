@@ -9,7 +9,6 @@ mod definitions;
 mod findings;
 mod joins;
 mod kept;
-mod losses;
 mod members;
 mod outages;
 mod outboxes;
@@ -21,7 +20,6 @@ mod publish;
 mod requests;
 mod rounds;
 mod tasks;
-mod upgrade;
 mod versions;
 mod views;
 
@@ -73,11 +71,11 @@ impl Fold for State {
     }
 
     fn pending_upgrade(&self) -> Option<String> {
-        upgrade::pending(self)
+        members::upgrade::pending(self)
     }
 
     fn precedes_upgrade(entry: &Entry) -> bool {
-        upgrade::is_allowed_before(entry)
+        members::upgrade::is_allowed_before(entry)
     }
 
     fn blobs(&self) -> Vec<Hash256> {

@@ -8,7 +8,8 @@ use skein_model::ids::{Attempt, Epoch, Generation, MigrationId, NodeId, PolicyNa
 use skein_model::problem::{Code, Problem};
 use skein_wire::Format;
 
-use super::{Joining, Kept, Stamp, end_unpublished, joins, losses, ownership, remember, rounds, versions};
+use super::versions::losses;
+use super::{Joining, Kept, Stamp, end_unpublished, joins, ownership, remember, rounds, versions};
 use crate::due::Place;
 use crate::entry::{Answer, AppliedPolicy, RequestKey};
 use crate::migration::history::HistoryEvent;

@@ -2,6 +2,5 @@
 //!
 //! The words in these parsers are those of the releases. They must stay as they are when today's sentences are reworded.
 
-pub(crate) mod losses;
 mod notes;
 mod problems;

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Code;
+use super::{Code, Problem};
 use crate::loss::LossQuestion;
 
 /// What exactly went wrong. Only problems that a program tells apart within their code have a kind.
@@ -100,6 +100,17 @@ impl ProblemKind {
             | Self::TokenUnusable
             | Self::PoolFull
             | Self::Losses { .. } => None,
+        }
+    }
+}
+
+impl LossQuestion {
+    /// The questions for which a table is paused. Other problems have none.
+    #[must_use]
+    pub fn of(problem: &Problem) -> &[Self] {
+        match problem.stated_kind.as_deref() {
+            Some(ProblemKind::Losses { questions }) => questions,
+            _ => &[],
         }
     }
 }

@@ -4,7 +4,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::HOUR;
-use crate::document::Spec;
 use crate::quantity::TimeLimit;
 use crate::yaml::decode::{Decode, Decoder};
 use crate::yaml::tree::Node;
@@ -88,25 +87,6 @@ choice! {
         /** The catalog and the connection can do what the cut-over needs. */
         Catalog = "catalog",
     } default InStep
-}
-
-impl Spec {
-    /// The items of readiness that a cut-over needs: `cutover.require`, or else those whose neglect changes or erases rows.
-    ///
-    /// A job that nobody has scanned for keeps writing the old table, and the probation notices that. But nothing notices a job
-    /// that writes clear values into a masked table, or that overwrites the new table under the old name.
-    #[must_use]
-    pub fn cutover_gates(&self) -> Vec<ReadinessKey> {
-        if let Some(stated) = self.cutover.as_ref().and_then(|rules| rules.require.clone()) {
-            return stated;
-        }
-        let mut gates = vec![ReadinessKey::Views, ReadinessKey::Timestamps, ReadinessKey::External];
-        let mut schemas = self.exceptions.iter().map(|exception| &exception.schema).chain([&self.schema]);
-        if self.renames() || schemas.any(|schema| !schema.mask.is_empty()) {
-            gates.push(ReadinessKey::WritersMoved);
-        }
-        gates
-    }
 }
 
 choice! {

@@ -1,6 +1,7 @@
 //! Polls the followed tables that this node owns. A poll that finds nothing new records nothing.
 
 mod queue;
+pub(super) mod spread;
 
 use std::sync::Arc;
 

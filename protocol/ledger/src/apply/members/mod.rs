@@ -1,5 +1,7 @@
 //! Nodes join, open and close sessions, fall silent, are drained and removed.
 
+pub(super) mod upgrade;
+
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::{NodeId, SessionNo};

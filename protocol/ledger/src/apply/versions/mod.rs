@@ -4,6 +4,8 @@
 //! mask. A sync first catches up under generation 1, and then makes a *proposed* plan under generation 2, which cannot run. The
 //! approval of that plan also approves generation 2, which the policy's other tables then take without a further question.
 
+pub(super) mod losses;
+
 use std::collections::BTreeSet;
 
 use skein_model::ids::{Generation, MigrationId, PolicyName, TableName};
@@ -11,7 +13,7 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::changed_keys;
 use skein_wire::Format;
 
-use super::{Joining, Stamp, end_unpublished, joins, kept, losses, next_run, pause, rounds, tasks};
+use super::{Joining, Stamp, end_unpublished, joins, kept, next_run, pause, rounds, tasks};
 use crate::access::Approval;
 use crate::entry::{Answer, AppliedPolicy, Entry};
 use crate::migration::history::{ApprovalNeed, HistoryEvent};

@@ -8,14 +8,14 @@ use skein_engine_formats::schema::partitions::decode;
 use skein_engine_storage::places::object;
 use skein_model::problem::Problem;
 
-use super::Walk;
+use crate::listing::Walk;
 use crate::location::unreadable;
 
 pub(crate) const SINK_LOG: &str = "_spark_metadata";
 
 impl Walk<'_> {
     /// The names of the committed files, if the table is such a sink.
-    pub(super) fn sink_log(&mut self) -> Option<HashSet<String>> {
+    pub(in crate::listing) fn sink_log(&mut self) -> Option<HashSet<String>> {
         let log = self.root.join(SINK_LOG);
         if !self.tree.is_folder(&log) {
             return None;
@@ -56,12 +56,12 @@ impl Walk<'_> {
 }
 
 /// Whether the file at `path` is among the `listed` ones. Its name is unique, and the table may have been moved.
-pub(super) fn is_in_log(listed: &HashSet<String>, path: &str) -> bool {
+pub(in crate::listing) fn is_in_log(listed: &HashSet<String>, path: &str) -> bool {
     path.rsplit('/').next().is_some_and(|name| listed.contains(name))
 }
 
 /// The log has batches such as `0` and `9.compact`, and hidden checksum and temporary files.
-pub(super) fn is_log_file(name: &str) -> bool {
+pub(in crate::listing) fn is_log_file(name: &str) -> bool {
     let batch = name.strip_suffix(".compact").unwrap_or(name);
     batch.parse::<u64>().is_ok() || name.starts_with('.') && (name.ends_with(".crc") || name.ends_with(".tmp"))
 }

@@ -6,7 +6,7 @@ use skein_ledger::{Answer, Phase, State};
 use skein_wire::Format;
 
 /// The first migration that an entry has started in the place of a rolled-back one. `state` is the one after the entry.
-pub(crate) fn revived(index: u64, answer: &Answer, state: &State) -> Option<Violation> {
+pub(super) fn revived(index: u64, answer: &Answer, state: &State) -> Option<Violation> {
     let Answer::PolicyApplied { created, .. } = answer else { return None };
     if state.format() < Format::LASTING_ROLLBACKS {
         return None;

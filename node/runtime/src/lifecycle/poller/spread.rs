@@ -13,10 +13,10 @@ use crate::core::Core;
 const PAUSE: Duration = Duration::from_secs(10);
 
 /// Spreads followed tables for as long as the node runs.
-pub(super) async fn spread(core: Arc<Core>) {
+pub(in crate::lifecycle) async fn spread(core: Arc<Core>) {
     let mut steadiness = Steadiness::default();
     loop {
-        super::until_followed(&core).await;
+        crate::lifecycle::until_followed(&core).await;
         sleep(PAUSE).await;
         // Every node observes, so that a new leader need not wait again.
         let now = u64::try_from(core.env.clock.monotonic().as_millis()).unwrap_or(u64::MAX);

@@ -4,20 +4,20 @@ use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
 use skein_policy::changed_keys;
 
-use super::{Stamp, next_run_keeping, requests};
+use crate::apply::{Stamp, next_run_keeping, requests};
 use crate::entry::AppliedPolicy;
 use crate::migration::Phase;
 use crate::migration::history::{HistoryEvent, RequestOutcome};
 use crate::state::State;
 
 /// Whether `after` differs from `before` only in `spec.accept`. Such a version starts no stopped or cancelled table again.
-pub(super) fn only_answers(before: &AppliedPolicy, after: &AppliedPolicy) -> bool {
+pub(in crate::apply) fn only_answers(before: &AppliedPolicy, after: &AppliedPolicy) -> bool {
     let changes = changed_keys(&before.document, &after.document);
     !changes.is_empty() && changes.iter().all(|change| change.path == "spec.accept")
 }
 
 /// Has the table judged again, and returns true, if it is paused for a loss. It asks again if the answers do not suffice.
-pub(super) fn judge_again(state: &mut State, stamp: Stamp<'_>, id: MigrationId) -> bool {
+pub(in crate::apply) fn judge_again(state: &mut State, stamp: Stamp<'_>, id: MigrationId) -> bool {
     let is_waiting = state.migrations.get(&id).is_some_and(|migration| {
         migration.phase == Phase::Paused && migration.problem_code() == Some(Code::LossNotAccepted)
     });

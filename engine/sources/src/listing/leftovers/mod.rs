@@ -2,6 +2,8 @@
 //!
 //! Every walk does so, and so polls, inspections and verifications agree on a table's files.
 
+pub(super) mod streaming;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::lifecycle::Partition;
@@ -9,8 +11,8 @@ use skein_model::note::ListingNote;
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::source::{SourceFile, SourceFiles};
 
+use self::streaming::is_in_log;
 use super::Walk;
-use super::streaming::is_in_log;
 use crate::location::names::without_compression;
 use crate::location::tree::Tree;
 

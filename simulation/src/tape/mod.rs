@@ -3,6 +3,8 @@
 //! In: lines, applied entries. Out: the hash, the lines, what contradicts itself, which invariants do not hold. Holds: [`Tape`];
 //! clones are the same tape. Not here: what is worth a line, the invariants (`skein_invariants`).
 
+mod rollbacks;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -17,7 +19,6 @@ use tokio::time::Instant;
 
 use crate::approvals::VersionApprovals;
 use crate::marks;
-use crate::rollbacks;
 
 /// The costly invariants are checked each time that so many entries were applied, and at the end.
 const WHOLE_EACH: u64 = 150;

@@ -7,7 +7,7 @@ use crate::fold::Fold;
 use crate::state::State;
 
 /// The members that have not yet run a release with the newest format. A stopped member counts, because it could come back as it was.
-pub(super) fn pending(state: &State) -> Option<String> {
+pub(in crate::apply) fn pending(state: &State) -> Option<String> {
     if state.format() >= Format::NEWEST {
         return None;
     }
@@ -31,7 +31,7 @@ pub(super) fn pending(state: &State) -> Option<String> {
 }
 
 /// Whether `entry` helps to finish an upgrade: nodes must come and go, and an operator must sign in to remove a lost one.
-pub(super) fn is_allowed_before(entry: &Entry) -> bool {
+pub(in crate::apply) fn is_allowed_before(entry: &Entry) -> bool {
     matches!(
         entry,
         Entry::SessionOpened { .. }
