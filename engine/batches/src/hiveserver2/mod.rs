@@ -3,6 +3,7 @@
 //! In: a plan with a witness. Out: the engine's [`Answer`]. Holds: how many queries run at once on each connection, and since when nobody
 //! could reach it. `witness_query` makes the queries.
 
+mod dialect;
 mod error;
 mod message;
 mod session;

@@ -13,7 +13,9 @@ use skein_model::expr::{legacy_name, legacy_text};
 use skein_model::plan::Plan;
 use skein_model::source::HIVE_NULL_PARTITION;
 use skein_model::types::DataType;
-use skein_model::witness::{Column, ColumnFacts, Facts, Scope, Value, dialect};
+use skein_model::witness::{Column, ColumnFacts, Facts, Scope, Value};
+
+use super::dialect;
 
 /// Columns of one query: each gives up to five aggregates.
 const MAX_COLUMNS: usize = 100;

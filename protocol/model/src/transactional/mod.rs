@@ -1,10 +1,6 @@
-//! Hive's transactional tables: which writes count, and which folders hold their rows.
-//!
-//! From a metastore's write ids and the names in a partition's folder, it makes a [`Choice`], and the
-//! [`AcidSnapshot`](crate::source::AcidSnapshot) that a plan keeps.
-//! Not here: asking, listing and reading (the engine).
+//! Hive's transactional tables: which writes are committed, and what the names of their folders mean. The engine chooses
+//! the folders to read from these facts.
 
-mod choice;
 mod names;
 #[cfg(test)]
 mod tests;
@@ -15,7 +11,6 @@ use std::ops::RangeInclusive;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use choice::{Choice, Uncertain, choose};
 pub use names::{BucketFile, Folder, FolderKind};
 
 /// The transactions, or the writes of one table, that were committed at one moment.
@@ -45,7 +40,8 @@ impl ValidIds {
     }
 
     /// The first committed one of `ids`.
-    fn first_of(&self, ids: &RangeInclusive<u64>) -> Option<u64> {
+    #[must_use]
+    pub fn first_of(&self, ids: &RangeInclusive<u64>) -> Option<u64> {
         (*ids.start()..=self.high_water_mark.min(*ids.end())).find(|id| self.has(*id))
     }
 

@@ -8,7 +8,7 @@ pub(crate) fn quoted(name: &str) -> String {
 
 /// What becomes of times without a zone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Times {
+pub enum Times {
     /// Nothing: they are hashed as the instants that Spark keeps.
     Kept,
     /// The microseconds of the wall clock that the session shows.
@@ -33,7 +33,8 @@ pub fn spark_comparable(value: &str, data_type: &DataType) -> String {
 }
 
 /// `value` in a form that Spark hashes. `depth` keeps the names of nested lambda variables apart.
-pub(crate) fn hashable(value: &str, data_type: &DataType, depth: usize, times: Times) -> String {
+#[must_use]
+pub fn hashable(value: &str, data_type: &DataType, depth: usize, times: Times) -> String {
     let inner = format!("x{depth}");
     let part = |value: &str, data_type: &DataType| hashable(value, data_type, depth + 1, times);
     match data_type {

@@ -52,6 +52,24 @@ pub fn has_sum(kind: &DataType) -> bool {
     }
 }
 
+/// Whether Hive makes a text of such values from which they can be told.
+#[must_use]
+pub fn has_hive_text(kind: &DataType) -> bool {
+    kind.is_primitive() || is_hashed_alike(kind)
+}
+
+/// Whether all versions of Hive hash such values alike, and as this side does.
+fn is_hashed_alike(kind: &DataType) -> bool {
+    match kind {
+        DataType::Decimal { .. } | DataType::Timestamp | DataType::TimestampTz | DataType::Binary => false,
+        DataType::Char { .. } | DataType::Varchar { .. } => false,
+        DataType::Array(item) => is_hashed_alike(item),
+        DataType::Map(key, item) => is_hashed_alike(key) && is_hashed_alike(item),
+        DataType::Struct(fields) => fields.iter().all(|field| is_hashed_alike(&field.data_type)),
+        _ => true,
+    }
+}
+
 /// The digits behind the point of a number's type.
 #[must_use]
 pub fn scale_of(kind: &DataType) -> u8 {
@@ -111,7 +129,8 @@ impl Value {
 
 /// The digits of a decimal with `scale` of them behind the point; none if others than zeros would be lost. Spark prints small ones with an
 /// exponent (`1E-10`).
-pub(crate) fn unscaled(text: &str, scale: u8) -> Option<i128> {
+#[must_use]
+pub fn unscaled(text: &str, scale: u8) -> Option<i128> {
     let (sign, digits) = text.strip_prefix('-').map_or((1, text), |digits| (-1, digits));
     let (digits, power) = digits.split_once('E').unwrap_or((digits, "0"));
     let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));

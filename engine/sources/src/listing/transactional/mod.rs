@@ -1,6 +1,8 @@
-//! The files of a transactional table's partition: those of the folders that the protocol chooses.
+//! The files of a transactional table's partition: those of the folders that `choice` selects.
 //!
 //! In: a partition's folder, what is committed. Out: data files as of any table, and [`AcidFiles`]. Not here: what is in the files.
+
+mod choice;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -9,8 +11,9 @@ use std::path::Path;
 
 use skein_model::connection::is_hdfs;
 use skein_model::problem::{Code, Problem};
-use skein_model::transactional::{AcidState, BucketFile, Folder, FolderKind, Uncertain, choose};
+use skein_model::transactional::{AcidState, BucketFile, Folder, FolderKind};
 
+use self::choice::{Uncertain, choose};
 use super::{Found, Walk};
 use crate::description::known::keepers::COPY_TO_PLAIN;
 use crate::location::tree::Tree;

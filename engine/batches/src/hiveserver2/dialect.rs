@@ -4,19 +4,19 @@
 //! version, and adds up the first 60 bits of the texts' MD5. docs/reference/checksums.md has the texts, and the engine's `checksum::hive_text`
 //! computes them.
 
-use super::spark_forms::{Times, hashable};
-use crate::connection::LegacyEngine;
-use crate::evidence::testimonies::facts::ColumnFacts;
-use crate::evidence::testimonies::value::{Value, has_bounds, has_sum, scale_of, unscaled};
-use crate::sums::SignedSum;
-use crate::types::DataType;
+use skein_model::connection::LegacyEngine;
+use skein_model::sums::SignedSum;
+use skein_model::types::DataType;
+use skein_model::witness::{
+    ColumnFacts, Times, Value, has_bounds, has_hive_text, has_sum, hashable, scale_of, unscaled,
+};
 
 /// Characters of least and greatest texts that are asked for: enough for what is compared, in whatever units an engine counts.
 const ASKED_CHARACTERS: usize = 1_024;
 
 /// One aggregate of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Cell {
+pub(super) enum Cell {
     /// How many values there are that are not null.
     Values,
     /// Their sum.
@@ -30,8 +30,7 @@ pub enum Cell {
 }
 
 /// The aggregates that columns of this type have.
-#[must_use]
-pub fn cells(engine: LegacyEngine, kind: &DataType) -> Vec<Cell> {
+pub(super) fn cells(engine: LegacyEngine, kind: &DataType) -> Vec<Cell> {
     let cells = [
         (Cell::Values, true),
         (Cell::Sum, has_sum(kind)),
@@ -42,27 +41,8 @@ pub fn cells(engine: LegacyEngine, kind: &DataType) -> Vec<Cell> {
     cells.into_iter().filter(|(_, has)| *has).map(|(cell, _)| cell).collect()
 }
 
-/// Whether Hive makes a text of such values from which they can be told.
-#[must_use]
-pub fn has_hive_text(kind: &DataType) -> bool {
-    kind.is_primitive() || is_hashed_alike(kind)
-}
-
-/// Whether all versions of Hive hash such values alike, and as this side does.
-fn is_hashed_alike(kind: &DataType) -> bool {
-    match kind {
-        DataType::Decimal { .. } | DataType::Timestamp | DataType::TimestampTz | DataType::Binary => false,
-        DataType::Char { .. } | DataType::Varchar { .. } => false,
-        DataType::Array(item) => is_hashed_alike(item),
-        DataType::Map(key, item) => is_hashed_alike(key) && is_hashed_alike(item),
-        DataType::Struct(fields) => fields.iter().all(|field| is_hashed_alike(&field.data_type)),
-        _ => true,
-    }
-}
-
 /// A column as the aggregates see it. Times become what the engine shows its users: Spark keeps instants, and shows them in its own zone.
-#[must_use]
-pub fn value(engine: LegacyEngine, name: &str, kind: &DataType) -> String {
+pub(super) fn value(engine: LegacyEngine, name: &str, kind: &DataType) -> String {
     match (engine, kind) {
         (_, DataType::Char { .. }) => format!("rtrim({name})"),
         (LegacyEngine::Spark, _) => hashable(name, kind, 0, Times::Shown),
@@ -91,8 +71,7 @@ fn hive_text(value: &str, kind: &DataType) -> String {
 
 impl Cell {
     /// In words.
-    #[must_use]
-    pub fn name(self) -> &'static str {
+    pub(super) fn name(self) -> &'static str {
         match self {
             Self::Values => "number of values",
             Self::Sum => "sum",
@@ -103,8 +82,7 @@ impl Cell {
     }
 
     /// The aggregate over `value`, as a text.
-    #[must_use]
-    pub fn sql(self, engine: LegacyEngine, value: &str, kind: &DataType) -> String {
+    pub(super) fn sql(self, engine: LegacyEngine, value: &str, kind: &DataType) -> String {
         let aggregate = match self {
             Self::Values => format!("count({value})"),
             Self::Sum => format!("sum(cast({value} AS decimal(38,{})))", scale_of(kind)),
@@ -122,8 +100,7 @@ impl Cell {
     }
 
     /// Notes what the engine answered; none if it is no such answer.
-    #[must_use]
-    pub fn read(
+    pub(super) fn read(
         self,
         engine: LegacyEngine,
         kind: &DataType,
