@@ -87,9 +87,7 @@ impl AppliedChange<'_> {
     pub(crate) fn rejects_first_copy(&self) -> bool {
         self.decides_version
             && matches!(self.entry, Entry::Rejected { .. } | Entry::VersionDecided { approve: false, .. })
-            && self
-                .before
-                .is_some_and(|before| before.is_proposed && !before.is_published() && before.phase != Phase::RolledBack)
+            && self.before.is_some_and(|before| before.is_proposed && !before.is_published())
     }
 
     /// The fence under which the entry speaks for this migration, if it has one.

@@ -182,7 +182,7 @@ impl MigrationView {
             is_task: migration.open_task().is_some(),
             verified: migration.verified().map(|verified| (verified.depth, verified.result, verified.rounds)),
             is_change: migration.is_change(),
-            is_proposed: migration.is_proposed && migration.phase != Phase::Cancelled,
+            is_proposed: migration.is_proposed && !matches!(migration.phase, Phase::Cancelled | Phase::RolledBack),
             is_revised: migration.revised_in.is_some(),
             is_inferring: migration.is_inferring(),
             first_check_stage: migration.checking.as_ref().map(|checking| checking.first_stage as usize),

@@ -76,6 +76,7 @@ fn a_table_that_a_later_generation_copies_again_counts_once() {
     let (mut scenario, first) = published();
     roll_back(&mut scenario, first);
     let second = scenario.policy("p", &["a"], |policy| policy.hash = Hash256::of(b"changed"))[0];
+    scenario.request(second, Request::Retry);
     scenario.commit(second);
     assert_eq!([first, second].map(|id| rows(&scenario, id)), [TableRows::Unpublished, TableRows::Exact(10)]);
 }
