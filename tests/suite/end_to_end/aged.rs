@@ -125,7 +125,8 @@ fn a_column_of_which_no_value_fits_pauses_its_table_until_somebody_says_that_it_
     });
     world.describe(&json!({ "database": "music", "tables": { "plays": table, "songs": table } }));
     let node = world.start();
-    node.cli.migrate(&policy("all", "music.*", ""));
+    let accept = "accept: [nulledValues]";
+    node.cli.migrate(&policy("all", "music.*", accept));
     node.cli.expect("music.songs", "committed", "");
     node.cli.expect("music.plays", "paused", "TOLERANCE_EXCEEDED");
     assert_eq!(world.names(), ["music.songs"]);
@@ -140,7 +141,7 @@ fn a_column_of_which_no_value_fits_pauses_its_table_until_somebody_says_that_it_
     let key = "onlyNulls: [\"music.plays.price\"]";
     assert!(next.as_str().expect("a text").contains(key), "{next}");
 
-    node.cli.migrate(&policy("all", "music.*", &format!("validate: {{ tolerances: {{ {key} }} }}")));
+    node.cli.migrate(&policy("all", "music.*", &format!("{accept}\nvalidate: {{ tolerances: {{ {key} }} }}")));
     node.cli.expect("music.plays", "committed", "");
     let report = node.cli.document(&["report", "music.plays"]);
     let reading = json!([{ "fitting": 2, "nulled": 1, "example": "three" }, { "nulled": 2, "example": "1 EUR" }]);
