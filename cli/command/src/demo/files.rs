@@ -84,7 +84,12 @@ impl Layout {
 
     /// Writes the policy; its text.
     pub(super) fn write_policy(&self, is_live: bool) -> Result<String> {
-        let policy = format!("{POLICY}{}", if is_live { "  follow: { every: 1s, settle: 1s }\n" } else { "" });
+        let mut policy = POLICY.to_owned();
+        if is_live {
+            // The live job drops a quarter of its small table on purpose, and nobody is there to approve that.
+            policy = policy.replace("by: owner", "by: owner, maxRemovedPercent: 50");
+            policy += "  follow: { every: 1s, settle: 1s }\n";
+        }
         self.write(&self.root.join("policy.yaml"), &policy)?;
         Ok(policy)
     }

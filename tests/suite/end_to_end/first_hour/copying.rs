@@ -73,7 +73,7 @@ fn a_second_run_repairs_lost_files_tells_what_left_and_claims_only_what_it_check
         std::fs::write(&file, vec![0; std::fs::read(&file).unwrap().len()]).unwrap();
     }
     std::fs::remove_dir_all(world.warehouse().join("a.db/t/dt=2")).unwrap();
-    let said = copy("");
+    let said = copy("--policy - <<<'approval: { maxRemovedPercent: 50 }'");
     assert!(said.contains("dropped dt=2; it had 6 rows, and has 3"), "{said}");
     assert!(said.contains("not read again") && !said.contains("equal"), "{said}");
     let said = copy("--verify");
@@ -287,7 +287,8 @@ fn a_later_run_takes_reordered_columns_prints_notes_and_refuses_another_reading(
 fn a_later_run_plans_from_the_source_as_it_is_and_keeps_each_table_with_its_file() {
     let folder = tempfile::tempdir().unwrap();
     let copy = |before: &str, code| {
-        let answer = shell(folder.path(), &format!("{before}; skein copy shop.db lake --verify")).ended_with(code);
+        let command = "skein copy shop.db lake --verify --policy - <<<'approval: { maxRemovedPercent: 100 }'";
+        let answer = shell(folder.path(), &format!("{before}; {command}")).ended_with(code);
         format!("{} {}", answer.stdout, answer.stderr).split_whitespace().collect::<Vec<_>>().join(" ")
     };
     copy(

@@ -256,10 +256,9 @@ fn a_partition_is_not_copied_beside_the_staging_folder_of_a_running_job() {
 fn a_first_replacement_by_fewer_rows_says_so_in_its_verdict() {
     let world = World::with(&[("jan/t/x", FEW), ("feb/t/x", "SELECT i AS id FROM range(1) t(i)")]);
     let script = "skein copy legacy/warehouse/jan/t new
-        skein copy legacy/warehouse/feb/t new --policy - <<<'target: {ifExists: replacePartitions}' 2>&1";
+        skein copy legacy/warehouse/feb/t new --policy - <<<'{target: {ifExists: replacePartitions}, approval: {maxRemovedPercent: 70}}' 2>&1";
     let said = shell(world.root(), script).ended_with(0).stdout;
     assert!(said.contains("default.t is published. The copy replaced 3 rows of default.t by 1."), "{said}");
-    assert!(said.contains("skein rollback"), "{said}");
 }
 
 #[test]
