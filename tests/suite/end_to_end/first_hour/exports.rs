@@ -23,7 +23,7 @@ fn export(world: &World, day: u32) {
     write(format!("redshift/day={day}_$folder$"), "");
     write("redshift_$folder$".to_owned(), "");
     let entries = [0, 1].map(|slice| json!({ "url": format!("s3://bucket/day={day}/000{slice}_part_00") }));
-    write("redshift/manifest".to_owned(), &json!({ "entries": entries }).to_string());
+    write(format!("redshift/{day}_manifest"), &json!({ "entries": entries }).to_string());
     write(format!("snowflake/{}/data_0_0_0.csv", if day == 1 { "day=1/hour=1" } else { "_NULL_" }), &rows);
     let orders = format!("shop/public.orders/{day}/part-00000.gz.parquet");
     world.write(&[(&orders, &format!("SELECT {day}1 + i AS id FROM range(2) t(i)"))]);

@@ -46,7 +46,8 @@ fn an_iceberg_table_is_copied_and_compared_by_each_of_its_addresses_and_never_gu
     assert_eq!(contents(&world.root().join("old")), before);
 
     run("cd old/shop/orders/metadata; cp 00001-*.json 00002-failed.metadata.json", 0);
-    let refused = run("skein copy old/shop/orders other", 3);
+    run("skein copy old/shop/orders registered", 0);
+    let refused = run("rm old/catalog.db; skein copy old/shop/orders other", 3);
     assert!(refused.contains("00002-failed.metadata.json"), "{refused}");
 }
 
