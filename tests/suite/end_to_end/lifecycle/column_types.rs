@@ -54,7 +54,7 @@ fn odd_column_types_are_followed_verified_cut_over_and_retired() {
     } }));
     let node = world.start();
     let cli = &node.cli;
-    cli.apply(&followed("schema: { drop: [odd] }\ncutover: { quiet: 1s, probation: 1s }"));
+    cli.apply(&followed("schema: { drop: [odd] }\naccept: [shortenedValues]\ncutover: { quiet: 1s, probation: 1s }"));
 
     add_files(&world, 1, "7::DECIMAL(1,0)", "TIMESTAMP '2024-01-01' AS moment", "void");
     for table in TABLES {

@@ -40,7 +40,7 @@ fn bad_lines_are_set_aside_and_a_rule_does_not_decide_on_values_that_reading_has
 
     let newest = "clean: [{ keepOne: { key: [id], orderBy: [{ column: seen, direction: desc }] } }]";
     applied(&node.cli, &into("newest", "shop.versions", "name: strict.versions", newest), "paused", "CHECK_FAILED");
-    let accepting = format!("{newest}\nvalidate: {{ tolerances: {{ changedKeys: true }} }}");
+    let accepting = format!("{newest}\naccept: [shortenedValues]\nvalidate: {{ tolerances: {{ changedKeys: true }} }}");
     applied(&node.cli, &into("any", "shop.versions", "name: lenient.versions", &accepting), "committed", "");
     assert_eq!(rows(&world, "lenient.versions").len(), 1);
 }
