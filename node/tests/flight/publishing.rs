@@ -157,6 +157,8 @@ fn a_new_generation_after_a_rollback_may_replace_the_others_tombstone() {
         site.act("rollback", "a").await;
         site.until_phase("a", Phase::RolledBack).await;
         site.apply(&policy("  run: { priority: 80 }")).await;
+        assert_eq!(site.phase("a"), Phase::RolledBack);
+        site.act("retry", "a").await;
         site.until_phase("a", Phase::Committed).await;
         site.assert_whole("a");
         site.until_at_rest().await;

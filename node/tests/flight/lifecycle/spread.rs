@@ -118,7 +118,7 @@ fn polls_find_every_change_when_no_partition_stays_in_memory() {
         let mut ground = ground(3);
         ground.config.poll_cache_bytes = 0;
         let site = ground.start(DAWN).await.unwrap();
-        site.apply(&policy(FOLLOW)).await;
+        site.apply(&policy(&format!("{FOLLOW}\n  approval: {{ required: false, maxRemovedPercent: 100 }}"))).await;
         site.until_committed().await;
         for change in [Change::AddPartition(vec![100]), Change::Replace, Change::DropPartition] {
             site.world.change(&table("a"), &change);

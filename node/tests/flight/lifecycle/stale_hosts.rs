@@ -21,7 +21,7 @@ async fn followed_table() -> (Company, Vec<usize>) {
     company.world.add_partitioned(&table("a"), &[vec![1], vec![2], vec![3]], 3);
     company.world.expect(&table("a"), &table("a"), Default::default());
     let rules = "  follow: { every: 10s, settle: 1s, maxDropPercent: 100 }\n  cutover: { quiet: 1s, timeout: 5m }";
-    site.apply(&policy(rules)).await;
+    site.apply(&policy(&format!("{rules}\n  approval: {{ required: false, maxRemovedPercent: 100 }}"))).await;
     site.until_committed().await;
     let owner = site.look("a", |migration| migration.owner);
     let mut hosts = vec![0, 1, 2];
