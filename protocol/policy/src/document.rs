@@ -21,7 +21,7 @@ use super::criteria::{Approval, Example, Rejects, Run, Validate};
 use super::error::{Path, PolicyCode};
 use super::follow::Follow;
 use super::follow::finish::ReadinessKey;
-use super::rules::{Exception, SchemaRules};
+use super::rules::{CharRule, Exception, SchemaRules};
 use super::selection::Source;
 use super::target::Target;
 use super::yaml::decode::{Decode, Decoder};
@@ -350,6 +350,25 @@ impl Decode for Spec {
 }
 
 impl Spec {
+    /// Keeps the padding of `char(n)` wherever the `earlier` version of the policy does, and this one does not say.
+    ///
+    /// Releases up to 0.6 stored that default in every policy. Without this, an unchanged file would be a new version with other rules.
+    pub fn inherit_padding(&mut self, earlier: &Self) {
+        let inherit = |schema: &mut SchemaRules, before: &SchemaRules| {
+            if before.types.char == Some(CharRule::KeepPadding) {
+                schema.types.char.get_or_insert(CharRule::KeepPadding);
+            }
+        };
+        inherit(&mut self.schema, &earlier.schema);
+        for exception in &mut self.exceptions {
+            if let Some(before) = earlier.exceptions.iter().find(|before| before.datasets == exception.datasets) {
+                inherit(&mut exception.schema, &before.schema);
+            } else if exception.extends {
+                inherit(&mut exception.schema, &earlier.schema);
+            }
+        }
+    }
+
     /// The items of readiness that a cut-over needs: `cutover.require`, or else those whose neglect changes or erases rows.
     ///
     /// A job that nobody has scanned for keeps writing the old table, and the probation notices that. But nothing notices a job

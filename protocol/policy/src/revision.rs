@@ -133,6 +133,22 @@ mod tests {
     }
 
     #[test]
+    fn the_file_of_a_policy_that_release_0_6_stored_is_no_new_version() {
+        let with = |types: &str| {
+            policy(
+                "",
+                &format!("  schema: {{ {types} }}\n  exceptions: [{{ datasets: [d.a], schema: {{ {types} }} }}]\n"),
+            )
+        };
+        let stored = with("types: { char: keepPadding }");
+        for (types, expected) in [("", &stored), ("types: { char: trim }", &with("types: { char: trim }"))] {
+            let mut applied = with(types);
+            applied.spec.inherit_padding(&stored.spec);
+            assert_eq!(&applied, expected);
+        }
+    }
+
+    #[test]
     fn a_window_changes_every_plan() {
         let table = TableName::new("d", "a");
         let mut windowed = policy("", "");

@@ -38,10 +38,14 @@ pub(crate) async fn lint(body: Body) -> Result<Json<LintAnswer>, ApiError> {
     Ok(Json(LintAnswer::of(&text(body, MAX_DOCUMENT_BYTES).await?)))
 }
 
-/// A policy document out of a body.
-pub(crate) async fn document(body: Body) -> Result<(Policy, Hash256), ApiError> {
+/// A policy document out of a body, as a successor of the version in force.
+pub(crate) async fn document(core: &Core, body: Body) -> Result<(Policy, Hash256), ApiError> {
     let text = text(body, MAX_DOCUMENT_BYTES).await?;
-    let policy = skein_policy::parse(&text).map_err(ApiError::policy)?;
+    let mut policy = skein_policy::parse(&text).map_err(ApiError::policy)?;
+    let name = &policy.metadata.name;
+    if let Some(in_force) = core.ledger.read(|state| core.parsed_policy(state.policies().get(name)?)) {
+        policy.spec.inherit_padding(&in_force.spec);
+    }
     Ok((policy, Hash256::of(text.as_bytes())))
 }
 
@@ -54,7 +58,7 @@ pub(crate) async fn apply(
 ) -> Result<Json<ApplyAnswer>, ApiError> {
     let reason = reason(&query.reason)?;
     let key = idempotency_key(&headers)?;
-    let (policy, hash) = document(body).await?;
+    let (policy, hash) = document(&api.core, body).await?;
     let key = key.map(|key| RequestKey { key, document: hash });
     apply_for(&api, &caller, &policy, key, reason).await.map(Json)
 }

@@ -32,7 +32,7 @@ pub(crate) async fn post(
     Params(query): Params<PreviewQuery>,
     body: Body,
 ) -> Result<Json<RowsPreview>, ApiError> {
-    of_policy(&api.core, &caller, document(body).await?.0, &query).await.map(Json)
+    of_policy(&api.core, &caller, document(&api.core, body).await?.0, &query).await.map(Json)
 }
 
 pub(crate) async fn get(

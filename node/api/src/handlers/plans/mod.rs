@@ -38,7 +38,7 @@ pub(crate) async fn plan(
     Params(query): Params<PlanQuery>,
     body: Body,
 ) -> Result<Response, ApiError> {
-    let (policy, _) = document(body).await?;
+    let (policy, _) = document(&api.core, body).await?;
     let mut planning = Planning::of(&api.core, &caller, policy).await?;
     planning.is_sampled = query.sample;
     if query.pages {
