@@ -22,7 +22,8 @@ use crate::batch::verify::broken;
 /// The manifest entries of a batch's files.
 pub(super) struct ManifestStatistics {
     schema: SchemaRef,
-    entries: BTreeMap<u32, DataFile>,
+    /// Each with the columns that are read from its partition, whose stored values the statistics describe.
+    entries: BTreeMap<u32, (DataFile, Vec<String>)>,
     /// For each column with wrong statistics, the name of one such file.
     wrong: BTreeMap<String, String>,
 }
@@ -47,7 +48,9 @@ impl ManifestStatistics {
                 entry.file_path().rsplit('/').zip(path.rsplit('/')).take_while(|(one, other)| one == other).count()
             };
             if let Some(entry) = listed.iter().filter(|entry| common_end(entry) > 0).max_by_key(common_end) {
-                entries.insert(*position, entry.clone());
+                let of_partition = format.partition_values.get(&table.files.at(*position as usize).path);
+                let of_partition = of_partition.into_iter().flat_map(BTreeMap::keys).cloned().collect();
+                entries.insert(*position, (entry.clone(), of_partition));
             }
         }
         Ok(Some(Self { schema: metadata.current_schema().clone(), entries, wrong: BTreeMap::new() }))
@@ -55,7 +58,7 @@ impl ManifestStatistics {
 
     /// Checks `rows` of the file at `position`.
     pub(super) fn add(&mut self, position: u32, rows: &RecordBatch) -> Result<(), Failure> {
-        let Some(entry) = self.entries.get(&position) else { return Ok(()) };
+        let Some((entry, of_partition)) = self.entries.get(&position) else { return Ok(()) };
         let rows = StructArray::from(rows.clone());
         let stated =
             entry.lower_bounds().keys().chain(entry.upper_bounds().keys()).chain(entry.null_value_counts().keys());
@@ -63,6 +66,9 @@ impl ManifestStatistics {
             let (Some(name), Some(field)) = (self.schema.name_by_field_id(*id), self.schema.field_by_id(*id)) else {
                 continue;
             };
+            if of_partition.iter().any(|column| column == name) {
+                continue;
+            }
             let Some(kind) = field.field_type.as_primitive_type() else { continue };
             // Readers use no statistics of the elements of lists and maps, which have no such column.
             let Some(column) = column_at(&rows, name).map_err(broken)? else { continue };
