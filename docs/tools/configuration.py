@@ -24,7 +24,7 @@ DECODED_LATER = {
     "model": "ModelSection",
 }
 SCALARS = {
-    **dict.fromkeys(("String", "Secret", "Zone", "HiveVersion"), "string"),
+    **dict.fromkeys(("String", "char", "Secret", "Zone", "HiveVersion"), "string"),
     **dict.fromkeys(("u8", "u16", "u32", "u64", "usize", "NonZeroU32"), "integer"),
     "f64": "number", "bool": "boolean",
 }

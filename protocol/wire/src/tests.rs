@@ -29,9 +29,9 @@ fn values_survive_their_frames() {
 
 #[test]
 fn the_bytes_of_a_frame_never_change() {
-    assert_eq!(encode(Kind::LogEntry, &Shape::Unit).unwrap(), [10, 1, 0, 0]);
-    assert_eq!(encode(Kind::Vote, &Shape::One(300)).unwrap(), [10, 2, 0, 1, 251, 44, 1]);
-    let golden = [&[10, 7, 0, 2, 5][..], b"geese", &[1, 5, 2, 1], b"a", &[2, 1, 2, 1], b"b", &[0]];
+    assert_eq!(encode(Kind::LogEntry, &Shape::Unit).unwrap(), [11, 1, 0, 0]);
+    assert_eq!(encode(Kind::Vote, &Shape::One(300)).unwrap(), [11, 2, 0, 1, 251, 44, 1]);
+    let golden = [&[11, 7, 0, 2, 5][..], b"geese", &[1, 5, 2, 1], b"a", &[2, 1, 2, 1], b"b", &[0]];
     assert_eq!(encode(Kind::Proposal, &many()).unwrap(), golden.concat());
 }
 

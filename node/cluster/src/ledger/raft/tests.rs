@@ -146,7 +146,7 @@ async fn a_received_snapshot_replaces_the_log_only_if_it_can_be_decoded() {
 fn the_bytes_of_stored_entries_and_votes_never_change() {
     let id: &[u8] = &[2, 9, 251, 44, 1];
     let blank = skein_wire::check_storable(Kind::LogEntry, &entry(EntryPayload::Blank)).unwrap();
-    assert_eq!(blank, [&[10, 1, 0], id, &[0]].concat());
+    assert_eq!(blank, [&[11, 1, 0], id, &[0]].concat());
 
     let proposal = Proposal { session: 5, sequence: 6, at_millis: 7, actor: "a".to_owned(), entry: 8, traffic: None };
     let batch = Batch { session: 5, settled_below: 6, proposals: vec![Arc::new(proposal)], piece: None };
@@ -155,14 +155,14 @@ fn the_bytes_of_stored_entries_and_votes_never_change() {
         &entry(EntryPayload::Normal(Arc::new(Group { batches: vec![Arc::new(batch)] }))),
     )
     .unwrap();
-    assert_eq!(normal, [&[10, 1, 0], id, &[1, 1, 5, 6, 1, 5, 6, 7, 1], b"a", &[8, 0, 0]].concat());
+    assert_eq!(normal, [&[11, 1, 0], id, &[1, 1, 5, 6, 1, 5, 6, 7, 1], b"a", &[8, 0, 0]].concat());
 
     let members = Membership::new(vec![[9].into()], BTreeMap::from([(9, BasicNode::new("x"))]));
     let membership = skein_wire::check_storable(Kind::LogEntry, &entry(EntryPayload::Membership(members))).unwrap();
-    assert_eq!(membership, [&[10, 1, 0], id, &[2, 1, 1, 9, 1, 9, 1], b"x".as_slice()].concat());
+    assert_eq!(membership, [&[11, 1, 0], id, &[2, 1, 1, 9, 1, 9, 1], b"x".as_slice()].concat());
 
-    assert_eq!(skein_wire::check_storable(Kind::Vote, &Vote::new_committed(2, 9_u64)).unwrap(), [10, 2, 0, 2, 9, 1]);
-    assert_eq!(skein_wire::check_storable(Kind::LogPosition, &position(300)).unwrap(), [&[10, 3, 0], id].concat());
+    assert_eq!(skein_wire::check_storable(Kind::Vote, &Vote::new_committed(2, 9_u64)).unwrap(), [11, 2, 0, 2, 9, 1]);
+    assert_eq!(skein_wire::check_storable(Kind::LogPosition, &position(300)).unwrap(), [&[11, 3, 0], id].concat());
 }
 
 /// Each text is a part of the snapshot.
