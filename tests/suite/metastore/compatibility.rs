@@ -86,9 +86,10 @@ fn the_page_on_compatibility_says_what_was_seen() {
         let target = format!("target: {{ connection: {connection}, name: \"{connection}_{{database}}.{{table}}\" }}");
         // What the witness says does not depend on the catalog.
         let witness = if connection == "lake" { "validate: { witness: { connection: hs2 } }" } else { "" };
-        let text = policy(connection, "-", &format!("approval: {{ required: false }}\n{witness}"))
-            .replace("include: [\"-\"]", &include)
-            .replace("target: { connection: lake }", &target);
+        let text =
+            policy(connection, "-", &format!("approval: {{ required: false }}\naccept: [skippedText]\n{witness}"))
+                .replace("include: [\"-\"]", &include)
+                .replace("target: { connection: lake }", &target);
         node.cli.apply(&text);
     }
     let mut seen = Seen::new();

@@ -142,7 +142,7 @@ fn changes_of_a_table_equal_spark_s_also_with_kills_and_a_concurrent_writer() {
         ("more", "ifExists: append"),
         ("again", "ifExists: replacePartitions"),
     ] {
-        let id = twins.plan(&node, policy, policy, target, "");
+        let id = twins.plan(&node, policy, policy, target, "approval: { maxRemovedPercent: 100 }");
         node.cli.approve(&id);
         twins.agree(&node, &id);
     }

@@ -48,7 +48,7 @@ fn what_the_metastore_knows_migrates_as_spark_counts_it_and_the_rest_is_refused_
     let node = metastore.node(&world);
     // The others are for tests that change them.
     let all = "include: [\"hub.*\"], exclude: [hub.moving, hub.wandering, hub.leaving]";
-    node.cli.migrate(&policy("hub", "hub.*", "").replace("include: [\"hub.*\"]", all));
+    node.cli.migrate(&policy("hub", "hub.*", "accept: [skippedText]").replace("include: [\"hub.*\"]", all));
     for name in MIGRATED {
         node.cli.expect(&format!("hub.{name}"), "committed", "");
     }
