@@ -38,7 +38,7 @@ fn a_warehouse_in_an_object_store_migrates_as_spark_counted_it() {
     let (world, location) = (World::empty(), store().plain("legacy"));
     store().put(&world.readers, &fixture(), &location);
     let node = node(&world, &location);
-    node.cli.migrate(&policy("radio", "radio.*", ""));
+    node.cli.migrate(&policy("radio", "radio.*", "accept: [skippedText]"));
     for name in MIGRATED {
         node.cli.expect(name, "committed", "");
     }

@@ -53,7 +53,7 @@ fn tables_of_hive_and_spark_migrate_and_equal_what_spark_counted_and_others_are_
     let legacy =
         json!({ "kind": "hive-files", "warehouse": warehouse, "description": description, "writerTimeZone": "UTC" });
     let node = world.start_with(&Options { legacy: Some(format!("    {legacy}\n")), ..Options::default() });
-    node.cli.migrate(&policy("radio", "radio.*", ""));
+    node.cli.migrate(&policy("radio", "radio.*", "accept: [skippedText]"));
     for name in MIGRATED {
         node.cli.expect(&format!("{DATABASE}.{name}"), "committed", "");
     }

@@ -22,7 +22,7 @@ fn tables(cluster: &Cluster) -> Vec<String> {
 #[track_caller]
 fn migrate_all(cluster: &Cluster, world: &World, connections: Value) -> Node {
     let node = start(world, connections);
-    node.cli.migrate(&policy("all", &format!("{}.*", cluster.text("database")), ""));
+    node.cli.migrate(&policy("all", &format!("{}.*", cluster.text("database")), "accept: [skippedText]"));
     for table in tables(cluster) {
         node.cli.expect(&table, "committed", "");
     }
