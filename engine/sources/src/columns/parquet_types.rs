@@ -204,9 +204,11 @@ pub(crate) fn of_partitions(
     let groups = alike(tails);
     for (level, (key, data_type)) in columns.iter_mut().enumerate() {
         let values = files.partitions().into_iter().filter_map(|partition| partition.get(level)?.as_deref());
-        match (partition_type(&fields_called(key, &groups), values), typing) {
+        let fields = fields_called(key, &groups);
+        match (partition_type(&fields, values), typing) {
             (Ok(stored), Typing::FileTypes) => *data_type = stored,
-            (Err(why), Typing::FileTypes) => {
+            // Most writers leave partition columns out of their files, which needs no note.
+            (Err(why), Typing::FileTypes) if !fields.is_empty() => {
                 findings.note(ColumnNote::PartitionStaysString { column: key.clone(), why })
             }
             (Ok(DataType::String) | Err(_), _) => {}
