@@ -142,7 +142,7 @@ fn all_views_agree_with_pyiceberg_after_rounds_a_pause_and_rollbacks() {
     let node = world.start();
     let cli = &node.cli;
     let web = Web::signed_in(cli);
-    let rules = "approval: { required: true }\nfollow: { every: 7d, settle: 1s }\nclean: [{ dropDuplicates: exact }]";
+    let rules = "approval: { required: true, maxRemovedPercent: 100 }\nfollow: { every: 7d, settle: 1s }\nclean: [{ dropDuplicates: exact }]";
     cli.apply(&policy("music", "music.*", rules));
     cli.rest();
     for table in [PLAYS, "music.songs", "music.drafts"] {

@@ -202,18 +202,14 @@ fn an_upsert_is_not_rolled_back_while_that_would_leave_a_key_twice() {
 fn resuming_a_replaced_partition_asks_before_it_displaces_later_rows_of_others() {
     let (world, node) = stock(&[("day=1", "(7, 1)")]);
     let policy = into("news", "shop.news", &format!("name: {TABLE}, ifExists: replacePartitions"), "");
-    let id = applied(&node.cli, &policy, "committed", "");
-    let remove_and_resume = |code| {
-        node.cli.run(&["rollback", &id, "--partition", "day=1", "--remove", "--yes"]).ended_with(0);
-        node.cli.run(&["resume", &id]);
-        node.cli.run(&["sync", &id, "--wait"]).ended_with(code);
-    };
-    remove_and_resume(0);
+    let id = applied(&node.cli, &policy.replace("maxRemovedPercent: 100", "maxRemovedPercent: 90"), "committed", "");
+    node.cli.run(&["rollback", &id, "--partition", "day=1", "--remove", "--yes"]).ended_with(0);
     append(&world, 9);
-    remove_and_resume(3);
+    node.cli.run(&["resume", &id]);
+    node.cli.run(&["sync", &id, "--wait"]).ended_with(3);
     assert_eq!(short(&world), "0o 1o 2o 3o 4o 5o 9j");
     let question = node.cli.show(&id)["row"]["follow"]["question"].to_string();
-    assert!(question.contains("displace 1 row that other writers added"), "{question}");
+    assert!(question.contains("displace 4 rows that other writers added"), "{question}");
     node.cli.approve(&id);
     node.cli.run(&["sync", &id, "--wait"]).ended_with(0);
     assert_eq!(short(&world), "3o 4o 5o 7n");
