@@ -14,7 +14,7 @@ schema:
   drop: [old]
   compute: [{ name: twice, sql: id * 2 }]
 validate: { checks: [{ name: some, sql: count(*) > 0 }] }
-cutover: { quiet: 1s }";
+cutover: { quiet: 1s, require: [] }";
 const OLD: &str = "urn:li:dataset:(urn:li:dataPlatform:hive,crm.people,PROD)";
 const NEW: &str = "urn:li:dataset:(urn:li:dataPlatform:iceberg,lake.crm.people,PROD)";
 
