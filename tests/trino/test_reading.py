@@ -71,7 +71,7 @@ class Reading(unittest.TestCase):
         spec = {
             "source": {"connection": "legacy", "include": [self.table]},
             "target": {"connection": "lake", **(target or {})},
-            "approval": {"required": False},
+            "approval": {"required": False, "maxRemovedPercent": 100},
             **rules,
         }
         policy = {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": {"name": name, "owner": "team"}, "spec": spec}

@@ -127,7 +127,7 @@ fn commits_and_compactions_after_the_plan_pause_and_other_writes_do_not(hive: &m
     let (lake, table) = (Lake::of(hive.connection()), "default.converted");
     let cli = &lake.node.cli;
     hive.run("!open DELETE FROM converted WHERE id % 4 = 0");
-    cli.apply(&policy("moving", table, ""));
+    cli.apply(&policy("moving", table, "approval: { maxRemovedPercent: 100 }"));
     for (orders, reason) in [
         ("!commit", "was committed"),
         ("ALTER TABLE converted COMPACT 'major'\n!compact\n!clean", "000000_0"),
