@@ -7,7 +7,7 @@ mod size;
 use std::process::Command;
 
 /// What is done to the target's name, and which call of the data plane does it: the owner is struck round that call.
-const CHANGES: [(&str, usize); 4] = [("publish", 6), ("rollback", 2), ("cancel", 2), ("again", 9)];
+const CHANGES: [(&str, usize); 4] = [("publish", 6), ("rollback", 3), ("cancel", 2), ("again", 9)];
 
 fn run(arguments: &[&str]) -> (bool, String) {
     let output = Command::new(env!("CARGO_BIN_EXE_skein-sim"))

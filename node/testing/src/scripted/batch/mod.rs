@@ -181,6 +181,9 @@ fn apply_rules(
         }
         Made::Data { moved, rejected, evidence } => {
             running.result.evidence = *evidence;
+            for file in rows.chunk_by(|one, other| one.file == other.file) {
+                running.result.file_sums.push((file[0].file, rows::sum_of(file)));
+            }
             (moved, rejected)
         }
     };
