@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
 use skein_ledger::{Phase, State};
 use skein_model::inspection::Inspection;
+use skein_model::loss::LossKind;
 use skein_model::note::{NoteKind, TimestampNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Problem, ProblemKind};
@@ -18,7 +19,7 @@ use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate, tab
 const A_WHILE: Duration = Duration::from_secs(300);
 /// The table has no column to rename, so it is quarantined.
 const RULES: &str = "  follow: { every: 1min, settle: 10s }\n  cutover: { quiet: 1s, probation: 1s }\n  \
-                     schema: { rename: [{ from: warehouse, to: depot }] }";
+                     schema: { rename: [{ from: warehouse, to: depot }] }\n  accept: [missingColumns]";
 
 /// The decisions on the way of one table.
 #[derive(Debug, PartialEq)]
@@ -54,7 +55,7 @@ impl Sentences {
 fn with_findings(inspection: &mut Inspection) {
     let column = inspection.columns.iter_mut().find(|column| column.name == "name").unwrap();
     column.data_type = DataType::Timestamp;
-    let hidden = Omission::missing_column("fax", "Hive does not show it");
+    let hidden = Omission::missing_column("fax", "Hive does not show it").losing(LossKind::MissingColumns);
     inspection.omissions.add(hidden.clone());
     inspection.notes.push(NoteKind::Omission(hidden));
     inspection.notes.push(TimestampNote::SparkInstants { columns: vec!["name".to_owned()] });

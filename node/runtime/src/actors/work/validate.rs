@@ -30,6 +30,7 @@ use super::stage::{SnapshotDraft, Staged};
 use super::witness::Heard;
 use super::{WorkError, Worker, defect};
 use crate::actors::job::{End, JobError};
+use crate::core::DocumentError;
 use crate::lifecycle::inputs::check_folders;
 use crate::lifecycle::losses::answers;
 use crate::lifecycle::others::repeated_load;
@@ -324,7 +325,11 @@ impl Worker {
         let migration = self.migration()?;
         let mut earlier = AcceptedLosses::new();
         if let Some(first) = migration.first_publication().filter(|_| losses::has_any(plan, evidence)) {
-            let first: TableEvidence = self.core.document("the table's evidence", first.intent.evidence).await?;
+            let first = match self.core.document("the table's evidence", first.intent.evidence).await {
+                // Consent that was recorded only in missing evidence is asked for again.
+                Err(DocumentError::Bad(_)) => TableEvidence::default(),
+                loaded => loaded?,
+            };
             earlier = omissions::consent(&first, outcome.accepted_losses(), &[]);
         }
         Ok(losses::decide(plan, evidence, &answers(&self.core, &migration), &earlier))

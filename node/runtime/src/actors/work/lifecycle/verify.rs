@@ -17,6 +17,7 @@ use skein_model::problem::{Code, Problem};
 
 use super::verify_source::unreadable_source;
 use crate::actors::work::{WorkError, Worker};
+use crate::core::DocumentError;
 use crate::lifecycle::list_all;
 use crate::lifecycle::losses::FirstCopy;
 use crate::lifecycle::others::{Judgement, RejectsTable};
@@ -182,7 +183,15 @@ impl Worker {
 
     /// Both sides of a verification are read alike, so only the table's records show what reading has lost.
     async fn lost_in_reading(&self, migration: &Migration) -> Result<Option<String>, WorkError> {
-        let Some(first) = FirstCopy::of(&self.core, migration).await? else { return Ok(None) };
+        let first = match FirstCopy::of(&self.core, migration).await {
+            Ok(Some(first)) => first,
+            Ok(None) => return Ok(None),
+            // A verification is the way to go on after the loss of older evidence.
+            Err(DocumentError::Bad(problem)) => {
+                return Ok(Some(format!("The losses in reading are not known ({})", problem.code)));
+            }
+            Err(error) => return Err(error.into()),
+        };
         let mut index = Self::published(migration)?.index_root(&self.core).await?;
         first.complete(&mut index);
         Ok(losses::caveat(losses::of_table(index.omissions.entries(), &index.rules.checks, &index.accepted_losses)))
