@@ -33,7 +33,7 @@ fn files_that_iceberg_reads_as_hive_does_stay_and_the_other_partitions_are_copie
     let copying = node.cli.run_with(&["plan", "-"], &policy("music", "music.*", "")).ended_with(2).stdout;
     assert!(copying.contains("`strategy: adopt` would not copy"), "{copying}");
 
-    node.cli.apply(&adopting(""));
+    node.cli.apply(&adopting("accept: [missingColumns]"));
     let plan = node.cli.run(&["show", PLAYS, "--plan"]).ended_with(0).stdout;
     for told in ["spells the column title otherwise: dt=4", "which the table lacks: dt=5", "must stay", "purge_table"] {
         assert!(plan.contains(told), "{told}: {plan}");
@@ -59,7 +59,7 @@ fn a_file_whose_stored_values_are_not_those_that_hive_shows_is_copied() {
         json!({ "columns": { "title": "varchar(4)" }, "location": "warehouse/music.db/plays", "type": "EXTERNAL" });
     world.describe(&json!({ "database": "music", "tables": { "plays": table } }));
     let node = world.start();
-    node.cli.apply(&adopting(""));
+    node.cli.apply(&adopting("accept: [shortenedValues=100%]"));
     assert_eq!((shared(&world), world.outside(&["count", PLAYS, "title = 'long'"])), (vec![], json!(1)));
 }
 

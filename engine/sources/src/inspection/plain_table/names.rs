@@ -13,8 +13,8 @@ use skein_model::shown::form;
 pub(super) const DESCRIBE: &str = "describe the table in a description file (--description, or `description` of the connection); \
                                    `skein docs csv` has examples";
 pub(super) const SPLIT: &str = "If only the first part of a split file has the header, join the parts with `cat`";
-pub(super) const NO_HEADER: &str =
-    "If it is data, add --header false (a connection's `csvHeader`, a description's `header`)";
+pub(super) const NO_HEADER: &str = "If it is data, add --header false (a connection's `csvHeader`, a description's \
+                                    `header`), and select this table with --include if others have a header";
 /// Most columns that a message names.
 pub(super) const MAX_NOTED: usize = 50;
 
@@ -221,7 +221,7 @@ impl EarlierFiles<'_> {
             format!("{path:?} does not look like the same table as the files before it"),
             why,
             format!(
-                "If each file is a table, copy their folder with --layout database. If none has a header, add --header false. {SPLIT}. Otherwise list the `columns` when you {DESCRIBE}"
+                "If each file is a table, copy their folder with --layout database. If none has a header, add --header false, and select this table with --include if others have one. {SPLIT}. Otherwise list the `columns` when you {DESCRIBE}"
             ),
         ))
     }
