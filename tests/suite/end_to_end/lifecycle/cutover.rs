@@ -165,7 +165,7 @@ fn a_view_of_athena_is_named_by_the_gate_the_list_of_views_and_the_retirement() 
     let view = json!({ "type": "VIRTUAL_VIEW", "columns": [{ "name": "id", "type": "bigint" }], "sql": text });
     world.describe(&json!({ "tables": { "reports.athena": view } }));
     let node = world.start();
-    node.cli.apply(&followed("cutover: { quiet: 1s }"));
+    node.cli.apply(&followed("cutover: { quiet: 1s, require: [] }"));
     let names_view = |command: &[&str]| {
         let answer = node.cli.run(command);
         assert!(answer.stdout.contains("reports.athena"), "{answer:?}");

@@ -192,7 +192,7 @@ fn retire_names_files_that_were_never_migrated_and_all_that_only_the_source_has(
     table["partitions"] = json!(["dt=1", "dt=2", "dt=3"]);
     world.describe(&json!({ "tables": { PLAYS: table } }));
     let node = world.start();
-    hand_over(&node.cli, "filter: id <> 100\nschema: { drop: [title] }");
+    hand_over(&node.cli, "filter: id <> 100\nschema: { drop: [title] }\naccept: [missingColumns]");
     assert_withheld(&advice(&node.cli, PLAYS), "dt=0/unregistered");
 
     world.outside(&["delete", PLAYS, "dt = '2'"]);
@@ -224,7 +224,7 @@ fn retire_names_values_that_a_round_left_in_the_source_and_rows_that_the_owners_
     table["partition_columns"] = json!({ "dt": "string" });
     world.describe(&json!({ "tables": { PLAYS: table } }));
     let node = world.start();
-    let rules = "follow: { every: 7d, settle: 1s }";
+    let rules = "follow: { every: 7d, settle: 1s }\naccept: [missingColumns, shortenedValues=100%]";
     apply(&node.cli, rules);
     node.cli.expect(PLAYS, "committed", "");
     world.write(&[(
