@@ -27,7 +27,7 @@ export function roundTrip(site) {
       await paul.page.getByText('Approved 1 plan.').waitFor();
 
       await reaches(olga, 'published as', scripts);
-      await olga.page.getByText('timestamps (required)').waitFor();
+      await olga.page.getByText('writers moved:').waitFor();
       await olga.page.getByRole('link', { name: 'History' }).click();
       await olga.page.getByRole('listitem').filter({ hasText: 'the listeners wait for it' }).waitFor();
       await olga.page.getByRole('link', { name: 'Evidence' }).click();
