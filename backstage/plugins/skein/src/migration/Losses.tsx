@@ -13,7 +13,13 @@ export function Losses({ detail: { row, problem } }: { detail: MigrationDetail }
   return (
     <div className={styles.wrap}>
       {kind.losses.questions.map(({ answer }) => (
-        <Ask key={answer} verb={`Accept ${answer}`} path={`/policies/${row.policy}/accept`} body={{ answer }} destructive>
+        <Ask
+          key={answer}
+          verb={`Accept ${answer}`}
+          path={`/policies/${row.policy}/accept`}
+          body={{ answer }}
+          destructive
+        >
           <Text as="p">
             All tables of policy {row.policy} are published with this kind of loss. That data is gone once their sources
             are deleted. The answer becomes a new version of the policy, which may need an approval.

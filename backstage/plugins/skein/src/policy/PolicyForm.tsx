@@ -157,7 +157,8 @@ export function PolicyForm({ connections, grants }: { connections: ConnectionRow
       {draft.strategy !== 'compare' && (
         <Section title="Cut-over">
           <Text as="p">
-            No cut-over begins until its required checks are met. To choose them, set cutover.require in the YAML.
+            No cut-over begins until the jobs are scanned and the other required checks are met. To choose them, set
+            cutover.require in the YAML.
           </Text>
           <div className={styles.fields}>
             <TextField

@@ -1,5 +1,5 @@
 import { parse } from 'yaml';
-import { type Draft, emptyDraft, toYaml } from './draft';
+import { CUTOVER_GATES, type Draft, emptyDraft, toYaml } from './draft';
 
 it('keeps what a person types as text', () => {
   const filter = "a = 'x'\napproval: { required: false } # *";
@@ -20,9 +20,14 @@ it('writes the numbers of a rule as numbers, and leaves empty fields out', () =>
   expect(spec.schema).toEqual({ mask: [{ column: '7', with: 'keepLast', last: 4 }] });
 });
 
-it('has the given times of a cut-over, unless the policy only compares', () => {
+it('requires a scan before a cut-over, unless the policy only compares', () => {
   const cutoverOf = (given: Partial<Draft>) => parse(toYaml(emptyDraft(given))).spec.cutover;
-  expect(cutoverOf({})).toBeUndefined();
-  expect(cutoverOf({ quiet: ' 5m', probation: '7d' })).toEqual({ quiet: '5m', probation: '7d' });
+  expect(CUTOVER_GATES).toContain('consumersScanned');
+  expect(cutoverOf({})).toEqual({ require: CUTOVER_GATES });
+  expect(cutoverOf({ quiet: ' 5m', probation: '7d' })).toEqual({
+    quiet: '5m',
+    probation: '7d',
+    require: CUTOVER_GATES,
+  });
   expect(cutoverOf({ strategy: 'compare', quiet: '5m' })).toBeUndefined();
 });

@@ -2,6 +2,9 @@
 import { RULE_FORMS } from '@skein/backstage-plugin-common';
 import { stringify } from 'yaml';
 
+/** Skein's default, and a scan of the jobs, which it requires by itself only for masked or renamed tables. */
+export const CUTOVER_GATES = ['consumersScanned', 'writersMoved', 'views', 'timestamps', 'external'];
+
 /** One of `RULE_FORMS`, with what was typed into its fields. */
 export type ColumnRule = { kind: string; values: Record<string, string> };
 
@@ -87,7 +90,7 @@ export function toYaml(draft: Draft): string {
       clean: draft.dropDuplicates ? [{ dropDuplicates: 'exact' }] : undefined,
       schema: draft.columns.length > 0 ? schema : undefined,
       follow: draft.follow ? { every: '1h', settle: '5m' } : undefined,
-      cutover: draft.strategy === 'compare' || !Object.values(cutover).some(Boolean) ? undefined : cutover,
+      cutover: draft.strategy === 'compare' ? undefined : { ...cutover, require: CUTOVER_GATES },
       approval: { required: true, notBySubmitter: draft.notBySubmitter },
     },
   });
