@@ -119,9 +119,10 @@ fn a_malformed_line_discloses_no_masked_value() {
     world.describe(&json!({ "database": "crm", "tables": { "one": table, "all": table, "shifted": table } }));
     let node = world.start();
     let cast = "schema: { mask: [{ column: ssn, with: hash }], cast: [{ column: n, type: int }] }";
+    let accepting = format!("{MASK}\naccept: [nulledValues]");
     let mut all = String::new();
     for (name, table, rules, phase, code) in [
-        ("one", "crm.one", MASK, "committed", ""),
+        ("one", "crm.one", accepting.as_str(), "committed", ""),
         ("all", "crm.all", MASK, "paused", "TOLERANCE_EXCEEDED"),
         ("failing", "crm.shifted", cast, "quarantined", "CAST_FAILED"),
         ("rejecting", "crm.shifted", &format!("{cast}\nrejects: {{ maxPercent: 10 }}"), "committed", ""),
@@ -139,7 +140,8 @@ fn a_malformed_line_discloses_no_masked_value() {
         let unchecked = policy(name, "crm.shifted", MASK);
         all += &node.cli.run_with(&["preview", "-", "--rows", "100", "-o", "json"], &unchecked).ended_with(0).stdout;
     }
-    applied(&node.cli, &into("dropped", "crm.one", "name: lake.dropped", "schema: { drop: [ssn] }"), "committed", "");
+    let dropping = "schema: { drop: [ssn] }\naccept: [nulledValues]";
+    applied(&node.cli, &into("dropped", "crm.one", "name: lake.dropped", dropping), "committed", "");
     let proposal = until("the agent has answered", || {
         let newest = &node.cli.document(&["proposals", "--policy", "all", "--all"])[0];
         newest["number"].as_u64().filter(|_| newest["state"] == "answered")
