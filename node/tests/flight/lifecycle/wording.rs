@@ -18,7 +18,7 @@ use crate::support::site::{DAWN, Ground, Site, add_tables, policy, simulate, tab
 
 const A_WHILE: Duration = Duration::from_secs(300);
 /// The table has no column to rename, so it is quarantined.
-const RULES: &str = "  follow: { every: 1min, settle: 10s }\n  cutover: { quiet: 1s, probation: 1s }\n  \
+const RULES: &str = "  follow: { every: 1min, settle: 10s }\n  cutover: { quiet: 1s, probation: 1s, require: [] }\n  \
                      schema: { rename: [{ from: warehouse, to: depot }] }\n  accept: [missingColumns]";
 
 /// The decisions on the way of one table.
