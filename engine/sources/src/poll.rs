@@ -78,9 +78,11 @@ impl HiveSource {
         // Leftovers are not among the files. So that a round reports new ones, they count as a change of their partition, or of
         // the table if they may be all that a partition has.
         let mut formats: BTreeMap<_, _> = own.collect();
+        let mut leftovers = found.leftovers.unlisted.clone();
         for (partition, twins) in found.leftovers.twins {
             let format = formats.entry(partition).or_default();
             *format ^= hash(&twins).first_word();
+            leftovers.extend(twins);
         }
         let mut definition = self.definition(dataset, described, &roots, request.reading.instants);
         if !found.leftovers.unlisted.is_empty() {
@@ -95,6 +97,7 @@ impl HiveSource {
             is_atomic: acid.is_some(),
             is_registered: matches!(described_by, DescribedBy::Metastore { .. }),
             formats,
+            leftovers,
             files: found.files.list,
             acid: acid.map(|state| AcidSnapshot {
                 state: state.clone(),

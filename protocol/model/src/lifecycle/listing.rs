@@ -148,6 +148,8 @@ pub struct SourceListing {
     pub emptied: BTreeSet<Partition>,
     /// Signs of running jobs.
     pub writers: Vec<Writer>,
+    /// The paths of finished data files that look like leftovers, and so are not among `files`.
+    pub leftovers: BTreeSet<String>,
 }
 
 impl SourceListing {

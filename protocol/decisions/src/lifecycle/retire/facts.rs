@@ -191,6 +191,15 @@ impl HandoverFacts {
         self.data_files().filter(|file| !known.contains(&file.id)).collect()
     }
 
+    /// The leftovers that arrived after the folders' contents were read, so that only the later listing has them.
+    pub(super) fn late_leftovers(&self) -> BTreeSet<String> {
+        let mut late = self.listing.as_ref().map(|listing| listing.leftovers.clone()).unwrap_or_default();
+        for file in self.contents.files.iter() {
+            late.remove(&file.path);
+        }
+        late
+    }
+
     pub(super) fn auxiliary_files(&self) -> BTreeSet<FileId> {
         let manifests = self.contents.files.iter().filter(|file| file.is_manifest).map(|file| file.id);
         let migrated = self.migrated();

@@ -156,8 +156,9 @@ fn obstacles(facts: &HandoverFacts, surroundings: &Surroundings) -> Vec<String> 
         }
     }
     strays.retain(|file| unmigrated.contains(&file.key) && !file.key.is_within(&foreign_folders));
-    if !strays.is_empty() {
-        let paths: Vec<String> = strays.iter().map(|file| file.path.clone()).collect();
+    let mut paths: Vec<String> = strays.iter().map(|file| file.path.clone()).collect();
+    paths.extend(facts.late_leftovers());
+    if !paths.is_empty() {
         obstacles.push(format!("never migrated: {} in its folders ({})", files(paths.len() as u64), listed(&paths)));
     }
     obstacles

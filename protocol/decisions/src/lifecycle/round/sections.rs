@@ -59,6 +59,7 @@ impl RoundPlanner {
             written_outside: listing.written_outside.clone(),
             emptied: listing.emptied.clone(),
             writers: listing.writers.clone(),
+            leftovers: listing.leftovers.clone(),
             ambiguous_labels: listing.ambiguous_labels.clone(),
             reused_fields: listing.reused_fields.clone(),
             ..*listing

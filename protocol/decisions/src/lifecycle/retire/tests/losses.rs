@@ -31,3 +31,12 @@ fn another_table_in_the_same_folder_does_not_remove_a_loss_that_nobody_accepted(
     let retired = vec![RetiredNeighbour { label: "db.first".to_owned(), facts: with_loss() }];
     assert_eq!(advise(&sound(), &Surroundings { retired, ..Surroundings::default() }).advice.commands, [""; 0]);
 }
+
+#[test]
+fn a_leftover_that_only_the_later_listing_has_withholds_the_removal() {
+    let mut facts = sound();
+    facts.listing.as_mut().unwrap().leftovers.insert("dt=1/late".to_owned());
+    let advice = advise(&facts, &Surroundings::default()).advice;
+    assert_eq!(advice.withheld, ["never migrated: 1 file in its folders (dt=1/late)"]);
+    assert_eq!(advice.commands, [""; 0]);
+}
