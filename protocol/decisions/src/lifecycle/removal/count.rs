@@ -108,7 +108,8 @@ pub(super) fn lost_in_partitions(delta: &FileDelta) -> u64 {
     losses.values().sum()
 }
 
-/// The rows of the source files that a round no longer copies, because they are gone or have changed.
+/// The rows of the source files that a round no longer copies, because they are gone or have changed. A file that was only renamed
+/// or written again has the checksum of its earlier rows.
 pub(super) fn vanished_rows(removed: &[FileGroup], added: &[FileGroup], read: &SourceFiles) -> RowRemoval {
     fn files(group: &FileGroup) -> impl Iterator<Item = &FileId> {
         group.sources.iter().flat_map(|source| &source.files)
@@ -117,14 +118,22 @@ pub(super) fn vanished_rows(removed: &[FileGroup], added: &[FileGroup], read: &S
     let removed = removed.iter().filter(is_copied);
     let added = added.iter().filter(is_copied);
     let staying: BTreeSet<&FileId> = added.clone().flat_map(files).collect();
-    let incomplete = removed.clone().filter(|group| files(group).any(|file| !staying.contains(file)));
-    let mut vanished = RowRemoval { rows: incomplete.clone().map(FileGroup::rows).sum(), ..RowRemoval::default() };
-    if !incomplete.flat_map(files).any(|file| staying.contains(file)) {
+    let known: BTreeSet<&FileId> = removed.clone().flat_map(files).collect();
+    let with_new_files = added.clone().filter(|group| files(group).any(|file| !known.contains(file)));
+    let mut new_sums: Vec<_> = with_new_files.filter_map(|group| group.sum).collect();
+    let mut incomplete = Vec::new();
+    for group in removed.clone().filter(|group| files(group).any(|file| !staying.contains(file))) {
+        match new_sums.iter().position(|sum| Some(*sum) == group.sum) {
+            Some(equal) => _ = new_sums.swap_remove(equal),
+            None => incomplete.push(group),
+        }
+    }
+    let mut vanished = RowRemoval { rows: incomplete.iter().map(|group| group.rows()).sum(), ..RowRemoval::default() };
+    if !incomplete.into_iter().flat_map(files).any(|file| staying.contains(file)) {
         return vanished;
     }
     // A group does not count the rows of each source file. But the rows that are copied again are all that are written, less
     // those of the new files.
-    let known: BTreeSet<&FileId> = removed.clone().flat_map(files).collect();
     let new_rows: Option<u64> = read.iter().filter(|file| !known.contains(&file.id())).map(|file| file.rows).sum();
     match new_rows {
         Some(new_rows) => {

@@ -66,7 +66,12 @@ impl DisplacedKeys {
             ),
             (None, _) => "source files were replaced, and their keys could not be compared".to_owned(),
         };
-        let question = format!("it may delete rows that the table had before the migration: {cause}");
+        let mut question = format!("it may delete rows that the table had before the migration: {cause}");
+        // An approval covers the round's dropped partitions, and only an earlier question has named them.
+        let dropped = plan.round().map_or(0, |round| round.partitions.dropped.len());
+        if dropped > 0 && approval.question.is_none() {
+            question += &format!("; the source has lost {}", shown::partitions(dropped as u64));
+        }
         plan.notes.push(RoundNote::Question { question: question.clone() });
         let questions: Vec<String> = approval.question.into_iter().chain([question]).collect();
         let asked = rules::approval(plan, approval.are_new, Some(questions.join("; ")));

@@ -85,7 +85,8 @@ impl RowBalance {
         let allows_all = limit.allows(1, 1);
         if !allows_all && self.mode == Some(ChangeMode::Append) && self.removal.rows > self.approved {
             return RemovalVerdict::Asks(format!(
-                "it would remove {removed} that it appended earlier, because the source no longer gives them"
+                "it would remove {removed} that it appended earlier, because the source no longer gives them. To keep them, \
+                 put their files back"
             ));
         }
         if !allows_all && self.displaced > 0 {

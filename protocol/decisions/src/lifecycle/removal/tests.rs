@@ -4,7 +4,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::Run;
 use skein_model::lifecycle::{FileGroup, FileId, GroupId, GroupKind, GroupSource, PlannedRound, TargetFile};
 use skein_model::source::{SourceFile, SourceFiles};
-use skein_model::sums::RowCounts;
+use skein_model::sums::{RowCounts, Sum128};
 
 use super::count::{dropped_rows, lost_in_partitions, vanished_rows};
 use super::*;
@@ -139,6 +139,33 @@ fn the_rows_of_a_vanished_file_count_although_a_new_file_has_as_many() {
     assert_eq!(vanished("mon tue", "tue", None), (10, false));
     assert_eq!(vanished("mon tue", "tue wed", Some(10)), (10, false));
     assert_eq!(vanished("mon tue", "tue wed", None), (20, true));
+}
+
+#[test]
+fn a_renamed_file_loses_no_row() {
+    let group = |file: FileId, sum: u128| FileGroup {
+        sources: vec![source("1", vec![file])],
+        sum: Some(Sum128(sum)),
+        ..FileGroup::new(GroupId(Run(1), 0), GroupKind::Copied, files("a1"))
+    };
+    let vanished =
+        |before: &[FileGroup], after: &[FileGroup]| vanished_rows(before, after, &SourceFiles::default()).rows;
+    assert_eq!(vanished(&[group(1, 7)], &[group(2, 7)]), 0);
+    assert_eq!(vanished(&[group(1, 7)], &[group(2, 8)]), 10);
+    assert_eq!(vanished(&[group(1, 7), group(2, 7)], &[group(3, 7)]), 10);
+    assert_eq!(vanished(&[group(1, 7), group(2, 7)], &[group(2, 7)]), 10);
+}
+
+#[test]
+fn the_question_about_keys_also_names_a_small_drop() {
+    let upsert = Some(ChangeMode::Upsert);
+    let mut round = PlannedRound::empty(1, head());
+    round.partitions.dropped = vec!["dt=1".to_owned()];
+    let mut plan = plan(upsert);
+    rules::into_round(&mut plan, round);
+    let keys = DisplacedKeys::of(&index(upsert, &[(GroupKind::Displaced, "a0")]));
+    let approval = keys.judge(KeyCounts { replaced: None, displaced: None, carried: None }, &mut plan, unasked());
+    assert!(approval.unwrap().question.unwrap().ends_with("; the source has lost 1 partition"));
 }
 
 /// The question of an upsert's round, or why it is refused. `rest` is the kind of the file that it carried rows into.

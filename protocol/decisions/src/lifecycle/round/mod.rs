@@ -283,10 +283,9 @@ impl RoundPlanner {
         let is_gone = |(partition, fingerprint): &(&Partition, &Fingerprint)| {
             **fingerprint == 0 && !listing.is_outside_window(partition)
         };
-        let of_source =
-            self.question(&change, choice.ready.iter().filter(is_gone).count(), round.partitions.added.len(), copied);
         let of_window = self.window_question(&listing, &choice, &partitions);
-        let question = of_source.into_iter().chain(of_window).reduce(|one, other| format!("{one}; {other}"));
+        let dropped = choice.ready.iter().filter(is_gone).count();
+        let question = self.question(&change, of_window, dropped, round.partitions.added.len(), copied);
         plan.notes.extend(question.clone().map(|question| RoundNote::Question { question }));
         if is_rewritten {
             plan.notes.push(RoundNote::CopiesEveryPartition);
@@ -471,7 +470,14 @@ impl RoundPlanner {
     }
 
     /// The change that a person must approve.
-    fn question(&self, change: &RulesChange, dropped: usize, added: usize, known: usize) -> Option<String> {
+    fn question(
+        &self,
+        change: &RulesChange,
+        of_window: Option<String>,
+        dropped: usize,
+        added: usize,
+        known: usize,
+    ) -> Option<String> {
         let follow = self.policy.spec.follow.unwrap_or_default();
         let is_allowed = matches!(change.outdated, Outdated::FilesWith(_)) && follow.new_columns == NewColumns::Add
             || change.is_rebuilt && follow.recreated == Some(Recreated::Accept);
@@ -480,9 +486,9 @@ impl RoundPlanner {
         let is_large = (lost > 1 || lost == known) && !follow.max_drop_percent.allows(lost as u64, known as u64);
         let of_source = change.of_source.clone().filter(|_| !is_allowed);
         // An approval covers the round's dropped partitions, so another question names even a small drop.
-        let is_named = is_large || (dropped > 0 && of_source.is_some());
+        let is_named = is_large || (dropped > 0 && (of_source.is_some() || of_window.is_some()));
         let drop = is_named.then(|| format!("{dropped} of {known} partitions are gone from the source"));
-        let all: Vec<String> = of_source.into_iter().chain(drop).collect();
+        let all: Vec<String> = of_source.into_iter().chain(drop).chain(of_window).collect();
         (!all.is_empty()).then(|| all.join("; "))
     }
 }

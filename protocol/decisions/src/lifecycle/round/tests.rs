@@ -52,11 +52,13 @@ fn an_upsert_that_runs_again_also_replaces_the_rejects_of_its_source_files() {
 }
 
 #[test]
-fn a_question_about_the_source_also_names_a_small_drop() {
+fn a_question_about_the_source_or_the_window_also_names_a_small_drop() {
     let (planner, _) = upsert_with_rejects();
-    assert_eq!(planner.question(&RulesChange::default(), 1, 1, 2), None);
+    assert_eq!(planner.question(&RulesChange::default(), None, 1, 1, 2), None);
+    let question = planner.question(&RulesChange::default(), Some("the window is narrower".to_owned()), 1, 1, 2);
+    assert_eq!(question.unwrap(), "1 of 2 partitions are gone from the source; the window is narrower");
     let change = RulesChange { of_source: Some("it has changed".to_owned()), ..RulesChange::default() };
-    let question = planner.question(&change, 1, 1, 2).unwrap();
+    let question = planner.question(&change, None, 1, 1, 2).unwrap();
     assert_eq!(question, "it has changed; 1 of 2 partitions are gone from the source");
 }
 
