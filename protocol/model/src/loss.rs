@@ -211,11 +211,16 @@ impl LossQuestion {
     }
 }
 
-/// The lost data with its count, for example "columns that the files have and the table lacks (2)".
+/// The lost data with its count, for example "columns that the files have and the table lacks (2 columns)".
 impl fmt::Display for LossQuestion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.answer.kind.wording().subject)?;
-        if self.count > 0 { write!(f, " ({})", shown::number(self.count)) } else { Ok(()) }
+        let unit = match self.answer.kind {
+            LossKind::MissingColumns => "column",
+            LossKind::FileNames | LossKind::LeftoverFiles => "file",
+            _ => "value",
+        };
+        if self.count > 0 { write!(f, " ({})", shown::counted(self.count, unit)) } else { Ok(()) }
     }
 }
 

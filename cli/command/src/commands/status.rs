@@ -29,6 +29,10 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Resu
         return Ok(Exit::Success);
     }
     print_verdict(&status)?;
+    if !status.accepted_losses.is_empty() {
+        let kinds = Vec::from_iter(status.accepted_losses.iter().map(String::as_str)).join(", ");
+        output::print(&output::field("accepted losses", 17, &format!("{kinds}; `skein report TABLE` has the counts")))?;
+    }
     if let Some(bottleneck) = &bottleneck
         && status.policies > 0
     {

@@ -23,7 +23,10 @@ pub(crate) fn losses_of_policies(items: &[InboxItem]) -> String {
     for item in items {
         let (Some(loss), Some(example)) = (item.loss, &item.example) else { continue };
         let why = format!("{}: {}", example.dataset, example.why.as_deref().unwrap_or_default());
-        let how = format!("add {} to `spec.accept` of policy {}, and apply it", loss.answer, item.policy);
+        let mut how = format!("add {} to `spec.accept` of policy {}, and apply it", loss.answer, item.policy);
+        if items.iter().any(|other| other.policy == item.policy && other.is_about_pending_version()) {
+            how += ". If its pending version has that answer, approve the version";
+        }
         text += &block(&item.summary, &why, loss.answer.kind, &how);
     }
     text

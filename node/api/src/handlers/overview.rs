@@ -116,6 +116,9 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
             if policy.is_none_or(|name| *name == record.policy.name) {
                 status.pending_versions += u32::from(record.pending().is_some());
                 status.rejected_versions += u32::from(record.rejection().is_some());
+                if let Some(policy) = core.parsed_policy(record) {
+                    status.accepted_losses.extend(policy.spec.accept.iter().map(ToString::to_string));
+                }
             }
         }
         let mut lake = LakeCounter::default();

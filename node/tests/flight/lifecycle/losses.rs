@@ -49,6 +49,7 @@ fn a_policy_has_one_question_for_each_kind_and_an_answer_starts_no_other_table()
         site.assert_whole("a");
         assert_eq!(questions(&site).await, json!([["shortenedValues", 3, 1]]));
         assert_eq!(site.phase("c"), Phase::Cancelled);
+        assert_eq!(site.get("/v1/status").await["acceptedLosses"], json!(["nulledValues"]));
         let report = site.get("/v1/migrations/db.a/report").await;
         assert_eq!(
             report["table"]["acceptedLosses"],

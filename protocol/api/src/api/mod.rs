@@ -230,6 +230,9 @@ pub struct Status {
     /// The windows of partitions to which some of those migrations are limited.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub windows: BTreeSet<String>,
+    /// The kinds of loss that their policies accept. A table's report has its counts.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub accepted_losses: BTreeSet<String>,
     /// The most urgent next step of those migrations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextStep>,

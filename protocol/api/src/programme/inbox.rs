@@ -177,6 +177,12 @@ impl InboxItem {
         self.kind == InboxKind::Lagging && self.code == Some(Code::LateWrite)
     }
 
+    /// Whether it is a version of its policy that needs an approval.
+    #[must_use]
+    pub fn is_about_pending_version(&self) -> bool {
+        self.kind == InboxKind::Approval && self.example.is_none()
+    }
+
     /// Whether its tables wait for a connection or a disk.
     #[must_use]
     pub fn is_about_outage(&self) -> bool {

@@ -36,7 +36,7 @@ fn a_copy_asks_about_each_kind_once_and_again_about_a_larger_share() {
     run("mkdir t/dt=2; seq 10 | sed 's/$/,5/; 1s/5$/x/' > t/dt=2/part-0", 0);
     copy("", 0);
     let verified = run("skein verify default.t --ledger lake", 0);
-    assert!(verified.contains("become null (2), accepted"), "{verified}");
+    assert!(verified.contains("become null (2 values), accepted"), "{verified}");
 
     run("mkdir t/dt=3; seq 10 | sed 's/$/,5/; 1,4s/5$/x/' > t/dt=3/part-0", 0);
     for _night in 0..2 {
