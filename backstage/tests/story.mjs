@@ -399,6 +399,14 @@ step('the owner sees the anomaly that holds a table, and marks it as expected', 
   await site.reach('odd', 'committed', 1);
 });
 
+step('the owner accepts the loss for which a table is paused', async () => {
+  const olga = await visit('olga', `/migrations/${await site.pauseLossyTable('team-podcasts')}`);
+  await olga.inspect('loss', () => olga.sees('1 value that is read as null'));
+  await olga.press('Accept nulledValues');
+  await olga.page.getByRole('dialog').getByRole('button', { name: 'Accept nulledValues' }).click();
+  await site.reach('lossy', 'committed', 1);
+});
+
 step('the primary buttons take a stuck table through its fix and a second approval to retirement', async () => {
   portal.addTable('guests.people', 'born', ['Jan 1 2000', 'Feb 17 1985', 'Dec 24 1990']);
   portal.addTable('guests.towns', 'name', ['Lund']);

@@ -16,6 +16,7 @@ import { anomalies } from './stories/anomalies.js';
 import { everyDay } from './stories/every_day.js';
 import { glance } from './stories/glance.js';
 import { journey } from './stories/journey.js';
+import { losses } from './stories/losses.js';
 import { proposals } from './stories/proposals.js';
 import { roundTrip } from './stories/round_trip.js';
 
@@ -40,6 +41,6 @@ function on(name, fleet, parts) {
 
 console.log(`screenshots: ${process.env.SKEIN_TEST_SCREENSHOTS}`);
 // The owner of `everyDay` must have no policy yet, and `failover` leaves a node missing.
-on('the console in a browser', new Site(), [everyDay, glance, roundTrip, rights, payloads, returnKey, pages, proposals, anomalies, failover]);
+on('the console in a browser', new Site(), [everyDay, glance, roundTrip, rights, payloads, returnKey, pages, proposals, anomalies, losses, failover]);
 on("Skein with a company's services", new Company(), [signIn, messages]);
 on('the whole life of a policy', new Shop(), [journey]);

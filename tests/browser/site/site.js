@@ -120,19 +120,35 @@ export class Site {
       mkdirSync(folder, { recursive: true });
       writeFileSync(join(folder, 'part-0'), `${Array.from({ length: 200 }, price).join('\n')}\n`);
     }
+    this.#describeText('shop.sales', [{ name: 'price', type: 'double' }]);
+    await this.apply('odd', team, 'shop', { approval: { required: false }, validate: { anomalies: 'pause' } });
+    await this.reach('odd', 'paused', 1);
+    return (await this.migrations('odd'))[0].id;
+  }
+
+  /** Adds `depot.stock`, with a value that its column cannot hold, and waits until it asks. Returns its migration's id. */
+  async pauseLossyTable(team) {
+    const folder = join(this.warehouse, 'warehouse', 'depot.db', 'stock', 'dt=2025-01-01');
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(join(folder, 'part-0'), '1\n2\n3000000000\n');
+    this.#describeText('depot.stock', [{ name: 'quantity', type: 'int' }]);
+    await this.apply('lossy', team, 'depot', { approval: { required: false } });
+    await this.reach('lossy', 'paused', 1);
+    return (await this.migrations('lossy'))[0].id;
+  }
+
+  /** Adds a table of Hive's text, partitioned by `dt`, to the description. */
+  #describeText(name, columns) {
     const file = join(this.warehouse, 'metastore.json');
     const { tables } = JSON.parse(readFileSync(file, 'utf8'));
-    tables['shop.sales'] = {
-      columns: [{ name: 'price', type: 'double' }],
+    tables[name] = {
+      columns,
       partition_columns: [{ name: 'dt', type: 'string' }],
       serde: 'org.apache.hadoop.hive.serde2.lazy.LazySimpleSerDe',
       input_format: 'org.apache.hadoop.mapred.TextInputFormat',
     };
     writeFileSync(`${file}.new`, JSON.stringify({ tables }));
     renameSync(`${file}.new`, file);
-    await this.apply('odd', team, 'shop', { approval: { required: false }, validate: { anomalies: 'pause' } });
-    await this.reach('odd', 'paused', 1);
-    return (await this.migrations('odd'))[0].id;
   }
 
   /** Changes what a table of the warehouse holds. */
