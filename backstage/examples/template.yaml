@@ -31,6 +31,8 @@ spec:
               include:
                 - ${{ parameters.tables }}
             target: { connection: lake }
+            cutover:
+              require: [consumersScanned, writersMoved, views, timestamps, external]
     - id: apply
       name: Submit
       action: skein:apply

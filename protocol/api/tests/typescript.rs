@@ -84,3 +84,11 @@ fn the_plugins_types_are_the_generated_ones() {
         "generated.ts is out of date; run this test with SKEIN_BLESS=1"
     );
 }
+
+#[test]
+fn the_plugins_form_and_template_require_the_scan_that_skein_writes() {
+    let gates = skein_policy::ReadinessKey::with_scan_as_yaml();
+    assert!(include_str!("../../../backstage/examples/template.yaml").contains(&format!("require: {gates}")));
+    let form = include_str!("../../../backstage/plugins/skein/src/policy/draft.ts").replace('\'', "");
+    assert!(form.contains(&format!("CUTOVER_GATES = {gates}")));
+}

@@ -93,7 +93,6 @@ async function fillInRules(page) {
   await page.locator('[name="spec.schema.cast[0].ifMissing"]').selectOption('skip');
   await page.getByLabel('Poll the source every').fill('2s');
   await page.getByLabel('Copy a partition once').fill('1s');
-  await page.getByLabel('Required before a cut-over').fill('consumersScanned\nwritersMoved\nviews\ntimestamps\nexternal');
   await page.getByLabel('Quiet time').fill('10s');
   await page.getByLabel('Probation').fill('15s');
 }

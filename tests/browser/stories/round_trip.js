@@ -27,7 +27,7 @@ export function roundTrip(site) {
       await paul.page.getByText('Approved 1 plan.').waitFor();
 
       await reaches(olga, 'published as', scripts);
-      await olga.page.getByText('writers moved:').waitFor();
+      await olga.page.getByText('writers moved (required)').waitFor();
       await olga.page.getByRole('link', { name: 'History' }).click();
       await olga.page.getByRole('listitem').filter({ hasText: 'the listeners wait for it' }).waitFor();
       await olga.page.getByRole('link', { name: 'Evidence' }).click();
@@ -56,6 +56,7 @@ async function submit({ page }, dataset) {
   await page.getByRole('button', { name: 'Next: Rules' }).click();
   await page.getByRole('heading', { name: 'New migration' }).waitFor();
   await page.getByText('required checks, quiet time and probation').click();
+  assert.match(await page.getByLabel('Required before a cut-over').inputValue(), /writersMoved/);
   await page.getByLabel('Probation').fill('7d');
   await page.getByRole('button', { name: 'Next: Plan and submit' }).click();
   await page.getByText('The table is planned.').waitFor();

@@ -140,6 +140,7 @@ fn continuing(copied: &Policy, first: &str) -> Result<String> {
     let mut policy = copied.clone();
     policy.metadata.owner = first.metadata.owner;
     policy.spec.source.include = first.spec.source.include;
+    policy.spec.cutover = first.spec.cutover;
     // What a person has allowed for one copy is not allowed for every table and round.
     let default_limit = first.spec.approval.removal_limit();
     policy.spec.approval = first.spec.approval;
@@ -295,11 +296,14 @@ spec:
     include: {}{read}
   target:
     connection: lake{name}
+  # No cut-over begins until the jobs are scanned: `skein docs readiness`.
+  cutover: {{ require: {} }}
   # For tables that are still written:
   # follow: {{ every: 1h }}
 ",
         json!(team),
-        json!(patterns.split(',').map(str::trim).collect::<Vec<_>>())
+        json!(patterns.split(',').map(str::trim).collect::<Vec<_>>()),
+        skein_policy::ReadinessKey::with_scan_as_yaml()
     );
     match skein_policy::parse(&document) {
         Ok(policy) => Ok((policy.spec.source.databases(), document)),

@@ -64,13 +64,14 @@ fn an_owner_gets_from_tables_to_a_submitted_policy_without_writing_yaml() {
 }
 
 #[test]
-fn a_policy_from_the_form_keeps_the_default_guards() {
+fn a_policy_from_the_form_requires_a_scan_unless_it_only_compares() {
     simulate(async {
         let site = Site::with_tables(&["a"], 1, 1).await;
         let olga = owner(&site).await;
         let rules = |form: &Form| parse(form.get("document")).unwrap().spec.cutover;
         let mut form = form_of(&olga.page("/console/new").await);
         let (_, mut form) = form.and("chosen", "db.a").and("go", "rules").next(&olga).await;
+        assert_eq!(rules(&form).unwrap().require.unwrap(), skein_policy::ReadinessKey::WITH_SCAN);
         assert!(!form.get("document").contains("maxRemovedPercent"));
         let (_, mut form) = form.set("spec.cutover.quiet", "1m").next(&olga).await;
         let (_, mut form) = form.set("spec.strategy", "compare").next(&olga).await;
@@ -78,7 +79,7 @@ fn a_policy_from_the_form_keeps_the_default_guards() {
         let (_, mut form) = form.set("spec.strategy", "auto").next(&olga).await;
         let (_, form) = form.set("spec.cutover.quiet", "5m").set("spec.cutover.probation", "7d").next(&olga).await;
         let rules = rules(&form).unwrap();
-        assert_eq!(rules.require, None);
+        assert_eq!(rules.require.unwrap(), skein_policy::ReadinessKey::WITH_SCAN);
         assert_eq!((rules.quiet.millis(), rules.probation.millis()), (300_000, 7 * 86_400_000));
     });
 }

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use skein_model::ids::{ConnectionName, TableName};
+use skein_policy::ReadinessKey;
 
 use super::{AssessedTable, TableStatus};
 
@@ -107,9 +108,8 @@ impl WaveSettings {
         if follows {
             rules += "  follow: { every: 1h }\n";
         }
-        if self.renames {
-            rules += "  cutover:\n    rename: true\n";
-        }
+        let rename = if self.renames { "    rename: true\n" } else { "" };
+        rules += &format!("  cutover:\n{rename}    require: {}\n", ReadinessKey::with_scan_as_yaml());
         rules
     }
 }

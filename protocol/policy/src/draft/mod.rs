@@ -111,6 +111,11 @@ impl Draft {
         self.put(path, (!items.is_empty()).then_some(Part::List(items)));
     }
 
+    /// Makes cut-overs wait for a scan of the jobs.
+    pub fn require_scan(&mut self) {
+        self.set_list("spec.cutover.require", super::ReadinessKey::WITH_SCAN.map(super::ReadinessKey::as_str));
+    }
+
     /// Takes away what stands at a place.
     pub fn remove(&mut self, path: &str) {
         self.put(path, None);

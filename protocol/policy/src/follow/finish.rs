@@ -89,6 +89,18 @@ choice! {
     } default InStep
 }
 
+impl ReadinessKey {
+    /// The value of `require` in the policies that Skein writes: the default, and a scan of the jobs for every table.
+    pub const WITH_SCAN: [Self; 5] =
+        [Self::ConsumersScanned, Self::WritersMoved, Self::Views, Self::Timestamps, Self::External];
+
+    /// [`Self::WITH_SCAN`] as a YAML list on one line.
+    #[must_use]
+    pub fn with_scan_as_yaml() -> String {
+        format!("[{}]", Self::WITH_SCAN.map(Self::as_str).join(", "))
+    }
+}
+
 choice! {
     /** Who stops the writers of a source. */
     StopWriters {

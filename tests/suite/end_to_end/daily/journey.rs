@@ -85,15 +85,14 @@ fn rows(from: u32, date_format: &str) -> String {
     format!("SELECT i AS id, {day} AS day FROM range({from}, {from} + 100) t(i)")
 }
 
-/// Gives the wave's policy a name, short waiting times, a required scan and a cast that fails on `shop.refunds`.
+/// Gives the wave's policy a name, short waiting times and a cast that fails on `shop.refunds`.
 fn edit_policy(world: &World) {
     let mut files = fs::read_dir(world.root().join("jobs/waves")).expect("the waves are written");
     let file = files.next().expect("there is a wave").expect("it can be listed").path();
     let written = fs::read_to_string(&file).expect("it can be read");
     let named = Regex::new("name: wave-[^,]*").expect("it is a pattern").replace(&written, "name: shop");
-    let rules = "spec:\n  schema: { cast: [{ column: day, type: date }] }\n  \
-                 cutover: { quiet: 1s, probation: 9s, require: [consumersScanned, writersMoved, views, timestamps, external] }\n";
-    let edited = named.replace("spec:\n", rules).replace("every: 1h", "every: 1h, settle: 1s");
+    let rules = "  schema: { cast: [{ column: day, type: date }] }\n  cutover:\n    quiet: 1s\n    probation: 9s\n";
+    let edited = named.replace("  cutover:\n", rules).replace("every: 1h", "every: 1h, settle: 1s");
     fs::write(file, edited).expect("it can be written");
 }
 

@@ -123,6 +123,7 @@ fn begun(api: &Api, visitor: &Visitor) -> Draft {
     let target = rows.iter().find(|row| row.target && Some(&row.name) != source.map(|source| &source.name));
     draft.set("spec.source.connection", source.map_or("", |row| &row.name.0));
     draft.set("spec.target.connection", target.map_or("", |row| &row.name.0));
+    draft.require_scan();
     draft
 }
 

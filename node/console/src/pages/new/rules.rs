@@ -282,7 +282,10 @@ fn cutover(sheet: &Sheet) -> Markup {
             (text(sheet, "spec.cutover.probation", "Probation", duration("How long the old table is watched before it can be retired.", "14d")))
         }
     };
-    folded("Cut-over", "required checks, quiet time and probation", sheet.says(&["spec.cutover"]), content)
+    // Every new policy has required items, so they alone do not unfold the section.
+    let is_open = sheet.says(&["spec.cutover.quiet", "spec.cutover.timeout", "spec.cutover.probation"])
+        || sheet.is_faulty("spec.cutover.require");
+    folded("Cut-over", "required checks, quiet time and probation", is_open, content)
 }
 
 fn order(sheet: &Sheet) -> Markup {

@@ -72,10 +72,12 @@ impl Sheet {
         {
             draft.remove(item);
         }
-        // A comparison has no cut-over.
+        // A comparison has no cut-over, so the gates leave and return with the choice of that strategy.
         let compares = |draft: &Draft| draft.text("spec.strategy") == Some("compare");
-        if compares(&draft) && !compares(&shown) {
-            draft.remove("spec.cutover");
+        match (compares(&shown), compares(&draft)) {
+            (false, true) => draft.remove("spec.cutover"),
+            (true, false) if !draft.has("spec.cutover.require") => draft.require_scan(),
+            _ => {}
         }
         // What the form left alone stays as it was written, comments included.
         let text = if draft == shown { text } else { draft.write() };
