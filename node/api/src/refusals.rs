@@ -7,12 +7,12 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
+use parking_lot::Mutex;
 use skein_ledger::access::Rights;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::shortened;
@@ -76,7 +76,7 @@ impl RefusalLog {
         if method.is_safe() && response.status().is_success() {
             return response;
         }
-        let admitted = self.0.lock().unwrap_or_else(PoisonError::into_inner).admit(caller.as_deref(), address, now);
+        let admitted = self.0.lock().admit(caller.as_deref(), address, now);
         if let Some(omitted) = admitted {
             tracing::warn!(
                 caller = caller.as_deref(),

@@ -4,9 +4,10 @@
 
 use std::collections::VecDeque;
 use std::fmt::{Debug, Write};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::{Instant, SystemTime};
 
+use parking_lot::Mutex;
 use skein_model::ids::MigrationId;
 use skein_model::secret::Secrets;
 use skein_model::shown;
@@ -55,7 +56,7 @@ impl KeptLines {
 
 impl LogLines for Lines {
     fn of(&self, migration: MigrationId, most: usize) -> Vec<LogLine> {
-        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = self.kept.lock();
         let about = kept.lines.iter().rev().filter(|(about, _)| *about == migration);
         let mut newest: Vec<LogLine> = about.take(most).map(|(_, line)| line.clone()).collect();
         newest.reverse();
@@ -90,7 +91,7 @@ impl Lines {
         let text = self.secrets.get().map_or_else(|| text.to_owned(), |secrets| secrets.hide(text));
         let line = LogLine { at_millis, level, text: shown::shortened(&text, LINE_CHARS) };
         self.warnings.push(migration, &line);
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner).push(migration, line);
+        self.kept.lock().push(migration, line);
     }
 }
 

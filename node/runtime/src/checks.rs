@@ -7,9 +7,10 @@
 //! the same, and a fleet that stopped as one would help nobody.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use skein_invariants::{Violation, Watch};
 use skein_ledger::fold::Proposal;
 use skein_ledger::{Answer, Entry, State};
@@ -77,12 +78,12 @@ impl Broken {
 
     /// Whether nothing more is to be begun for a migration.
     pub(crate) fn holds_up(&self, migration: MigrationId) -> bool {
-        self.count() > 0 && self.lock().held.contains(&migration)
+        self.count() > 0 && self.found.lock().held.contains(&migration)
     }
 
     /// The first of them.
     pub fn kept(&self) -> Vec<Violation> {
-        self.lock().kept.clone()
+        self.found.lock().kept.clone()
     }
 
     fn note(&self, violation: Violation) {
@@ -94,16 +95,12 @@ impl Broken {
             why = %violation.why,
             "an invariant does not hold"
         );
-        let mut found = self.lock();
+        let mut found = self.found.lock();
         found.held.extend(violation.migration);
         if found.kept.len() < KEPT {
             found.kept.push(violation);
         }
         self.count.fetch_add(1, Ordering::Relaxed);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Found> {
-        self.found.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

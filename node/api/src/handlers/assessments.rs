@@ -3,7 +3,7 @@
 //! A result stays in the memory of the node that made it, for its caller alone: it holds what that caller may see.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
@@ -11,6 +11,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use futures::{StreamExt, stream};
+use parking_lot::Mutex;
 use skein_ledger::Entry;
 use skein_ledger::access::tables::EVERY_TEAM;
 use skein_ledger::access::{Permission, Rights};
@@ -108,7 +109,7 @@ pub async fn start(
         *sizes.entry(name.database.clone()).or_default() += 1;
     }
     let job = Job { core, connection, target, sizes, rights: caller.rights.clone(), teams, outcome };
-    let mut kept = api.assessments.0.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut kept = api.assessments.0.lock();
     kept.retain(|(other, ..)| *other != key);
     if kept.len() >= KEPT {
         let done = kept.iter().position(|(_, seen, _)| seen.borrow().progress.is_done);
@@ -142,7 +143,7 @@ pub fn last(
     caller: &Caller,
     connection: &ConnectionName,
 ) -> Option<(AssessProgress, Option<Arc<Assessment>>)> {
-    let (key, kept) = (key(caller, connection), api.assessments.0.lock().unwrap_or_else(PoisonError::into_inner));
+    let (key, kept) = (key(caller, connection), api.assessments.0.lock());
     let Outcome { progress, result } = kept.iter().find(|(other, ..)| *other == key)?.1.borrow().clone();
     Some((progress, result))
 }

@@ -3,12 +3,13 @@
 //! A listing is kept for a moment: a search asks for it with every letter, and a metastore of thousands of tables takes its time.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
+use parking_lot::Mutex;
 use skein_ledger::State as LedgerState;
 use skein_ledger::access::Rights;
 use skein_model::connection::{CheckOptions, CheckStep, Connection, IcebergCatalog};
@@ -164,7 +165,7 @@ pub(super) async fn whole_listing(api: &Api, connection: &ConnectionName) -> Res
     check_connection(&core.config, connection, "source", &SOURCE_KINDS)?;
     let now = core.env.clock.monotonic();
     {
-        let known = api.listings.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = api.listings.0.lock();
         if let Some((_, listing)) = known.get(connection).filter(|(at, _)| now < *at + FRESH) {
             return Ok(listing.clone());
         }
@@ -174,7 +175,7 @@ pub(super) async fn whole_listing(api: &Api, connection: &ConnectionName) -> Res
     all.sort();
     all.dedup();
     let listing = Arc::new(all);
-    let mut known = api.listings.0.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut known = api.listings.0.lock();
     known.insert(connection.clone(), (now, listing.clone()));
     Ok(listing)
 }

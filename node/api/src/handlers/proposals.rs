@@ -1,10 +1,11 @@
 //! The agent's proposals: ask for one, list, show, accept and dismiss them.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
+use parking_lot::Mutex;
 use skein_agent::{Advice, Endpoint, MAX_TRIED_TABLES, PolicyText, Tables, Workbench, policy_problem};
 use skein_ledger::access::Permission;
 use skein_ledger::entry::AppliedPolicy;
@@ -154,7 +155,7 @@ pub async fn ask(api: &Api, caller: &Caller, request: AgentRequest) -> Result<Ve
                 .push(skein_node_runtime::agent::record(core, proposal, Some(advice), (earlier, &caller.name)).await?);
         }
     } else {
-        let running = || api.wishes.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let running = || api.wishes.0.lock();
         running().retain(|task| !task.is_finished());
         if running().len() >= WISHES_AT_ONCE {
             return Err(Problem::new(

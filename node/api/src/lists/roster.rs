@@ -6,8 +6,9 @@
 //! It follows from the ledger and is stored nowhere.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName};
@@ -25,7 +26,7 @@ pub(crate) struct MigrationIndex(Mutex<Arc<Rows>>);
 impl MigrationIndex {
     /// The rows of `state`, which has this index.
     pub(crate) fn at(&self, index: u64, state: &State) -> Arc<Rows> {
-        let mut rows = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut rows = self.0.lock();
         if rows.index != index {
             // Whoever has the old ones reads within a look at the state, and the state has changed since.
             Arc::make_mut(&mut rows).follow(index, state);

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
-use std::sync::{Mutex, PoisonError};
 
 use axum::Extension;
 use axum::http::StatusCode;
+use parking_lot::Mutex;
 
 use crate::error::ApiError;
 use crate::server::serve::Peer;
@@ -30,7 +30,7 @@ impl Attempts {
 
     /// Refuses an address that has used up its attempts.
     pub fn check(&self, from: IpAddr, now: u64) -> Result<(), ApiError> {
-        let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self.known.lock();
         if known.get(&from).is_none_or(|(since, count)| *count < self.most || now >= since + WINDOW_MILLIS) {
             return Ok(());
         }
@@ -40,7 +40,7 @@ impl Attempts {
     }
 
     pub fn count(&self, from: IpAddr, now: u64) {
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known.lock();
         known.retain(|_, (since, _)| now < *since + WINDOW_MILLIS);
         if known.len() < ADDRESSES_KEPT {
             known.entry(from).or_insert((now, 0)).1 += 1;

@@ -4,9 +4,9 @@
 //! tokens, never tokens; those of this node are compared in constant time. Not here: what a right allows (`protocol::access`).
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
 use axum::http::{HeaderMap, header};
+use parking_lot::Mutex;
 use skein_ledger::access::groups::Grants;
 use skein_ledger::access::{Permission, Rights, SessionKind, forbidden};
 use skein_ledger::{Standing, State};
@@ -257,7 +257,7 @@ impl Uses {
     /// Whether a use at this time (milliseconds since 1970) is to be recorded; from now on it is taken as recorded.
     pub(crate) fn is_news(&self, token: Hash256, core: &Core, now: u64) -> bool {
         let old = |last: u64| last.saturating_add(USE_MILLIS) <= now;
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         if known.get(&token).is_some_and(|last| !old(*last)) {
             return false;
         }
@@ -271,6 +271,6 @@ impl Uses {
 
     /// It was not recorded after all.
     pub(crate) fn forget(&self, token: Hash256) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).remove(&token);
+        self.0.lock().remove(&token);
     }
 }

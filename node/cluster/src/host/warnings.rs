@@ -1,8 +1,8 @@
 //! The warnings and errors that a node has logged and not yet stored in the ledger.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use skein_ledger::logs::{LINES_PER_MIGRATION, LogLevel, LogLine, LoggedWarnings};
 use skein_model::ids::MigrationId;
 use tokio::sync::Notify;
@@ -45,7 +45,7 @@ impl WarningQueue {
         if line.level == LogLevel::Info {
             return;
         }
-        let mut backlog = self.lock();
+        let mut backlog = self.backlog.lock();
         backlog.bytes += line.bytes();
         backlog.lines.push_back((migration, line.clone()));
         let newest_first = backlog.lines.iter().enumerate().rev();
@@ -62,7 +62,7 @@ impl WarningQueue {
 
     /// Whether the ledger has confirmed everything that was queued.
     pub fn is_stored(&self) -> bool {
-        let backlog = self.lock();
+        let backlog = self.backlog.lock();
         backlog.lines.is_empty() && backlog.dropped.is_empty() && !backlog.is_storing
     }
 
@@ -75,7 +75,7 @@ impl WarningQueue {
 
     /// Takes the content of one entry, beginning with the urgent migrations. Call [`Self::confirm`] once it is stored.
     pub fn take(&self, is_urgent: impl Fn(MigrationId) -> bool) -> LoggedWarnings {
-        let mut backlog = self.lock();
+        let mut backlog = self.backlog.lock();
         let mut lines = Vec::new();
         let mut bytes = 0;
         for takes_any in [false, true] {
@@ -96,11 +96,7 @@ impl WarningQueue {
 
     /// Notes that the ledger has the lines that were taken last.
     pub fn confirm(&self) {
-        self.lock().is_storing = false;
-    }
-
-    fn lock(&self) -> MutexGuard<'_, WarningBacklog> {
-        self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
+        self.backlog.lock().is_storing = false;
     }
 }
 

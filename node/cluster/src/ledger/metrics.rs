@@ -3,10 +3,10 @@
 //! In: events of the writer, the proposer and the storage. Out: [`LedgerStats`], a copy at one moment.
 
 use std::fmt;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
+use parking_lot::Mutex;
 
 /// Latencies are kept to two digits: enough to see a disk that got slower, 20 KB a histogram.
 const DIGITS: u8 = 2;
@@ -163,7 +163,7 @@ impl LedgerMetrics {
 
     fn with<R>(&self, act: impl FnOnce(&mut Counters) -> R) -> R {
         // Counters stay usable whatever panicked beside them.
-        act(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        act(&mut self.0.lock())
     }
 }
 

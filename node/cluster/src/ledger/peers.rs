@@ -6,9 +6,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use parking_lot::RwLock;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use skein_model::ids::NodeId;
@@ -62,21 +63,21 @@ impl Peers {
     /// Takes the IP address that a node has stated. One that was just admitted may have port 0, which is ignored.
     pub fn learn(&self, node: NodeId, address: SocketAddr) {
         if Address::Ip(address).can_be_dialled() {
-            self.routes_mut().entry(node).or_default().report(address);
+            self.routes.write().entry(node).or_default().report(address);
         }
     }
 
     /// Takes the address that the ledger has for a node.
     pub fn learn_advertised(&self, node: NodeId, address: Address) {
         if address.can_be_dialled() {
-            self.routes_mut().entry(node).or_default().advertise(address);
+            self.routes.write().entry(node).or_default().advertise(address);
         }
     }
 
     /// Takes the IP addresses of a node's advertised name; none if it does not resolve.
     pub fn learn_resolved(&self, node: NodeId, found: &[SocketAddr]) {
         if let Some(fabric) = self.fabric.get()
-            && let Some(route) = self.routes_mut().get_mut(&node)
+            && let Some(route) = self.routes.write().get_mut(&node)
         {
             route.resolve(found, |address| fabric.fault(address, Some(node)).is_some());
         }
@@ -84,7 +85,7 @@ impl Peers {
 
     /// Forgets where a node was, and closes its connections.
     pub fn forget(&self, node: NodeId) {
-        self.routes_mut().remove(&node);
+        self.routes.write().remove(&node);
         if let Some(fabric) = self.fabric.get() {
             fabric.forget(node);
         }
@@ -93,13 +94,13 @@ impl Peers {
     /// Where a node is, as far as known.
     #[must_use]
     pub fn address(&self, node: NodeId) -> Option<SocketAddr> {
-        self.routes().get(&node)?.current
+        self.routes.read().get(&node)?.current
     }
 
     /// Where to dial the node that states the address `reported`. Behind NAT, its name can lead elsewhere.
     #[must_use]
     pub fn translate(&self, reported: SocketAddr) -> SocketAddr {
-        let routes = self.routes();
+        let routes = self.routes.read();
         if routes.values().any(|route| route.current == Some(reported)) {
             return reported;
         }
@@ -113,7 +114,7 @@ impl Peers {
     /// The last error of the connection to a node; None if it works, or has not been tried lately.
     #[must_use]
     pub fn fault(&self, node: NodeId) -> Option<DialFault> {
-        let routes = self.routes();
+        let routes = self.routes.read();
         let route = routes.get(&node)?;
         let unresolved = route.is_unresolved().then_some(DialFault::Unresolved);
         let Some(address) = route.current else { return unresolved };
@@ -124,15 +125,7 @@ impl Peers {
     /// Every node whose address or DNS name is known.
     #[must_use]
     pub fn known(&self) -> Vec<NodeId> {
-        self.routes().keys().copied().collect()
-    }
-
-    fn routes(&self) -> RwLockReadGuard<'_, BTreeMap<NodeId, Route>> {
-        self.routes.read().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn routes_mut(&self) -> RwLockWriteGuard<'_, BTreeMap<NodeId, Route>> {
-        self.routes.write().unwrap_or_else(PoisonError::into_inner)
+        self.routes.read().keys().copied().collect()
     }
 
     /// Calls a node.

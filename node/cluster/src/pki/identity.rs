@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
+use parking_lot::RwLock;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 use skein_model::ids::NodeId;
 use skein_protocol::certificates::CertificateValidity;
@@ -67,18 +68,18 @@ impl Identity {
     /// The credentials of this moment.
     #[must_use]
     pub fn present(&self) -> Option<Arc<Credentials>> {
-        self.present.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.present.read().clone()
     }
 
     /// The peers that last presented an expired certificate.
     #[must_use]
     pub fn expired_peers(&self) -> BTreeMap<NodeId, CertificateValidity> {
-        self.expired_peers.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.expired_peers.read().clone()
     }
 
     /// Records the outcome of a handshake: the peer's certificate if it has expired, or `None` if it is valid.
     pub(crate) fn note_peer(&self, peer: NodeId, expired: Option<CertificateValidity>) {
-        let mut peers = self.expired_peers.write().unwrap_or_else(PoisonError::into_inner);
+        let mut peers = self.expired_peers.write();
         match expired {
             Some(validity) => peers.insert(peer, validity),
             None => peers.remove(&peer),
@@ -87,6 +88,6 @@ impl Identity {
 
     /// Replaces the credentials: handshakes from now on use the new ones, connections stay as they are.
     pub fn exchange(&self, credentials: Credentials) {
-        *self.present.write().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(credentials));
+        *self.present.write() = Some(Arc::new(credentials));
     }
 }

@@ -3,11 +3,11 @@
 //! In: bodies. Out: answers. Holds: since when the collector is away. A collector that is away is said so now and then.
 
 use std::io::Read;
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
+use parking_lot::Mutex;
 use reqwest::Url;
 use reqwest::blocking::{Client, ClientBuilder};
 use skein_node_cluster::env::system::http_client;
@@ -53,7 +53,7 @@ impl Collector {
     }
 
     fn note(&self, trouble: Option<String>) {
-        let mut standing = self.standing.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut standing = self.standing.lock();
         match trouble {
             Some(error) => {
                 standing.away = true;

@@ -10,7 +10,7 @@ mod layer;
 mod tests;
 
 use std::path::Path;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
@@ -29,6 +29,7 @@ use tracing_subscriber::registry::LookupSpan;
 
 use client::Collector;
 use layer::Spans;
+use parking_lot::RwLock;
 
 /// The name that collectors show.
 const SERVICE: &str = "skein-node";
@@ -77,7 +78,7 @@ impl Traces {
 
     /// Says which node this is; before it is known, spans have a service name alone.
     pub(crate) fn of_node(&self, node: &str) {
-        self.0.write().unwrap_or_else(PoisonError::into_inner).set_resource(&resource(Some(node)));
+        self.0.write().set_resource(&resource(Some(node)));
     }
 
     /// What hears of spans. It hears of the node's own spans, whatever is logged.
@@ -91,12 +92,12 @@ impl Traces {
 
     /// Takes a span that is over. When the queue is full, it is dropped.
     fn take(&self, span: SpanData) {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).on_end(span);
+        self.0.read().on_end(span);
     }
 
     /// Sends what waits, if the collector takes it soon.
     pub(crate) fn stop(&self) {
-        let processor = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let processor = self.0.read();
         if let Err(error) = processor.shutdown_with_timeout(LAST_CALL) {
             tracing::warn!(%error, "the last spans did not reach the collector");
         }

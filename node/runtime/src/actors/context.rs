@@ -1,9 +1,10 @@
 //! What a piece of work needs to know of its migration: a small copy, taken when it begins.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use skein_decisions::checking::CheckPlan;
 use skein_decisions::machine::{self, Precondition};
 use skein_decisions::packing::MergedFiles;
@@ -49,7 +50,7 @@ type MergedCell = Arc<OnceCell<MergedFiles>>;
 
 impl PriorCache {
     pub(super) fn files(&self, results: &[Hash256]) -> FilesCell {
-        let mut latest = self.files.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut latest = self.files.lock();
         if latest.0 != results {
             *latest = (results.to_vec(), FilesCell::default());
         }
@@ -57,7 +58,7 @@ impl PriorCache {
     }
 
     pub(super) fn merged_files(&self, reads: Reads) -> MergedCell {
-        let mut merged = self.merged.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut merged = self.merged.lock();
         merged.entry((reads.stage, reads.first)).or_default().clone()
     }
 }

@@ -6,7 +6,7 @@ mod delivery;
 #[cfg(test)]
 mod tests;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use skein_ledger::{Entry, State};
@@ -17,6 +17,7 @@ use crate::courier::{Courier, Outbox, Parcel, Undelivered};
 use crate::fleet::view::source;
 use delivery::Delivery;
 pub use delivery::{DELIVERY_HEADER, SIGNATURE_HEADER};
+use parking_lot::Mutex;
 
 /// An outage becomes an incident, and ceases to be one, without any entry. It is judged again after this time.
 const PERIOD_MILLIS: u64 = 10_000;
@@ -49,12 +50,6 @@ struct Report {
     at_millis: u64,
 }
 
-impl Alerts {
-    fn watched(&self) -> MutexGuard<'_, Watched> {
-        self.watched.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
 impl Outbox for Alerts {
     type Contents = Report;
     const NOUN: &str = "an alert";
@@ -68,7 +63,7 @@ impl Outbox for Alerts {
             is_queued: !is_of_quorum,
             contents: Report { event, incidents, is_of_quorum, at_millis: core.now() },
         };
-        let Watched { quorum, settled_at } = &mut *self.watched();
+        let Watched { quorum, settled_at } = &mut *self.watched.lock();
         quorum.look(source::has_quorum(core), core.now());
         let opened = quorum.opened(core.now()).map(|incident| parcel(Event::Opened, vec![incident], true));
         let resolved = || quorum.resolved().map(|incident| parcel(Event::Resolved, vec![incident], true));
@@ -98,7 +93,7 @@ impl Outbox for Alerts {
         let told = self.delivery.send(report.event, &report.incidents, core.now(), name_nodes).await?;
         let resolved = report.event == Event::Resolved;
         if report.is_of_quorum {
-            self.watched().quorum.told(if resolved { None } else { told.first().cloned() });
+            self.watched.lock().quorum.told(if resolved { None } else { told.first().cloned() });
             return Ok(Vec::new());
         }
         Ok(told.iter().map(|one| Entry::AlertDelivered { incident: one.id, resolved }).collect())

@@ -1,8 +1,8 @@
 //! Remembers how tables compare with their policies, so that a list does not read every plan each time.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use skein_decisions::lifecycle::drift::PublishedTable;
 use skein_ledger::{Migration, Phase};
 use skein_model::hash::Hash256;
@@ -37,11 +37,11 @@ pub(crate) struct DriftCache(Mutex<BTreeMap<MigrationId, (DriftKey, PublishedTab
 
 impl DriftCache {
     pub(crate) fn get(&self, id: MigrationId, key: &DriftKey) -> Option<PublishedTable> {
-        let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.0.lock();
         all.get(&id).filter(|(known, _)| known == key).map(|(_, table)| table.clone())
     }
 
     pub(crate) fn insert(&self, id: MigrationId, key: DriftKey, table: PublishedTable) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(id, (key, table));
+        self.0.lock().insert(id, (key, table));
     }
 }

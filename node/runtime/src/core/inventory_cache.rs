@@ -1,9 +1,10 @@
 //! The last reading of where all tables are stored, and how long it may be used.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use skein_decisions::lifecycle::retire::Inventory;
 use skein_model::ids::MigrationId;
 use tokio::sync::watch;
@@ -30,13 +31,13 @@ struct UnansweredRequest {
 
 impl InventoryCache {
     pub(crate) fn remember(&self, migration: MigrationId, since: u64, now: u64) {
-        let mut unanswered = self.unanswered.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut unanswered = self.unanswered.lock();
         unanswered.retain(|_, request| now <= request.expires_at);
         unanswered.insert(migration, UnansweredRequest { since, expires_at: now + MAX_AGE.as_secs() * 1_000 });
     }
 
     pub(crate) fn take_unanswered(&self, migration: MigrationId, now: u64) -> Option<u64> {
-        let request = self.unanswered.lock().unwrap_or_else(PoisonError::into_inner).remove(&migration)?;
+        let request = self.unanswered.lock().remove(&migration)?;
         (now <= request.expires_at).then_some(request.since)
     }
 }

@@ -22,7 +22,7 @@ mod waiting;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::FutureExt;
@@ -51,6 +51,7 @@ use crate::config::Config;
 use crate::journal::Journal;
 use crate::metrics::Metrics;
 use membership::Fleet;
+use parking_lot::Mutex;
 use supervisor::SupervisorHandle;
 use waiting::Waiting;
 
@@ -455,7 +456,7 @@ impl Core {
     /// Any version of a policy, parsed.
     pub fn parsed_version(&self, version: &skein_ledger::entry::AppliedPolicy) -> Option<Arc<Policy>> {
         let name = &version.name;
-        let mut cache = self.policies.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = self.policies.lock();
         if let Some((_, policy)) = cache.get(name).into_iter().flatten().find(|(hash, _)| *hash == version.hash) {
             return Some(policy.clone());
         }

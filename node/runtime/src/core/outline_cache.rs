@@ -1,8 +1,9 @@
 //! Keeps the outlines of indexes in memory, so that a round reads only those that have changed.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use skein_decisions::lifecycle::SectionOutline;
 use skein_model::pages::PageRef;
 
@@ -21,7 +22,7 @@ struct CachedOutlines {
 impl OutlineCache {
     /// Those of `pages` that are cached.
     pub(crate) fn get(&self, pages: &[PageRef]) -> BTreeMap<PageRef, Arc<SectionOutline>> {
-        let cache = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let cache = &mut *self.0.lock();
         cache.calls += 1;
         let mut found = BTreeMap::new();
         for page in pages {
@@ -35,7 +36,7 @@ impl OutlineCache {
 
     /// Adds an outline. Above `most_bytes`, the least recently used quarter goes.
     pub(crate) fn insert(&self, page: PageRef, outline: Arc<SectionOutline>, most_bytes: usize) {
-        let cache = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let cache = &mut *self.0.lock();
         cache.bytes += outline.bytes();
         cache.bytes -= cache.outlines.insert(page, (cache.calls, outline)).map_or(0, |(_, same)| same.bytes());
         if cache.bytes <= most_bytes {

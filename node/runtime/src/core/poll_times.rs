@@ -1,8 +1,8 @@
 //! When followed tables were last found in step. Idle polls are not recorded, so these times are in memory only.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use skein_ledger::{ChangeCursor, Migration, State};
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_protocol::api::MigrationRow;
@@ -32,18 +32,14 @@ struct Known {
 }
 
 impl PollTimes {
-    fn lock(&self) -> MutexGuard<'_, Known> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The last poll of this table that the node knows of.
     pub fn of(&self, id: MigrationId) -> Option<PollTime> {
-        self.lock().times.get(&id).map(|(_, time)| *time)
+        self.0.lock().times.get(&id).map(|(_, time)| *time)
     }
 
     /// Notes a poll of this node.
     pub(crate) fn note(&self, time: PollTime) {
-        let mut known = self.lock();
+        let mut known = self.0.lock();
         known.polled.insert(time.migration);
         known.polls += 1;
         let number = known.polls;
@@ -55,7 +51,7 @@ impl PollTimes {
 
     /// Notes the polls of another node.
     pub(crate) fn hear(&self, times: Vec<PollTime>) {
-        let mut known = self.lock();
+        let mut known = self.0.lock();
         for time in times {
             known.polled.insert(time.migration);
             let (_, ours) = known.times.entry(time.migration).or_insert((0, time));
@@ -65,7 +61,7 @@ impl PollTimes {
 
     /// The results of this node's polls after number `after`, and the number of the last one among them.
     pub(crate) fn since(&self, after: u64) -> (u64, Vec<PollTime>) {
-        let known = self.lock();
+        let known = self.0.lock();
         // The caller's number is of an earlier start of this node.
         let after = if after > known.polls { 0 } else { after };
         let mut last = after;
@@ -79,7 +75,7 @@ impl PollTimes {
 
     /// For each policy with followed tables, the time at which its most lagging table was last in step.
     pub fn oldest_by_policy(&self, state: &State) -> Vec<(PolicyName, u64)> {
-        let Known { times, in_step, cursor, polled, .. } = &mut *self.lock();
+        let Known { times, in_step, cursor, polled, .. } = &mut *self.0.lock();
         let in_step_at = |table: &Migration| {
             let recorded = table.following.as_ref().map_or(0, |following| following.lag.as_of);
             let polled = times.get(&table.id).map(|(_, time)| time.as_of.min(time.scanned_at));

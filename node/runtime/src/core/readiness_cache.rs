@@ -1,9 +1,10 @@
 //! Remembers what the readiness of tables depends on, so that a page which refreshes itself reads no plan and no view again.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use skein_model::connection::Ability;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId};
@@ -27,6 +28,6 @@ pub(crate) struct ReadinessCache(Mutex<Remembered>);
 
 impl ReadinessCache {
     pub(crate) fn lock(&self) -> MutexGuard<'_, Remembered> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }

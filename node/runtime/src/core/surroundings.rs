@@ -1,7 +1,6 @@
 //! Gathers the facts about locations that the guard needs beside a plan.
 
-use std::sync::{Mutex, PoisonError};
-
+use parking_lot::Mutex;
 use skein_decisions::guard::{OtherTarget, Surroundings, TargetLookup};
 use skein_ledger::{ChangeCursor, Migration, State};
 use skein_model::connection::{Connection, HdfsPlace};
@@ -57,7 +56,7 @@ pub(super) struct PublishedTargets(Mutex<(TargetLookup, ChangeCursor)>);
 impl PublishedTargets {
     /// The tables of the policy's other migrations that a source of the plan may be.
     fn others(&self, state: &State, plan: &Plan) -> Vec<OtherTarget> {
-        let (lookup, cursor) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let (lookup, cursor) = &mut *self.0.lock();
         for migration in state.migrations().changed_since(cursor) {
             if let Some(target) = published_target(migration) {
                 lookup.insert(migration.id, &target);

@@ -4,7 +4,7 @@
 //! about them: a batch that is not wanted any more, or whose owner is gone, leaves files that nothing refers to.
 
 use std::pin::pin;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use serde::Serialize;
 use skein_model::data_plane::traffic::TrafficMeter;
@@ -157,7 +157,7 @@ async fn examine_failure(core: &Core, migration: MigrationId, plan: Hash256, fai
         state.checks_fitness().then(|| !table.run_kind().seeks_verdict())
     });
     let Some(writes) = writes else { return };
-    let plan = core.fleet.guests.plans.lock().unwrap_or_else(PoisonError::into_inner).get(&plan).cloned();
+    let plan = core.fleet.guests.plans.lock().get(&plan).cloned();
     let job = FailedJob { migration, runner: core.node, writes, plan: plan.as_deref() };
     Box::pin(core.diagnose(job, failure)).await;
 }
@@ -197,7 +197,7 @@ async fn run(core: &Core, call: BatchCall) -> Result<Vec<u8>, Failure> {
 }
 
 async fn plan(core: &Core, call: &BatchCall) -> Result<Arc<Plan>, Failure> {
-    let plans = || core.fleet.guests.plans.lock().unwrap_or_else(PoisonError::into_inner);
+    let plans = || core.fleet.guests.plans.lock();
     if let Some(plan) = plans().get(&call.plan) {
         return Ok(plan.clone());
     }

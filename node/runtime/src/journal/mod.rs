@@ -8,8 +8,9 @@
 pub mod failures;
 
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use skein_ledger::fold::Proposal;
 use skein_ledger::{Answer, Entry, State};
 use skein_node_cluster::ledger::Witness;
@@ -76,7 +77,7 @@ impl Journal {
 
     /// The first events after an index, so many at most.
     pub fn after(&self, index: u64, most: usize) -> Chunk {
-        let kept = self.lock();
+        let kept = self.kept.lock();
         let gap = (index < kept.since).then_some(Gap { from: index + 1, to: kept.since });
         let first = kept.events.partition_point(|event| event.index <= index);
         let events: Vec<_> = kept.events.range(first..).take(most).cloned().collect();
@@ -88,7 +89,7 @@ impl Journal {
     /// The last events before an index, so many at most, the newest first. Where there are no more, what came before them and is
     /// not known.
     pub fn before(&self, index: u64, most: usize) -> (Vec<Arc<Happened>>, Oldest) {
-        let kept = self.lock();
+        let kept = self.kept.lock();
         let end = kept.events.partition_point(|event| event.index < index);
         let events: Vec<_> = kept.events.range(..end).rev().take(most).cloned().collect();
         let oldest = match events.len() < end {
@@ -106,10 +107,6 @@ impl Journal {
     /// Follows whether the node stops.
     pub fn closed(&self) -> watch::Receiver<bool> {
         self.closed.subscribe()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Kept> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -138,7 +135,7 @@ impl Witness<State> for JournalWriter {
 
     fn applied(&mut self, index: u64, proposal: &Proposal<Entry>, answer: &Answer, state: &State) {
         let event = Happened::of(index, proposal, answer, &self.before, state);
-        let mut kept = self.journal.lock();
+        let mut kept = self.journal.kept.lock();
         kept.last = index;
         if let Some(event) = event {
             kept.push(event);
@@ -147,7 +144,7 @@ impl Witness<State> for JournalWriter {
 
     fn replaced(&mut self, index: u64, _: &State) {
         // What came between the last entry and this state is not known, so the journal begins here.
-        *self.journal.lock() = Kept { since: index, last: index, ..Kept::default() };
+        *self.journal.kept.lock() = Kept { since: index, last: index, ..Kept::default() };
     }
 }
 

@@ -1,9 +1,10 @@
 //! The messages that wait: those of the ledger's outbox, and those about this node's lost quorum, which nothing can queue.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use skein_ledger::outbox::{QueuedMessage, Recipient};
 use skein_ledger::{Entry, State};
 use skein_model::hash::Hash256;
@@ -32,13 +33,9 @@ impl MessageOutbox {
         Self { config, quorum: Mutex::new(QuorumMessages { watch, unsent: Vec::new() }) }
     }
 
-    fn quorum(&self) -> MutexGuard<'_, QuorumMessages> {
-        self.quorum.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// The messages that a voter without a quorum has not delivered yet.
     fn about_quorum(&self, core: &Core) -> Vec<QueuedMessage> {
-        let QuorumMessages { watch, unsent } = &mut *self.quorum();
+        let QuorumMessages { watch, unsent } = &mut *self.quorum.lock();
         let votes = core.ledger.raft_view().voters.contains(&core.node);
         watch.look(source::has_quorum(core) || !votes, core.now());
         if let Some(incident) = watch.opened(core.now()) {
@@ -58,7 +55,7 @@ impl MessageOutbox {
     }
 
     fn is_about_quorum(&self, message: &QueuedMessage) -> bool {
-        self.quorum().unsent.iter().any(|one| one.id == message.id)
+        self.quorum.lock().unsent.iter().any(|one| one.id == message.id)
     }
 }
 
@@ -102,7 +99,7 @@ impl Outbox for MessageOutbox {
             false => undelivered,
         })?;
         if self.is_about_quorum(message) {
-            self.quorum().unsent.retain(|one| one.id != message.id);
+            self.quorum.lock().unsent.retain(|one| one.id != message.id);
             return Ok(Vec::new());
         }
         Ok(vec![Entry::MessageSent { message: message.id }])

@@ -6,10 +6,10 @@
 pub mod prometheus;
 
 use std::fmt;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
+use parking_lot::Mutex;
 use skein_node_cluster::ledger::Latency;
 
 /// Latencies are kept to two digits: enough to tell batches apart, 20 KB a histogram.
@@ -153,7 +153,7 @@ impl Metrics {
 
     fn with<R>(&self, act: impl FnOnce(&mut Counters) -> R) -> R {
         // Counters stay usable whatever panicked beside them.
-        act(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+        act(&mut self.0.lock())
     }
 }
 

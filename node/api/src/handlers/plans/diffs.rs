@@ -1,8 +1,8 @@
 //! Reads recorded plans to compare them with their sources, and with the plans that were approved before them.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use parking_lot::Mutex;
 use skein_decisions::lifecycle::drift::round_difference;
 use skein_model::hash::Hash256;
 use skein_model::plan::Plan;
@@ -28,19 +28,15 @@ struct DiffKey {
 pub(crate) struct DiffCache(Mutex<BTreeMap<DiffKey, PlanDiff>>);
 
 impl DiffCache {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<DiffKey, PlanDiff>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// `None` if a plan cannot be read, which must not fail the list of the others.
     async fn get(&self, core: &Core, key: DiffKey) -> Option<PlanDiff> {
-        if let Some(known) = self.lock().get(&key) {
+        if let Some(known) = self.0.lock().get(&key) {
             return Some(known.clone());
         }
         let diff = Box::pin(read(core, key)).await;
         let diff =
             diff.inspect_err(|error| tracing::warn!(%error, "a waiting plan is listed without its diff")).ok()?;
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         if all.len() >= CACHED_DIFFS {
             all.clear();
         }

@@ -1,8 +1,9 @@
 //! Puts the lines of the answer in their order, and adds up the plans as they are sent.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures::stream::{self, Stream, StreamExt};
+use parking_lot::Mutex;
 use skein_decisions::lifecycle::drift::PublishedTable;
 use skein_decisions::machine::outcome::estimated_millis;
 use skein_model::plan::Planned;
@@ -35,10 +36,11 @@ pub(super) fn answer(
     };
     // A comparison has no cut-over to be ready for.
     let wants_readiness = query.readiness && planning.policy.spec.strategy != Strategy::Compare;
-    let tally = SharedTally::new(PlanTally {
+    // The parts of the stream run one after the other, so the lock is never contended.
+    let tally = Arc::new(Mutex::new(PlanTally {
         totals: PlanTotals { settled, unchanged, ..PlanTotals::default() },
         tables: wants_readiness.then(Vec::new),
-    });
+    }));
 
     let datasets = planning.plans(planning.open.clone()).map({
         let tally = tally.clone();
@@ -59,7 +61,7 @@ pub(super) fn answer(
         .chain(stream::once(end))
 }
 
-async fn readiness_line(planning: Planning, tally: SharedTally) -> PlanLine {
+async fn readiness_line(planning: Planning, tally: Arc<Mutex<PlanTally>>) -> PlanLine {
     let planned = tally.lock().tables.take().unwrap_or_default();
     PlanLine::Readiness { items: planning.readiness(planned).await }
 }
@@ -82,20 +84,6 @@ impl PlanTally {
                 times: Some(StoredTimes::of(plan)),
             });
         }
-    }
-}
-
-/// The parts of the stream run one after the other, so the lock is never contended.
-#[derive(Clone)]
-struct SharedTally(Arc<Mutex<PlanTally>>);
-
-impl SharedTally {
-    fn new(tally: PlanTally) -> Self {
-        Self(Arc::new(Mutex::new(tally)))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, PlanTally> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,10 +1,11 @@
 //! Calls to the OpenID Connect provider. Nothing that it answers is kept, except where its endpoints are.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use parking_lot::Mutex;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -73,7 +74,7 @@ impl<'a> Provider<'a> {
             return Err(ApiError::not_found("the identity provider", next));
         };
         let now = api.core.env.clock.monotonic();
-        let kept = || api.discovered.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = || api.discovered.0.lock();
         let fresh = kept().clone().filter(|(at, _)| now < *at + ENDPOINTS_KEPT);
         if let Some((_, endpoints)) = fresh {
             return Ok(Self { api, config, endpoints });

@@ -9,12 +9,13 @@ use std::io::{self, Read, Write};
 use std::net::SocketAddr;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 
 use async_trait::async_trait;
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use parking_lot::Mutex;
 use quinn::Runtime;
 use redb::StorageBackend;
 use redb::backends::FileBackend;
@@ -237,7 +238,7 @@ impl NodeFiles for Folder {
         };
         let folder = self.root.clone();
         let unfinished = folder.join(format!("{name}{UNFINISHED}"));
-        let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let _writing = self.writing.lock();
         // What a crash left behind may have another mode: it is made anew.
         match fs::remove_file(&unfinished) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),

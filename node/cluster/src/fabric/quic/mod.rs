@@ -22,7 +22,7 @@ mod world;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use std::{fmt, io};
 
@@ -39,6 +39,7 @@ pub use join::{JoinError, join};
 use limits::{
     CLOSE_TIMEOUT, FRAMES_KIB, FREED_LOOK, FREED_TIMEOUT, MAX_HANDSHAKES, MAX_STRANGERS, MAX_STREAMS, RETRY_ABOVE,
 };
+use parking_lot::Mutex;
 use pool::Pool;
 pub use world::QuicHost;
 
@@ -156,7 +157,7 @@ impl QuicFabric {
     #[must_use]
     pub fn held(&self) -> Held {
         Held {
-            accepted: self.shared.accepted().len(),
+            accepted: self.shared.accepted.lock().len(),
             dialled: self.shared.pool.dialled(),
             streams: MAX_STREAMS - self.shared.streams.available_permits(),
             frames_kib: FRAMES_KIB - self.shared.requests.available_permits(),
@@ -189,7 +190,7 @@ impl Fabric for QuicFabric {
     }
 
     fn forget(&self, node: NodeId) {
-        for connection in self.shared.accepted().values().filter(|accepted| accepted.node == Some(node)) {
+        for connection in self.shared.accepted.lock().values().filter(|accepted| accepted.node == Some(node)) {
             connection.connection.close(codes::REMOVED, b"this node was removed from the fleet");
         }
         self.shared.pool.forget(node);
@@ -216,7 +217,7 @@ impl QuicFabric {
     /// Closes all connections and lets all tasks end. None: that was done before.
     fn shut(&self) -> Option<Endpoint> {
         self.sweeping.abort();
-        let open = self.shared.open.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let open = self.shared.open.lock().take();
         let Open { endpoint, answering } = open?;
         drop(answering);
         self.shared.pool.clear();
@@ -271,17 +272,13 @@ struct Accepted {
 
 impl Shared {
     fn answering(&self) -> Option<Arc<dyn Answering>> {
-        let open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let open = self.open.lock();
         open.as_ref().map(|open| open.answering.clone())
     }
 
     fn endpoint(&self) -> Option<Endpoint> {
-        let open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let open = self.open.lock();
         open.as_ref().map(|open| open.endpoint.clone())
-    }
-
-    fn accepted(&self) -> MutexGuard<'_, BTreeMap<u64, Accepted>> {
-        self.accepted.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Starts a task that ends with the fabric at the latest.

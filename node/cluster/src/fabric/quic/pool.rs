@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared as SharedFuture};
+use parking_lot::Mutex;
 use quinn::Connection;
 use rustls::pki_types::CertificateDer;
 use skein_model::ids::NodeId;
@@ -68,7 +69,7 @@ pub(super) struct InUse(Arc<Link>);
 impl Pool {
     /// The link to `to`, which stays open as long as the result lives. None: there are too many.
     pub(super) fn link(&self, to: SocketAddr) -> Option<InUse> {
-        let mut links = self.lock();
+        let mut links = self.links.lock();
         if links.len() >= MAX_LINKS && !links.contains_key(&to) {
             return None;
         }
@@ -83,13 +84,13 @@ impl Pool {
 
     /// Connections that are open.
     pub(super) fn dialled(&self) -> usize {
-        self.lock().values().filter(|link| link.state().live().is_some()).count()
+        self.links.lock().values().filter(|link| link.state.lock().live().is_some()).count()
     }
 
     /// The last error of the link to `to`.
     pub(super) fn fault(&self, to: SocketAddr, expected: Option<NodeId>) -> Option<DialFault> {
-        let link = self.lock().get(&to)?.clone();
-        let state = link.state();
+        let link = self.links.lock().get(&to)?.clone();
+        let state = link.state.lock();
         let Some(dialled) = &state.dialled else { return state.fault };
         match dialled.connection.close_reason() {
             // In TLS 1.3, a caller learns only after the handshake that its certificate is refused.
@@ -100,8 +101,8 @@ impl Pool {
 
     /// Closes the connections to `node`.
     pub(super) fn forget(&self, node: NodeId) {
-        for link in self.lock().values() {
-            let mut state = link.state();
+        for link in self.links.lock().values() {
+            let mut state = link.state.lock();
             if state.dialled.as_ref().is_some_and(|dialled| dialled.node == node)
                 && let Some(dialled) = state.dialled.take()
             {
@@ -112,15 +113,15 @@ impl Pool {
 
     /// Lets go of everything; the endpoint closes the connections.
     pub(super) fn clear(&self) {
-        self.lock().clear();
+        self.links.lock().clear();
     }
 
     /// Closes what nobody used for a while, and forgets links without a connection.
     fn sweep(&self) {
         let now = Instant::now();
         // Uses begin under the lock that is held here, so none begins meanwhile.
-        self.lock().retain(|_, link| {
-            let mut state = link.state();
+        self.links.lock().retain(|_, link| {
+            let mut state = link.state.lock();
             let unused = now.saturating_duration_since(state.used) >= UNUSED_AFTER;
             if link.uses.load(Ordering::Relaxed) > 0 || state.dialling.is_some() || !unused {
                 return true;
@@ -130,16 +131,6 @@ impl Pool {
             }
             false
         });
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<SocketAddr, Arc<Link>>> {
-        self.links.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Link {
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -153,7 +144,7 @@ impl InUse {
     /// The connection, dialled if need be.
     pub(super) async fn connection(&self, shared: &Arc<Shared>, to: SocketAddr) -> Result<Dialled, String> {
         let dialling = {
-            let mut state = self.0.state();
+            let mut state = self.0.state.lock();
             if let Some(dialled) = state.live() {
                 return Ok(dialled.clone());
             }
@@ -179,7 +170,7 @@ impl InUse {
 
 impl Drop for InUse {
     fn drop(&mut self) {
-        self.0.state().used = Instant::now();
+        self.0.state.lock().used = Instant::now();
         self.0.uses.fetch_sub(1, Ordering::Relaxed);
     }
 }
@@ -190,7 +181,7 @@ async fn dial_for(link: Arc<Link>, shared: Arc<Shared>, to: SocketAddr) -> Resul
         Ok(dialled) => tracing::debug!(peer = %to, node = %dialled.node, "connected"),
         Err(DialError { why, .. }) => tracing::debug!(peer = %to, why, "not connected"),
     }
-    let mut state = link.state();
+    let mut state = link.state.lock();
     state.dialling = None;
     state.dialled = result.as_ref().ok().cloned();
     state.fault = result.as_ref().err().and_then(|error| error.fault);

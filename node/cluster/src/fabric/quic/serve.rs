@@ -30,7 +30,7 @@ pub(super) async fn accept(shared: Arc<Shared>, endpoint: Endpoint) {
             continue;
         }
         let permit = shared.handshakes.clone().try_acquire_owned();
-        let (Ok(permit), true) = (permit, shared.accepted().len() < MAX_CONNECTIONS) else {
+        let (Ok(permit), true) = (permit, shared.accepted.lock().len() < MAX_CONNECTIONS) else {
             tracing::warn!(peer = %at, "connection refused: too many");
             incoming.refuse();
             continue;
@@ -86,7 +86,7 @@ async fn stranger(shared: &Arc<Shared>, connection: Connection, peer: Peer) {
 /// Serves the streams of a connection until it ends.
 async fn streams(shared: &Arc<Shared>, connection: &Connection, peer: Peer) {
     let number = shared.connections.fetch_add(1, Ordering::Relaxed);
-    shared.accepted().insert(number, Accepted { node: peer.node, connection: connection.clone() });
+    shared.accepted.lock().insert(number, Accepted { node: peer.node, connection: connection.clone() });
     let _leave = Leave { shared, number };
     loop {
         let opened = tokio::select! {
@@ -119,7 +119,7 @@ struct Leave<'a> {
 
 impl Drop for Leave<'_> {
     fn drop(&mut self) {
-        self.shared.accepted().remove(&self.number);
+        self.shared.accepted.lock().remove(&self.number);
     }
 }
 

@@ -4,8 +4,9 @@
 //! Sessions are never resumed: a resumed one would skip the check of the certificate, and with it its expiry.
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{ResolvesClientCert, Resumption};
@@ -98,7 +99,7 @@ impl Presenter {
 
     fn present(&self) -> Option<Arc<CertifiedKey>> {
         let present = self.identity.present()?;
-        let mut prepared = self.prepared.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut prepared = self.prepared.lock();
         if let Some((credentials, key)) = &*prepared
             && Arc::ptr_eq(credentials, &present)
         {

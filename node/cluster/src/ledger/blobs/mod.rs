@@ -10,7 +10,7 @@ mod replication;
 mod tests;
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt};
@@ -154,7 +154,7 @@ impl Blobs {
         let hashes: Vec<Hash256> = named.iter().map(|blob| blob.hash).collect();
         // A new document may share a page with one that is already gone.
         for hash in hashes.iter().chain(named.iter().flat_map(|blob| blob.links.iter().flatten())) {
-            self.doomed().remove(hash);
+            self.doomed.lock().remove(hash);
         }
         self.store.write(Write::Blobs(named)).await?;
         self.note_intact(&hashes);
@@ -366,17 +366,17 @@ impl Blobs {
 
     /// Whether the last sweep found a blob unnamed, and nobody has stored it since.
     pub fn is_doomed(&self, hash: Hash256) -> bool {
-        self.doomed().contains(&hash)
+        self.doomed.lock().contains(&hash)
     }
 
     /// Dooms a blob that no entry names. The next sweep may remove it.
     pub fn doom(&self, hash: Hash256) {
-        self.doomed().insert(hash);
+        self.doomed.lock().insert(hash);
     }
 
     /// Spares the doomed blobs that an entry has named since the last sweep.
     pub fn spare(&self, is_named: impl Fn(&Hash256) -> bool) {
-        self.doomed().retain(|hash| !is_named(hash));
+        self.doomed.lock().retain(|hash| !is_named(hash));
     }
 
     /// Removes, in one commit, those of `hashes` that are still doomed at that moment.
@@ -385,10 +385,6 @@ impl Blobs {
             return Ok(());
         }
         self.store.write(Write::RemoveBlobs(hashes, self.doomed.clone())).await
-    }
-
-    fn doomed(&self) -> MutexGuard<'_, BTreeSet<Hash256>> {
-        self.doomed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn name(&self, blobs: Vec<Vec<u8>>) -> Result<Vec<NamedBlob>, LedgerError> {

@@ -6,7 +6,7 @@
 mod clock;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::join_all;
@@ -25,6 +25,7 @@ use super::{LedgerError, Peers};
 use crate::fabric::CallError;
 use crate::host::Clock;
 use clock::{FleetClock, HostTime};
+use parking_lot::Mutex;
 
 /// After a start, a node neither votes nor takes entries until it has heard every voter, but no longer than this. A restarted follower
 /// waits about as long for its leader anyway. The limit does not apply to a database that is known to be a copy.
@@ -131,10 +132,6 @@ impl Envelopes {
         self.peers.fabric().is_some() && self.peers.format().get() >= Format::RAFT_ENVELOPES
     }
 
-    fn knowledge(&self) -> MutexGuard<'_, Knowledge> {
-        self.knowledge.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn leads(&self) -> bool {
         self.raft.get().is_some_and(|raft| raft.borrow().current_leader == Some(self.node.0))
     }
@@ -156,11 +153,11 @@ impl Envelopes {
     fn fleet_millis(&self) -> Option<u64> {
         if !self.are_used() {
             // An upgraded fleet continues from the time of its leader.
-            self.knowledge().clock.last_millis = self.host_clock.wall_millis();
+            self.knowledge.lock().clock.last_millis = self.host_clock.wall_millis();
             return None;
         }
         let led_voters = self.leads().then(|| self.voters());
-        let mut knowledge = self.knowledge();
+        let mut knowledge = self.knowledge.lock();
         let host = self.host_time();
         if let Some(voters) = led_voters {
             knowledge.clock.lead(self.node, &voters, host);
@@ -191,7 +188,7 @@ impl Envelopes {
         if !nodes.contains(&to) {
             nodes.push(to);
         }
-        let mut sightings = self.knowledge().sightings_of(&nodes);
+        let mut sightings = self.knowledge.lock().sightings_of(&nodes);
         let start = self.store.lineage().current;
         // A start is stored with its first commit. The starts of a waiting copy would displace the evidence against it.
         if start.commits > 0 && !self.refuses_entries() {
@@ -226,7 +223,7 @@ impl Envelopes {
     fn learn(&self, envelope: &RaftEnvelope) -> bool {
         let voters = self.voters();
         let is_from_leader = envelope.leads && !self.leads();
-        let mut knowledge = self.knowledge();
+        let mut knowledge = self.knowledge.lock();
         let host = self.host_time();
         knowledge.heard.insert(envelope.from);
         if is_from_leader {
@@ -281,7 +278,7 @@ impl Envelopes {
     }
 
     fn has_heard(&self, node: NodeId) -> bool {
-        node == self.node || self.knowledge().heard.contains(&node)
+        node == self.node || self.knowledge.lock().heard.contains(&node)
     }
 
     /// Asks every voter what it knows of this node. Otherwise a lagging voter could get its vote just by calling first.
@@ -303,7 +300,7 @@ impl Envelopes {
     }
 
     fn refuses_entries(&self) -> bool {
-        self.is_unconfirmed_copy() && !self.knowledge().has_proven_leader
+        self.is_unconfirmed_copy() && !self.knowledge.lock().has_proven_leader
     }
 
     /// Waits until this copy is known to be current. A majority of answers is not enough, since only the leader of the time may
@@ -334,13 +331,13 @@ impl Envelopes {
     async fn catch_up_with_proven_leader(&self) {
         let index = loop {
             sleep(GREETING_PAUSE).await;
-            let Some(leader) = self.knowledge().leader.take() else { continue };
+            let Some(leader) = self.knowledge.lock().leader.take() else { continue };
             match self.prove_leader(leader).await {
                 Ok(index) => break index,
                 Err(error) => tracing::debug!(%leader, %error, "the leader has shown no quorum without this node"),
             }
         };
-        self.knowledge().has_proven_leader = true;
+        self.knowledge.lock().has_proven_leader = true;
         while self.applied_index() < index {
             sleep(GREETING_PAUSE).await;
         }

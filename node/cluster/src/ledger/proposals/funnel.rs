@@ -3,12 +3,13 @@
 //! In: batches. Out: their answers. One entry of the log is under way at a time; what arrives meanwhile is the next
 //! one, so that all nodes share a leader's syncs. Whoever does not lead refuses. Not here: trying again (`proposer`).
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use openraft::Raft;
 use openraft::error::{ClientWriteError, RaftError};
+use parking_lot::Mutex;
 use skein_ledger::fold::{Fold, Folding};
 use skein_model::hash::Hash256;
 use skein_wire::Kind;
@@ -91,7 +92,7 @@ impl<F: Fold> LogAppender<F> {
         let offer = Offer { batch, bytes, answers, _admission: admission };
         let stopping = || Missed::Fatal("the ledger is stopping".to_owned());
         {
-            let queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
+            let queue = self.queue.lock();
             queue.as_ref().ok_or_else(stopping)?.send(offer).map_err(|_| stopping())?;
         }
         answered.await.unwrap_or_else(|_| Err(Missed::Unknown("the ledger went away".to_owned())))
@@ -99,8 +100,8 @@ impl<F: Fold> LogAppender<F> {
 
     /// Finishes what is queued.
     pub(crate) async fn stop(&self) {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner).take();
-        let task = self.task.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.queue.lock().take();
+        let task = self.task.lock().take();
         if let Some(task) = task {
             // A panic in there was told to its callers already.
             let _ = task.await;

@@ -5,10 +5,11 @@
 //! too: whoever proposes sees what it proposed. One batch is under way at a time; what arrives meanwhile is the next batch. A batch whose
 //! outcome is unknown is proposed again with the same session and sequences: the fold gives the first answers.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::{BasicNode, Raft, RaftMetrics};
+use parking_lot::Mutex;
 use skein_ledger::fold::{ANSWERS_PER_SESSION, Fold, Folding, JobTraffic, Proposal, ProposalPiece};
 use skein_model::ids::NodeId;
 use skein_wire::{Format, Kind, RawBytes};
@@ -113,7 +114,7 @@ impl<F: Fold> Proposer<F> {
             pieces.extend(frame.chunks(self.piece_bytes).map(|piece| RawBytes(piece.to_vec())));
         }
         let answered = {
-            let mut numbering = self.numbering.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut numbering = self.numbering.lock();
             let sequence = numbering.next;
             let queue = numbering.queue.as_ref().ok_or(LedgerError::Stopping)?;
             let proposal = Arc::new(Proposal { sequence, ..proposal });
@@ -132,8 +133,8 @@ impl<F: Fold> Proposer<F> {
     /// Refuses further proposals and finishes those under way.
     pub(crate) async fn stop(&self) {
         self.permits.close();
-        self.numbering.lock().unwrap_or_else(PoisonError::into_inner).queue = None;
-        let task = self.task.lock().unwrap_or_else(PoisonError::into_inner).take();
+        self.numbering.lock().queue = None;
+        let task = self.task.lock().take();
         if let Some(task) = task {
             // A panic in the task was told to its callers already.
             let _ = task.await;

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use openraft::storage::{LogFlushed, LogState, RaftLogReader, RaftLogStorage};
 use openraft::{AnyError, OptionalSend, RaftLogId, StorageIOError, Vote};
+use parking_lot::Mutex;
 use skein_ledger::fold::Fold;
 use skein_model::defects::{self, Defect};
 use skein_wire::{Format, Kind};
@@ -94,13 +95,13 @@ impl<F: Fold> LogStore<F> {
 
     /// Fails if entries are missing between the stored snapshot and the log. A crash could cause that before release 0.5.
     pub(crate) fn check_continues_snapshot(&self) -> Result<(), LedgerError> {
-        self.head().purged.map_or(Ok(()), |purged| self.coverage.check(purged.index))
+        self.head.lock().purged.map_or(Ok(()), |purged| self.coverage.check(purged.index))
     }
 
     /// Makes `node` stand for election again if it was the leader. openraft would resume its term, and a restored copy would then
     /// give new entries the ids of forgotten ones. Followers would confirm those without storing them.
     pub(crate) fn forget_leadership(&self, node: u64) {
-        if let Some(vote) = &mut self.head().vote
+        if let Some(vote) = &mut self.head.lock().vote
             && vote.leader_id.voted_for() == Some(node)
             && !defects::is(Defect::RestoreUnnoticed)
         {
@@ -110,23 +111,19 @@ impl<F: Fold> LogStore<F> {
 
     /// The last entry's index, if there is any entry.
     pub(crate) fn last_index(&self) -> Option<u64> {
-        self.head().last.map(|id| id.index)
+        self.head.lock().last.map(|id| id.index)
     }
 
     /// Whether nothing was ever stored here.
     pub(crate) fn is_pristine(&self) -> bool {
-        let head = self.head();
+        let head = self.head.lock();
         head.vote.is_none() && head.last.is_none()
-    }
-
-    fn head(&self) -> MutexGuard<'_, Head<F>> {
-        self.head.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     async fn entries(&self, start: u64, end: u64) -> Result<Vec<Entry<F>>, LedgerError> {
         // What is in memory is the end of the log, without a gap; only what is before it is on the disk alone.
         let (mut found, first) = {
-            let head = self.head();
+            let head = self.head.lock();
             let first = head.recent.first_key_value().map_or(u64::MAX, |(index, _)| *index);
             let found: Vec<_> =
                 head.recent.range(start..end.max(start)).map(|(_, recent)| recent.entry.clone()).collect();
@@ -201,7 +198,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> Result<LogState<Types<F>>, StorageError> {
-        let head = self.head();
+        let head = self.head.lock();
         Ok(LogState { last_purged_log_id: head.purged, last_log_id: head.last })
     }
 
@@ -215,16 +212,16 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
         if !defects::is(Defect::VoteOnlyInMemory) {
             self.store.write(Write::Vote(frame)).await.map_err(|error| failed(&error))?;
         }
-        self.head().vote = Some(*vote);
+        self.head.lock().vote = Some(*vote);
         Ok(())
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote<u64>>, StorageError> {
-        Ok(self.head().vote)
+        Ok(self.head.lock().vote)
     }
 
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
-        self.head().committed = committed;
+        self.head.lock().committed = committed;
         if let Some(position) = committed {
             let frame = self.format.get().encode(Kind::LogPosition, &position);
             self.store.note_committed(frame.map_err(|error| StorageIOError::write(AnyError::new(&error)))?);
@@ -234,7 +231,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
 
     async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError> {
         // A position that was noted with a commit may name an entry of that commit at most.
-        Ok(self.head().committed)
+        Ok(self.head.lock().committed)
     }
 
     async fn append<I>(&mut self, entries: I, callback: LogFlushed<Types<F>>) -> Result<(), StorageError>
@@ -245,7 +242,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
         let mut frames = Vec::new();
         let mut last = 0;
         {
-            let mut head = self.head();
+            let mut head = self.head.lock();
             head.forget_old_entries();
             for entry in entries {
                 let id = *entry.get_log_id();
@@ -259,7 +256,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
         let head = self.head.clone();
         let done = move |outcome: Result<(), String>| {
             if outcome.is_ok() {
-                let mut head = head.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut head = head.lock();
                 head.flushed = head.flushed.max(last);
             }
             callback.log_io_completed(outcome.map_err(io::Error::other));
@@ -269,7 +266,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
     }
 
     async fn truncate(&mut self, from: LogId) -> Result<(), StorageError> {
-        let purged = self.head().purged;
+        let purged = self.head.lock().purged;
         let last = match from.index.checked_sub(1) {
             Some(before) if purged.is_none_or(|purged| purged.index < before) => {
                 let read = self.entries(before, before + 1).await;
@@ -279,7 +276,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
             _ => purged,
         };
         {
-            let mut head = self.head();
+            let mut head = self.head.lock();
             head.keep(0, from.index);
             head.last = last;
             head.flushed = head.flushed.min(last.map_or(0, |id| id.index));
@@ -297,7 +294,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
         self.coverage.wait_for(upto.index).await.map_err(|error| failed(&error))?;
         let position = self.format.get().encode(Kind::LogPosition, &upto).map_err(|error| failed(&error))?;
         {
-            let mut head = self.head();
+            let mut head = self.head.lock();
             head.keep(upto.index + 1, u64::MAX);
             head.purged = head.purged.max(Some(upto));
             head.last = head.last.max(Some(upto));

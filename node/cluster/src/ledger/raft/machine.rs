@@ -5,13 +5,14 @@
 //! state is rebuilt from the snapshot and the log at every start, so applying needs no disk.
 
 use std::io::Cursor;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 use openraft::storage::RaftStateMachine;
 use openraft::{
     AnyError, BasicNode, EntryPayload, OptionalSend, Raft, RaftLogId, RaftSnapshotBuilder, Snapshot, StorageIOError,
     StoredMembership,
 };
+use parking_lot::Mutex;
 use skein_ledger::fold::{Fold, Folded, Folding};
 use skein_model::hash::Hash256;
 use skein_wire::{Kind, WireError};
@@ -77,7 +78,7 @@ impl<F: Fold> View<F> {
         let earlier = std::mem::replace(&mut held.folded, folded);
         held.applied = meta.last_log_id;
         held.membership = meta.last_membership;
-        *self.last_snapshot() = LastSnapshot { covers: held.progress(), bytes };
+        *self.last_snapshot.lock() = LastSnapshot { covers: held.progress(), bytes };
         // Freeing a large state takes a while, and readers need not wait for it.
         drop(held);
         drop(earlier);
@@ -109,16 +110,12 @@ impl<F: Fold> View<F> {
         Some(Applied { index, proposal, answer })
     }
 
-    fn last_snapshot(&self) -> MutexGuard<'_, LastSnapshot> {
-        self.last_snapshot.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Asks for each snapshot when it is due, at least `least_entries` after the one before, until openraft stops.
     pub(crate) async fn request_snapshots(self: Arc<Self>, raft: Raft<Types<F>>, least_entries: u64) {
         let mut applied = self.index();
         while applied.changed().await.is_ok() {
             let now = self.held().progress();
-            let is_due = self.last_snapshot().is_outdated(now, least_entries);
+            let is_due = self.last_snapshot.lock().is_outdated(now, least_entries);
             if is_due && raft.trigger().snapshot().await.is_err() {
                 return;
             }
@@ -164,7 +161,7 @@ impl<F: Fold> View<F> {
     /// The state for a new snapshot, and what it covers.
     fn capture(&self) -> (Meta, Folded<F>) {
         let held = self.held();
-        self.last_snapshot().covers = held.progress();
+        self.last_snapshot.lock().covers = held.progress();
         let snapshot_id = held.applied.map_or_else(|| "none".to_owned(), |id| id.to_string());
         (Meta { last_log_id: held.applied, last_membership: held.membership.clone(), snapshot_id }, held.folded.clone())
     }
@@ -196,7 +193,7 @@ impl<F: Fold> Machine<F> {
         let view = self.view.clone();
         let (meta, folded) = self.blocking.call(move || view.capture()).await?;
         let bytes = self.snapshots.write(self.view.format.get(), &meta, folded).await?;
-        self.view.last_snapshot().bytes = bytes;
+        self.view.last_snapshot.lock().bytes = bytes;
         self.metrics.snapshot();
         tracing::info!(covers = %meta.snapshot_id, bytes, "ledger snapshot written");
         self.current().await?.ok_or_else(|| LedgerError::storage("the snapshot that was just written is gone"))

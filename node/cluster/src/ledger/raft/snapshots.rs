@@ -5,9 +5,10 @@
 
 use std::io::Cursor;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use openraft::{BasicNode, SnapshotMeta};
+use parking_lot::{Mutex, MutexGuard};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use skein_ledger::fold::{Fold, Folded};
@@ -168,7 +169,7 @@ impl Snapshots {
     }
 
     fn leases(&self) -> MutexGuard<'_, Vec<Weak<AtomicU64>>> {
-        let mut leases = self.leases.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut leases = self.leases.lock();
         leases.retain(|lease| lease.strong_count() > 0);
         leases
     }

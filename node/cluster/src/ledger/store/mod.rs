@@ -11,9 +11,10 @@ mod tables;
 mod writer;
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use redb::{Builder, Database, ReadTransaction, ReadableDatabase, StorageBackend};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
@@ -76,7 +77,7 @@ pub(crate) struct NamedBlob {
 }
 
 /// Blobs that the next sweep may remove. Storing one takes it out.
-pub(crate) type Doomed = Arc<std::sync::Mutex<std::collections::BTreeSet<Hash256>>>;
+pub(crate) type Doomed = Arc<Mutex<std::collections::BTreeSet<Hash256>>>;
 
 /// Gets to know that a write is durable, or why it is not.
 pub(crate) type Done = Box<dyn FnOnce(Result<(), String>) + Send>;
@@ -109,7 +110,7 @@ struct Shared {
 
 impl Shared {
     fn lineage(&self) -> MutexGuard<'_, Lineage> {
-        self.lineage.lock().unwrap_or_else(PoisonError::into_inner)
+        self.lineage.lock()
     }
 }
 
@@ -181,7 +182,7 @@ impl Store {
     }
 
     pub(crate) fn write_pending_for(&self) -> std::time::Duration {
-        let since = *self.shared.committing_since.lock().unwrap_or_else(PoisonError::into_inner);
+        let since = *self.shared.committing_since.lock();
         since.map(|since| self.shared.env.clock.monotonic().saturating_sub(since)).unwrap_or_default()
     }
 
@@ -196,7 +197,7 @@ impl Store {
     /// Notes the committed position; it becomes durable with the next write. Losing it is harmless: the
     /// leader finds it again.
     pub(crate) fn note_committed(&self, position: Vec<u8>) {
-        *self.shared.committed.lock().unwrap_or_else(PoisonError::into_inner) = Some(position);
+        *self.shared.committed.lock() = Some(position);
     }
 
     /// The lineage. A change becomes durable with the next write.
@@ -211,7 +212,7 @@ impl Store {
     ) -> Result<T, LedgerError> {
         let shared = self.shared.clone();
         let result = self.shared.env.blocking.call(move || {
-            let database = shared.database.read().unwrap_or_else(PoisonError::into_inner);
+            let database = shared.database.read();
             let database = database.as_ref().ok_or_else(|| CLOSED.to_owned())?;
             let transaction = database.begin_read().map_err(|error| error.to_string())?;
             read(&transaction).map_err(|error| error.to_string())

@@ -176,7 +176,7 @@ pub(super) fn apply(transaction: &WriteTransaction, write: &Write) -> Result<(),
         Write::RemoveBlobs(hashes, doomed) => {
             let mut table = transaction.open_table(BLOBS)?;
             for hash in hashes {
-                if doomed.lock().unwrap_or_else(std::sync::PoisonError::into_inner).remove(hash) {
+                if doomed.lock().remove(hash) {
                     table.remove(hash.0)?;
                     links::remove(transaction, *hash)?;
                 }

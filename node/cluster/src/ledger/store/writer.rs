@@ -3,8 +3,8 @@
 //! While one commit is being synced, further writes gather; they are the next commit. Writes of one group are
 //! made in the order in which they were queued, so a vote and the entries after it stay in order.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use skein_model::defects::{self, Defect};
@@ -77,9 +77,9 @@ async fn commit(shared: &Arc<Shared>, group: Vec<Queued>, broken: &mut Option<St
     if broken.is_none() {
         let began = shared.env.clock.monotonic();
         let committing = shared.clone();
-        *shared.committing_since.lock().unwrap_or_else(PoisonError::into_inner) = Some(began);
+        *shared.committing_since.lock() = Some(began);
         let outcome = shared.env.blocking.call(move || commit_now(&committing, &writes)).await;
-        *shared.committing_since.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *shared.committing_since.lock() = None;
         match outcome {
             Ok(Ok(())) => {
                 let took = shared.env.clock.monotonic().saturating_sub(began);
@@ -99,9 +99,9 @@ async fn commit(shared: &Arc<Shared>, group: Vec<Queued>, broken: &mut Option<St
 }
 
 fn commit_now(shared: &Shared, writes: &[Write]) -> Result<(), String> {
-    let database = shared.database.read().unwrap_or_else(PoisonError::into_inner);
+    let database = shared.database.read();
     let database = database.as_ref().ok_or(CLOSED)?;
-    let committed = shared.committed.lock().unwrap_or_else(PoisonError::into_inner).take();
+    let committed = shared.committed.lock().take();
     let all = || -> Result<(), redb::Error> {
         let mut transaction = database.begin_write()?;
         let mut lineage = shared.lineage().clone();
@@ -128,7 +128,7 @@ fn commit_now(shared: &Shared, writes: &[Write]) -> Result<(), String> {
 async fn close(shared: &Arc<Shared>) -> Result<(), String> {
     let closing = shared.clone();
     let outcome = shared.env.blocking.call(move || {
-        let database = closing.database.write().unwrap_or_else(PoisonError::into_inner).take();
+        let database = closing.database.write().take();
         database.map_or(Ok(()), |database| database.close().map_err(|error| error.to_string()))
     });
     outcome.await.map_err(|error| error.to_string())?

@@ -1,8 +1,9 @@
 //! The state that the tasks for certificates share.
 
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use skein_node_cluster::pki::Authority;
 use skein_protocol::certificates::CertificateValidity;
 
@@ -34,20 +35,20 @@ impl CertificateState {
 
     /// Records the certificates that the API presents.
     pub fn set_api(&self, certificates: Vec<CertificateValidity>) {
-        *self.api.lock().unwrap_or_else(PoisonError::into_inner) = certificates;
+        *self.api.lock() = certificates;
     }
 
     pub(crate) fn of_api(&self) -> Vec<CertificateValidity> {
-        self.api.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.api.lock().clone()
     }
 
     pub(crate) fn note_shortage(&self, is_short: bool, now: Duration) {
-        let mut since = self.shortage_since.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut since = self.shortage_since.lock();
         *since = is_short.then_some(since.unwrap_or(now));
     }
 
     /// How long too few running nodes have been able to sign.
     pub(crate) fn shortage(&self, now: Duration) -> Duration {
-        now.saturating_sub(self.shortage_since.lock().unwrap_or_else(PoisonError::into_inner).unwrap_or(now))
+        now.saturating_sub(self.shortage_since.lock().unwrap_or(now))
     }
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use skein_decisions::fleet::load::PeerLoad;
 use skein_model::ids::NodeId;
 use skein_protocol::certificates::CertificateValidity;
@@ -48,21 +48,21 @@ impl Gossip {
 
     /// The inbox, for the one task that reads it.
     pub(crate) fn take_inbox(&self) -> Option<Inbox> {
-        self.inbox.lock().unwrap_or_else(PoisonError::into_inner).take()
+        self.inbox.lock().take()
     }
 
     pub(crate) fn set_live(&self, live: BTreeMap<NodeId, PeerStatus>) {
-        *self.heard.lock().unwrap_or_else(PoisonError::into_inner) = live;
+        *self.heard.lock() = live;
     }
 
     /// The nodes that seem to live, this one included.
     pub fn live(&self) -> BTreeMap<NodeId, PeerStatus> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.heard.lock().clone()
     }
 
     /// What was heard of a node.
     pub(crate) fn said(&self, node: NodeId) -> Option<PeerStatus> {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner).get(&node).cloned()
+        self.heard.lock().get(&node).cloned()
     }
 
     /// Whether a node said that it leaves.

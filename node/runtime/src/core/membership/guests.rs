@@ -1,8 +1,9 @@
 //! The slots and plans of batches that this node runs for others.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::{Mutex, MutexGuard};
 use skein_model::hash::Hash256;
 use skein_model::plan::Plan;
 
@@ -41,7 +42,7 @@ impl BorrowedBatches {
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Slots> {
-        self.slots.lock().unwrap_or_else(PoisonError::into_inner)
+        self.slots.lock()
     }
 }
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use skein_ledger::members::HostFault;
 use skein_model::ids::ConnectionName;
 use skein_protocol::rpc::calls::ProbeCall;
@@ -46,7 +46,7 @@ pub(crate) struct RunningCall<'a> {
 
 impl Drop for RunningCall<'_> {
     fn drop(&mut self) {
-        let mut calls = self.health.calls();
+        let mut calls = self.health.calls.lock();
         if let Some(position) = calls.iter().position(|began| *began == self.began) {
             calls.swap_remove(position);
         }
@@ -55,17 +55,13 @@ impl Drop for RunningCall<'_> {
 
 impl HostHealth {
     pub(crate) fn begin_call(&self, now: Duration) -> RunningCall<'_> {
-        self.calls().push(now);
+        self.calls.lock().push(now);
         RunningCall { health: self, began: now }
     }
 
     /// How long the oldest running call has taken.
     pub(crate) fn longest_call(&self, now: Duration) -> Duration {
-        self.calls().iter().map(|began| now.saturating_sub(*began)).max().unwrap_or_default()
-    }
-
-    fn calls(&self) -> MutexGuard<'_, Vec<Duration>> {
-        self.calls.lock().unwrap_or_else(PoisonError::into_inner)
+        self.calls.lock().iter().map(|began| now.saturating_sub(*began)).max().unwrap_or_default()
     }
 
     pub(crate) fn finding(&self, probed: &Probed) -> Option<ProbeFinding> {

@@ -1,9 +1,9 @@
 //! When the leader last heard each node, and in which condition.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::{Mutex, MutexGuard};
 use skein_decisions::fleet::conditions::HostConditions;
 use skein_model::ids::NodeId;
 
@@ -16,23 +16,19 @@ pub(crate) struct LastHeard {
 
 impl LastHeard {
     pub(crate) fn note(&self, node: NodeId, now: Duration) {
-        self.lock().insert(node, now);
+        self.times.lock().insert(node, now);
     }
 
     pub(crate) fn at(&self, node: NodeId) -> Option<Duration> {
-        self.lock().get(&node).copied()
+        self.times.lock().get(&node).copied()
     }
 
     pub(crate) fn clear(&self) {
-        self.lock().clear();
+        self.times.lock().clear();
         *self.conditions() = HostConditions::default();
     }
 
     pub(crate) fn conditions(&self) -> MutexGuard<'_, HostConditions> {
-        self.conditions.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Duration>> {
-        self.times.lock().unwrap_or_else(PoisonError::into_inner)
+        self.conditions.lock()
     }
 }

@@ -1,9 +1,9 @@
 //! How busy the nodes were, in rings of fixed size.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use skein_decisions::fleet::load::PeerLoad;
 use skein_model::ids::NodeId;
 use skein_protocol::api::{FleetHistory, HistorySpan, NodeUsage, Usage};
@@ -49,13 +49,13 @@ impl Default for History {
 impl History {
     /// Whether it is time to look again.
     pub(crate) fn is_due(&self, now: Duration) -> bool {
-        let inner = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let inner = self.0.lock();
         inner.0.is_none_or(|last| now.saturating_sub(last) >= LOOK)
     }
 
     /// Notes what is heard at a monotonic time.
     pub(crate) fn note(&self, now: Duration, loads: &[PeerLoad]) {
-        let mut inner = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut inner = self.0.lock();
         inner.0 = Some(now);
         inner.1.iter_mut().for_each(|ring| ring.note(now, loads));
     }
@@ -85,7 +85,7 @@ impl History {
 
     /// The past; `now` is the same moment by the monotonic and by the wall clock (milliseconds since 1970).
     fn past(&self, span: HistorySpan, now: (Duration, u64)) -> (Vec<u64>, Vec<Interval>) {
-        let inner = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let inner = self.0.lock();
         let Some(ring) = inner.1.iter().find(|ring| ring.span == span) else { return Default::default() };
         let (seconds, most) = span.steps();
         let present = now.0.as_secs() / seconds;
@@ -159,7 +159,7 @@ mod tests {
         assert_eq!((at.len(), steps.len()), (180, 180));
         assert!(steps[..173].iter().all(|step| step.nodes.len() == 2), "{steps:?}");
         assert!(steps[175..].iter().all(|step| step.nodes.is_empty()));
-        let kept: usize = history.0.lock().unwrap().1.iter().map(|ring| ring.past.len()).sum();
+        let kept: usize = history.0.lock().1.iter().map(|ring| ring.past.len()).sum();
         assert!(kept <= 180 + 240 + 432, "{kept}");
     }
 }

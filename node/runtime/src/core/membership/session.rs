@@ -1,8 +1,8 @@
 //! This node's session: whether it may act.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use skein_decisions::fleet::expiry;
 use skein_model::ids::SessionNo;
 use tokio::sync::watch;
@@ -47,7 +47,7 @@ impl Session {
 
     /// The number of the open session.
     pub(crate) fn number(&self) -> Option<SessionNo> {
-        self.inner().number
+        self.inner.lock().number
     }
 
     /// Whether this node may act.
@@ -56,7 +56,7 @@ impl Session {
     }
 
     fn state_at(&self, now: Duration) -> SessionState {
-        let inner = *self.inner();
+        let inner = *self.inner.lock();
         if inner.removed {
             return SessionState::Removed;
         }
@@ -72,7 +72,7 @@ impl Session {
 
     /// Milliseconds since the leader answered last.
     pub(crate) fn silence(&self, now: Duration) -> u64 {
-        u64::try_from(now.saturating_sub(self.inner().acked).as_millis()).unwrap_or(u64::MAX)
+        u64::try_from(now.saturating_sub(self.inner.lock().acked).as_millis()).unwrap_or(u64::MAX)
     }
 
     /// Follows whether this node may act.
@@ -85,36 +85,32 @@ impl Session {
         self.state.send_if_modified(|seen| std::mem::replace(seen, state) != state);
     }
 
-    fn inner(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Counts an attempt to open a session, and returns how many this start has made.
     pub(crate) fn count_attempt(&self) -> u64 {
-        let mut inner = self.inner();
+        let mut inner = self.inner.lock();
         inner.opened += 1;
         inner.opened
     }
 
     /// The ledger has recorded the session that was asked for at `sent`.
     pub(crate) fn opened(&self, number: SessionNo, sent: Duration) {
-        let mut inner = self.inner();
+        let mut inner = self.inner.lock();
         inner.number = Some(number);
         inner.acked = sent;
     }
 
     pub(crate) fn acked(&self, sent: Duration, now: Duration) {
-        self.inner().acked = sent;
+        self.inner.lock().acked = sent;
         self.tell(now);
     }
 
     pub(crate) fn over(&self, now: Duration) {
-        self.inner().number = None;
+        self.inner.lock().number = None;
         self.tell(now);
     }
 
     pub(crate) fn removed(&self, now: Duration) {
-        self.inner().removed = true;
+        self.inner.lock().removed = true;
         self.tell(now);
     }
 }
@@ -126,7 +122,7 @@ mod tests {
     #[test]
     fn a_node_that_the_leader_does_not_answer_stops_acting_before_its_session_can_be_over() {
         let session = Session::new(false, 4_000);
-        session.inner().number = Some(SessionNo(1));
+        session.inner.lock().number = Some(SessionNo(1));
         session.acked(Duration::from_secs(10), Duration::from_secs(10));
         assert!(session.may_act(Duration::from_millis(12_900)));
         assert!(!session.may_act(Duration::from_millis(13_100)));

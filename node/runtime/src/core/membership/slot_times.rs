@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
 use skein_model::data_plane::traffic::TrafficMeter;
 use skein_model::ids::MigrationId;
@@ -48,25 +49,25 @@ impl SlotMeter {
     }
 
     fn enter(&self, migration: MigrationId, gauge: ActivityGauge) -> MeteredJob<'_> {
-        let mut jobs = lock(&self.jobs);
+        let mut jobs = self.jobs.lock();
         let number = jobs.last_key_value().map_or(0, |(last, _)| last + 1);
         jobs.insert(number, (migration, gauge));
         MeteredJob { meter: self, number }
     }
 
     pub(crate) fn activities(&self) -> Vec<(MigrationId, Option<Activity>)> {
-        lock(&self.jobs).values().map(|(migration, gauge)| (*migration, gauge.read())).collect()
+        self.jobs.lock().values().map(|(migration, gauge)| (*migration, gauge.read())).collect()
     }
 
     pub(crate) fn record(&self, sample: SlotTimes) {
-        let mut samples = lock(&self.samples);
+        let mut samples = self.samples.lock();
         samples.push_front(sample);
         samples.truncate(STEPS * SAMPLES_PER_STEP);
     }
 
     /// The steps, the newest first.
     pub(crate) fn report(&self) -> Vec<SlotTimes> {
-        let samples = lock(&self.samples);
+        let samples = self.samples.lock();
         let mut steps = vec![SlotTimes::default(); samples.len().div_ceil(SAMPLES_PER_STEP)];
         for (age, sample) in samples.iter().enumerate() {
             steps[age / SAMPLES_PER_STEP].merge(sample);
@@ -77,10 +78,6 @@ impl SlotMeter {
 
 impl Drop for MeteredJob<'_> {
     fn drop(&mut self) {
-        lock(&self.meter.jobs).remove(&self.number);
+        self.meter.jobs.lock().remove(&self.number);
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
