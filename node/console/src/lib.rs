@@ -15,7 +15,6 @@ use std::sync::Arc;
 
 use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
-use axum::routing::get;
 use maud::Markup;
 use skein_ledger::access::{Permission, Rights};
 use skein_node_api::request::auth::Caller;
@@ -94,22 +93,14 @@ fn page_routes() -> Vec<Route> {
         Route::get(
             "/v1/connections/{name}/assessment.html",
             "The caller's last assessment as one HTML file",
-            Media::Text("text/html"),
-            get(pages::assessment::file),
+            pages::assessment::file,
         )
+        .answer(Media::Text("text/html"))
         .needs(Permission::Operate),
-        Route::get(
-            "/v1/migrations/{id}/bundle",
-            "Download the evidence bundle of a migration",
-            Media::File(bundle::ARCHIVE),
-            get(bundle::of_migration),
-        ),
-        Route::get(
-            "/v1/policies/{name}/bundle",
-            "Download the evidence bundle of a policy",
-            Media::File(bundle::ARCHIVE),
-            get(bundle::of_policy),
-        ),
+        Route::get("/v1/migrations/{id}/bundle", "Download the evidence bundle of a migration", bundle::of_migration)
+            .answer(Media::File(bundle::ARCHIVE)),
+        Route::get("/v1/policies/{name}/bundle", "Download the evidence bundle of a policy", bundle::of_policy)
+            .answer(Media::File(bundle::ARCHIVE)),
     ]
 }
 

@@ -1,10 +1,8 @@
 //! Serves stored documents by their hashes.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use skein_ledger::Migration;
@@ -17,16 +15,12 @@ use skein_protocol::api::ProposalBody;
 use skein_protocol::redaction::StoredDocument;
 
 use super::Disclosure;
-use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
+use crate::request::extract::Call;
 use crate::request::visibility::sees;
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(hash): Path<String>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(hash): Path<String>) -> Result<Response, ApiError> {
     by_hash(&api.core, &caller, &hash).await
 }
 

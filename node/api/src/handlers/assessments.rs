@@ -5,11 +5,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::Json;
+use axum::extract::Path;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use axum::{Extension, Json};
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 use skein_ledger::Entry;
@@ -36,7 +35,7 @@ use super::{connections, reports};
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::extract;
+use crate::request::extract::{Call, JsonBody};
 
 /// Assessments that a node keeps. One of 15,000 tables takes about 10 MB.
 const KEPT: usize = 8;
@@ -359,35 +358,25 @@ pub fn csv(assessment: &Assessment) -> Result<String, ApiError> {
 }
 
 pub(crate) async fn post(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
-    body: Body,
+    JsonBody(request): JsonBody<AssessRequest>,
 ) -> Result<Json<AssessProgress>, ApiError> {
-    start(&api, &caller, ConnectionName(name), extract::json(body).await?).await.map(Json)
+    start(&api, &caller, ConnectionName(name), request).await.map(Json)
 }
 
 pub(crate) async fn progress(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
 ) -> Result<Json<AssessProgress>, ApiError> {
     last(&api, &caller, &name.as_str().into()).map(|(progress, _)| Json(progress)).ok_or_else(|| missing(&name))
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
     Ok(Json(&*result(&api, &caller, &name)?).into_response())
 }
 
-pub(crate) async fn table(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn table(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
     Ok(([(header::CONTENT_TYPE, "text/csv; charset=utf-8; header=present")], csv(&*result(&api, &caller, &name)?)?)
         .into_response())
 }

@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
+use axum::Json;
 use axum::body::{Body, Bytes};
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use axum::{Extension, Json};
 use futures::stream;
 use skein_ledger::State as LedgerState;
 use skein_ledger::access::{Permission, Rights};
@@ -23,8 +23,7 @@ use skein_protocol::report::period;
 
 use crate::Api;
 use crate::error::ApiError;
-use crate::request::auth::Caller;
-use crate::request::extract::Params;
+use crate::request::extract::{Call, Params};
 use crate::request::headers::JSON_LINES;
 use crate::request::paging;
 use crate::request::visibility::sees_policy;
@@ -170,18 +169,13 @@ fn cursor(sequence: u64) -> String {
 }
 
 pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(filter): Params<AuditFilter>,
 ) -> Result<Json<AuditPage>, ApiError> {
     page(&api.core, &caller.rights, &Wanted::new(filter)?).await.map(Json)
 }
 
-pub(crate) async fn export(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Params(filter): Params<AuditFilter>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn export(Call(api, caller): Call, Params(filter): Params<AuditFilter>) -> Result<Response, ApiError> {
     lines(&api, caller.rights, filter)
 }
 

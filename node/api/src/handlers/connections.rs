@@ -6,9 +6,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::body::Body;
+use axum::Json;
 use axum::extract::{Path, State};
-use axum::{Extension, Json};
 use parking_lot::Mutex;
 use skein_ledger::State as LedgerState;
 use skein_ledger::access::Rights;
@@ -25,7 +24,7 @@ use skein_protocol::api::{ConnectionRow, Page, SourceTable, TableFilter, TableSi
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::extract::{self, Params};
+use crate::request::extract::{Call, JsonBody, Params};
 use crate::request::paging;
 use crate::request::visibility::{hidden_tables, sees_policy};
 use crate::selecting::{SOURCE_KINDS, TARGET_KINDS, check_connection};
@@ -46,8 +45,7 @@ pub(crate) async fn list(State(api): State<Arc<Api>>) -> Json<Vec<ConnectionRow>
 
 /// Tables of a connection by name, page by page.
 pub(crate) async fn tables(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
     Params(filter): Params<TableFilter>,
 ) -> Result<Json<Page<SourceTable>>, ApiError> {
@@ -88,9 +86,8 @@ pub(crate) async fn tables(
 pub(crate) async fn check(
     State(api): State<Arc<Api>>,
     Path(name): Path<String>,
-    body: Body,
+    JsonBody(options): JsonBody<CheckOptions>,
 ) -> Result<Json<Vec<CheckStep>>, ApiError> {
-    let options: CheckOptions = extract::json(body).await?;
     if let Some(database) = &options.database {
         let scratch = TableName::new(database.clone(), "skein_check");
         check_target_name(&scratch, &scratch)

@@ -1,9 +1,7 @@
 //! What happened: a page of events, or a stream that goes on.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
@@ -15,8 +13,7 @@ use skein_protocol::events::Selection;
 use super::migrations;
 use crate::Api;
 use crate::error::ApiError;
-use crate::request::auth::Caller;
-use crate::request::extract::Params;
+use crate::request::extract::{Call, Params};
 use crate::request::paging;
 use crate::server::serve::Hangup;
 use crate::streaming::{self, StreamContent, Wanted};
@@ -25,8 +22,7 @@ use crate::streaming::{self, StreamContent, Wanted};
 const CHUNK: usize = 1024;
 
 pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     hangup: Option<Extension<Hangup>>,
     headers: HeaderMap,
     Params(filter): Params<EventFilter>,

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use axum::body::Body;
+use axum::Json;
 use axum::extract::{Path, State};
-use axum::{Extension, Json};
 use skein_decisions::scaling::MAX_NODES;
 use skein_ledger::access::Rights;
 use skein_ledger::members::JoinToken as LedgerToken;
@@ -22,7 +21,7 @@ use skein_protocol::api::{
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::extract::{Params, json, reason};
+use crate::request::extract::{Call, JsonBody, Params, reason};
 use crate::request::visibility::sees;
 use crate::rows::migration_row;
 
@@ -43,11 +42,7 @@ pub(crate) async fn demand(State(api): State<Arc<Api>>) -> Result<Json<FleetDema
     Ok(Json(source::demand(&api.core)))
 }
 
-pub(crate) async fn node(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Json<NodeDetail>, ApiError> {
+pub(crate) async fn node(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<NodeDetail>, ApiError> {
     Ok(Json(detail(&api, &caller.rights, &name)?))
 }
 
@@ -67,12 +62,11 @@ pub fn detail(api: &Api, rights: &Rights, name: &str) -> Result<NodeDetail, ApiE
 }
 
 pub(crate) async fn drain(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
-    body: Body,
+    JsonBody(request): JsonBody<DrainRequest>,
 ) -> Result<Json<NodeRow>, ApiError> {
-    Ok(Json(drain_node(&api, &caller, &name, json(body).await?).await?))
+    Ok(Json(drain_node(&api, &caller, &name, request).await?))
 }
 
 /// Lets a node hand over its work, or take work again.
@@ -83,8 +77,7 @@ pub async fn drain_node(api: &Api, caller: &Caller, name: &str, request: DrainRe
 }
 
 pub(crate) async fn remove(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<RemoveQuery>,
 ) -> Result<Json<NodeRow>, ApiError> {
@@ -94,11 +87,9 @@ pub(crate) async fn remove(
 }
 
 pub(crate) async fn issue_token(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<TokenRequest>,
 ) -> Result<Json<JoinToken>, ApiError> {
-    let request: TokenRequest = json(body).await?;
     let seconds = request.valid_seconds.unwrap_or(DEFAULT_TOKEN_SECONDS);
     if seconds == 0 || seconds > MAX_TOKEN_SECONDS {
         let why = format!("the validity is {seconds} seconds; expected 1 to {MAX_TOKEN_SECONDS}");
@@ -137,8 +128,7 @@ pub(crate) async fn tokens(State(api): State<Arc<Api>>) -> Json<Vec<TokenRow>> {
 }
 
 pub(crate) async fn revoke_token(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(token): Path<String>,
     Params(query): Params<RevokeQuery>,
 ) -> Result<Json<RevokedToken>, ApiError> {

@@ -1,10 +1,6 @@
 //! Tries the receivers of messages.
 
-use std::sync::Arc;
-
-use axum::body::Body;
-use axum::extract::State;
-use axum::{Extension, Json};
+use axum::Json;
 use futures::future::join_all;
 use skein_ledger::outbox::{QueuedMessage, Recipient};
 use skein_model::hash::Hash256;
@@ -12,18 +8,17 @@ use skein_node_runtime::messages::send;
 use skein_protocol::api::{MessageTest, MessageTests, ReceiverTest};
 use skein_protocol::messages::{self, Rule};
 
-use crate::Api;
 use crate::error::ApiError;
-use crate::request::auth::{self, Caller};
-use crate::request::extract::json;
+use crate::request::auth;
+use crate::request::extract::{Call, JsonBody};
 
 /// Sends from this node at once, without the outbox.
 pub(crate) async fn test(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<MessageTest>,
 ) -> Result<Json<MessageTests>, ApiError> {
-    let (core, MessageTest { receiver }) = (&api.core, json(body).await?);
+    let core = &api.core;
+    let receiver = request.receiver;
     let wanted = |rule: &&Rule| receiver.as_ref().is_none_or(|name| *name == rule.receiver);
     let Some(config) = core.config.messages.as_ref().filter(|config| config.rules.iter().any(|rule| wanted(&rule)))
     else {

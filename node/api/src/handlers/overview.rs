@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use axum::{Extension, Json};
 use futures::FutureExt;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -29,7 +29,7 @@ use skein_protocol::lake::LakeCounter;
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::extract::Params;
+use crate::request::extract::{Call, Params};
 use crate::request::visibility::{sees, sees_policy};
 
 /// What a status is about.
@@ -54,8 +54,7 @@ fn check_policy(api: &Api, caller: &Caller, query: &StatusQuery) -> Result<(), A
 }
 
 pub(crate) async fn bottleneck(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(query): Params<StatusQuery>,
 ) -> Result<Json<FleetBottleneck>, ApiError> {
     check_policy(&api, &caller, &query)?;
@@ -71,8 +70,7 @@ pub async fn bottleneck_of(core: &Core, policy: Option<&PolicyName>, rights: &Ri
 }
 
 pub(crate) async fn status(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(query): Params<StatusQuery>,
 ) -> Result<Json<Status>, ApiError> {
     check_policy(&api, &caller, &query)?;
@@ -283,7 +281,7 @@ pub(crate) async fn ready(State(api): State<Arc<Api>>) -> Result<&'static str, A
     Err(Problem::new(Code::LedgerUnavailable, "the node", why, "look at the node's log").into())
 }
 
-pub(crate) async fn metrics(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Response {
+pub(crate) async fn metrics(Call(api, caller): Call) -> Response {
     let core = &api.core;
     let load = *core.fleet.load.borrow();
     let causes = source::view(core).causes;

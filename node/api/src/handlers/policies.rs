@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use axum::Json;
 use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::HeaderMap;
-use axum::{Extension, Json};
 use skein_ledger::Entry;
 use skein_ledger::access::{Permission, Rights, forbidden};
 use skein_ledger::entry::{AppliedPolicy, RequestKey};
@@ -28,7 +28,7 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::migrations::versions;
 use crate::request::auth::Caller;
-use crate::request::extract::{Params, idempotency_key, json, reason, text};
+use crate::request::extract::{Call, JsonBody, Params, idempotency_key, reason, text};
 use crate::request::paging;
 use crate::request::visibility::{hidden_tables, sees_policy};
 use crate::rows::{generations, policy_row};
@@ -50,8 +50,7 @@ pub(crate) async fn document(core: &Core, body: Body) -> Result<(Policy, Hash256
 }
 
 pub(crate) async fn apply(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(query): Params<ApplyQuery>,
     headers: HeaderMap,
     body: Body,
@@ -88,12 +87,11 @@ pub async fn apply_for(
 }
 
 pub(crate) async fn accept(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
-    body: Body,
+    JsonBody(request): JsonBody<AcceptLossRequest>,
 ) -> Result<Json<ApplyAnswer>, ApiError> {
-    accept_loss(&api, &caller, &PolicyName(name), json(body).await?).await.map(Json)
+    accept_loss(&api, &caller, &PolicyName(name), request).await.map(Json)
 }
 
 /// Applies the policy with one more answer. The new version needs the same rights and approvals as any other.
@@ -143,8 +141,7 @@ pub(crate) async fn select(core: &Core, caller: &Caller, policy: &Policy) -> Res
 }
 
 pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(filter): Params<PolicyFilter>,
 ) -> Result<Json<Page<PolicyRow>>, ApiError> {
     Ok(Json(page(&api.core, &caller.rights, filter)?))
@@ -180,11 +177,7 @@ pub fn page(core: &Core, rights: &Rights, filter: PolicyFilter) -> Result<Page<P
     }))
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Json<PolicyDetail>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<PolicyDetail>, ApiError> {
     let name = PolicyName(name);
     let detail = detail(&api.core, &caller.rights, &name)?;
     let pending = api.core.ledger.read(|state| versions::of_policy(state, &caller, state.policies().get(&name)?));

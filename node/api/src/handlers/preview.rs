@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use axum::Json;
 use axum::body::Body;
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::extract::Path;
 use skein_model::ids::{Generation, MigrationId};
 use skein_model::plan::trial::Trial;
 use skein_model::plan::{Plan, Planned};
@@ -17,18 +17,16 @@ use skein_protocol::api::{PreviewQuery, RowsPreview};
 
 use super::migrations::{find, none, unplanned};
 use super::policies::{document, may_apply, select};
-use crate::Api;
 use crate::disclosure::{Disclosure, check_rows};
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::extract::Params;
+use crate::request::extract::{Call, Params};
 
 const USUAL_ROWS: u32 = 10;
 const MAX_ROWS: u32 = 100;
 
 pub(crate) async fn post(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(query): Params<PreviewQuery>,
     body: Body,
 ) -> Result<Json<RowsPreview>, ApiError> {
@@ -36,8 +34,7 @@ pub(crate) async fn post(
 }
 
 pub(crate) async fn get(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<PreviewQuery>,
 ) -> Result<Json<RowsPreview>, ApiError> {

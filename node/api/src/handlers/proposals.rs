@@ -2,9 +2,8 @@
 
 use std::sync::Arc;
 
-use axum::body::Body;
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::Path;
 use parking_lot::Mutex;
 use skein_agent::{Advice, Endpoint, MAX_TRIED_TABLES, PolicyText, Tables, Workbench, policy_problem};
 use skein_ledger::access::Permission;
@@ -30,7 +29,7 @@ use crate::Api;
 use crate::disclosure::{self, Disclosure, check_rows};
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::extract::{self, Params};
+use crate::request::extract::{self, Call, JsonBody, Params};
 
 /// Wishes that a node works on at once.
 const WISHES_AT_ONCE: usize = 4;
@@ -313,44 +312,36 @@ pub async fn dismiss_as(
     Ok(find(&api.core, caller, number)?.0)
 }
 
-pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Params(filter): Params<ProposalFilter>,
-) -> Json<Vec<ProposalRow>> {
+pub(crate) async fn list(Call(api, caller): Call, Params(filter): Params<ProposalFilter>) -> Json<Vec<ProposalRow>> {
     Json(rows(&api.core, &caller, &filter))
 }
 
 pub(crate) async fn post(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<AgentRequest>,
 ) -> Result<Json<Vec<ProposalRow>>, ApiError> {
-    ask(&api, &caller, extract::json(body).await?).await.map(Json)
+    ask(&api, &caller, request).await.map(Json)
 }
 
 pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(number): Path<String>,
 ) -> Result<Json<ProposalDetail>, ApiError> {
     detail(&api.core, &caller, &number).await.map(Json)
 }
 
 pub(crate) async fn accept(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(number): Path<String>,
-    body: Body,
+    JsonBody(decision): JsonBody<ProposalDecision>,
 ) -> Result<Json<ApplyAnswer>, ApiError> {
-    accept_as(&api, &caller, &number, extract::json(body).await?).await.map(Json)
+    accept_as(&api, &caller, &number, decision).await.map(Json)
 }
 
 pub(crate) async fn dismiss(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(number): Path<String>,
-    body: Body,
+    JsonBody(decision): JsonBody<ProposalDecision>,
 ) -> Result<Json<ProposalRow>, ApiError> {
-    dismiss_as(&api, &caller, &number, extract::json(body).await?).await.map(Json)
+    dismiss_as(&api, &caller, &number, decision).await.map(Json)
 }

@@ -4,12 +4,10 @@
 //! for each published table, which are read if they are few or wished for. Not here: adding up (`skein_protocol::report`).
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use axum::extract::State;
+use axum::Json;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use axum::{Extension, Json};
 use futures::stream::{self, StreamExt};
 use skein_ledger::Phase;
 use skein_ledger::access::Rights;
@@ -25,10 +23,8 @@ use skein_protocol::report::period;
 use skein_protocol::report::proofs::Adding;
 use skein_protocol::report::summary::{Wanted, summary};
 
-use crate::Api;
 use crate::error::ApiError;
-use crate::request::auth::Caller;
-use crate::request::extract::Params;
+use crate::request::extract::{Call, Params};
 use crate::request::paging::wrong;
 use crate::request::visibility::sees_policy;
 
@@ -40,18 +36,13 @@ const READS_AT_ONCE: usize = 16;
 pub(crate) const CSV: &str = "text/csv";
 
 pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(query): Params<ReportQuery>,
 ) -> Result<Json<Summary>, ApiError> {
     Ok(Json(of(&api.core, &caller.rights, &query).await?))
 }
 
-pub(crate) async fn table(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Params(query): Params<ReportQuery>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn table(Call(api, caller): Call, Params(query): Params<ReportQuery>) -> Result<Response, ApiError> {
     // No line has anything of the documents.
     let summary = of(&api.core, &caller.rights, &ReportQuery { details: Some(false), ..query }).await?;
     Ok(([(header::CONTENT_TYPE, "text/csv; charset=utf-8; header=present")], csv(&summary.datasets)?).into_response())

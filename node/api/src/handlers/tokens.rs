@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::{Extension, Json};
 use skein_ledger::Entry;
@@ -18,7 +17,7 @@ use skein_protocol::api::{
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::{self, Caller};
-use crate::request::extract::{Params, json, reason};
+use crate::request::extract::{Call, JsonBody, Params, reason};
 
 /// Longest name of a token.
 const MAX_NAME_CHARS: usize = 64;
@@ -31,17 +30,15 @@ pub(crate) async fn who_am_i(Extension(caller): Extension<Caller>) -> Json<WhoAm
 }
 
 /// The rules name all teams, so a caller who sees only some teams gets none.
-pub(crate) async fn portals(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Json<Vec<PortalRow>> {
+pub(crate) async fn portals(Call(api, caller): Call) -> Json<Vec<PortalRow>> {
     let seen = api.core.config.portals.iter().filter(|_| caller.rights.teams.is_none());
     Json(seen.map(|portal| PortalRow { name: portal.name.clone(), groups: portal.groups.clone() }).collect())
 }
 
 pub async fn issue(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<AccessTokenRequest>,
 ) -> Result<Json<IssuedAccessToken>, ApiError> {
-    let request: AccessTokenRequest = json(body).await?;
     let (core, name) = (&api.core, request.name.clone());
     let rights = checked(&request)?;
     if name == NODE_TOKEN_NAME || core.config.tokens.iter().any(|token| token.name == name) {
@@ -136,8 +133,7 @@ fn row(hash: &Hash256, token: &AccessToken, now: u64) -> AccessTokenRow {
 }
 
 pub async fn revoke(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(named): Path<String>,
     Params(query): Params<RevokeQuery>,
 ) -> Result<Json<AccessTokenRow>, ApiError> {

@@ -1,10 +1,7 @@
 //! Saved views: names for what lists of migrations show.
 
-use std::sync::Arc;
-
-use axum::body::Body;
-use axum::extract::{Path, Query, State};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::{Path, Query};
 use skein_ledger::Entry;
 use skein_ledger::access::Permission;
 use skein_ledger::views::{View, ViewId};
@@ -15,9 +12,9 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::lists::listing::Wanted;
 use crate::request::auth::Caller;
-use crate::request::extract::json;
+use crate::request::extract::{Call, JsonBody};
 
-pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Json<Vec<ViewRow>> {
+pub(crate) async fn list(Call(api, caller): Call) -> Json<Vec<ViewRow>> {
     Json(of(&api, &caller))
 }
 
@@ -44,11 +41,10 @@ fn row(id: ViewId, view: &View, caller: &Caller) -> ViewRow {
 }
 
 pub(crate) async fn save(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<ViewRequest>,
 ) -> Result<Json<ViewRow>, ApiError> {
-    save_as(&api, &caller, json(body).await?).await.map(Json)
+    save_as(&api, &caller, request).await.map(Json)
 }
 
 /// Saves a view.
@@ -84,11 +80,7 @@ pub fn understood(caller: &Caller, query: &str) -> Result<(Filter, String), ApiE
     Ok((filter, query))
 }
 
-pub(crate) async fn delete(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(id): Path<String>,
-) -> Result<Json<ViewRow>, ApiError> {
+pub(crate) async fn delete(Call(api, caller): Call, Path(id): Path<String>) -> Result<Json<ViewRow>, ApiError> {
     let number =
         id.parse().map_err(|_| ApiError::invalid(format!("view {id}"), "it is not a number", "list the views"))?;
     delete_one(&api, &caller, number).await.map(Json)

@@ -1,15 +1,20 @@
 //! What handlers take out of a request, with bounds on length and time, and errors that are problem documents.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Extension;
 use axum::body::{Body, to_bytes};
-use axum::extract::{FromRequestParts, Query};
+use axum::extract::rejection::ExtensionRejection;
+use axum::extract::{FromRequest, FromRequestParts, Query, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode};
 use serde::de::DeserializeOwned;
 use skein_model::text::decode;
 use tokio::time::timeout;
 
+use super::auth::Caller;
+use crate::Api;
 use crate::error::ApiError;
 
 /// A request's body must have come within this time.
@@ -20,6 +25,18 @@ const MAX_JSON_BYTES: usize = 4 << 20;
 pub(crate) const MAX_REASON_CHARS: usize = 1000;
 /// Longest idempotency key.
 const MAX_KEY_CHARS: usize = 200;
+
+/// The node's API, and the caller whom the route's guard has admitted.
+pub struct Call(pub Arc<Api>, pub Caller);
+
+impl FromRequestParts<Arc<Api>> for Call {
+    type Rejection = ExtensionRejection;
+
+    async fn from_request_parts(parts: &mut Parts, api: &Arc<Api>) -> Result<Self, ExtensionRejection> {
+        let Extension(caller) = Extension::from_request_parts(parts, api).await?;
+        Ok(Self(api.clone(), caller))
+    }
+}
 
 /// The query of a request's address.
 pub struct Params<T>(pub T);
@@ -43,13 +60,19 @@ pub(crate) async fn text(body: Body, most: usize) -> Result<String, ApiError> {
     decode(&bytes).map_err(|error| ApiError::invalid("the body", error.to_string(), "send text in UTF-8"))
 }
 
-/// A body as a JSON document.
-pub(crate) async fn json<T: DeserializeOwned>(body: Body) -> Result<T, ApiError> {
-    let bytes = bytes(body, MAX_JSON_BYTES).await?;
-    let wrong = |error: serde_json::Error| {
-        ApiError::invalid("the body", error.to_string(), "see /v1/openapi.json for its form")
-    };
-    serde_json::from_slice(&bytes).map_err(wrong)
+/// A request's body, as a JSON document.
+pub struct JsonBody<T>(pub T);
+
+impl<S: Sync, T: DeserializeOwned> FromRequest<S> for JsonBody<T> {
+    type Rejection = ApiError;
+
+    async fn from_request(request: Request, _: &S) -> Result<Self, ApiError> {
+        let bytes = bytes(request.into_body(), MAX_JSON_BYTES).await?;
+        let wrong = |error: serde_json::Error| {
+            ApiError::invalid("the body", error.to_string(), "see /v1/openapi.json for its form")
+        };
+        serde_json::from_slice(&bytes).map(Self).map_err(wrong)
+    }
 }
 
 pub(crate) async fn bytes(body: Body, most: usize) -> Result<Vec<u8>, ApiError> {

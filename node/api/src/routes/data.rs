@@ -1,14 +1,8 @@
 //! The routes of anomalies, lineage and consumers.
 
-use axum::routing::{get, post};
-use serde_json::Value;
 use skein_ledger::access::Permission;
-use skein_ledger::consumers::{ConsumersReport, ScannedRepository};
-use skein_protocol::api::{Anomalies, ExpectRequest};
-use skein_protocol::consumers::{Mapping, RewriteQuestion, RewriteReply};
-use skein_protocol::lineage::DataCatalogRow;
 
-use super::{Route, json};
+use super::Route;
 use crate::handlers::migrations::{anomalies, consumers, lineage};
 
 pub(super) fn of_data() -> Vec<Route> {
@@ -16,57 +10,44 @@ pub(super) fn of_data() -> Vec<Route> {
         Route::get(
             "/v1/migrations/{id}/anomalies",
             "The partitions of a table that are unlike its history, by cause",
-            json::<Anomalies>(),
-            get(anomalies::show),
+            anomalies::show,
         ),
         Route::post(
             "/v1/migrations/{id}/anomalies",
             "Mark findings as expected, or take that back; a table that they hold is resumed",
-            (json::<ExpectRequest>(), json::<Anomalies>()),
-            post(anomalies::post),
+            anomalies::post,
         ),
         Route::get(
             "/v1/migrations/{id}/lineage",
             "A migration's OpenLineage run events, the oldest first",
-            json::<Vec<Value>>(),
-            get(lineage::events),
+            lineage::events,
         ),
         Route::get(
             "/v1/data-catalogs",
             "The configured data catalogs, and how many updates wait for each",
-            json::<Vec<DataCatalogRow>>(),
-            get(lineage::list_catalogs),
+            lineage::list_catalogs,
         )
         .needs(Permission::Administer),
         Route::get(
             "/v1/policies/{name}/mapping",
             "The old and new names, columns and partitions of a policy's tables, and its views",
-            json::<Mapping>(),
-            get(consumers::mapping),
+            consumers::mapping,
         ),
         Route::get(
             "/v1/policies/{name}/consumers",
             "The last scan of each repository for code that uses a policy's tables",
-            json::<Vec<ScannedRepository>>(),
-            get(consumers::of_policy),
+            consumers::of_policy,
         ),
         Route::post(
             "/v1/policies/{name}/consumers",
             "Record the scan of a repository, or forget the repository",
-            (json::<ConsumersReport>(), json::<Option<ScannedRepository>>()),
-            post(consumers::report),
+            consumers::report,
         ),
         Route::post(
             "/v1/policies/{name}/rewrites",
             "Ask the agent's model to rewrite a statement; nothing is recorded",
-            (json::<RewriteQuestion>(), json::<RewriteReply>()),
-            post(consumers::rewrite),
+            consumers::rewrite,
         ),
-        Route::get(
-            "/v1/migrations/{id}/consumers",
-            "The code that uses a table, by repository",
-            json::<Vec<ScannedRepository>>(),
-            get(consumers::show),
-        ),
+        Route::get("/v1/migrations/{id}/consumers", "The code that uses a table, by repository", consumers::show),
     ]
 }

@@ -73,6 +73,7 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
     let mut parameters = path_parameters(route.path);
     parameters.extend(
         route
+            .signature
             .query
             .map(|query| query(generator))
             .map_or_else(Vec::new, |schema| query_parameters(&schema.to_value(), generator)),
@@ -99,10 +100,10 @@ fn operation(route: &Route, generator: &mut SchemaGenerator) -> Value {
     if !parameters.is_empty() {
         operation["parameters"] = Value::Array(parameters);
     }
-    if let Some(content) = content(route.body, generator) {
+    if let Some(content) = content(route.signature.body, generator) {
         operation["requestBody"] = json!({ "required": true, "content": content });
     }
-    if let Some(content) = content(route.answer, generator) {
+    if let Some(content) = content(route.signature.answer, generator) {
         operation["responses"]["200"]["content"] = content;
     }
     match route.needs {

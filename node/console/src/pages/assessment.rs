@@ -136,8 +136,8 @@ pub(crate) async fn file(
     State(api): State<Arc<Api>>,
     Extension(caller): Extension<Caller>,
     Path(name): Path<String>,
-) -> Result<Markup, ApiError> {
-    Ok(filed(&*assessments::result(&api, &caller, &name)?))
+) -> Result<Response, ApiError> {
+    Ok(filed(&*assessments::result(&api, &caller, &name)?).into_response())
 }
 
 /// One file that loads nothing and leads nowhere.

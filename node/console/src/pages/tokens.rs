@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use axum::body::Body;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
@@ -12,7 +11,7 @@ use skein_ledger::access::{Permission, Role};
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::tokens;
-use skein_node_api::request::extract::Params;
+use skein_node_api::request::extract::{Call, JsonBody, Params};
 use skein_protocol::api::{AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, RevokeQuery};
 
 use crate::parts::confirm::{CONFIRMED, Question};
@@ -51,9 +50,7 @@ pub(crate) async fn create(
 }
 
 async fn issue(api: &Arc<Api>, visitor: &Visitor, fields: &Fields) -> Result<IssuedAccessToken, ApiError> {
-    let document = serde_json::to_vec(&request(fields)?).map_err(|error| invalid(error.to_string()))?;
-    let Json(token) =
-        tokens::issue(State(api.clone()), Extension(visitor.caller.clone()), Body::from(document)).await?;
+    let Json(token) = tokens::issue(Call(api.clone(), visitor.caller.clone()), JsonBody(request(fields)?)).await?;
     Ok(token)
 }
 
@@ -99,7 +96,7 @@ pub(crate) async fn revoke(
         return Ok(page.into_response());
     }
     let query = RevokeQuery { reason: fields.one("reason").to_owned() };
-    let revoked = tokens::revoke(State(api), Extension(caller), Path(hash), Params(query)).await;
+    let revoked = tokens::revoke(Call(api, caller), Path(hash), Params(query)).await;
     revoked.map(|_| Done::Revoked.once().at(AT)).map_err(ErrorPage::from)
 }
 

@@ -1,11 +1,8 @@
 //! What people ask of migrations: actions, and decisions about plans.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use axum::body::Body;
-use axum::extract::State;
-use axum::{Extension, Json};
+use axum::Json;
 use skein_decisions::machine::publishing::empty_until;
 use skein_ledger::access::Permission;
 use skein_ledger::policies::PolicyRecord;
@@ -21,7 +18,7 @@ use super::versions;
 use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
-use crate::request::extract::{json, reason};
+use crate::request::extract::{Call, JsonBody, reason};
 use crate::request::visibility::sort_out;
 
 /// Most migrations in one action or decision: all are looked at in one step of the ledger.
@@ -30,11 +27,10 @@ pub const MAX_ITEMS: usize = 10_000;
 const MAX_VERSIONS: usize = 1_000;
 
 pub(crate) async fn act(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<ActionRequest>,
 ) -> Result<Json<ActionAnswer>, ApiError> {
-    act_on(&api, &caller, json(body).await?).await.map(Json)
+    act_on(&api, &caller, request).await.map(Json)
 }
 
 /// A migration that is asked for; its plan, where that is decided about; and how it was when somebody looked.
@@ -63,11 +59,10 @@ pub async fn act_on(api: &Api, caller: &Caller, request: ActionRequest) -> Resul
 }
 
 pub(crate) async fn sync(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<SyncRequest>,
 ) -> Result<Json<ActionAnswer>, ApiError> {
-    sync_on(&api, &caller, json(body).await?).await.map(Json)
+    sync_on(&api, &caller, request).await.map(Json)
 }
 
 /// Asks for a round of each table now.
@@ -95,11 +90,10 @@ pub(super) async fn operate(
 }
 
 pub(crate) async fn decide(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<DecisionRequest>,
 ) -> Result<Json<ActionAnswer>, ApiError> {
-    decide_on(&api, &caller, json(body).await?).await.map(Json)
+    decide_on(&api, &caller, request).await.map(Json)
 }
 
 /// Approves or rejects the plans and versions that the caller may decide about.

@@ -1,10 +1,7 @@
 //! A table's anomalies, and marking them as expected.
 
-use std::sync::Arc;
-
-use axum::body::Body;
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::Path;
 use skein_ledger::entry::Request;
 use skein_ledger::{Answer, Entry, Migration};
 use skein_protocol::api::{Anomalies, ExpectRequest};
@@ -13,13 +10,9 @@ use super::actions::operate;
 use super::tasks::table;
 use super::{Api, ApiError, Caller, Disclosure};
 use crate::anomalies::{anomalies, held};
-use crate::request::extract::{json, reason};
+use crate::request::extract::{Call, JsonBody, reason};
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Json<Anomalies>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<Anomalies>, ApiError> {
     of_table(&api, &caller, &name).await.map(Json)
 }
 
@@ -39,12 +32,11 @@ async fn served(api: &Api, caller: &Caller, migration: &Migration) -> Result<Ano
 }
 
 pub(crate) async fn post(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
-    body: Body,
+    JsonBody(request): JsonBody<ExpectRequest>,
 ) -> Result<Json<Anomalies>, ApiError> {
-    expect(&api, &caller, &name, json(body).await?).await.map(Json)
+    expect(&api, &caller, &name, request).await.map(Json)
 }
 
 /// Marks findings, and resumes the table once none holds it any more.

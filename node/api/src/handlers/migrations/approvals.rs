@@ -4,10 +4,9 @@
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::sync::Arc;
 
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::Path;
 use skein_ledger::access::{Permission, Rights};
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State as LedgerState};
@@ -28,7 +27,7 @@ use crate::handlers::migrations;
 use crate::handlers::plans::diffs;
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
-use crate::request::extract::Params;
+use crate::request::extract::{Call, Params};
 use crate::request::paging;
 use crate::request::visibility::sees_policy;
 use crate::rows::migration_row;
@@ -127,8 +126,7 @@ fn refusal(
 }
 
 pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(filter): Params<ApprovalFilter>,
 ) -> Result<Json<Page<ApprovalRow>>, ApiError> {
     let limit = paging::limit(filter.limit)?;
@@ -194,8 +192,7 @@ pub fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Result<Opti
 }
 
 pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
 ) -> Result<Json<Option<ApprovalRow>>, ApiError> {
     let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
@@ -207,8 +204,7 @@ pub(crate) async fn show(
 }
 
 pub(crate) async fn compare(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<DifferenceQuery>,
 ) -> Result<Json<PlanDifference>, ApiError> {

@@ -4,11 +4,8 @@
 //! The checks are the ledger's own.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use axum::body::Body;
-use axum::extract::State;
-use axum::{Extension, Json};
+use axum::Json;
 use skein_ledger::entry::Request;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State as LedgerState};
@@ -24,18 +21,17 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::lists::listing::Wanted;
 use crate::request::auth::Caller;
-use crate::request::extract::json;
+use crate::request::extract::{Call, JsonBody};
 use crate::request::visibility::sees_policy;
 
 /// Datasets that a preview names: a few screens.
 const MAX_DATASETS: usize = 200;
 
 pub(crate) async fn preview(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(request): JsonBody<PreviewRequest>,
 ) -> Result<Json<Preview>, ApiError> {
-    preview_of(&api, &caller, json(body).await?).map(Json)
+    preview_of(&api, &caller, request).map(Json)
 }
 
 /// What an action would do; nothing is recorded.

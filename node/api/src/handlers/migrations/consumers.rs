@@ -1,11 +1,9 @@
 //! Consumers: what a policy changes for them, what scans found, and the model's rewrites.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use axum::body::Body;
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::Path;
 use futures::stream::{self, StreamExt};
 use skein_ledger::access::Permission;
 use skein_ledger::consumers::{ConsumersReport, ScannedRepository};
@@ -23,7 +21,7 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::policies;
 use crate::request::auth::Caller;
-use crate::request::extract::json;
+use crate::request::extract::{Call, JsonBody};
 
 const READ_AT_ONCE: usize = 8;
 /// Most bytes of a question to the model.
@@ -37,11 +35,7 @@ fn policy(api: &Api, caller: &Caller, name: String, operation: Option<&str>) -> 
     Ok(name)
 }
 
-pub(crate) async fn mapping(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Json<Mapping>, ApiError> {
+pub(crate) async fn mapping(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<Mapping>, ApiError> {
     let (core, name) = (&api.core, policy(&api, &caller, name, None)?);
     let found = core.ledger.read(|state| {
         let record = state.policies().get(&name)?;
@@ -112,8 +106,7 @@ async fn mapped(
 }
 
 pub(crate) async fn of_policy(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
 ) -> Result<Json<Vec<ScannedRepository>>, ApiError> {
     let name = policy(&api, &caller, name, None)?;
@@ -121,13 +114,12 @@ pub(crate) async fn of_policy(
 }
 
 pub(crate) async fn report(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
-    body: Body,
+    body: Result<JsonBody<ConsumersReport>, ApiError>,
 ) -> Result<Json<Option<ScannedRepository>>, ApiError> {
     let policy = policy(&api, &caller, name, Some("reporting consumers"))?;
-    let report: ConsumersReport = json(body).await?;
+    let JsonBody(report) = body?;
     let repository = report.repository.clone();
     let entry = Entry::ConsumersReported { policy: policy.clone(), report };
     match api.core.ledger.propose(entry, &caller.name).await?.1 {
@@ -140,8 +132,7 @@ pub(crate) async fn report(
 }
 
 pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
 ) -> Result<Json<Vec<ScannedRepository>>, ApiError> {
     of_table(&api, &caller, &name).map(Json)
@@ -157,13 +148,12 @@ pub fn of_table(api: &Api, caller: &Caller, name: &str) -> Result<Vec<ScannedRep
 }
 
 pub(crate) async fn rewrite(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
-    body: Body,
+    body: Result<JsonBody<RewriteQuestion>, ApiError>,
 ) -> Result<Json<RewriteReply>, ApiError> {
     policy(&api, &caller, name, Some("asking the model"))?;
-    let question = serde_json::json!(json::<RewriteQuestion>(body).await?).to_string();
+    let question = serde_json::json!(body?.0).to_string();
     let declined = |cannot: String| RewriteReply { cannot, ..RewriteReply::default() };
     Ok(Json(match &api.core.model {
         None => declined("the node has no model".to_owned()),

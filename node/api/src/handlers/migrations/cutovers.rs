@@ -1,11 +1,9 @@
 //! Cut-overs: request one, see them, decide on one.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
-use axum::body::Body;
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::Path;
 use futures::stream::{self, StreamExt};
 use skein_decisions::lifecycle::cutover;
 use skein_ledger::access::Permission;
@@ -26,17 +24,16 @@ use skein_protocol::readiness::{commit_obstacle, rename_obstacle, source_obstacl
 
 use super::actions::{MAX_ITEMS, check_decision};
 use super::{Api, ApiError, Caller, find, none};
-use crate::request::extract::{json, reason};
+use crate::request::extract::{Call, JsonBody, reason};
 use crate::request::visibility::sees_policy;
 
 const CHECKED_AT_ONCE: usize = 8;
 
 pub(crate) async fn create(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(asked): JsonBody<CutoverRequest>,
 ) -> Result<Json<CutoverView>, ApiError> {
-    request(&api, &caller, json(body).await?).await.map(Json)
+    request(&api, &caller, asked).await.map(Json)
 }
 
 /// Requests a cut-over. A dry run only tells its steps, and what is in the way of each table.
@@ -272,25 +269,20 @@ pub fn all(api: &Api, caller: &Caller) -> Vec<CutoverView> {
     })
 }
 
-pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Json<Vec<CutoverView>> {
+pub(crate) async fn list(Call(api, caller): Call) -> Json<Vec<CutoverView>> {
     Json(all(&api, &caller))
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Json<CutoverView>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<CutoverView>, ApiError> {
     one(&api, &caller, number(&name)?).map(Json)
 }
 
 pub(crate) async fn decision(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
-    body: Body,
+    body: Result<JsonBody<CutoverDecisionRequest>, ApiError>,
 ) -> Result<Json<CutoverView>, ApiError> {
-    decide(&api, &caller, number(&name)?, json(body).await?).await.map(Json)
+    decide(&api, &caller, number(&name)?, body?.0).await.map(Json)
 }
 
 /// Approves a cut-over, confirms its step, or gives it up.

@@ -2,25 +2,22 @@
 
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::{Path, State};
-use axum::{Extension, Json};
 use serde_json::Value;
 use skein_node_runtime::config::{DataCatalog, DataCatalogKind};
 use skein_node_runtime::core::Core;
 use skein_protocol::lineage::DataCatalogRow;
 
 use super::tasks::table;
-use super::{Api, ApiError, Caller};
+use super::{Api, ApiError};
+use crate::request::extract::Call;
 
 /// The events, the oldest first.
 ///
 /// # Errors
 /// When the caller sees no such migration, or one of its documents cannot be read.
-pub async fn events(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Json<Vec<Value>>, ApiError> {
+pub async fn events(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<Vec<Value>>, ApiError> {
     let (migration, _) = table(&api, &caller, &name, "the lineage")?;
     Ok(Json(skein_node_runtime::data_catalogs::lineage(&api.core, &migration).await?))
 }

@@ -1,22 +1,17 @@
 //! Log lines of one migration, from all nodes.
 
-use std::sync::Arc;
-
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::Path;
 use skein_node_runtime::fleet;
 use skein_protocol::api::{DEFAULT_LOG_LINES, LogQuery, MAX_LOG_LINES, MigrationLog};
 
-use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::migrations;
-use crate::request::auth::Caller;
-use crate::request::extract::Params;
+use crate::request::extract::{Call, Params};
 use crate::request::paging;
 
 pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<LogQuery>,
 ) -> Result<Json<MigrationLog>, ApiError> {

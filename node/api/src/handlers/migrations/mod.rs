@@ -15,9 +15,7 @@ pub mod tasks;
 pub mod usage;
 pub mod versions;
 
-use std::sync::Arc;
-
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
@@ -41,13 +39,12 @@ use crate::lists::listing::Wanted;
 use crate::report::report;
 use crate::request::auth::Caller;
 use crate::request::compatibility::InlineClient;
-use crate::request::extract::Params;
+use crate::request::extract::{Call, Params};
 use crate::request::visibility::sees;
 use crate::rows::{migration_detail, migration_row};
 
 pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(filter): Params<Filter>,
 ) -> Result<Json<Page<MigrationRow>>, ApiError> {
     let mut page = Wanted::new(filter, &caller.rights)?
@@ -59,19 +56,11 @@ pub(crate) async fn list(
 }
 
 /// How many there are of each kind.
-pub(crate) async fn facets(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Params(filter): Params<Filter>,
-) -> Result<Json<Facets>, ApiError> {
+pub(crate) async fn facets(Call(api, caller): Call, Params(filter): Params<Filter>) -> Result<Json<Facets>, ApiError> {
     Ok(Json(Wanted::new(filter, &caller.rights)?.facets(&api)))
 }
 
-pub async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Json<MigrationDetail>, ApiError> {
+pub async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<MigrationDetail>, ApiError> {
     Ok(Json(detail(&api, &caller.rights, &name).await?))
 }
 
@@ -91,8 +80,7 @@ pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationD
 }
 
 pub async fn plan(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     inline: Option<Extension<InlineClient>>,
     Path(name): Path<String>,
 ) -> Result<Json<PlannedDataset>, ApiError> {
@@ -114,8 +102,7 @@ pub async fn plan(
 }
 
 pub(crate) async fn files(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<PlanFilesQuery>,
 ) -> Result<Json<PlanFiles>, ApiError> {
@@ -128,22 +115,14 @@ pub(crate) async fn files(
     Ok(Json(serve_plan(&api, &caller, &name, PlanFiles { plan, total: all.len() as u64, files }).await?))
 }
 
-pub(crate) async fn script(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn script(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
     let (plan, _) = documents(&api, &caller.rights, &name)?;
     let plan = drift::plan_in_force(&api.core, plan.ok_or_else(|| unplanned(&name))?).await?;
     let plan = serve_plan(&api, &caller, &name, plan).await?;
     Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], plan.script).into_response())
 }
 
-pub async fn show_report(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Json<Report>, ApiError> {
+pub async fn show_report(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<Report>, ApiError> {
     let migration = seen(&api, &caller, &name)?;
     Ok(Json(report(&api.core, &caller, &migration).await?))
 }

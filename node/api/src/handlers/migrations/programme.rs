@@ -1,9 +1,7 @@
 //! The programme, the inbox and the readiness of tables, as one caller sees them.
 
-use std::sync::Arc;
-
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::Path;
 use skein_ledger::State as LedgerState;
 use skein_ledger::access::Permission;
 use skein_ledger::cutover::CutoverDecision;
@@ -13,16 +11,14 @@ use skein_protocol::programme::{self, InboxItem, InboxKind, ProgrammeOverview};
 use skein_protocol::readiness::ReadinessItem;
 
 use super::{Api, ApiError, Caller, approvals, cutovers, find};
+use crate::request::extract::Call;
 use crate::request::visibility::sees_policy;
 
-pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>) -> Json<ProgrammeOverview> {
+pub(crate) async fn show(Call(api, caller): Call) -> Json<ProgrammeOverview> {
     Json(overview(&api, &caller))
 }
 
-pub(crate) async fn show_inbox(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-) -> Json<Vec<InboxItem>> {
+pub(crate) async fn show_inbox(Call(api, caller): Call) -> Json<Vec<InboxItem>> {
     Json(inbox(&api, &caller))
 }
 
@@ -68,8 +64,7 @@ fn is_mine(state: &LedgerState, caller: &Caller, item: &InboxItem) -> bool {
 }
 
 pub(crate) async fn show_readiness(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
 ) -> Result<Json<Vec<ReadinessItem>>, ApiError> {
     readiness_of(&api, &caller, &name).await.map(Json)

@@ -1,11 +1,9 @@
 //! The quarantine: what failed for good, to be replayed or discarded, one by one or all that a filter selects.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use axum::body::Body;
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::Path;
 use skein_ledger::access::{Permission, Rights};
 use skein_ledger::cause::Cause;
 use skein_ledger::entry::Request;
@@ -23,13 +21,12 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
-use crate::request::extract::{Params, json, reason};
+use crate::request::extract::{Call, JsonBody, Params, reason};
 use crate::request::visibility::sort_out;
 use crate::rows::{batches, migration_row};
 
 pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(filter): Params<QuarantineFilter>,
 ) -> Result<Json<Page<QuarantineRow>>, ApiError> {
     let wanted = InPhase::quarantined(&filter, &caller.rights)?;
@@ -37,8 +34,7 @@ pub(crate) async fn list(
 }
 
 pub(crate) async fn causes(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(filter): Params<QuarantineFilter>,
 ) -> Result<Json<Vec<CauseRow>>, ApiError> {
     let wanted = InPhase::quarantined(&filter, &caller.rights)?;
@@ -76,11 +72,7 @@ pub fn by_cause<'a>(state: &'a LedgerState, wanted: &InPhase) -> Vec<(CauseRow, 
     rows
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Json<QuarantineRow>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<QuarantineRow>, ApiError> {
     api.core.ledger.read(|state| {
         let none = || ApiError::not_found(format!("{name} in quarantine"), "list them: skein quarantine list");
         let id = find_among(state, &caller.rights, &name, |migration| migration.phase == Phase::Quarantined)
@@ -91,23 +83,17 @@ pub(crate) async fn show(
 }
 
 pub(crate) async fn replay(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(asked): JsonBody<QuarantineRequest>,
 ) -> Result<Json<ActionAnswer>, ApiError> {
-    act(&api, &caller, body, Request::Retry).await
+    act_on(&api, &caller, asked, Request::Retry).await.map(Json)
 }
 
 pub(crate) async fn discard(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(asked): JsonBody<QuarantineRequest>,
 ) -> Result<Json<ActionAnswer>, ApiError> {
-    act(&api, &caller, body, Request::Cancel).await
-}
-
-async fn act(api: &Api, caller: &Caller, body: Body, request: Request) -> Result<Json<ActionAnswer>, ApiError> {
-    act_on(api, caller, json(body).await?, request).await.map(Json)
+    act_on(&api, &caller, asked, Request::Cancel).await.map(Json)
 }
 
 /// Replays (`Retry`) or discards (`Cancel`) what is asked for and in quarantine.

@@ -1,19 +1,17 @@
 //! The rounds of a published table.
 
-use std::sync::Arc;
-
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::Path;
 use skein_decisions::lifecycle::RoundRecord;
 use skein_model::hash::Hash256;
 use skein_node_runtime::lifecycle::published::documents;
 use skein_protocol::api::{RoundRow, RoundsQuery};
 
 use super::{Api, ApiError, Caller, Disclosure, Params, seen};
+use crate::request::extract::Call;
 
 pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<RoundsQuery>,
 ) -> Result<Json<Vec<RoundRow>>, ApiError> {

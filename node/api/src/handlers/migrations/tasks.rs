@@ -1,12 +1,9 @@
 //! Tasks of published tables: verifications, partial rollbacks, reverts and retirements.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use axum::body::Body;
-use axum::extract::{Path, State};
-use axum::routing::{MethodRouter, post};
-use axum::{Extension, Json};
+use axum::Json;
+use axum::extract::Path;
 use skein_decisions::lifecycle::retire::Retirement;
 use skein_decisions::lifecycle::verify::{Verification, VerificationReport};
 use skein_ledger::access::Permission;
@@ -20,15 +17,15 @@ use skein_node_runtime::lifecycle::FollowError;
 use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::retirement::{advise, facts_for_request, inventory, is_read_by_request};
 use skein_protocol::api::{
-    ActionAnswer, HandoverRequest, LateRequest, NOT_RETIRED, RetirementQuery, RollbackPreview, RollbackRequest,
-    VerificationStatus, VerifyRequest,
+    ActionAnswer, LateRequest, NOT_RETIRED, RetirementQuery, RollbackPreview, RollbackRequest, VerificationStatus,
+    VerifyRequest,
 };
 use skein_protocol::usage::UsageEvidence;
 
 use super::actions::operate;
 use super::{Api, ApiError, Caller, find, none};
 use crate::disclosure::Disclosure;
-use crate::request::extract::{Params, json, reason};
+use crate::request::extract::{Call, JsonBody, Params, reason};
 use crate::request::visibility::sees;
 
 /// Partitions of one rollback. Its entry names them all.
@@ -84,29 +81,19 @@ async fn sync_adopted(api: &Api, caller: &Caller, migrations: &[MigrationId], wh
 }
 
 pub(crate) async fn verify(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(asked): JsonBody<VerifyRequest>,
 ) -> Result<Json<ActionAnswer>, ApiError> {
-    let VerifyRequest { migrations, quick, repair } = json(body).await?;
+    let VerifyRequest { migrations, quick, repair } = asked;
     let task = Task::Verify { depth: if quick { Depth::Quick } else { Depth::Full }, repair };
     request(&api, &caller, migrations, task, "").await.map(Json)
 }
 
-/// The handler of a task that needs nothing but its tables.
-pub(crate) fn plain(task: Task) -> MethodRouter<Arc<Api>> {
-    post(|State(api): State<Arc<Api>>, Extension(caller): Extension<Caller>, body: Body| async move {
-        let HandoverRequest { migrations, reason } = json(body).await?;
-        request(&api, &caller, migrations, task, &reason).await.map(Json)
-    })
-}
-
 pub(crate) async fn copy_late(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    body: Body,
+    Call(api, caller): Call,
+    JsonBody(asked): JsonBody<LateRequest>,
 ) -> Result<Json<ActionAnswer>, ApiError> {
-    let LateRequest { migrations, partitions, reason } = json(body).await?;
+    let LateRequest { migrations, partitions, reason } = asked;
     if partitions.len() > MAX_PARTITIONS || !partitions.is_empty() && migrations.len() > 1 {
         let next = format!("name up to {MAX_PARTITIONS} partitions of one table");
         return Err(ApiError::invalid(
@@ -133,8 +120,7 @@ pub(crate) fn table(
 }
 
 pub(crate) async fn show_verification(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
 ) -> Result<Json<Option<VerificationReport>>, ApiError> {
     verification(&api, &caller, &name).await.map(Json)
@@ -173,12 +159,11 @@ pub async fn verification(api: &Api, caller: &Caller, name: &str) -> Result<Opti
 }
 
 pub(crate) async fn roll_back(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
-    body: Body,
+    JsonBody(asked): JsonBody<RollbackRequest>,
 ) -> Result<Json<RollbackPreview>, ApiError> {
-    rollback(&api, &caller, &name, json(body).await?).await.map(Json)
+    rollback(&api, &caller, &name, asked).await.map(Json)
 }
 
 /// Tells what a partial rollback does, and requests it unless it is a dry run.
@@ -229,8 +214,7 @@ pub async fn rollback(
 }
 
 pub(crate) async fn show_retirement(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<RetirementQuery>,
 ) -> Result<Json<Retirement>, ApiError> {

@@ -1,10 +1,8 @@
 //! Usage: imports of query histories, and the readers that they show for a table.
 
-use std::sync::Arc;
-
+use axum::Json;
 use axum::body::Body;
-use axum::extract::{Path, State};
-use axum::{Extension, Json};
+use axum::extract::Path;
 use skein_ledger::access::forbidden;
 use skein_ledger::usage::UsageReport;
 use skein_ledger::{Answer, Entry};
@@ -20,7 +18,7 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::connections;
 use crate::request::auth::Caller;
-use crate::request::extract::{self, Params};
+use crate::request::extract::{self, Call, Params};
 
 /// An import is evidence for every team, so one team must not replace or remove it.
 fn check_change(caller: &Caller) -> Result<(), ApiError> {
@@ -97,8 +95,7 @@ pub fn of_table(api: &Api, caller: &Caller, name: &str) -> Result<TableUsage, Ap
 }
 
 pub(crate) async fn post(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<UsageImportQuery>,
     body: Body,
@@ -108,8 +105,7 @@ pub(crate) async fn post(
 }
 
 pub(crate) async fn delete(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<UsageForgetQuery>,
 ) -> Result<Json<Vec<UsageImportRow>>, ApiError> {
@@ -117,17 +113,10 @@ pub(crate) async fn delete(
     Ok(Json(rows(&api, &caller)))
 }
 
-pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-) -> Json<Vec<UsageImportRow>> {
+pub(crate) async fn list(Call(api, caller): Call) -> Json<Vec<UsageImportRow>> {
     Json(rows(&api, &caller))
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Json<TableUsage>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<TableUsage>, ApiError> {
     of_table(&api, &caller, &name).map(Json)
 }

@@ -1,9 +1,6 @@
 //! Pending versions of policies, and who may decide them.
 
-use std::sync::Arc;
-
-use axum::extract::State;
-use axum::{Extension, Json};
+use axum::Json;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Answer, Entry, Migration, State as LedgerState};
 use skein_model::problem::{Code, Problem};
@@ -17,12 +14,11 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
-use crate::request::extract::Params;
+use crate::request::extract::{Call, Params};
 use crate::request::visibility::sees_policy;
 
 pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Params(filter): Params<ApprovalFilter>,
 ) -> Result<Json<Vec<PendingVersion>>, ApiError> {
     api.core.ledger.read(|state| waiting(state, &caller, &filter)).map(Json)

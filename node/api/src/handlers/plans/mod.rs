@@ -9,22 +9,18 @@ mod lines;
 mod planning;
 
 use std::convert::Infallible;
-use std::sync::Arc;
 
 use axum::Extension;
 use axum::body::{Body, Bytes};
-use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use futures::stream::StreamExt;
 use skein_protocol::api::{PlanLine, PlanQuery};
 
 use super::policies::document;
-use crate::Api;
 use crate::error::ApiError;
-use crate::request::auth::Caller;
 use crate::request::compatibility::InlineClient;
-use crate::request::extract::Params;
+use crate::request::extract::{Call, Params};
 use crate::request::headers::JSON_LINES;
 use dataset::PlanForm;
 pub(crate) use dataset::{shown, stored_inline};
@@ -32,8 +28,7 @@ pub use lines::add;
 pub use planning::Planning;
 
 pub(crate) async fn plan(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     inline: Option<Extension<InlineClient>>,
     Params(query): Params<PlanQuery>,
     body: Body,

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use axum::body::Body;
 use axum::extract::State;
 use axum::{Extension, Json};
 use base64::Engine;
@@ -19,7 +18,7 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::request::attempts::address;
 use crate::request::auth;
-use crate::request::extract::json;
+use crate::request::extract::JsonBody;
 use crate::server::serve::Peer;
 
 const GRANT: &str = "urn:ietf:params:oauth:grant-type:device_code";
@@ -78,9 +77,8 @@ pub(crate) async fn start(
 pub(crate) async fn poll(
     State(api): State<Arc<Api>>,
     peer: Option<Extension<Peer>>,
-    body: Body,
+    JsonBody(DevicePoll { device_code }): JsonBody<DevicePoll>,
 ) -> Result<Json<DeviceAnswer>, ApiError> {
-    let DevicePoll { device_code } = json(body).await?;
     let waiting = |state| Ok(Json(DeviceAnswer { state, token: None, name: None, expires_at: None }));
     if api.provider_attempts.check(address(peer), api.core.now()).is_err() {
         return waiting(DeviceState::SlowDown);

@@ -27,7 +27,7 @@ use crate::error::ApiError;
 use crate::jwt::JwtKind;
 use crate::request::attempts::address;
 use crate::request::auth::{self, Caller, SESSION_PREFIX};
-use crate::request::extract::{Params, reason};
+use crate::request::extract::{Call, Params, reason};
 use crate::server::serve::Peer;
 use provider::Provider;
 
@@ -77,18 +77,14 @@ pub async fn end_own(api: &Api, caller: &Caller) -> Result<(), ApiError> {
     Ok(source::record(&api.core, entry, &caller.name).await?)
 }
 
-pub(crate) async fn sign_out(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-) -> Result<Json<SignedOut>, ApiError> {
+pub(crate) async fn sign_out(Call(api, caller): Call) -> Result<Json<SignedOut>, ApiError> {
     end_own(&api, &caller).await?;
     Ok(Json(SignedOut { name: caller.name }))
 }
 
 /// An administrator ends all sessions of a person, named with or without `user:`.
 pub(crate) async fn end_all(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
+    Call(api, caller): Call,
     Path(named): Path<String>,
     Params(query): Params<RevokeQuery>,
 ) -> Result<Json<SignedOut>, ApiError> {

@@ -13,7 +13,7 @@ use skein_node_api::Api;
 use skein_node_api::disclosure::blobs;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations;
-use skein_node_api::request::auth::Caller;
+use skein_node_api::request::extract::Call;
 
 use super::{AT, Subject};
 use crate::parts::highlight;
@@ -49,16 +49,17 @@ pub(crate) async fn json(
 
 /// One of the documents, whole.
 pub(crate) async fn document(
-    state: State<Arc<Api>>,
+    State(api): State<Arc<Api>>,
     Extension(visitor): Extension<Visitor>,
     Path((name, document)): Path<(String, String)>,
 ) -> Result<Response, ErrorPage> {
-    let (caller, path) = (Extension::<Caller>(visitor.caller.clone()), Path(name));
+    let call = Call(api, visitor.caller.clone());
+    let path = Path(name);
     let text = match document.as_str() {
-        "migration" => migrations::show(state, caller, path).await.and_then(|found| pretty(&found.0)),
-        "plan" => migrations::plan(state, caller, None, path).await.and_then(|found| pretty(&found.0)),
-        "report" => migrations::show_report(state, caller, path).await.and_then(|found| pretty(&found.0)),
-        "lineage" => migrations::lineage::events(state, caller, path).await.and_then(|found| pretty(&found.0)),
+        "migration" => migrations::show(call, path).await.and_then(|found| pretty(&found.0)),
+        "plan" => migrations::plan(call, None, path).await.and_then(|found| pretty(&found.0)),
+        "report" => migrations::show_report(call, path).await.and_then(|found| pretty(&found.0)),
+        "lineage" => migrations::lineage::events(call, path).await.and_then(|found| pretty(&found.0)),
         other => {
             Err(ApiError::not_found(format!("the document {other}"), "ask for migration, plan, report or lineage"))
         }
