@@ -141,18 +141,13 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
 pub(crate) fn table(rows: &[ProposalRow]) -> String {
     let mut table = Table::new(&[">NUMBER", "?POLICY", "??STATE", "TABLES", "EFFECT", "~PROPOSAL"]);
     for row in rows {
-        let cells = [
-            row.number.to_string(),
-            row.policy.to_string(),
-            row.state.label().to_owned(),
-            match row.tables.as_slice() {
-                [] => String::new(),
-                [table] => table.to_string(),
-                [first, others @ ..] => format!("{first} +{}", others.len()),
-            },
-        ];
-        let cells = cells.into_iter().chain([ProposalEffect::label(row.effect).to_owned(), one_line(&row.summary)]);
-        table.row(cells.map(Into::into).collect());
+        let tables = match row.tables.as_slice() {
+            [] => String::new(),
+            [table] => table.to_string(),
+            [first, others @ ..] => format!("{first} +{}", others.len()),
+        };
+        let effect = ProposalEffect::label(row.effect);
+        table.row(&[&row.number, &row.policy, &row.state.label(), &tables, &effect, &row.summary]);
     }
     table.render()
 }
@@ -200,7 +195,7 @@ pub(crate) fn render(ProposalDetail { row, body, replanned, rows, trouble, .. }:
     let facts = [
         ("policy", Some(format!("{}; {}{decided}", row.policy, row.state.label()))),
         ("effect", Some(format!("{}, by {author}", ProposalEffect::label(row.effect)))),
-        ("tables", Some(output::some_of(&row.tables.iter().map(ToString::to_string).collect::<Vec<_>>()))),
+        ("tables", Some(output::some_of(&row.tables))),
         ("also", others),
         ("wish", body.wish.clone()),
         (

@@ -75,11 +75,7 @@ fn merged_steps(steps: &[CheckStep]) -> Vec<(CheckStep, BTreeSet<&str>)> {
 /// The problems, and then one row for each step.
 pub(crate) fn render_steps(steps: &[CheckStep]) -> String {
     let fleet: BTreeSet<&str> = steps.iter().filter_map(|step| step.node.as_deref()).collect();
-    let mut table = if fleet.is_empty() {
-        Table::new(&["RESULT", "STEP", "~CHECKED"])
-    } else {
-        Table::new(&["RESULT", "STEP", "NODES", "~CHECKED"])
-    };
+    let mut table = Table::new(&["RESULT", "STEP", "NODES", "~CHECKED"]);
     let mut problems = String::new();
     for (CheckStep { step, subject, result, found, problem, .. }, nodes) in &merged_steps(steps) {
         let result = match result {
@@ -88,14 +84,9 @@ pub(crate) fn render_steps(steps: &[CheckStep]) -> String {
             CheckResult::Skipped => "skipped".to_owned(),
             CheckResult::Failed => output::tinted(Tone::Bad, "FAILED"),
         };
-        let mut row = vec![result.into(), step.into()];
-        if !fleet.is_empty() {
-            let names: Vec<&str> = nodes.iter().copied().collect();
-            let shown = if names.len() > 3 { format!("{} of {}", names.len(), fleet.len()) } else { names.join(", ") };
-            row.push(shown.into());
-        }
-        row.push(format!("{subject}: {found}").into());
-        table.row(row);
+        let names: Vec<&str> = nodes.iter().copied().collect();
+        let shown = if names.len() > 3 { format!("{} of {}", names.len(), fleet.len()) } else { names.join(", ") };
+        table.row(&[&result, step, &shown, &format!("{subject}: {found}")]);
         problems.extend(problem.iter().map(|problem| output::explained(problem, false)));
     }
     if steps.is_empty() { String::new() } else { format!("{problems}\n{}", table.render()) }
@@ -115,7 +106,7 @@ fn list(client: &Client, format: Format) -> Result<Exit> {
     for row in rows {
         let uses = [(row.source, "source"), (row.target, "target")];
         let uses: Vec<&str> = uses.into_iter().filter(|(is, _)| *is).map(|(_, name)| name).collect();
-        table.row(vec![row.name.0.into(), row.kind.into(), uses.join(", ").into(), row.about.into()]);
+        table.row(&[&row.name.0, &row.kind, &uses.join(", "), &row.about]);
     }
     output::print(&table.render())?;
     if let Some(source) = source {
@@ -142,7 +133,7 @@ fn tables(
     let mut table = Table::new(&["TABLE", "~MIGRATED BY"]);
     for row in &page.items {
         let policies: Vec<&str> = row.policies.iter().map(|policy| policy.0.as_str()).collect();
-        table.row(vec![row.name.to_string().into(), policies.join(", ").into()]);
+        table.row(&[&row.name, &policies.join(", ")]);
     }
     output::print(&table.render())?;
     output::end_of_page(&page, "tables", !query.is_empty());

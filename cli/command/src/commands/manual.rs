@@ -104,7 +104,7 @@ pub(crate) fn docs(topic: Option<&str>) -> Result<Exit> {
         None => {
             let mut table = Table::new(&["topic", "~title", "~also"]);
             for page in PAGES {
-                table.row(vec![page.topic().into(), page.title().into(), page.aliases.join(", ").into()]);
+                table.row(&[&page.topic(), &page.title(), &page.aliases.join(", ")]);
             }
             output::print(&table.render())?;
         }

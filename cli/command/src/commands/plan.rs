@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use skein_decisions::lifecycle::drift::PublishedTable;
 use skein_model::note::{NoteKind, Warning};
-use skein_model::plan::{Plan, Planned, Refusal};
+use skein_model::plan::{Planned, Refusal};
 use skein_model::problem::Problem;
 use skein_model::shown::partitions;
 use skein_policy::UnusedMask;
@@ -18,7 +18,7 @@ use crate::exit::Exit;
 use crate::fixes;
 use crate::input::{again, read_policy};
 use crate::output::Format;
-use crate::output::{self, Cell, Table, Tone};
+use crate::output::{self, Table, Tone};
 use crate::progress::Progress;
 
 /// Tables that get a line for being behind their sources, unless the output is verbose.
@@ -137,8 +137,11 @@ fn lag(behind: &[BehindTable]) -> String {
     let mut text = output::by_cause("could not be compared with the source, and failed", failed);
     let lagging: Vec<&BehindTable> = behind.iter().filter(|table| table.problem.is_none()).collect();
     if lagging.len() > SHOWN_BEHIND && !output::is_verbose() {
-        let names: Vec<String> = lagging.iter().map(|table| table.dataset.to_string()).collect();
-        return text + &output::fitted(&format!("Published, and behind their sources: {}\n", output::some_of(&names)));
+        return text
+            + &output::fitted(&format!(
+                "Published, and behind their sources: {}\n",
+                output::some_of(lagging.iter().map(|table| &table.dataset))
+            ));
     }
     for BehindTable { dataset, partitions: count, .. } in lagging {
         text += &output::fitted(&format!("{dataset} is published, and {} behind its source\n", partitions(*count)));
@@ -278,32 +281,27 @@ fn sizes(planned: &[PlannedDataset]) -> String {
         "???PLAN",
     ]);
     for one in planned {
-        table.row(match &one.planned {
-            Planned::Ready(plan) => row(one, plan),
-            Planned::Refused(refusal) => refused_row(refusal),
-        });
+        match &one.planned {
+            Planned::Ready(plan) => {
+                let batches: usize = plan.stages.iter().map(|stage| stage.batches.len()).sum();
+                table.row(&[
+                    &plan.source.dataset,
+                    &plan.target.name,
+                    &plan.strategy.kind.as_str(),
+                    &output::number(plan.source.files.len() as u64),
+                    &plan.source_rows().map_or_else(|| "?".to_owned(), output::number),
+                    &output::bytes(plan.source_bytes()),
+                    &output::number(batches as u64),
+                    &output::number(plan.notes.len() as u64),
+                    &one.hash.map(|hash| hash.short()).unwrap_or_default(),
+                ]);
+            }
+            Planned::Refused(Refusal { dataset, target, .. }) => {
+                table.row(&[dataset, &target.as_ref().map(ToString::to_string).unwrap_or_default(), &"refused"]);
+            }
+        }
     }
     table.render()
-}
-
-fn row(one: &PlannedDataset, plan: &Plan) -> Vec<Cell> {
-    let batches: usize = plan.stages.iter().map(|stage| stage.batches.len()).sum();
-    vec![
-        plan.source.dataset.to_string().into(),
-        plan.target.name.to_string().into(),
-        plan.strategy.kind.as_str().into(),
-        output::number(plan.source.files.len() as u64).into(),
-        plan.source_rows().map_or_else(|| "?".to_owned(), output::number).into(),
-        output::bytes(plan.source_bytes()).into(),
-        output::number(batches as u64).into(),
-        output::number(plan.notes.len() as u64).into(),
-        one.hash.map(|hash| hash.short()).unwrap_or_default().into(),
-    ]
-}
-
-fn refused_row(refusal: &Refusal) -> Vec<Cell> {
-    let target = refusal.target.as_ref().map(ToString::to_string).unwrap_or_default();
-    vec![refusal.dataset.to_string().into(), target.into(), "refused".into()]
 }
 
 /// The verdict on plans alone.

@@ -18,7 +18,7 @@ use crate::fixes;
 use crate::input::{again, is_dialogue, on_interrupt, read_document, read_policy};
 use crate::next_step;
 use crate::output::Format;
-use crate::output::{self, Cell, Table, note};
+use crate::output::{self, Table, note};
 
 /// Checks a document here; no node is needed for that.
 pub(crate) fn lint(file: &Path, format: Format) -> Result<Exit> {
@@ -145,21 +145,18 @@ fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
     let PolicyDetail { row, generations, document, pending, rejection, approved_by, next } = &detail;
     let head = format!("policy {}, team {}, priority {}\n\n", output::bold(&row.name.0), row.owner, row.priority);
     let mut text = output::fitted(&head);
-    let mut phases = Table::new(&["PHASE", ">TABLES"]);
-    for (phase, count) in &row.phases {
-        phases.row(vec![Cell::phase(*phase), output::number(u64::from(*count)).into()]);
-    }
+
     let mut applied = Table::new(&[">GENERATION", "APPLIED", "BY", ">NEW MIGRATIONS"]);
     for one in generations {
-        applied.row(vec![
-            one.generation.to_string().into(),
-            output::time(one.applied_at).into(),
-            one.applied_by.clone().unwrap_or_else(|| "(not known any more)".to_owned()).into(),
-            output::number(u64::from(one.created)).into(),
+        applied.row(&[
+            &one.generation,
+            &output::time(one.applied_at),
+            &one.applied_by.clone().unwrap_or_else(|| "(not known any more)".to_owned()),
+            &output::number(u64::from(one.created)),
         ]);
     }
     let document = output::yaml(document)?;
-    text.push_str(&format!("{}\n{}", phases.render(), applied.render()));
+    text.push_str(&format!("{}\n{}", output::phase_counts(">TABLES", &row.phases), applied.render()));
     if !approved_by.is_empty() {
         text +=
             &output::fitted(&format!("\nThe version in force was approved by {}.\n", approvals::names(approved_by)));
@@ -183,14 +180,14 @@ fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) 
     for row in &page.items {
         let all: u32 = row.phases.values().sum();
         let committed = row.phases.get(&Phase::Committed).copied().unwrap_or(0);
-        table.row(vec![
-            row.name.0.clone().into(),
-            row.generation.to_string().into(),
-            row.owner.clone().into(),
-            row.priority.to_string().into(),
-            output::number(u64::from(all)).into(),
-            output::number(u64::from(committed)).into(),
-            output::time(row.applied_at).into(),
+        table.row(&[
+            &row.name.0,
+            &row.generation,
+            &row.owner,
+            &row.priority,
+            &output::number(u64::from(all)),
+            &output::number(u64::from(committed)),
+            &output::time(row.applied_at),
         ]);
     }
     output::print(&table.render())?;

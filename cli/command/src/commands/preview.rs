@@ -62,10 +62,10 @@ fn values(row: &TrialRow, columns: &[PreviewColumn]) -> String {
         let before = column.before.and_then(|at| row.before.get(at));
         let after = column.after.and_then(|at| row.after.get(at));
         let mark = if after.is_some_and(|cell| cell.changed) { '*' } else { ' ' };
-        table.row(vec![
-            format!("{mark}  {}", column.label).into(),
-            before.map(value).unwrap_or_default().into(),
-            after.map(|cell| value(&cell.value)).unwrap_or_default().into(),
+        table.row(&[
+            &format!("{mark}  {}", column.label),
+            &before.map(value).unwrap_or_default(),
+            &after.map(|cell| value(&cell.value)).unwrap_or_default(),
         ]);
     }
     table.render()

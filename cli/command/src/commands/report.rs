@@ -83,13 +83,13 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
     if batches {
         let mut table = Table::new(&["BATCH", "?>READ", "?>KEPT", ">WRITTEN", "CHECKSUM EXPECTED", "CHECKSUM FOUND"]);
         for (id, batch) in &report.batches {
-            table.row(vec![
-                id.clone().into(),
-                output::number(batch.source.rows).into(),
-                output::number(batch.kept.rows).into(),
-                output::number(batch.found.rows).into(),
-                batch.expected.sum.to_string().into(),
-                SkippedComparisons::shown(report.rows.skipped.checksums, batch.found.sum.to_string()).into(),
+            table.row(&[
+                id,
+                &output::number(batch.source.rows),
+                &output::number(batch.kept.rows),
+                &output::number(batch.found.rows),
+                &batch.expected.sum,
+                &SkippedComparisons::shown(report.rows.skipped.checksums, batch.found.sum.to_string()),
             ]);
         }
         text.push_str(&format!("\n{}", table.render()));
@@ -120,7 +120,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
 fn traffic(traffic: &TrafficReport) -> String {
     let mut table = Table::new(&["CONNECTION", ">READS", ">WRITES", ">LISTINGS", ">DOWNLOADED", ">UPLOADED"]);
     for row in &traffic.connections {
-        table.row(std::iter::once(row.connection.to_string()).chain(row.cells()).map(Into::into).collect());
+        table.push(std::iter::once(row.connection.to_string()).chain(row.cells()));
     }
     format!("\n{}\n{}{}\n", output::bold("requests and bytes"), table.render(), fitted(&traffic.note))
 }
@@ -158,7 +158,7 @@ fn evidence(report: &Report, table: &TableEvidence, is_detailed: bool) -> String
             let [expected, found] = [column.nulls_expected, column.nulls_found].map(output::number);
             let found = SkippedComparisons::shown(rows.skipped.nulls, found);
             let misfits = column.reading.misfits().unwrap_or_default();
-            columns.row(vec![column.column.clone().into(), expected.into(), found.into(), misfits.into()]);
+            columns.row(&[&column.column, &expected, &found, &misfits]);
         }
         text.push_str(&format!("\n{}", columns.render()));
     }
@@ -171,14 +171,10 @@ fn evidence(report: &Report, table: &TableEvidence, is_detailed: bool) -> String
 }
 
 fn sums(head: &str, sums: &[(String, RowSum)], is_detailed: bool) -> String {
-    let heads = [head, ">ROW COUNT", "CHECKSUM"];
-    let mut table = Table::new(if is_detailed { &heads[..] } else { &heads[..2] });
+    let mut table = Table::new(&[head, ">ROW COUNT", "CHECKSUM"]);
     for (name, sum) in sums {
-        let mut cells = vec![name.clone().into(), output::number(sum.rows).into()];
-        if is_detailed {
-            cells.push(sum.sum.to_string().into());
-        }
-        table.row(cells);
+        let checksum = if is_detailed { sum.sum.to_string() } else { String::new() };
+        table.row(&[name, &output::number(sum.rows), &checksum]);
     }
     table.render()
 }
@@ -202,12 +198,7 @@ fn testimony(witness: &Testimony, is_detailed: bool) -> String {
     for (expected, found) in witness.expected.columns.iter().zip(&witness.found.columns) {
         for pair in pairs(expected, found).into_iter().filter(|pair| pair.expected != pair.found) {
             differs = true;
-            differing.row(vec![
-                expected.column.clone().into(),
-                pair.what.into(),
-                pair.expected.into(),
-                pair.found.into(),
-            ]);
+            differing.row(&[&expected.column, &pair.what, &pair.expected, &pair.found]);
         }
     }
     if differs {

@@ -165,14 +165,14 @@ fn policies(policies: &[PolicyTotals]) -> String {
     let mut table =
         Table::new(&["POLICY", ">PUBLISHED", ">ROLLED BACK", ">FAILED", ">ROWS", "?>FIRST COPIES", "?>MEDIAN TIME"]);
     for PolicyTotals { policy, totals, .. } in policies {
-        table.row(vec![
-            policy.0.as_str().into(),
-            output::number(totals.published_tables()).into(),
-            output::number(totals.count(Phase::RolledBack)).into(),
-            output::number(totals.count(Phase::Quarantined)).into(),
-            totals.lake.as_ref().map(LakeTotal::cell).unwrap_or_default().into(),
-            output::bytes(totals.bytes_written).into(),
-            output::seconds(totals.durations.median_seconds).into(),
+        table.row(&[
+            policy,
+            &output::number(totals.published_tables()),
+            &output::number(totals.count(Phase::RolledBack)),
+            &output::number(totals.count(Phase::Quarantined)),
+            &totals.lake.as_ref().map(LakeTotal::cell).unwrap_or_default(),
+            &output::bytes(totals.bytes_written),
+            &output::seconds(totals.durations.median_seconds),
         ]);
     }
     table.render()
@@ -182,8 +182,7 @@ fn policies(policies: &[PolicyTotals]) -> String {
 fn programme(programme: &Programme) -> String {
     let heads = TableStage::ALL.map(|stage| format!(">{}", stage.name().to_uppercase()));
     let mut table = Table::new(&["~TABLES"].into_iter().chain(heads.iter().map(String::as_str)).collect::<Vec<_>>());
-    let mut line =
-        |name: String, cells: [String; 6]| table.row([name].into_iter().chain(cells).map(Into::into).collect());
+    let mut line = |name: String, cells: [String; 6]| table.push([name].into_iter().chain(cells));
     let tables = |sum: &Milestones| sum.each().map(|volume| output::number(volume.tables));
     let bytes = |sum: &Milestones| sum.each().map(|volume| output::bytes(volume.bytes));
     let groups =

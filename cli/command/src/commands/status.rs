@@ -12,7 +12,7 @@ use crate::client::names::Names;
 use crate::exit::Exit;
 use crate::next_step;
 use crate::output::Format;
-use crate::output::{self, Cell, Table, Tone};
+use crate::output::{self, Tone};
 
 /// The document of `--output json`.
 #[derive(Serialize)]
@@ -194,10 +194,7 @@ pub(crate) fn line(status: &Status) -> String {
 }
 
 fn details(status: &Status, names: &Names) -> String {
-    let mut phases = Table::new(&["PHASE", ">TABLES"]);
-    for (phase, count) in &status.phases {
-        phases.row(vec![Cell::phase(*phase), output::number(u64::from(*count)).into()]);
-    }
+    let phases = output::phase_counts(">TABLES", &status.phases);
     let copies = format!(
         "{} of {} batches; {} rows read, {} removed by rules, {} written; {} in the sources, {} written",
         output::number(status.batches_done),
@@ -217,5 +214,5 @@ fn details(status: &Status, names: &Names) -> String {
         status.slots,
         output::number(status.applied_index),
     );
-    format!("\n{}\n{}{}", phases.render(), output::field("first copies", 14, &copies), output::field("node", 14, &node))
+    format!("\n{phases}\n{}{}", output::field("first copies", 14, &copies), output::field("node", 14, &node))
 }

@@ -73,14 +73,14 @@ fn list(client: &Client, all: bool, format: Format) -> Result<Exit> {
             (AccessTokenState::Revoked, by) => format!("revoked by {}", by.as_deref().unwrap_or("?")),
         };
         let joined = |texts: Vec<String>| texts.join(", ");
-        table.row(vec![
-            row.name.into(),
-            joined(row.roles.iter().map(Role::to_string).collect()).into(),
-            row.teams.map_or_else(|| "all".to_owned(), |teams| joined(teams.into_iter().collect())).into(),
-            state.into(),
-            time(row.expires_at, "").into(),
-            time(row.last_used, "never").into(),
-            row.issued_by.unwrap_or_default().into(),
+        table.row(&[
+            &row.name,
+            &joined(row.roles.iter().map(Role::to_string).collect()),
+            &row.teams.map_or_else(|| "all".to_owned(), |teams| joined(teams.into_iter().collect())),
+            &state,
+            &time(row.expires_at, ""),
+            &time(row.last_used, "never"),
+            &row.issued_by.unwrap_or_default(),
         ]);
     }
     output::print(&table.render())?;

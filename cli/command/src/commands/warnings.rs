@@ -30,9 +30,10 @@ pub(crate) fn of_policy(warnings: &[String], published: &[PublishedTable]) -> St
             text.extend(own.filter(|warning| !warnings.contains(warning)).map(|warning| line(&warning)));
         }
         if !others.is_empty() {
-            let names: Vec<String> = others.iter().map(|table| table.dataset.to_string()).collect();
-            text +=
-                &line(&format!("the same change affects {}; --verbose shows their warnings", output::some_of(&names)));
+            text += &line(&format!(
+                "the same change affects {}; --verbose shows their warnings",
+                output::some_of(others.iter().map(|table| &table.dataset))
+            ));
         }
         text += &output::diff::lines(&PlanDiff { lines });
     }
@@ -62,7 +63,7 @@ pub(crate) fn old_rules(mut rows: Vec<MigrationRow>) -> String {
     let (shown, others) = rows.split_at(rows.len().min(most));
     let mut text = of_rows(shown);
     if !others.is_empty() {
-        let names = output::some_of(&Vec::from_iter(others.iter().map(|row| row.dataset.to_string())));
+        let names = output::some_of(others.iter().map(|row| &row.dataset));
         text += &line(&format!("new rules or masks are also missing in {names}; --verbose shows their warnings"));
     }
     text

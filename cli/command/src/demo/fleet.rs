@@ -188,13 +188,13 @@ impl Fleet {
             let after = line.map_or(0, |item| item.at_millis.saturating_sub(killed.at));
             last = last.max(after);
             if moved <= SHOWN {
-                table.row(vec![
-                    row.dataset.to_string().into(),
-                    row.phase.label().into(),
-                    names.label(detail.owner).into(),
-                    format!("{}.{} s", after / 1000, after % 1000 / 100).into(),
-                    output::Cell::phase(detail.row.phase),
-                    line.map(|item| item.what.clone()).unwrap_or_default().into(),
+                table.row(&[
+                    &row.dataset,
+                    &row.phase.label(),
+                    &names.label(detail.owner),
+                    &format!("{}.{} s", after / 1000, after % 1000 / 100),
+                    &output::phase(detail.row.phase),
+                    &line.map(|item| item.what.clone()).unwrap_or_default(),
                 ]);
             }
         }

@@ -169,7 +169,7 @@ fn show_shares(client: &Client, policy: &str) -> Result<()> {
     let mut table = Table::new(&["NODE", ">BATCHES", ">ROWS READ"]);
     let names = Names::get(client);
     for (node, (batches, rows)) in shares {
-        table.row(vec![names.label(node).into(), output::number(batches).into(), output::number(rows).into()]);
+        table.row(&[&names.label(node), &output::number(batches), &output::number(rows)]);
     }
     output::print(&table.render())?;
     if page.total > page.items.len() as u64 {

@@ -58,7 +58,7 @@ pub(super) fn check_sources(
                 "nothing was rolled back, because {} also has the rows of {}, which this command does not select\n\
                  next: select all of its sources, or publish a table of another name with a new --state folder",
                 row.target,
-                output::some_of(&Vec::from_iter(others.iter().map(TableName::to_string)))
+                output::some_of(others)
             );
         }
         missing.extend(selected.iter().map(TableName::to_string));
@@ -82,7 +82,7 @@ pub(super) fn check_sources(
         bail!(
             "nothing was rolled back, because the source of {} is gone or refused\n{}next: mend that, or select the other tables with --include. \
              To publish a merge without that source, give it another name and a new --state folder",
-            output::some_of(&Vec::from_iter(missing)),
+            output::some_of(missing),
             output::by_cause("refused", problems)
         );
     }
@@ -121,8 +121,7 @@ pub(super) fn roll_back(client: &Client, rows: &[MigrationRow], why: &str) -> Re
     if rows.is_empty() {
         return Ok(());
     }
-    let names: Vec<String> = rows.iter().map(|row| row.target.to_string()).collect();
-    note!("{why}: {}", output::some_of(&names));
+    note!("{why}: {}", output::some_of(rows.iter().map(|row| &row.target)));
     let mut answer = act(client, Action::Rollback, rows)?;
     loop {
         answer.pending = 0;

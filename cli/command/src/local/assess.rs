@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use serde_json::json;
 use skein_model::glob::DatabaseScope;
-use skein_model::ids::{ConnectionName, TableName};
+use skein_model::ids::ConnectionName;
 use skein_protocol::api::ConnectionRow;
 use skein_protocol::assess::{AssessProgress, AssessRequest, Assessment, TableGroup, TableStatus, WavePolicy};
 use skein_protocol::usage::day;
@@ -256,10 +256,6 @@ fn show(assessment: &Assessment) -> Result<()> {
     output::print(&outlook(assessment))
 }
 
-fn names(names: &[TableName]) -> String {
-    output::some_of(&names.iter().map(ToString::to_string).collect::<Vec<_>>())
-}
-
 fn problems(assessment: &Assessment) -> String {
     let mut text = String::new();
     for cause in assessment.causes.iter().take(LISTED) {
@@ -269,7 +265,7 @@ fn problems(assessment: &Assessment) -> String {
             cause.status.label(),
             cause.example.code,
             counted(cause.count, "table"),
-            names(&cause.tables)
+            output::some_of(&cause.tables)
         );
         text += &(output::fitted(&head) + &output::explained(&cause.example, cause.count > 1));
     }
@@ -279,7 +275,7 @@ fn problems(assessment: &Assessment) -> String {
         text += "\n";
     }
     for (sentence, tables) in omissions.iter().take(LISTED) {
-        text += &output::hanging("omitted: ", &output::one_line(&format!("{}: {sentence}", names(tables))));
+        text += &output::hanging("omitted: ", &output::one_line(&format!("{}: {sentence}", output::some_of(tables))));
     }
     text + &rest(omissions.len())
 }
@@ -302,7 +298,11 @@ fn inventory(assessment: &Assessment) -> String {
         vec![table.name.to_string(), number(table.small_files), bytes(table.bytes / table.files)]
     });
     text += &listed(&["VIEW", "~READS", ">AFTER WAVE"], &assessment.views(), |view| {
-        vec![view.name.to_string(), names(&view.reads), view.wave.map(|wave| wave.to_string()).unwrap_or_default()]
+        vec![
+            view.name.to_string(),
+            output::some_of(&view.reads),
+            view.wave.map(|wave| wave.to_string()).unwrap_or_default(),
+        ]
     });
     let adoptable = assessment.totals.adoptable_bytes;
     if adoptable > 0 {
@@ -359,7 +359,7 @@ fn listed<T>(heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<String>) -> S
 
 fn table<T>(heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<String>) -> String {
     let mut table = Table::new(heads);
-    rows.iter().for_each(|row| table.row(cells(row).into_iter().map(Into::into).collect()));
+    rows.iter().for_each(|row| table.push(cells(row)));
     if rows.is_empty() { String::new() } else { format!("\n{}", table.render()) }
 }
 

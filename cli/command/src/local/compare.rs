@@ -196,7 +196,7 @@ fn show(mut reports: Vec<Report>, window: Option<&str>) -> Result<()> {
                 details.push_str(&findings(&row.target, comparison));
             }
         }
-        table.row(cells.map(Into::into).into());
+        table.push(cells);
     }
     output::print(&format!("{details}\n{}{}", table.render(), understood::rest(reports.len(), listed)))?;
     if reports.len() > 1 {

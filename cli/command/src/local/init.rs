@@ -7,7 +7,6 @@ use anyhow::{Context, Result, anyhow, bail};
 use serde_json::{Value, json};
 use skein_model::connection::{CheckOptions, CheckResult, CheckStep};
 use skein_model::glob::DatabaseScope;
-use skein_model::ids::TableName;
 use skein_policy::{Draft, Policy, SchemaRules, Spec};
 
 use super::address::{CatalogAddress, is_catalog};
@@ -110,7 +109,7 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         (Exit::Success, "start the node, and plan the policy")
     };
     if let Some(Takeover { tables, .. }) = &takeover {
-        let names = output::some_of(&Vec::from_iter(tables.iter().map(ToString::to_string)));
+        let names = output::some_of(tables);
         let count = output::counted(tables.len() as u64, "copied table");
         output::say(&format!("The node takes over {count} with the evidence, under the policy `{POLICY}`: {names}\n"))?;
     }
@@ -162,14 +161,14 @@ fn continuing(copied: &Policy, first: &str) -> Result<String> {
 fn left_behind(takeover: &Takeover, new: Option<&str>, file: &Path) -> Result<Vec<String>> {
     let text = new.map_or_else(|| read_policy(file), |text| Ok(text.to_owned()))?;
     let policy = skein_policy::parse(&text).map_err(|_| anyhow!("{} is not a valid policy", file.display()))?;
-    let names = |tables: Vec<&TableName>| output::some_of(&Vec::from_iter(tables.iter().map(ToString::to_string)));
+
     let mut warnings = Vec::new();
     let selected: Vec<_> = takeover.tables.iter().filter(|table| policy.spec.source.selects(table)).collect();
     if policy.metadata.name.0 != POLICY && !selected.is_empty() {
         warnings.push(format!(
             "{} selects copied tables, which belong to the policy `{POLICY}`: {}. Give it that name, or exclude them.",
             file.display(),
-            names(selected)
+            output::some_of(selected)
         ));
     }
     let Spec { schema, clean, filter, .. } = &policy.spec;
@@ -183,7 +182,7 @@ fn left_behind(takeover: &Takeover, new: Option<&str>, file: &Path) -> Result<Ve
         warnings.push(format!(
             "the policy excludes these copied tables, which have other rules or are outside of the source: {}. They stay \
              published, and the node has their evidence.",
-            names(takeover.left.iter().collect())
+            output::some_of(&takeover.left)
         ));
     }
     Ok(warnings)

@@ -75,8 +75,8 @@ pub(super) fn search(ledgers: &Ledgers, node: &NewNode<'_>) -> Result<Search> {
                 Opening::Refused(why) => why,
             }
         };
-        let names = Vec::from_iter(tables.keys().map(ToString::to_string));
-        let subject = if names.is_empty() { "the tables of a copy".to_owned() } else { output::some_of(&names) };
+        let subject =
+            if tables.is_empty() { "the tables of a copy".to_owned() } else { output::some_of(tables.keys()) };
         search.warnings.push(format!(
             "the node does not take over {subject}: {why}. It will refuse them with TARGET_EXISTS, unless the policy's \
              source.exclude lists them."

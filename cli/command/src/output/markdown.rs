@@ -1,7 +1,7 @@
 //! A page of the manual for the terminal: paragraphs and tables are fitted, code stays as it is.
 
+use super::Table;
 use super::wrap::{self, columns};
-use super::{Cell, Table};
 
 /// The page within the terminal's width.
 pub(crate) fn page(text: &str) -> String {
@@ -61,7 +61,7 @@ fn table(lines: &[&str]) -> Table {
     let heads: Vec<String> = lines.iter().take(1).flat_map(|line| cells(line)).map(|head| format!("~{head}")).collect();
     let mut table = Table::new(&heads.iter().map(String::as_str).collect::<Vec<_>>());
     for line in lines.iter().skip(2) {
-        table.row(cells(line).into_iter().map(Cell::from).collect());
+        table.push(cells(line));
     }
     table
 }

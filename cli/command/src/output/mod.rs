@@ -11,13 +11,15 @@ mod table;
 mod verdict;
 mod wrap;
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 // A trait object has one encoder for all forms of output, where a generic type would have three.
 use erased_serde::Serialize;
-use skein_ledger::Phase;
+use skein_ledger::{Phase, Standing};
 use skein_model::problem::Problem;
-use skein_protocol::api::MigrationRow;
+use skein_protocol::api::{MigrationRow, NodeRow};
 use skein_terminal::{Stream, escaped_json, is_control, quoting_arguments};
 
 pub(crate) use code::{reader, shell, sql};
@@ -28,7 +30,7 @@ pub(crate) use omissions::omissions;
 pub(crate) use reasons::{all_by_cause, by_cause, explained, some_of, with_windows};
 pub(crate) use skein_model::shown::{bytes, counted, counted_as, number, seconds, shortened, time};
 pub(crate) use skein_terminal::{one_line, tell};
-pub(crate) use table::{Cell, Table};
+pub(crate) use table::Table;
 pub(crate) use verdict::{Tone, is_verbose, set_verbose, tinted, verdict};
 pub(crate) use wrap::{field, fitted, fitted_lines, hanging, hanging_within, width};
 
@@ -135,8 +137,8 @@ fn paint_output(code: &str, text: &str) -> String {
     Stream::Out.paint(code, text)
 }
 
-/// A phase in its colour, on a terminal.
-pub(crate) fn phase(phase: Phase, text: &str) -> String {
+/// A phase in its colour.
+pub(crate) fn phase(phase: Phase) -> String {
     let code = match phase {
         Phase::Committed | Phase::Compared => "32",
         Phase::Quarantined => "31",
@@ -144,13 +146,32 @@ pub(crate) fn phase(phase: Phase, text: &str) -> String {
         Phase::Cancelled | Phase::RolledBack => "2",
         _ => "36",
     };
-    paint_output(code, text)
+    paint_output(code, phase.label())
+}
+
+/// A table of the counts in each phase. `head` names their column.
+pub(crate) fn phase_counts(head: &str, counts: &BTreeMap<Phase, u32>) -> String {
+    let mut table = Table::new(&["PHASE", head]);
+    for (of, count) in counts {
+        table.row(&[&phase(*of), &number(u64::from(*count))]);
+    }
+    table.render()
+}
+
+/// A node's standing in its colour.
+pub(crate) fn standing(row: &NodeRow) -> String {
+    let code = match row.standing {
+        Standing::Active if row.draining || row.limited || row.is_silent() => "33",
+        Standing::Active => "32",
+        Standing::Expired => "31",
+        _ => "2",
+    };
+    paint_output(code, row.standing_word())
 }
 
 /// A migration's phase in its colour. A table that lacks rows is red in every phase.
 pub(crate) fn phase_of(row: &MigrationRow) -> String {
-    let name = row.phase.label();
-    if row.missing_rows().is_some() { paint_output("31", name) } else { phase(row.phase, name) }
+    if row.missing_rows().is_some() { paint_output("31", row.phase.label()) } else { phase(row.phase) }
 }
 
 /// A text that stands out, on a terminal.

@@ -1,6 +1,7 @@
 //! Problems for people: those with one cause are told once, unless the output is verbose.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 
 use skein_ledger::cause::Cause;
 use skein_model::problem::Problem;
@@ -14,7 +15,7 @@ const KEYS: usize = 10;
 
 /// One block for each cause, the most frequent first. `fate` is what happened to the named things: "refused".
 pub(crate) fn by_cause<'a>(fate: &str, problems: impl IntoIterator<Item = (String, &'a Problem)>) -> String {
-    blocks(fate, problems, some_of)
+    blocks(fate, problems, |names| some_of(names))
 }
 
 /// The same with every name, for the tables on which a command did not act.
@@ -60,7 +61,8 @@ pub(crate) fn explained(problem: &Problem, is_example: bool) -> String {
 }
 
 /// The first names, and how many more there are.
-pub(crate) fn some_of(names: &[String]) -> String {
+pub(crate) fn some_of(names: impl IntoIterator<Item: Display>) -> String {
+    let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
     let shown = one_line(&names[..names.len().min(SHOWN_NAMES)].join(", "));
     match names.len().saturating_sub(SHOWN_NAMES) {
         0 => shown,

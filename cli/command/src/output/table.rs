@@ -1,10 +1,9 @@
 //! Tables that fit the terminal without cutting anything short.
 
-use skein_ledger::{Phase, Standing};
-use skein_protocol::api::NodeRow;
+use std::fmt::Display;
 
 use super::wrap::{self, columns};
-use super::{bold, one_line, paint_output, phase};
+use super::{bold, one_line};
 
 /// Between two columns.
 const GAP: &str = "  ";
@@ -21,7 +20,8 @@ const LEAST_SENTENCE: usize = 24;
 #[derive(Debug)]
 pub(crate) struct Table {
     heads: Vec<Head>,
-    rows: Vec<Vec<Cell>>,
+    /// Each cell is one line of text, perhaps with colours.
+    rows: Vec<Vec<String>>,
 }
 
 #[derive(Debug)]
@@ -30,39 +30,6 @@ struct Head {
     right: bool,
     wraps: bool,
     optional: usize,
-}
-
-/// A cell: one line of text, perhaps with colours.
-#[derive(Debug, Clone)]
-pub(crate) struct Cell(String);
-
-impl<T: Into<String>> From<T> for Cell {
-    fn from(text: T) -> Self {
-        Self(one_line(&text.into()))
-    }
-}
-
-impl Cell {
-    /// A phase in its colour.
-    pub(crate) fn phase(of: Phase) -> Self {
-        Self(phase(of, of.label()))
-    }
-
-    /// A migration's phase in its colour.
-    pub(crate) fn phase_of(row: &skein_protocol::api::MigrationRow) -> Self {
-        Self(super::phase_of(row))
-    }
-
-    /// A node's standing in its colour.
-    pub(crate) fn standing(row: &NodeRow) -> Self {
-        let code = match row.standing {
-            Standing::Active if row.draining || row.limited || row.is_silent() => "33",
-            Standing::Active => "32",
-            Standing::Expired => "31",
-            _ => "2",
-        };
-        Self(paint_output(code, row.standing_word()))
-    }
 }
 
 impl Table {
@@ -77,9 +44,14 @@ impl Table {
         Self { heads: heads.iter().map(head).collect(), rows: Vec::new() }
     }
 
+    /// Adds a row of values that have different types.
+    pub(crate) fn row(&mut self, cells: &[&dyn Display]) {
+        self.push(cells);
+    }
+
     /// Adds a row.
-    pub(crate) fn row(&mut self, cells: Vec<Cell>) {
-        self.rows.push(cells);
+    pub(crate) fn push(&mut self, cells: impl IntoIterator<Item: Display>) {
+        self.rows.push(cells.into_iter().map(|cell| one_line(&cell.to_string())).collect());
     }
 
     /// The table as text; nothing when it has no rows. Columns without any text are left out.
@@ -92,12 +64,12 @@ impl Table {
             return String::new();
         }
         let Some(layout) = self.layout(width) else { return self.blocks(width) };
-        let heads: Vec<Cell> = self.heads.iter().map(|head| Cell(bold(&head.text))).collect();
+        let heads: Vec<String> = self.heads.iter().map(|head| bold(&head.text)).collect();
         std::iter::once(&heads).chain(&self.rows).map(|row| self.row_text(row, &layout)).collect()
     }
 
     fn cells(&self, column: usize) -> impl Iterator<Item = &str> {
-        self.rows.iter().filter_map(move |row| row.get(column)).map(|cell| cell.0.as_str())
+        self.rows.iter().filter_map(move |row| row.get(column)).map(String::as_str)
     }
 
     /// The columns that are shown, with their widths; none where no choice of them fits.
@@ -130,10 +102,9 @@ impl Table {
         Some(layout)
     }
 
-    fn row_text(&self, row: &[Cell], layout: &[(usize, usize)]) -> String {
-        let wrapped = |&(column, width): &(usize, usize)| {
-            wrap::lines(row.get(column).map_or("", |cell| cell.0.as_str()), width, width)
-        };
+    fn row_text(&self, row: &[String], layout: &[(usize, usize)]) -> String {
+        let wrapped =
+            |&(column, width): &(usize, usize)| wrap::lines(row.get(column).map_or("", String::as_str), width, width);
         let cells: Vec<Vec<String>> = layout.iter().map(wrapped).collect();
         let mut text = String::new();
         for number in 0..cells.iter().map(Vec::len).max().unwrap_or(0) {
@@ -150,9 +121,9 @@ impl Table {
 
     fn blocks(&self, width: usize) -> String {
         let keys = self.heads.iter().map(|head| columns(&head.text)).max().unwrap_or(0) + GAP.len();
-        let block = |row: &Vec<Cell>| {
-            let filled = self.heads.iter().zip(row).filter(|(_, cell)| !cell.0.is_empty());
-            filled.map(|(head, cell)| wrap::hanging_within(&format!("{:<keys$}", head.text), &cell.0, width)).collect()
+        let block = |row: &Vec<String>| {
+            let filled = self.heads.iter().zip(row).filter(|(_, cell)| !cell.is_empty());
+            filled.map(|(head, cell)| wrap::hanging_within(&format!("{:<keys$}", head.text), cell, width)).collect()
         };
         self.rows.iter().map(block).collect::<Vec<String>>().join("\n")
     }
@@ -164,7 +135,7 @@ mod tests {
 
     fn table(heads: &[&str], rows: &[&[&str]], width: usize) -> String {
         let mut table = Table::new(heads);
-        rows.iter().for_each(|row| table.row(row.iter().map(|cell| Cell::from(*cell)).collect()));
+        rows.iter().for_each(|row| table.push(row.iter()));
         // A test may run on a terminal.
         let plain = |text: String, style: &str| text.replace(&skein_terminal::with_own_styles(style), "");
         ["\u{1b}[1m", "\u{1b}[0m"].into_iter().fold(table.render_within(width), plain)

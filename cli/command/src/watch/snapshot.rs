@@ -10,7 +10,7 @@ use skein_protocol::api::{FleetView, MigrationRow, PolicyDetail, PolicyRow, Stat
 use crate::client::Client;
 use crate::commands::fleet::{self, node};
 use crate::commands::status;
-use crate::output::{self, Cell, Table};
+use crate::output::{self, Table};
 
 /// Policies that are looked at.
 const MAX_POLICIES: u32 = 200;
@@ -63,14 +63,14 @@ impl Snapshot {
         let mut policies = Table::new(&["POLICY", ">TABLES", ">DONE", ">RUNNING", ">WAITING", ">TROUBLED"]);
         for policy in &self.policies {
             let counts = Counts::of(policy);
-            let number = |count: u32| Cell::from(output::number(u64::from(count)));
-            policies.row(vec![
-                policy.name.0.clone().into(),
-                number(counts.all),
-                number(counts.committed),
-                number(counts.running),
-                number(counts.waiting),
-                number(counts.troubled),
+            let number = |count: u32| output::number(u64::from(count));
+            policies.row(&[
+                &policy.name.0,
+                &number(counts.all),
+                &number(counts.committed),
+                &number(counts.running),
+                &number(counts.waiting),
+                &number(counts.troubled),
             ]);
         }
         let mut problems = String::new();

@@ -70,16 +70,18 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32, format: Format) -
     let names = Names::get(client);
     for record in &gathered.items {
         let subject = names.in_text(&record.subject);
-        table.row(vec![
-            record.sequence.to_string().into(),
-            output::time(record.at_millis).into(),
-            record.actor.clone().into(),
-            record.action.replace('_', " ").into(),
-            match record.reason.as_str() {
-                "" => subject.into(),
-                reason => format!("{subject} ({reason})").into(),
-            },
-            if record.migrations == 0 { "-".into() } else { output::number(u64::from(record.migrations)).into() },
+        let subject = match record.reason.as_str() {
+            "" => subject,
+            reason => format!("{subject} ({reason})"),
+        };
+        let count = if record.migrations == 0 { "-".to_owned() } else { output::number(u64::from(record.migrations)) };
+        table.row(&[
+            &record.sequence,
+            &output::time(record.at_millis),
+            &record.actor,
+            &record.action.replace('_', " "),
+            &subject,
+            &count,
         ]);
     }
     output::print(&table.render())?;

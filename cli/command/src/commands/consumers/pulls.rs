@@ -146,7 +146,7 @@ pub(super) fn run(
             Delivery::LeftToPeople => "left to people",
         };
         let pull = pull.map(|pull| format!("{} ({})", one_line(&pull.url), pull.state.name())).unwrap_or_default();
-        table.row([name, done.to_owned(), edits.to_string(), people.to_string(), pull].map(Into::into).into());
+        table.row(&[&name, &done, &edits, &people, &pull]);
     }
     if !output::document(format, &rows)? {
         output::print(&table.render())?;

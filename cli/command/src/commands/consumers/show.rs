@@ -125,7 +125,7 @@ pub(super) fn briefly(scan: &Scan) -> Result<()> {
     let mut table = Table::new(&["PLACE", "USE", "STATE"]);
     for Finding { consumer: one, .. } in &scan.uses {
         let access = format!("{} {}", if one.writes { "writes" } else { "reads" }, one.table);
-        table.row(vec![format!("{}:{}", one.file, one.line).into(), access.into(), one.state.name().into()]);
+        table.row(&[&format!("{}:{}", one.file, one.line), &access, &one.state.name()]);
     }
     output::print(&table.render())
 }
@@ -168,17 +168,14 @@ pub(super) fn repositories(repositories: &[ScannedRepository], format: Format) -
     let mut table =
         Table::new(&["REPOSITORY", "SCANNED", ">EDITS", ">PEOPLE", ">FINE", ">MOVED", ">UNREAD", "~PULL REQUEST"]);
     for ScannedRepository { repository, at_millis, scan, .. } in repositories {
-        let counts = STATES.map(|state| scan.consumers.iter().filter(|one| one.state == state).count().to_string());
+        let [edits, people, fine, moved] =
+            STATES.map(|state| scan.consumers.iter().filter(|one| one.state == state).count());
         let pull = scan
             .pull_request
             .as_ref()
             .map(|pull| format!("{} ({})", one_line(&pull.url), pull.state.name()))
             .unwrap_or_default();
-        let cells = [one_line(repository), output::time(*at_millis)]
-            .into_iter()
-            .chain(counts)
-            .chain([scan.unread_files.to_string(), pull]);
-        table.row(cells.map(Into::into).collect());
+        table.row(&[repository, &output::time(*at_millis), &edits, &people, &fine, &moved, &scan.unread_files, &pull]);
     }
     output::print(&if repositories.is_empty() {
         "No scan is recorded for this policy.\n".to_owned()
@@ -201,8 +198,7 @@ fn unmoved_uses(repositories: &[ScannedRepository]) -> String {
     let mut table = Table::new(&["NOT MOVED", "REPOSITORY", "USE", "~STATE"]);
     for (repository, one) in uses {
         let access = format!("{} {}", if one.writes { "writes" } else { "reads" }, one.table);
-        let cells = [format!("{}:{}", one.file, one.line), repository.clone(), access, one.state.name().to_owned()];
-        table.row(cells.map(|cell| one_line(&cell).into()).into());
+        table.row(&[&format!("{}:{}", one.file, one.line), repository, &access, &one.state.name()]);
     }
     let advice = "A scan replaces only the record with the same name. `--forget REPOSITORY` removes an outdated one.\n";
     format!("\n{}\n{}", table.render(), output::fitted(advice))

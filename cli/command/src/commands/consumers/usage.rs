@@ -91,12 +91,12 @@ fn list(rows: &[UsageImportRow], format: Format) -> Result<()> {
     }
     let mut table = Table::new(&["CONNECTION", "IMPORT", ">TABLES", "NEWEST READ", "IMPORTED"]);
     for row in rows {
-        table.row(vec![
-            row.connection.to_string().into(),
-            row.name.clone().into(),
-            output::number(row.tables).into(),
-            day(row.newest_read_millis).into(),
-            output::time(row.at_millis).into(),
+        table.row(&[
+            &row.connection,
+            &row.name,
+            &output::number(row.tables),
+            &day(row.newest_read_millis),
+            &output::time(row.at_millis),
         ]);
     }
     output::print(&table.render())?;
@@ -111,13 +111,13 @@ fn show(usage: &TableUsage, format: Format) -> Result<()> {
     output::say(&format!("{}\n", usage.summary))?;
     let mut table = Table::new(&["~READER", "TABLE", "?IMPORT", ">READS", "LAST READ", "STATE"]);
     for one in &usage.readers {
-        table.row(vec![
-            one.reader.clone().into(),
-            one.table.clone().into(),
-            one.import.clone().into(),
-            output::number(one.count).into(),
-            day(one.last_read_millis).into(),
-            one.recency().to_owned().into(),
+        table.row(&[
+            &one.reader,
+            &one.table,
+            &one.import,
+            &output::number(one.count),
+            &day(one.last_read_millis),
+            &one.recency(),
         ]);
     }
     if !usage.readers.is_empty() {

@@ -26,7 +26,7 @@ pub(crate) fn run(client: &Client, command: MessagesCommand, format: Format) -> 
     let mut table = Table::new(&["RESULT", "~RECEIVER", "~WHY"]);
     for test in &tests.receivers {
         let result = if test.delivered { "delivered" } else { "FAILED" };
-        table.row(vec![result.into(), test.receiver.clone().into(), test.why.clone().unwrap_or_default().into()]);
+        table.row(&[&result, &test.receiver, &test.why.clone().unwrap_or_default()]);
     }
     output::print(&table.render())?;
     if tests.receivers.is_empty() {

@@ -165,12 +165,7 @@ fn tokens(client: &Client, format: Format) -> Result<Exit> {
                 row.pool.as_ref().map_or_else(|| "open".to_owned(), |pool| format!("open, for {}", bounds(pool)))
             }
         };
-        table.row(vec![
-            row.token.to_string().into(),
-            output::time(row.expires_at).into(),
-            row.issued_by.clone().into(),
-            state.into(),
-        ]);
+        table.row(&[&row.token, &output::time(row.expires_at), &row.issued_by, &state]);
     }
     output::print(&table.render())?;
     Ok(Exit::Success)

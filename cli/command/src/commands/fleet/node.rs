@@ -11,7 +11,7 @@ use crate::commands::migrations::list;
 use crate::exit::Exit;
 use crate::input::confirm;
 use crate::output::Format;
-use crate::output::{self, Cell, Table, Tone, note};
+use crate::output::{self, Table, Tone, note};
 
 pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Result<Exit> {
     match command {
@@ -81,33 +81,38 @@ fn remove(client: &Client, node: &str, reason: &str, yes: bool, format: Format) 
 /// One line for each node.
 pub(crate) fn table(rows: &[NodeRow], addresses: bool) -> String {
     let names = Names::of(rows);
-    let mut heads = vec!["NODE", "STANDING", "ROLE", ">SLOTS", "??>BACKLOG", "?>OWNED", "???>UNSTARTED"];
-    heads.extend(["??ZONE", "???VERSION", ">HEARD", "ADDRESS"]);
-    if addresses {
-        heads.push("??API");
-    }
-    let mut table = Table::new(&heads);
+    let mut table = Table::new(&[
+        "NODE",
+        "STANDING",
+        "ROLE",
+        ">SLOTS",
+        "??>BACKLOG",
+        "?>OWNED",
+        "???>UNSTARTED",
+        "??ZONE",
+        "???VERSION",
+        ">HEARD",
+        "ADDRESS",
+        "??API",
+    ]);
     let mut rows = Vec::from_iter(rows);
     rows.sort_by_key(|row| row.name.clone());
     // A fleet that scales has removed hundreds of these.
     for row in rows.into_iter().filter(|row| row.machine.is_none() || row.standing != Standing::Removed) {
-        let mut cells: Vec<Cell> = vec![
-            names.label(row.node).into(),
-            Cell::standing(row),
-            row.role.as_str().into(),
-            slots(row).into(),
-            row.backlog_seconds.map(output::seconds).unwrap_or_default().into(),
-            output::number(u64::from(row.owned)).into(),
-            output::number(u64::from(row.unstarted)).into(),
-            row.zone.clone().into(),
-            row.version.clone().into(),
-            heard(row).into(),
-            row.address.clone().into(),
-        ];
-        if addresses {
-            cells.push(row.api.clone().into());
-        }
-        table.row(cells);
+        table.row(&[
+            &names.label(row.node),
+            &output::standing(row),
+            &row.role.as_str(),
+            &slots(row),
+            &row.backlog_seconds.map(output::seconds).unwrap_or_default(),
+            &output::number(u64::from(row.owned)),
+            &output::number(u64::from(row.unstarted)),
+            &row.zone,
+            &row.version,
+            &heard(row),
+            &row.address,
+            &if addresses { row.api.as_str() } else { "" },
+        ]);
     }
     table.render()
 }
@@ -151,11 +156,7 @@ fn text(detail: &NodeDetail) -> String {
         line("note", &row.note);
     }
     if !detail.phases.is_empty() {
-        let mut phases = Table::new(&["PHASE", ">MIGRATIONS"]);
-        for (phase, count) in &detail.phases {
-            phases.row(vec![Cell::phase(*phase), output::number(u64::from(*count)).into()]);
-        }
-        text.push_str(&format!("\n{}", phases.render()));
+        text.push_str(&format!("\n{}", output::phase_counts(">MIGRATIONS", &detail.phases)));
     }
     if !detail.running.is_empty() {
         text.push_str(&format!("\n{}", list::table(&detail.running)));

@@ -60,8 +60,7 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
         output::print(&of_policy(plans))?;
     }
     for CutoverView { number, policy, requested_by, tables, .. } in &cutovers {
-        let names: Vec<String> = tables.iter().map(|table| table.dataset.to_string()).collect();
-        let names = output::some_of(&names);
+        let names = output::some_of(tables.iter().map(|table| &table.dataset));
         output::say(&format!("\nCut-over {number} of policy {policy}, requested by {requested_by}: {names}\n"))?;
     }
     if page.total > 0 {
@@ -104,7 +103,7 @@ pub(crate) fn of_version(version: &PendingVersion) -> String {
     ));
     text += &output::diff::lines(&version.diff);
     if !version.tables.is_empty() {
-        let tables = output::some_of(&Vec::from_iter(version.tables.iter().map(ToString::to_string)));
+        let tables = output::some_of(&version.tables);
         text += &output::fitted(&format!("Published tables that get new rules: {tables}\n"));
     }
     if *wanted > 1 {
@@ -186,15 +185,15 @@ fn table(rows: &[ApprovalRow]) -> String {
     for waiting in rows {
         let row = &waiting.row;
         let by: Vec<&str> = waiting.given.iter().map(|given| given.by.as_str()).collect();
-        table.row(vec![
-            row.dataset.to_string().into(),
-            row.policy.0.clone().into(),
-            waiting.team.clone().into(),
-            row.rows_planned.map_or_else(|| "?".to_owned(), output::number).into(),
-            output::bytes(row.bytes).into(),
-            waiting.notes.to_string().into(),
-            waiting.approved_before.map_or_else(|| "first plan".to_owned(), |plan| plan.short()).into(),
-            format!("{}/{} {}", waiting.given.len(), waiting.wanted, by.join(" ")).trim_end().to_owned().into(),
+        table.row(&[
+            &row.dataset,
+            &row.policy.0,
+            &waiting.team,
+            &row.rows_planned.map_or_else(|| "?".to_owned(), output::number),
+            &output::bytes(row.bytes),
+            &waiting.notes,
+            &waiting.approved_before.map_or_else(|| "first plan".to_owned(), |plan| plan.short()),
+            &format!("{}/{} {}", waiting.given.len(), waiting.wanted, by.join(" ")).trim_end(),
         ]);
     }
     table.render()

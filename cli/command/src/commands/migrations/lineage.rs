@@ -41,16 +41,9 @@ fn status(client: &Client, format: Format) -> Result<Exit> {
     if !output::document(format, &rows)? {
         let mut table = Table::new(&["NAME", "KIND", ">SENT", ">WAITING", ">LOST", "~PROBLEM"]);
         for row in &rows {
-            let counts = [row.sent, row.waiting, row.lost].map(number);
+            let [sent, waiting, lost] = [row.sent, row.waiting, row.lost].map(number);
             let problem = row.failure.clone().or(row.loss.clone()).unwrap_or_default();
-            table.row(
-                [row.name.clone(), row.kind.clone()]
-                    .into_iter()
-                    .chain(counts)
-                    .chain([problem])
-                    .map(Into::into)
-                    .collect(),
-            );
+            table.push([&row.name, &row.kind, &sent, &waiting, &lost, &problem]);
         }
         output::print(&table.render())?;
         if rows.is_empty() {

@@ -14,7 +14,7 @@ use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
 use crate::output::Format;
-use crate::output::{self, Cell, Table, note};
+use crate::output::{self, Table, note};
 use crate::progress::Progress;
 
 /// What `list` is asked for.
@@ -125,8 +125,7 @@ fn counts(facets: &Facets) -> String {
     let mut table = Table::new(&["BY", "~VALUE", ">MIGRATIONS"]);
     for facet in &facets.facets {
         for value in &facet.values {
-            let name = facet.name.as_str().to_owned();
-            table.row(vec![name.into(), value.value.clone().into(), output::number(value.count).into()]);
+            table.row(&[&facet.name.as_str(), &value.value, &output::number(value.count)]);
         }
     }
     format!("{}{} migrations\n", table.render(), output::number(facets.total))
@@ -137,12 +136,12 @@ pub(super) fn brief_table(rows: &[MigrationRow]) -> String {
     let mut table = Table::new(&["TABLE", "?POLICY", "STATE", ">ROWS", "~STATUS"]);
     let has_one_policy = next_step::only_policy(rows).is_some();
     for row in rows {
-        table.row(vec![
-            row.dataset.to_string().into(),
-            if has_one_policy { "" } else { row.policy.0.as_str() }.into(),
-            row.state().into(),
-            row.rows_cell().into(),
-            status(row).into(),
+        table.row(&[
+            &row.dataset,
+            &if has_one_policy { "" } else { row.policy.0.as_str() },
+            &row.state(),
+            &row.rows_cell(),
+            &status(row),
         ]);
     }
     table.render()
@@ -173,23 +172,22 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
         "??SINCE",
     ]);
     for row in rows {
-        table.row(vec![
-            row.dataset.to_string().into(),
-            row.present_name().to_string().into(),
-            row.policy.0.clone().into(),
-            row.run.to_string().into(),
-            Cell::phase_of(row),
-            row.stage.map(TableStage::name).unwrap_or_default().into(),
-            format!("{}/{}", row.batches_done, row.batches).into(),
-            row.rows_cell().into(),
-            row.problem.map(|code| code.to_string()).unwrap_or_default().into(),
-            row.follow
+        table.row(&[
+            &row.dataset,
+            &row.present_name(),
+            &row.policy.0,
+            &row.run,
+            &output::phase_of(row),
+            &row.stage.map(TableStage::name).unwrap_or_default(),
+            &format!("{}/{}", row.batches_done, row.batches),
+            &row.rows_cell(),
+            &row.problem.map(|code| code.to_string()).unwrap_or_default(),
+            &row.follow
                 .as_ref()
                 .map(|follow| follow.summary.clone())
                 .or_else(|| row.old_rules.clone())
-                .unwrap_or_default()
-                .into(),
-            output::time(row.changed_at).into(),
+                .unwrap_or_default(),
+            &output::time(row.changed_at),
         ]);
     }
     table.render()

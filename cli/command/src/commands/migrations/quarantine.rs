@@ -76,13 +76,7 @@ fn causes(client: &Client, filter: &QuarantineFilterArgs, format: Format) -> Res
     }
     let mut table = Table::new(&[">COUNT", "CAUSE", "PROBLEM", "~WHY", "?LAST"]);
     for cause in &causes {
-        table.row(vec![
-            cause.count.to_string().into(),
-            cause.key.clone().into(),
-            cause.code.to_string().into(),
-            cause.why.clone().into(),
-            output::time(cause.last).into(),
-        ]);
+        table.row(&[&cause.count, &cause.key, &cause.code, &cause.why, &output::time(cause.last)]);
     }
     output::print(&table.render())?;
     match causes.first() {
@@ -169,13 +163,13 @@ fn filter(arguments: &QuarantineFilterArgs) -> QuarantineFilter {
 fn table(rows: &[QuarantineRow]) -> String {
     let mut table = Table::new(&["TABLE", "?POLICY", "??>RUN", "??FROM", "PROBLEM", "?SINCE"]);
     for row in rows {
-        table.row(vec![
-            row.row.dataset.to_string().into(),
-            row.row.policy.0.clone().into(),
-            row.row.run.to_string().into(),
-            row.row.from.map(|phase| phase.label()).unwrap_or_default().into(),
-            row.problem.code.to_string().into(),
-            output::time(row.since).into(),
+        table.row(&[
+            &row.row.dataset,
+            &row.row.policy.0,
+            &row.row.run,
+            &row.row.from.map(|phase| phase.label()).unwrap_or_default(),
+            &row.problem.code,
+            &output::time(row.since),
         ]);
     }
     table.render()

@@ -280,16 +280,16 @@ pub(crate) fn table(rounds: &[RoundRow]) -> String {
         "????SNAPSHOT",
     ]);
     for round in rounds {
-        table.row(vec![
-            round.number.to_string().into(),
-            output::time(round.validated_at).into(),
-            round.summary.clone().into(),
-            output::number(round.rows_added).into(),
-            output::number(round.rows_removed).into(),
-            output::number(round.rows).into(),
-            round.checksum().into(),
-            round.requested_by.clone().unwrap_or_default().into(),
-            round.snapshot.clone().unwrap_or_default().into(),
+        table.row(&[
+            &round.number,
+            &output::time(round.validated_at),
+            &round.summary,
+            &output::number(round.rows_added),
+            &output::number(round.rows_removed),
+            &output::number(round.rows),
+            &round.checksum(),
+            &round.requested_by.clone().unwrap_or_default(),
+            &round.snapshot.clone().unwrap_or_default(),
         ]);
     }
     table.render()

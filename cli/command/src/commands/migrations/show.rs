@@ -181,18 +181,18 @@ fn details(detail: &MigrationDetail, names: &Names) -> String {
     ];
     let mut batches = Table::new(&columns);
     for batch in detail.batches.iter().take(SHOWN_BATCHES) {
-        batches.row(vec![
-            batch.id.clone().into(),
-            batch.state.clone().into(),
-            batch.node.map(|node| names.label(node)).unwrap_or_default().into(),
-            batch.started_at.map(output::time).unwrap_or_default().into(),
-            took(batch).unwrap_or_default().into(),
-            batch.failures.to_string().into(),
-            output::number(batch.rows_in).into(),
-            output::number(batch.rows_removed).into(),
-            output::number(batch.rows_out).into(),
-            output::bytes(batch.bytes_out).into(),
-            batch.problem.as_ref().map(|problem| problem.code.to_string()).unwrap_or_default().into(),
+        batches.row(&[
+            &batch.id,
+            &batch.state,
+            &batch.node.map(|node| names.label(node)).unwrap_or_default(),
+            &batch.started_at.map(output::time).unwrap_or_default(),
+            &took(batch).unwrap_or_default(),
+            &batch.failures,
+            &output::number(batch.rows_in),
+            &output::number(batch.rows_removed),
+            &output::number(batch.rows_out),
+            &output::bytes(batch.bytes_out),
+            &batch.problem.as_ref().map(|problem| problem.code.to_string()).unwrap_or_default(),
         ]);
     }
     let parts = [text, batches.render(), history(&detail.history)];
@@ -209,7 +209,7 @@ fn took(batch: &BatchRow) -> Option<String> {
 fn history(items: &[HistoryItem]) -> String {
     let mut history = Table::new(&["TIME", "WHO", "~WHAT"]);
     for StoryItem { at_millis, actor, what } in StoryItem::all(items) {
-        history.row(vec![output::time(at_millis).into(), actor.into(), what.into()]);
+        history.row(&[&output::time(at_millis), &actor, &what]);
     }
     history.render()
 }

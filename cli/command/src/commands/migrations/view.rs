@@ -47,8 +47,7 @@ fn table(rows: &[ViewRow]) -> String {
             Audience::Team(team) => team.clone(),
             Audience::All => "everybody".to_owned(),
         };
-        let (id, name, by, query) = (row.id.to_string(), row.name.clone(), row.saved_by.clone(), row.query.clone());
-        table.row(vec![id.into(), name.into(), audience.into(), by.into(), query.into()]);
+        table.row(&[&row.id, &row.name, &audience, &row.saved_by, &row.query]);
     }
     table.render()
 }

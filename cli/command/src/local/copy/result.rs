@@ -303,7 +303,7 @@ fn listing(done: &[&CopiedTable]) -> String {
             output::tinted(Tone::Good, "equal")
         };
         let cells = [table.row().target.to_string(), table.row().rows_cell(), removed, checksum, read_back];
-        listing.row(cells.map(Into::into).into());
+        listing.push(cells);
     }
     listing.render() + &understood::rest(done.len(), listed)
 }

@@ -81,9 +81,7 @@ fn table(items: &[InboxItem]) -> String {
                 next_step::fix(item.next.as_ref()).map(|number| format!("; a fix is ready: proposal {number}")),
             );
         }
-        let cells =
-            [item.policy.to_string(), detail(item.team.clone()), detail(output::time(item.since)), tables, what];
-        table.row(cells.map(Into::into).into());
+        table.row(&[&item.policy, &detail(item.team.clone()), &detail(output::time(item.since)), &tables, &what]);
     }
     table.render()
 }

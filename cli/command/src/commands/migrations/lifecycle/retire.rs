@@ -156,12 +156,7 @@ fn text(sources: &[Retirement]) -> String {
             .map_or_else(|| "on probation".to_owned(), |at| format!("retired at {}", output::time(at)));
         let state = if source.is_dropped { state + "; its entry is dropped" } else { state };
         let state = if source.withheld.is_empty() { state } else { state + "; keep its files" };
-        table.row(vec![
-            source.dataset.to_string().into(),
-            output::number(source.files).into(),
-            output::bytes(source.bytes).into(),
-            state.into(),
-        ]);
+        table.row(&[&source.dataset, &output::number(source.files), &output::bytes(source.bytes), &state]);
     }
     let bytes =
         output::bytes(sources.iter().filter(|source| source.withheld.is_empty()).map(|source| source.bytes).sum());

@@ -44,7 +44,7 @@ fn targets(rows: &[MigrationRow]) -> String {
     let render = |(head, rows): (&'static str, Vec<&MigrationRow>)| {
         let mut table = Table::new(&[head, ">ROWS", "?SOURCE"]);
         for row in rows {
-            table.row(vec![row.target.to_string().into(), row.rows_cell().into(), row.dataset.to_string().into()]);
+            table.row(&[&row.target, &row.rows_cell(), &row.dataset]);
         }
         table.render()
     };
@@ -70,7 +70,7 @@ fn partly(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<E
     let preview: RollbackPreview = client.post(&path, &request)?;
     if !output::document(format, &preview)? {
         let mut lines = Table::new(&["PARTITION", "~GOES"]);
-        preview.partitions.iter().for_each(|one| lines.row(vec![one.partition.clone().into(), one.summary().into()]));
+        preview.partitions.iter().for_each(|one| lines.row(&[&one.partition, &one.summary()]));
         output::print(&lines.render())?;
     }
     if *dry_run {

@@ -106,8 +106,11 @@ fn print_verdict(equal: usize, asked: usize, state: &str, skipped: &[SkippedTabl
         return print_share(equal, asked, state);
     }
     let all = asked + skipped.iter().filter(|table| table.lacks_rows).count();
-    let names: Vec<String> = skipped.iter().map(|table| table.dataset.to_string()).collect();
-    let text = format!("{} {state}. Not verified: {}.", share(equal, all), output::some_of(&names));
+    let text = format!(
+        "{} {state}. Not verified: {}.",
+        share(equal, all),
+        output::some_of(skipped.iter().map(|table| &table.dataset))
+    );
     output::verdict(Tone::Attention, &text)
 }
 
@@ -129,10 +132,10 @@ fn verdicts<'a>(rows: impl Iterator<Item = &'a MigrationRow>) -> String {
     let mut table = Table::new(&["TABLE", "TIME", "~RESULT"]);
     for row in rows {
         let verified = row.follow.as_ref().and_then(|follow| follow.verified.as_ref());
-        table.row(vec![
-            row.dataset.to_string().into(),
-            verified.map(|one| output::time(one.at_millis)).unwrap_or_default().into(),
-            verified.map_or("not verified since it was published", |one| &one.summary).into(),
+        table.row(&[
+            &row.dataset,
+            &verified.map(|one| output::time(one.at_millis)).unwrap_or_default(),
+            &verified.map_or("not verified since it was published", |one| &one.summary),
         ]);
     }
     table.render()
@@ -157,7 +160,7 @@ pub(crate) fn findings(dataset: &TableName, report: &VerificationReport) -> Stri
         for sample in samples {
             let side = if sample.is_source { "source" } else { "target" };
             let values = sample.values.iter().map(|value| value.as_deref().map_or("NULL".to_owned(), shown::visible));
-            rows.row(std::iter::once(side.to_owned()).chain(values).map(Into::into).collect());
+            rows.push(std::iter::once(side.to_owned()).chain(values));
         }
         text.push_str(&rows.render());
     }

@@ -18,15 +18,8 @@ pub(crate) fn list(client: &Client, format: Format) -> Result<Exit> {
         for CutoverView { number, policy, tables, requested_by, summary, step, problem, .. } in &cutovers {
             let problem = if step.is_end() { None } else { problem.as_ref() };
             problems.extend(problem.map(|problem| (number, problem)));
-            let cells = [
-                number.to_string(),
-                policy.to_string(),
-                tables.len().to_string(),
-                requested_by.clone(),
-                summary.clone(),
-                problem.map(|problem| problem.code.to_string()).unwrap_or_default(),
-            ];
-            table.row(cells.map(Into::into).into());
+            let code = problem.map(|problem| problem.code.to_string()).unwrap_or_default();
+            table.row(&[number, policy, &tables.len(), requested_by, summary, &code]);
         }
         output::print(&table.render())?;
         for (number, problem) in problems {
@@ -77,11 +70,7 @@ pub(super) fn verdict(cutover: &CutoverView) -> String {
 fn steps(cutover: &CutoverView) -> String {
     let mut steps = Table::new(&["STEP", "BEGAN", "~WHAT"]);
     for step in &cutover.steps {
-        steps.row(vec![
-            step.name.clone().into(),
-            step.began_at.map(output::time).unwrap_or_default().into(),
-            step.what.clone().into(),
-        ]);
+        steps.row(&[&step.name, &step.began_at.map(output::time).unwrap_or_default(), &step.what]);
     }
     steps.render()
 }
@@ -96,11 +85,7 @@ pub(super) fn tables(cutover: &CutoverView) -> String {
     }
     let mut tables = Table::new(&["TABLE", "NEW NAME", "~STATE"]);
     for table in &cutover.tables {
-        tables.row(vec![
-            table.dataset.to_string().into(),
-            table.target.to_string().into(),
-            table.summary.clone().into(),
-        ]);
+        tables.row(&[&table.dataset, &table.target, &table.summary]);
     }
     tables.render()
 }
@@ -133,7 +118,7 @@ pub(crate) fn readiness(items: &[ReadinessItem]) -> String {
     let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~WHAT TO DO"]);
     for item in shown {
         let name = if item.is_required { format!("{} (required)", item.name) } else { item.name.clone() };
-        table.row(vec![name.into(), item.state.name().to_owned().into(), item.cure.clone().into()]);
+        table.row(&[&name, &item.state.name(), &item.cure]);
     }
     let mut text = table.render();
     for script in items.iter().flat_map(|item| &item.statements) {
