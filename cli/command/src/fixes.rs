@@ -6,10 +6,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, bail};
 use skein_ledger::proposals::{ProposalEffect, ProposalKind, ProposalState};
 use skein_policy::{Draft, Policy, PolicyChange, PolicyEdit, Revision};
-use skein_protocol::api::{MigrationDetail, PolicyDetail, ProposalDetail, ProposalRow};
+use skein_protocol::api::{ProposalDetail, ProposalRow};
 
+use crate::client::Client;
 use crate::client::subjects::is_table;
-use crate::client::{Client, UnknownRoute};
+use crate::files;
 use crate::input::{again, confirm};
 use crate::output::{self, note, one_line};
 
@@ -50,7 +51,7 @@ pub(crate) fn number_to_accept(client: &Client, word: &str, is_unasked: bool) ->
 }
 
 fn of_subject(client: &Client, word: &str) -> Result<ProposalRow> {
-    let table = is_table(word).then(|| client.get::<MigrationDetail>(&format!("/v1/migrations/{word}"), &[]));
+    let table = is_table(word).then(|| client.migration(word));
     let table = table.transpose()?.map(|detail| detail.row);
     let policy = match &table {
         Some(row) => row.policy.0.as_str(),
@@ -80,8 +81,7 @@ fn of_subject(client: &Client, word: &str) -> Result<ProposalRow> {
 pub(crate) fn patch(detail: &ProposalDetail, file: &Path) -> Result<String> {
     let (ProposalRow { number, policy, .. }, name) = (&detail.row, file.display());
     let change = detail.body.change.as_ref().with_context(|| format!("proposal {number} has no change"))?;
-    let bytes = std::fs::read(file).with_context(|| format!("{name} cannot be read"))?;
-    let text = String::from_utf8(bytes)
+    let text = String::from_utf8(files::read(file)?)
         .map_err(|_| anyhow!("{name} is not UTF-8\nnext: save it as UTF-8, or copy the diff by hand"))?;
     let changed = change.apply(&text).map_err(|errors| {
         anyhow!("with the change, {name} has an error: {}\nnext: copy the diff by hand", errors[0])
@@ -92,7 +92,7 @@ pub(crate) fn patch(detail: &ProposalDetail, file: &Path) -> Result<String> {
     if !changed.keeps_layout {
         bail!("the change reaches a YAML anchor of {name}, whose comments would be lost\nnext: make it by hand");
     }
-    std::fs::write(file, &changed.text).with_context(|| format!("{name} cannot be written"))?;
+    files::write(file, &changed.text)?;
     output::tell(&format!("{name} is {}\n", if changed.diff.is_empty() { "up to date" } else { "changed" }));
     Ok(changed.diff)
 }
@@ -104,9 +104,7 @@ pub(crate) struct LackingFix(ProposalDetail);
 pub(crate) fn warn_of_lacking(client: &Client, document: &str, file: &Path) -> Vec<LackingFix> {
     let lacking = lacking(client, document).unwrap_or_else(|error| {
         // A node without the agent has no proposals.
-        if !error.is::<UnknownRoute>() {
-            note!("warning: it is not known whether the file has the accepted fixes: {}", output::causes(&error));
-        }
+        note!("warning: it is not known whether the file has the accepted fixes: {}", output::causes(&error));
         Vec::new()
     });
     for LackingFix(ProposalDetail { row, .. }) in &lacking {
@@ -130,7 +128,7 @@ fn lacking(client: &Client, document: &str) -> Result<Vec<LackingFix>> {
     if accepted.is_empty() {
         return Ok(Vec::new());
     }
-    let applied: PolicyDetail = client.get(&format!("/v1/policies/{name}"), &[])?;
+    let applied = client.policy(name)?;
     // The newest version may wait for its approval, while the one in force still has the fix.
     let is_pending = applied.pending.is_some();
     let applied: Policy = serde_json::from_value(applied.document)?;

@@ -74,6 +74,14 @@ pub(crate) fn confirm(question: &str, yes: bool) -> Result<bool> {
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 
+/// Fails unless the question is answered with yes.
+pub(crate) fn require_consent(question: &str, yes: bool) -> Result<()> {
+    if !confirm(question, yes)? {
+        bail!("nothing was done");
+    }
+    Ok(())
+}
+
 /// Whether a person reads the output and can answer, so that a command may go on to the next steps and ask about them.
 pub(crate) fn is_dialogue(format: Format) -> bool {
     format == Format::Table && std::io::stdin().is_terminal() && Stream::Out.is_terminal()

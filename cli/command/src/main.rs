@@ -10,6 +10,7 @@ mod commands;
 mod demo;
 mod dispatch;
 mod exit;
+mod files;
 mod fixes;
 mod grammar;
 mod input;

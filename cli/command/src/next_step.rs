@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use skein_model::problem::Problem;
-use skein_protocol::api::{MigrationDetail, MigrationRow, NextKind, NextStep, Status};
+use skein_protocol::api::{MigrationRow, NextKind, NextStep, Status};
 
-use crate::client::Client;
+use crate::client::{Client, given};
 use crate::output::{self, note};
 
 /// Prints a step. Without one, the list of tables is suggested.
@@ -40,12 +40,11 @@ pub(crate) fn of_table(client: &Client, table: &str) {
 }
 
 pub(crate) fn read_of_table(client: &Client, table: &str) -> Option<NextStep> {
-    or_warning(client.get(&format!("/v1/migrations/{table}"), &[]).map(|detail: MigrationDetail| detail.next))
+    or_warning(client.migration(table).map(|detail| detail.next))
 }
 
 fn read_of_scope(client: &Client, policy: Option<&str>) -> Result<Option<NextStep>> {
-    let query = Vec::from_iter(policy.map(|policy| ("policy", policy.to_owned())));
-    Ok(client.get::<Status>("/v1/status", &query)?.next)
+    Ok(client.get::<Status>("/v1/status", &given([("policy", &policy)]))?.next)
 }
 
 fn or_warning(read: Result<Option<NextStep>>) -> Option<NextStep> {
@@ -82,7 +81,7 @@ pub(crate) fn with_fix(problem: &Problem, step: Option<&NextStep>) -> Problem {
 /// The word for a table in a suggested command: its name, or its id if the name does not lead to this migration.
 pub(crate) fn name_of(client: &Client, row: &MigrationRow) -> String {
     let name = row.dataset.to_string();
-    match client.get::<MigrationDetail>(&format!("/v1/migrations/{name}"), &[]) {
+    match client.migration(&name) {
         Ok(found) if found.row.id == row.id && !name.starts_with('-') => name,
         _ => row.id.to_string(),
     }

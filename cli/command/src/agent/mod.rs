@@ -11,7 +11,7 @@ use skein_model::ids::PolicyName;
 use skein_protocol::api::{AgentRequest, ApplyAnswer, ProposalDecision, ProposalDetail, ProposalRow};
 
 use crate::args::{AgentArgs, ProposalsArgs, ProposalsCommand};
-use crate::client::Client;
+use crate::client::{Client, given};
 use crate::commands::preview;
 use crate::exit::Exit;
 use crate::fixes::{self, get, patch};
@@ -78,13 +78,7 @@ fn suggest_next(detail: &ProposalDetail, file: &str) {
 pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Format) -> Result<Exit> {
     match &arguments.command {
         None => {
-            let query: Vec<_> = arguments
-                .policy
-                .clone()
-                .map(|policy| ("policy", policy))
-                .into_iter()
-                .chain([("all", arguments.all.to_string())])
-                .collect();
+            let query = given([("policy", &arguments.policy), ("all", &Some(arguments.all.to_string()))]);
             return list(&client.get::<Vec<ProposalRow>>("/v1/proposals", &query)?, format);
         }
         Some(ProposalsCommand::Show { number, sent }) => {

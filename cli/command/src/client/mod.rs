@@ -60,18 +60,6 @@ impl std::fmt::Display for Refused {
 
 impl std::error::Error for Refused {}
 
-/// The node at this address has no such route, usually because it runs an earlier release.
-#[derive(Debug)]
-pub(crate) struct UnknownRoute(String);
-
-impl std::fmt::Display for UnknownRoute {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} does not have this part of the API", self.0)
-    }
-}
-
-impl std::error::Error for UnknownRoute {}
-
 /// Speaks to the nodes that the arguments name: to one of them, until it cannot be reached.
 #[derive(Debug, Clone)]
 pub(crate) struct Client {
@@ -210,10 +198,7 @@ impl Client {
 
     fn fetch(&self, path: &str, query: &[(&str, String)]) -> Result<Response<Body>> {
         let call = |server: &str| {
-            let mut request = self.agent.get(format!("{server}{path}"));
-            for (key, value) in query {
-                request = request.query(key, value);
-            }
+            let mut request = self.agent.get(format!("{server}{path}")).query_pairs(query.iter().cloned());
             if self.reads_current {
                 request = request.query(CURRENT_PARAMETER, "true");
             }
@@ -223,7 +208,11 @@ impl Client {
         loop {
             // Asking twice changes nothing, whatever became of the first time.
             match self.with_another(true, call) {
-                Err(error) if self.reads_current && lacks_ledger(&error) && Instant::now() < give_up => {
+                Err(error)
+                    if self.reads_current
+                        && refusal_code(&error) == Some(Code::LedgerUnavailable)
+                        && Instant::now() < give_up =>
+                {
                     std::thread::sleep(ELECTION_INTERVAL);
                 }
                 answer => return answer,
@@ -251,10 +240,7 @@ impl Client {
     /// Deletes something and gets a document.
     pub(crate) fn delete<T: DeserializeOwned>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
         let answer = self.with_another(false, |server| {
-            let mut request = self.agent.delete(format!("{server}{path}"));
-            for (key, value) in query {
-                request = request.query(key, value);
-            }
+            let request = self.agent.delete(format!("{server}{path}")).query_pairs(query.iter().cloned());
             self.authorized(request).call()
         })?;
         understood(path, answer)
@@ -300,10 +286,11 @@ impl Client {
         key: Option<&str>,
     ) -> Result<Response<Body>> {
         self.with_another(key.is_some(), |server| {
-            let mut request = self.agent.post(format!("{server}{path}")).header("content-type", kind);
-            for (name, value) in query {
-                request = request.query(name, value);
-            }
+            let mut request = self
+                .agent
+                .post(format!("{server}{path}"))
+                .header("content-type", kind)
+                .query_pairs(query.iter().copied());
             if let Some(key) = key {
                 request = request.header("idempotency-key", key);
             }
@@ -360,7 +347,7 @@ impl Client {
                 }
                 Err(Refused(problem).into())
             }
-            _ if status == StatusCode::NOT_FOUND => Err(UnknownRoute(self.server().to_owned()).into()),
+            _ if status == StatusCode::NOT_FOUND => bail!("{} does not have this part of the API", self.server()),
             _ => bail!("{} answered {status}: {}", self.server(), shortened(&body, 300)),
         }
     }
@@ -421,11 +408,19 @@ fn surely_not_sent(error: &ureq::Error) -> bool {
 /// Whether what was asked for may have been done although the answer is an error: of those that ask for another try, a
 /// node that is stopping alone says that it did nothing.
 fn is_doubtful(error: &anyhow::Error) -> bool {
-    error.downcast_ref::<Refused>().is_some_and(|refused| refused.0.code != Code::ShuttingDown)
+    refusal_code(error).is_some_and(|code| code != Code::ShuttingDown)
 }
 
-fn lacks_ledger(error: &anyhow::Error) -> bool {
-    error.downcast_ref::<Refused>().is_some_and(|refused| refused.0.code == Code::LedgerUnavailable)
+/// The code of the error, if it is a node's refusal.
+pub(crate) fn refusal_code(error: &anyhow::Error) -> Option<Code> {
+    error.downcast_ref::<Refused>().map(|refused| refused.0.code)
+}
+
+/// A query of the parameters that have a value.
+pub(crate) fn given<const N: usize>(
+    parameters: [(&'static str, &Option<impl ToString>); N],
+) -> Vec<(&'static str, String)> {
+    parameters.into_iter().filter_map(|(key, value)| Some((key, value.as_ref()?.to_string()))).collect()
 }
 
 fn text(answer: Response<Body>) -> Result<String> {

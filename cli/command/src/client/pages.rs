@@ -12,6 +12,11 @@ impl Client {
         self.pages("/v1/migrations", query, limit)
     }
 
+    /// All migrations that match `query`.
+    pub(crate) fn all_migrations(&self, query: &[(&'static str, String)]) -> Result<Vec<MigrationRow>> {
+        Ok(self.migrations(query, u32::MAX)?.items)
+    }
+
     /// Up to `limit` items of a list, over as many pages as it takes.
     pub(crate) fn pages<T: DeserializeOwned>(
         &self,

@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use skein_model::problem::Code;
 use skein_protocol::api::{EVENT_STREAM, GAP_EVENT, LAST_EVENT_ID};
 
-use super::{Client, Refused};
+use super::{Client, refusal_code};
 use crate::output::{self, note};
 
 /// A stream is asked for anew this often at least. Nobody says so when a machine vanishes from the network, and coming back with the
@@ -66,10 +66,7 @@ impl Client {
 
     fn listen(&self, path: &str, query: &[(&str, String)], last: u64) -> Result<impl BufRead + use<>> {
         let answer = self.with_another(true, |server| {
-            let mut request = self.agent.get(format!("{server}{path}"));
-            for (key, value) in query {
-                request = request.query(key, value);
-            }
+            let request = self.agent.get(format!("{server}{path}")).query_pairs(query.iter().cloned());
             let request = request.header("accept", EVENT_STREAM).header(LAST_EVENT_ID, last.to_string());
             self.authorized(request).config().timeout_recv_body(Some(LONGEST)).build().call()
         })?;
@@ -80,7 +77,7 @@ impl Client {
 /// Whether asking again gives the same answer.
 fn is_final(error: &anyhow::Error) -> bool {
     let passing = [Code::ShuttingDown, Code::NodeBusy, Code::LedgerUnavailable];
-    error.downcast_ref::<Refused>().is_some_and(|refused| !passing.contains(&refused.0.code))
+    refusal_code(error).is_some_and(|code| !passing.contains(&code))
 }
 
 /// Why a stream is not read any further.

@@ -1,15 +1,20 @@
 //! Finds the policy or table that a person has named, or the nearest name if there is none.
 
+use std::fmt::Display;
+
 use anyhow::{Result, bail};
+use serde::Serialize;
 use skein_model::expr::nearest::nearest;
 use skein_model::ids::{MigrationId, TableName};
-use skein_protocol::api::{MigrationDetail, MigrationRow, Page, PolicyRow};
+use skein_protocol::api::{ActionAnswer, MigrationDetail, MigrationRow, Page, PolicyDetail, PolicyRow};
 
 use super::Client;
 use crate::output::{self, one_line};
 
 /// The most tables among which the nearest name is searched.
 const SEARCHED_TABLES: u32 = 10_000;
+/// Migrations or decisions in one request, so that an entry of the ledger stays under a megabyte.
+const ITEMS_PER_REQUEST: usize = 5_000;
 
 /// Whether a word names a table. A policy's name has no dot, so the two cannot be confused.
 pub(crate) fn is_table(word: &str) -> bool {
@@ -17,6 +22,29 @@ pub(crate) fn is_table(word: &str) -> bool {
 }
 
 impl Client {
+    /// One migration, by its id or its table.
+    pub(crate) fn migration(&self, name: impl Display) -> Result<MigrationDetail> {
+        self.get(&format!("/v1/migrations/{name}"), &[])
+    }
+
+    pub(crate) fn policy(&self, name: &str) -> Result<PolicyDetail> {
+        self.get(&format!("/v1/policies/{name}"), &[])
+    }
+
+    /// Posts one request for each portion of `items`, because the node limits a request's size, and adds the answers up.
+    pub(crate) fn post_in_parts<T, R: Serialize>(
+        &self,
+        path: &str,
+        items: &[T],
+        request: impl Fn(&[T]) -> R,
+    ) -> Result<ActionAnswer> {
+        let mut answer = ActionAnswer::default();
+        for part in items.chunks(ITEMS_PER_REQUEST) {
+            answer.add(self.post(path, &request(part))?);
+        }
+        Ok(answer)
+    }
+
     /// Fails unless the caller can see a policy with this name.
     pub(crate) fn require_policy(&self, name: &str) -> Result<()> {
         if self.policy_names()?.iter().any(|policy| policy == name) {
@@ -37,8 +65,7 @@ impl Client {
 
     /// The name of the policy that migrates a table.
     pub(crate) fn policy_of(&self, table: &str) -> Result<String> {
-        let detail: MigrationDetail = self.get(&format!("/v1/migrations/{table}"), &[])?;
-        Ok(detail.row.policy.0)
+        Ok(self.migration(table)?.row.policy.0)
     }
 
     /// The id of a policy's table, for a command that takes a single table.

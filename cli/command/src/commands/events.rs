@@ -5,7 +5,7 @@ use serde_json::json;
 use skein_protocol::api::{Event, EventPage, GAP_EVENT, Gap};
 
 use crate::args::EventsArgs;
-use crate::client::{Client, Message};
+use crate::client::{Client, Message, given};
 use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, note};
@@ -14,9 +14,7 @@ use crate::output::{self, note};
 const PATH: &str = "/v1/events";
 
 pub(crate) fn run(client: &Client, events: &EventsArgs, format: Format) -> Result<Exit> {
-    let filters = [("policy", &events.policy), ("migration", &events.migration), ("kind", &events.kind)];
-    let filters = filters.into_iter().filter_map(|(key, value)| Some((key, value.clone()?)));
-    let filters: Vec<(&str, String)> = filters.collect();
+    let filters = given([("policy", &events.policy), ("migration", &events.migration), ("kind", &events.kind)]);
     let after = match (events.follow, events.after) {
         (true, Some(after)) => after,
         (follow, after) => {

@@ -9,7 +9,7 @@ use skein_protocol::api::{DeviceAnswer, DevicePoll, DeviceStart, DeviceState, Si
 
 use crate::args::Connection;
 use crate::client::sessions::{Session, Sessions};
-use crate::client::{self, Client, Refused};
+use crate::client::{self, Client};
 use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, note, one_line};
@@ -87,7 +87,7 @@ pub(crate) fn logout(given: &Connection, format: Format) -> Result<Exit> {
         match ended {
             Ok(ended) => name = Some(ended.name),
             // It had ended before.
-            Err(error) if error.downcast_ref::<Refused>().is_some_and(|it| it.0.code == Code::Unauthorized) => {}
+            Err(error) if client::refusal_code(&error) == Some(Code::Unauthorized) => {}
             Err(error) => {
                 return Err(error.context("the token is removed here, but its session stays valid until it expires"));
             }

@@ -12,7 +12,7 @@ use super::migrations::act::Then;
 use super::migrations::{approvals, decide};
 use super::{wait, warnings};
 use crate::args::{Choice, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
-use crate::client::Client;
+use crate::client::{Client, given};
 use crate::exit::Exit;
 use crate::fixes;
 use crate::input::{again, is_dialogue, on_interrupt, read_document, read_policy};
@@ -138,7 +138,7 @@ pub(crate) fn look(client: &Client, arguments: &PoliciesArgs, format: Format) ->
 }
 
 fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
-    let detail: PolicyDetail = client.get(&format!("/v1/policies/{policy}"), &[])?;
+    let detail = client.policy(policy)?;
     if output::document(format, &detail)? {
         return Ok(Exit::Success);
     }
@@ -200,6 +200,5 @@ fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) 
 }
 
 fn query(filter: &PolicyFilterArgs) -> Vec<(&'static str, String)> {
-    let all = [("label", &filter.label), ("text", &filter.text)];
-    all.into_iter().filter_map(|(key, value)| Some((key, value.clone()?))).collect()
+    given([("label", &filter.label), ("text", &filter.text)])
 }

@@ -5,7 +5,7 @@ use skein_ledger::Phase;
 use skein_model::evidence::{RuleCheck, TableEvidence};
 use skein_model::sums::RowSum;
 use skein_model::witness::{Testimony, pairs};
-use skein_protocol::api::{EvidenceRows, MigrationRow, Report, SkippedComparisons, TrafficReport};
+use skein_protocol::api::{MigrationRow, Report, SkippedComparisons, TrafficReport};
 use skein_protocol::notes::sentences_beside;
 use skein_protocol::report;
 
@@ -136,8 +136,7 @@ fn tone(row: &MigrationRow) -> Tone {
 }
 
 fn evidence(report: &Report, table: &TableEvidence, is_detailed: bool) -> String {
-    // A node of an earlier release sends no steps.
-    let rows = if report.rows.steps.is_empty() { &EvidenceRows::of(table, None) } else { &report.rows };
+    let rows = &report.rows;
     let title = format!("evidence of {}", report.subject_of_evidence());
     let mut text =
         format!("\n{}\n{}", output::bold(&title), sums("~STEP", &rows.steps, is_detailed && !rows.skipped.checksums));

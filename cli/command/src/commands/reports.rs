@@ -9,7 +9,7 @@ use skein_protocol::lake::LakeTotal;
 use skein_protocol::stage::TableStage;
 
 use crate::args::ReportArgs;
-use crate::client::Client;
+use crate::client::{Client, given};
 use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, Table, Tone, field};
@@ -18,9 +18,7 @@ const LABEL_WIDTH: usize = 14;
 
 pub(crate) fn run(client: &Client, arguments: &ReportArgs, format: Format) -> Result<Exit> {
     let ReportArgs { policy, team, from, to, details, .. } = arguments;
-    let all = [("policy", policy), ("team", team), ("from", from), ("to", to)];
-    let given = all.into_iter().filter_map(|(name, value)| Some((name, value.clone()?)));
-    let mut query: Vec<(&str, String)> = given.collect();
+    let mut query = given([("policy", policy), ("team", team), ("from", from), ("to", to)]);
     if *details {
         query.push(("details", "true".to_owned()));
     }

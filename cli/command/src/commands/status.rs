@@ -7,8 +7,8 @@ use skein_protocol::api::{BottleneckCause, FleetBottleneck, Status};
 
 use super::fleet;
 use super::migrations::attention;
-use crate::client::Client;
 use crate::client::names::Names;
+use crate::client::{Client, given};
 use crate::exit::Exit;
 use crate::next_step;
 use crate::output::Format;
@@ -71,16 +71,12 @@ fn suggest_for_trouble(client: &Client, status: &Status) -> bool {
 
 /// The status of everything, or of one policy.
 pub(crate) fn get(client: &Client, policy: Option<&str>) -> Result<Status> {
-    client.get("/v1/status", &query(policy))
-}
-
-fn query(policy: Option<&str>) -> Vec<(&'static str, String)> {
-    policy.map(|policy| ("policy", policy.to_owned())).into_iter().collect()
+    client.get("/v1/status", &given([("policy", &policy)]))
 }
 
 /// No failure may hide the status, which people need most when the fleet is ill.
 fn get_bottleneck(client: &Client, policy: Option<&str>) -> Option<FleetBottleneck> {
-    match client.get::<FleetBottleneck>("/v1/fleet/bottleneck", &query(policy)) {
+    match client.get::<FleetBottleneck>("/v1/fleet/bottleneck", &given([("policy", &policy)])) {
         Err(error) => {
             output::note!("warning: the bottleneck cannot be shown: {error:#}");
             None

@@ -4,6 +4,7 @@ use anyhow::Result;
 
 use super::files::Layout;
 use crate::client::Client;
+use crate::files::write;
 
 const FILES: [(&str, &str); 6] = [
     (".skein-engines", "*: spark\nairflow: 2.7\n"),
@@ -44,7 +45,7 @@ pub(super) fn scan(client: &Client, layout: &Layout, policy: &str) -> Result<()>
         FILES.map(|(name, text)| (folder.join(name), text)).into_iter().filter(|(path, _)| !path.exists())
     {
         std::fs::create_dir_all(path.parent().unwrap_or(&folder))?;
-        layout.write(&path, text)?;
+        write(&path, text)?;
     }
     crate::commands::consumers::demonstrate(client, policy, &folder)
 }

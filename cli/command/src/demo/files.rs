@@ -2,7 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
+
+use crate::files::{create_folder, write};
 
 /// Marks a folder as one of ours, so that nothing else is ever written into.
 const MARKER: &str = ".skein-demo";
@@ -41,12 +43,11 @@ impl Layout {
                 root.display()
             );
         }
-        std::fs::create_dir_all(&root).with_context(|| format!("{} cannot be made", root.display()))?;
-        std::fs::write(&marker, "This folder belongs to `skein demo`; it may be deleted.\n")
-            .with_context(|| format!("{} cannot be written", marker.display()))?;
+        create_folder(&root)?;
+        write(&marker, "This folder belongs to `skein demo`; it may be deleted.\n")?;
         let layout = Self { root };
         // In a clone of any repository, nothing of a demonstration is a change of it.
-        layout.write(&layout.root.join(".gitignore"), "*\n")?;
+        write(&layout.root.join(".gitignore"), "*\n")?;
         Ok(layout)
     }
 
@@ -90,7 +91,7 @@ impl Layout {
             policy = policy.replace("by: owner", "by: owner, maxRemovedPercent: 50");
             policy += "  follow: { every: 1s, settle: 1s }\n";
         }
-        self.write(&self.root.join("policy.yaml"), &policy)?;
+        write(&self.root.join("policy.yaml"), &policy)?;
         Ok(policy)
     }
 
@@ -141,12 +142,8 @@ fleet:
             lake = quoted(self.root.join("lake"))?,
         );
         let folder = self.node(number);
-        std::fs::create_dir_all(&folder).with_context(|| format!("{} cannot be made", folder.display()))?;
-        self.write(&self.config(number), &text)
-    }
-
-    pub(super) fn write(&self, path: &Path, text: &str) -> Result<()> {
-        std::fs::write(path, text).with_context(|| format!("{} cannot be written", path.display()))
+        create_folder(&folder)?;
+        write(&self.config(number), &text)
     }
 }
 

@@ -8,7 +8,7 @@ use skein_ledger::migration::HistoryItem;
 use skein_ledger::migration::history::HistoryEvent;
 use skein_ledger::{Phase, Standing};
 use skein_model::ids::NodeId;
-use skein_protocol::api::{FleetView, MigrationDetail, MigrationRow, NodeRow};
+use skein_protocol::api::{FleetView, MigrationRow, NodeRow};
 
 use super::files::Layout;
 use super::node::{self, Joining, Node, detail};
@@ -149,7 +149,7 @@ impl Fleet {
 
     fn unfinished(&self, policy: &str, owner: NodeId) -> Result<Vec<MigrationRow>> {
         let query = [("policy", policy.to_owned()), ("owner", owner.to_string())];
-        let mut rows = self.client.migrations(&query, u32::MAX)?.items;
+        let mut rows = self.client.all_migrations(&query)?;
         rows.retain(|row| row.phase.is_active());
         Ok(rows)
     }
@@ -171,7 +171,7 @@ impl Fleet {
         let (mut moved, mut last) = (0_usize, 0);
         let names = Names::get(&self.client);
         for row in &killed.left {
-            let detail: MigrationDetail = self.client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+            let detail = self.client.migration(row.id)?;
             if detail.owner == killed.node {
                 continue;
             }

@@ -18,7 +18,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use skein_ledger::Phase;
 use skein_model::ids::NodeId;
-use skein_protocol::api::{ApplyAnswer, MigrationDetail, MigrationRow, PlanDecision, Report};
+use skein_protocol::api::{ApplyAnswer, MigrationRow, PlanDecision, Report};
 use skein_protocol::assess::{AssessRequest, TableStatus};
 
 use crate::args::DemoArgs;
@@ -157,7 +157,7 @@ fn show_shares(client: &Client, policy: &str) -> Result<()> {
     let page = client.migrations(&[("policy", policy.to_owned())], COUNTED_MIGRATIONS)?;
     let mut shares: BTreeMap<NodeId, (u64, u64)> = BTreeMap::new();
     for row in &page.items {
-        let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+        let detail = client.migration(row.id)?;
         for batch in &detail.batches {
             if let Some(runner) = batch.node {
                 let share = shares.entry(runner).or_default();
@@ -210,7 +210,7 @@ fn approve(client: &Client, policy: &str) -> Result<u64> {
 
 fn in_phase(client: &Client, policy: &str, phase: Phase) -> Result<Vec<MigrationRow>> {
     let query = [("policy", policy.to_owned()), ("phase", phase.as_str().to_owned())];
-    Ok(client.migrations(&query, u32::MAX)?.items)
+    client.all_migrations(&query)
 }
 
 fn show_report(client: &Client, policy: &str) -> Result<()> {

@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::files::Layout;
 use crate::args::{Connection, DemoArgs};
 use crate::client::Client;
+use crate::files::write;
 
 /// A node that is not ready after this time has failed: it replays a ledger of a demonstration in well under a second,
 /// and an election takes a few.
@@ -112,9 +113,7 @@ pub(super) fn start(
         .spawn()
         .context("skein-node cannot be started")?;
     let server = format!("http://{listen}");
-    let note = note(layout, number);
-    std::fs::write(&note, serde_json::to_vec(&Running { pid: child.id(), server: server.clone() })?)
-        .with_context(|| format!("{} cannot be written", note.display()))?;
+    write(&note(layout, number), &serde_json::to_string(&Running { pid: child.id(), server: server.clone() })?)?;
     Ok(Node { number, client: client(layout, number, &server)?, pid: child.id(), child: Some(child) })
 }
 

@@ -10,24 +10,19 @@ use skein_model::ids::TableName;
 use skein_model::plan::Planned;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_policy::Policy;
-use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationDetail, MigrationRow, Report};
+use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationRow, Report};
 
 use super::advice::within_copy;
 use super::plan_afresh;
 use crate::client::Client;
-use crate::commands::migrations::act::MIGRATIONS_PER_REQUEST;
 use crate::commands::migrations::outcome::await_ends;
 use crate::output::{self, note};
 
 pub(super) fn act(client: &Client, action: Action, rows: &[MigrationRow]) -> Result<ActionAnswer> {
-    let mut answer = ActionAnswer::default();
-    for part in rows.chunks(MIGRATIONS_PER_REQUEST) {
+    client.post_in_parts("/v1/actions", rows, |part| {
         let migrations = part.iter().map(|row| row.id).collect();
-        let request =
-            ActionRequest { action, migrations, seen: Vec::new(), reason: format!("skein {}", part[0].policy) };
-        answer.add(client.post("/v1/actions", &request)?);
-    }
-    Ok(answer)
+        ActionRequest { action, migrations, seen: Vec::new(), reason: format!("skein {}", part[0].policy) }
+    })
 }
 
 /// The sources of a migration. Its row names only the first source of a merge.
@@ -35,7 +30,7 @@ pub(super) fn sources_of(client: &Client, row: &MigrationRow) -> Result<Vec<Tabl
     let mut sources = vec![row.dataset.clone()];
     // A round that has stopped before its plan leaves the row without a strategy.
     if row.strategy.as_deref().is_none_or(|strategy| strategy == "merge") {
-        let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+        let detail = client.migration(row.id)?;
         sources.extend(detail.merged.into_iter().filter(|source| *source != row.dataset));
     }
     Ok(sources)
@@ -108,7 +103,7 @@ pub(super) fn erased(client: &Client, rows: Vec<MigrationRow>) -> Result<Vec<Mig
 pub(super) fn gone(client: &Client, rows: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
     let mut gone = Vec::new();
     for row in rows.into_iter().filter(|row| row.problem == Some(Code::TargetModified)) {
-        let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+        let detail = client.migration(row.id)?;
         let dropped = ProblemKind::TableDropped { table: row.target.to_string() };
         if detail.problem.and_then(|problem| problem.kind()) == Some(dropped) {
             gone.push(row);

@@ -18,6 +18,7 @@ use crate::args::{AssessArgs, Connection, SourceArgs};
 use crate::client::{Client, sessions};
 use crate::commands::consumers::usage;
 use crate::exit::Exit;
+use crate::files::create_folder;
 use crate::output::Format;
 use crate::output::{self, Table, Tone, bytes, counted, counted_as, note, number};
 use crate::progress::Progress;
@@ -212,7 +213,7 @@ fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: For
         write(file, &client.get_text(&format!("{path}.html"), &[])?)?;
     }
     if let Some(folder) = &arguments.waves {
-        std::fs::create_dir_all(folder).with_context(|| format!("{} cannot be made", folder.display()))?;
+        create_folder(folder)?;
         for policy in assessment.waves.iter().flat_map(|wave| &wave.policies) {
             write(&policy_file(folder, policy), &policy.document)?;
         }

@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use serde_json::{Map, Value, json};
 use skein_model::connection::is_object;
 use skein_model::plan::Planned;
 use skein_model::plan::description_entry;
 
 use super::{plan_afresh, write};
+use crate::files;
 use crate::output::{self, note};
 
 pub(super) fn save(file: &Path, connections: &Value, document: &str) -> Result<()> {
@@ -52,7 +53,7 @@ pub(super) fn save(file: &Path, connections: &Value, document: &str) -> Result<(
 
 /// The description at `path`, with locations that mean the same in the `saved` file.
 fn read_given(path: &Path, saved: &Path) -> Result<Value> {
-    let bytes = std::fs::read(path).with_context(|| format!("{} cannot be read", path.display()))?;
+    let bytes = files::read(path)?;
     let text = skein_model::text::decode(&bytes)?;
     let mut given: Map<String, Value> = serde_json::from_str(&text)?;
     let saved = super::connections::absolute(&saved.to_string_lossy())?;

@@ -20,6 +20,7 @@ use crate::args::InitArgs;
 use crate::client::Client;
 use crate::commands::connections;
 use crate::exit::Exit;
+use crate::files::create_folder;
 use crate::input::read_policy;
 use crate::output::{self, Tone, quoted};
 
@@ -85,7 +86,7 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
 
     let checking = scratch()?;
     let node = OwnNode::start(checking.path(), &connections)?;
-    std::fs::create_dir_all(folder).with_context(|| format!("{} cannot be made", folder.display()))?;
+    create_folder(folder)?;
     let steps = notable_steps(&node.client, &connections["legacy"])?;
     let secrets_folder = folder.join("secrets");
     let has_secrets = secrets::move_to_files(&mut connections, &secrets_folder)?;

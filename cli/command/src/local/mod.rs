@@ -31,6 +31,7 @@ use skein_protocol::api::PlannedDataset;
 
 use crate::args::Connection;
 use crate::client::Client;
+use crate::files::{unwritable, write};
 use crate::node_program;
 
 /// A node that listens on loopback, for the holder of its token alone. It ends with this process, however that ends.
@@ -71,7 +72,7 @@ impl OwnNode {
             .process_group(0)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
-            .stderr(File::create(&log).with_context(|| format!("{} cannot be written", log.display()))?)
+            .stderr(File::create(&log).with_context(|| unwritable(&log))?)
             .spawn()
             .context("skein-node cannot be started")?;
         let mut line = String::new();
@@ -141,10 +142,6 @@ fn refuse_references(config: &Value) -> Result<()> {
 fn yaml(config: &Value) -> Result<String> {
     refuse_references(config)?;
     Ok(serde_yaml_ng::to_string(config)?)
-}
-
-fn write(file: &Path, text: &str) -> Result<()> {
-    std::fs::write(file, text).with_context(|| format!("{} cannot be written", file.display()))
 }
 
 fn scratch() -> Result<tempfile::TempDir> {

@@ -7,7 +7,6 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 use skein_model::ids::TableName;
 use skein_policy::Policy;
-use skein_protocol::api::PolicyDetail;
 
 use super::OwnNode;
 use super::copy::earlier::{keep_layout, read_otherwise};
@@ -114,12 +113,12 @@ impl Takeover {
         }
 
         let running = OwnNode::start_as("takeover", &ledger.path, &connections)?;
-        let mut published = running.client.migrations(&[], u32::MAX)?.items;
+        let mut published = running.client.all_migrations(&[])?;
         published.retain(is_published);
         if published.is_empty() {
             return running.stop().map(|()| Opening::Empty);
         }
-        let detail: PolicyDetail = running.client.get(&format!("/v1/policies/{POLICY}"), &[])?;
+        let detail = running.client.policy(POLICY)?;
         let mut policy: Policy = serde_json::from_value(detail.document).context("the copy's policy cannot be read")?;
         let rules = KeptRules::of(&policy)?;
         let (left, taken): (Vec<_>, Vec<_>) = published

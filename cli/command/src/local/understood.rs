@@ -1,7 +1,5 @@
 //! Tells how `copy` has understood its source: the tables, their columns, the plans' notes and the values that changed.
 
-use std::collections::BTreeMap;
-
 use skein_model::ids::TableName;
 use skein_model::note::{NoteKind, Notes, RuleNote, SourceNote, StringReason, TextNote, TimestampNote, WorkNote};
 use skein_model::omission::{OmissionKind, Omissions};
@@ -124,16 +122,7 @@ fn is_routine(kind: &NoteKind) -> bool {
 
 /// Each note once, with its tables.
 pub(super) fn notes<'a>(tables: impl Iterator<Item = (&'a TableName, Vec<String>)>) -> String {
-    let mut by_note: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for (table, notes) in tables {
-        for note in notes {
-            by_note.entry(note).or_default().push(table.to_string());
-        }
-    }
-    let mut lines: Vec<String> = by_note.iter().map(|(note, names)| format!("{}: {note}", some_of(names))).collect();
-    lines.sort();
-    // Any of them may be the one warning that matters, so the list is not cut.
-    lines.iter().map(|line| output::hanging("note: ", &one_line(line))).collect()
+    output::notes_by_table(tables, |names, note| format!("{names}: {note}"))
 }
 
 /// What the tables lack of their sources, and then their other notes.

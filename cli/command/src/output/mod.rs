@@ -26,7 +26,7 @@ pub(crate) use code::{reader, shell, sql};
 pub(crate) use losses::{losses_of_copy, losses_of_policies};
 pub(crate) use markdown::page;
 pub(crate) use next::{end_of_page, next, next_within, none, quoted, repeat_options, repeated_options, suggest_first};
-pub(crate) use omissions::omissions;
+pub(crate) use omissions::{notes_by_table, omissions};
 pub(crate) use reasons::{all_by_cause, by_cause, explained, some_of, with_windows};
 pub(crate) use skein_model::shown::{bytes, counted, counted_as, number, seconds, shortened, time};
 pub(crate) use skein_terminal::{one_line, tell};

@@ -9,14 +9,24 @@ use super::{hanging, one_line, some_of};
 
 /// Each entry once, with its tables. The list is not cut, because any entry may be the one that matters.
 pub(crate) fn omissions<'a>(tables: impl Iterator<Item = (&'a TableName, &'a Omissions)>) -> String {
-    let mut by_sentence: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    for (table, list) in tables {
-        for sentence in list.sentences() {
-            by_sentence.entry(sentence).or_default().push(table.to_string());
+    let sentences = tables.map(|(table, list)| (table, list.sentences()));
+    notes_by_table(sentences, |names, sentence| format!("omitted from {names}: {sentence}"))
+}
+
+/// One note for each sentence. `worded` joins the names of the tables that have a sentence with it.
+pub(crate) fn notes_by_table<'a>(
+    tables: impl Iterator<Item = (&'a TableName, Vec<String>)>,
+    worded: fn(String, String) -> String,
+) -> String {
+    let mut by_sentence: BTreeMap<String, Vec<&TableName>> = BTreeMap::new();
+    for (table, sentences) in tables {
+        for sentence in sentences {
+            by_sentence.entry(sentence).or_default().push(table);
         }
     }
     let mut lines: Vec<String> =
-        by_sentence.iter().map(|(sentence, names)| format!("omitted from {}: {sentence}", some_of(names))).collect();
+        by_sentence.into_iter().map(|(sentence, names)| worded(some_of(names), sentence)).collect();
     lines.sort();
+    // Any of them may be the one warning that matters, so the list is not cut.
     lines.iter().map(|line| hanging("note: ", &one_line(line))).collect()
 }

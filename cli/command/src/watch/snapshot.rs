@@ -5,9 +5,9 @@ use std::time::SystemTime;
 use anyhow::Result;
 use serde::Serialize;
 use skein_ledger::Phase;
-use skein_protocol::api::{FleetView, MigrationRow, PolicyDetail, PolicyRow, Status};
+use skein_protocol::api::{FleetView, MigrationRow, PolicyRow, Status};
 
-use crate::client::Client;
+use crate::client::{Client, given};
 use crate::commands::fleet::{self, node};
 use crate::commands::status;
 use crate::output::{self, Table};
@@ -36,11 +36,10 @@ pub(super) struct Snapshot {
 
 impl Snapshot {
     pub(super) fn take(client: &Client, policy: Option<&str>) -> Result<Self> {
-        let about: Vec<(&'static str, String)> =
-            policy.map(|policy| ("policy", policy.to_owned())).into_iter().collect();
+        let about = given([("policy", &policy)]);
         let status = client.get_dated::<Status>("/v1/status", &about)?;
         let policies = match policy {
-            Some(policy) => vec![client.get::<PolicyDetail>(&format!("/v1/policies/{policy}"), &[])?.row],
+            Some(policy) => vec![client.policy(policy)?.row],
             None => client.pages("/v1/policies", &[], MAX_POLICIES)?.items,
         };
         let stopped = format!("{},{}", Phase::Paused, Phase::Quarantined);

@@ -98,7 +98,7 @@ type NodeColumn = (&'static str, u16, fn(&NodeRow) -> Cell<'static>);
 
 /// In the order of importance: the last ones are left out where the terminal is narrow.
 const NODE_COLUMNS: [NodeColumn; 11] = [
-    ("NODE", 13, |row| Cell::from(label(row))),
+    ("NODE", 13, |row| Cell::from(node::title(row))),
     ("STANDING", 9, standing),
     ("ROLE", 7, role),
     ("SLOTS", 16, |row| Cell::from(slots(row))),
@@ -112,7 +112,8 @@ const NODE_COLUMNS: [NodeColumn; 11] = [
 ];
 
 fn draw_nodes(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
-    let labels = screen.snapshot.fleet.nodes.iter().filter(|row| !is_gone(row)).map(|row| label(row).chars().count());
+    let labels =
+        screen.snapshot.fleet.nodes.iter().filter(|row| !is_gone(row)).map(|row| node::title(row).chars().count());
     let longest = u16::try_from(labels.max().unwrap_or(0)).unwrap_or(u16::MAX).min(area.width / 2);
     let mut left = area.width.saturating_sub(2);
     let columns: Vec<NodeColumn> = NODE_COLUMNS
@@ -129,10 +130,6 @@ fn draw_nodes(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
     let nodes = screen.snapshot.fleet.nodes.iter().filter(|row| !is_gone(row));
     let rows: Vec<Row<'_>> = nodes.map(|row| Row::new(columns.iter().map(|(.., cell)| cell(row)))).collect();
     draw_table(frame, area, screen, Part::Nodes, "nodes", &heads, &widths, rows);
-}
-
-fn label(row: &NodeRow) -> String {
-    row.name.as_deref().map_or_else(|| row.node.to_string(), one_line)
 }
 
 /// Removed for good: of no more interest here.

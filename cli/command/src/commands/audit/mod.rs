@@ -14,7 +14,7 @@ use skein_protocol::api::{self, MAX_PAGE, WhoAmI};
 
 use crate::args::{AuditCommand, AuditFilterArgs, Connection};
 use crate::client::names::Names;
-use crate::client::{Client, sessions};
+use crate::client::{Client, given, sessions};
 use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, Table, note};
@@ -45,8 +45,7 @@ pub(crate) fn run(connection: &Connection, command: &AuditCommand, format: Forma
 
 fn query(filter: &AuditFilterArgs) -> Vec<(&'static str, String)> {
     let AuditFilterArgs { actor, action, text, since, until } = filter;
-    let all = [("actor", actor), ("action", action), ("text", text), ("since", since), ("until", until)];
-    all.into_iter().filter_map(|(key, value)| Some((key, value.clone()?))).collect()
+    given([("actor", actor), ("action", action), ("text", text), ("since", since), ("until", until)])
 }
 
 fn list(client: &Client, filter: &AuditFilterArgs, limit: u32, format: Format) -> Result<Exit> {

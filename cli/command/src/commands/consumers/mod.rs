@@ -26,9 +26,9 @@ use skein_protocol::consumers::{Mapping, TableMapping};
 use crate::args::{CodeArgs, ConsumersCommand, TablesArgs};
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::input;
 use crate::output::Format;
 use crate::output::{self, note};
+use crate::{files, input};
 
 /// The tables that move, and the node that knows of them.
 struct Tables {
@@ -151,12 +151,12 @@ impl Tables {
 /// The name under which a scan is recorded. A scan replaces the last one of its name, so two folders never share a default.
 fn repository_name(code: &CodeArgs) -> Result<Option<String>> {
     let (Some(None), Some(path)) = (&code.report, code.paths.first()) else { return Ok(code.report.clone().flatten()) };
-    let absolute = path.canonicalize().with_context(|| format!("{} cannot be read", path.display()))?;
+    let absolute = path.canonicalize().with_context(|| files::unreadable(path))?;
     Ok(Some(absolute.display().to_string()))
 }
 
 fn read_json<T: serde::de::DeserializeOwned>(file: &Path, command: &str) -> Result<T> {
-    let bytes = std::fs::read(file).with_context(|| format!("{} cannot be read", file.display()))?;
+    let bytes = files::read(file)?;
     let json = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
     serde_json::from_slice(json).map_err(|error| {
         anyhow!("{} cannot be used: {error}\nnext: write it with `{command}`, as UTF-8", file.display())

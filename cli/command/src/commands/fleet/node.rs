@@ -1,6 +1,6 @@
 //! `node`: the nodes of the fleet.
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use skein_ledger::Standing;
 use skein_protocol::api::{DrainRequest, NodeDetail, NodeRow, encoded};
 
@@ -9,7 +9,7 @@ use crate::client::Client;
 use crate::client::names::{self, Names};
 use crate::commands::migrations::list;
 use crate::exit::Exit;
-use crate::input::confirm;
+use crate::input::require_consent;
 use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 
@@ -54,7 +54,7 @@ fn path(client: &Client, node: &str) -> Result<String> {
 }
 
 /// Its name, or else its id.
-fn title(row: &NodeRow) -> String {
+pub(crate) fn title(row: &NodeRow) -> String {
     row.name.as_deref().map_or_else(|| row.node.to_string(), output::one_line)
 }
 
@@ -68,9 +68,7 @@ fn remove(client: &Client, node: &str, reason: &str, yes: bool, format: Format) 
         row.standing_word(),
         row.owned
     );
-    if !confirm(&question, yes)? {
-        bail!("nothing was done");
-    }
+    require_consent(&question, yes)?;
     let row: NodeRow = client.delete(&format!("/v1/nodes/{}", row.node), &[("reason", reason.to_owned())])?;
     if !output::document(format, &row)? {
         note!("node {} is removed", title(&row));

@@ -21,9 +21,6 @@ use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, note};
 
-/// Migrations in one request: keeps an entry of the ledger under a megabyte.
-pub(crate) const MIGRATIONS_PER_REQUEST: usize = 5_000;
-
 pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs, format: Format) -> Result<Exit> {
     carry_out(client, action, &chosen(client, action, arguments, format)?, arguments, format)
 }
@@ -92,12 +89,12 @@ pub(super) fn carry_out(
     if asks && !confirm(&question, arguments.yes)? {
         bail!("nothing was done");
     }
-    let mut whole = ActionAnswer::default();
-    for part in ids.chunks(MIGRATIONS_PER_REQUEST) {
-        let request =
-            ActionRequest { action, migrations: part.to_vec(), seen: Vec::new(), reason: arguments.reason.clone() };
-        whole.add(client.post("/v1/actions", &request)?);
-    }
+    let mut whole = client.post_in_parts("/v1/actions", &ids, |part| ActionRequest {
+        action,
+        migrations: part.to_vec(),
+        seen: Vec::new(),
+        reason: arguments.reason.clone(),
+    })?;
     if ends {
         await_ends(client, &mut whole, chosen)?;
     }

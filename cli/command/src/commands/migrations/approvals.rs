@@ -9,7 +9,7 @@ use skein_planner::difference::{PlanDifference, PlanPart};
 use skein_protocol::api::{ApprovalRow, CutoverView, DEFAULT_PAGE, GivenApproval, Page, PendingVersion, PlanDiff};
 
 use crate::args::ApprovalArgs;
-use crate::client::Client;
+use crate::client::{Client, given};
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::output::Format;
@@ -76,9 +76,7 @@ pub(super) fn pending_versions(
     policy: Option<&str>,
     label: Option<&str>,
 ) -> Result<Vec<PendingVersion>> {
-    let query = [("policy", policy), ("label", label)].into_iter();
-    let query = Vec::from_iter(query.filter_map(|(key, value)| Some((key, value?.to_owned()))));
-    client.get("/v1/approvals/versions", &query)
+    client.get("/v1/approvals/versions", &given([("policy", &policy), ("label", &label)]))
 }
 
 /// Whether the caller may approve a waiting plan of this policy, or its pending version.

@@ -3,9 +3,7 @@
 use anyhow::Result;
 use skein_ledger::Phase;
 use skein_model::problem::Code;
-use skein_protocol::api::{
-    CauseRow, FacetName, Facets, MigrationDetail, MigrationRow, Page, PolicyDetail, QuarantineRow, Status,
-};
+use skein_protocol::api::{CauseRow, FacetName, Facets, MigrationRow, Page, QuarantineRow, Status};
 use skein_protocol::programme::InboxItem;
 
 use crate::client::Client;
@@ -36,11 +34,11 @@ pub(crate) fn tell_old_rules(client: &Client, policy: &str) {
 
 /// The published tables that lack their policy's present rules.
 pub(crate) fn with_old_rules(client: &Client, policy: &str) -> Result<Vec<MigrationRow>> {
-    let detail: PolicyDetail = client.get(&format!("/v1/policies/{policy}"), &[])?;
+    let detail = client.policy(policy)?;
     if detail.row.generation.0 == 1 {
         return Ok(Vec::new());
     }
-    let mut rows = client.migrations(&[("policy", policy.to_owned())], u32::MAX)?.items;
+    let mut rows = client.all_migrations(&[("policy", policy.to_owned())])?;
     rows.retain(|row| row.old_rules.is_some());
     Ok(rows)
 }
@@ -56,7 +54,7 @@ impl Scope<'_> {
         let has = |phase| status.phases.get(&phase).is_some_and(|count| *count > 0);
         if status.lacking_rows > 0 {
             let query = self.query(&[("state", "attention"), ("stage", "handed-over,retired")]);
-            let rows = self.client.migrations(&query, u32::MAX)?.items;
+            let rows = self.client.all_migrations(&query)?;
             output::tell(&format!("\n{}", output::fitted_lines(&warnings::missing_rows(&rows))));
         }
         if has(Phase::Quarantined) {
@@ -115,7 +113,7 @@ impl Scope<'_> {
     /// Explains the problem of `total` tables by the first of them. They may have gone on meanwhile.
     fn explain(&self, first: &[MigrationRow], total: u64) -> Result<()> {
         let Some(row) = first.first() else { return Ok(()) };
-        let detail: MigrationDetail = self.client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+        let detail = self.client.migration(row.id)?;
         let Some(problem) = &detail.problem else { return Ok(()) };
         let mut names = Vec::from_iter(first.iter().map(|row| row.dataset.to_string())).join(", ");
         if total > first.len() as u64 {

@@ -24,8 +24,6 @@ use crate::next_step;
 use crate::output;
 use crate::output::Format;
 
-/// Decisions in one request: keeps an entry of the ledger under a megabyte.
-const DECISIONS_PER_REQUEST: usize = 5_000;
 /// More plans than this are read before their approval only if the fleet's format allows plans of a later release.
 const ALWAYS_READ: usize = 20;
 
@@ -251,16 +249,11 @@ fn items(rows: &[MigrationRow]) -> Result<Vec<PlanDecision>> {
 
 /// Sends decisions in parts.
 pub(crate) fn send(client: &Client, approve: bool, items: &[PlanDecision], reason: &str) -> Result<ActionAnswer> {
-    let mut whole = ActionAnswer::default();
-    for part in items.chunks(DECISIONS_PER_REQUEST) {
-        let request = DecisionRequest {
-            approve,
-            items: part.to_vec(),
-            versions: Vec::new(),
-            seen: Vec::new(),
-            reason: reason.to_owned(),
-        };
-        whole.add(client.post("/v1/decisions", &request)?);
-    }
-    Ok(whole)
+    client.post_in_parts("/v1/decisions", items, |part| DecisionRequest {
+        approve,
+        items: part.to_vec(),
+        versions: Vec::new(),
+        seen: Vec::new(),
+        reason: reason.to_owned(),
+    })
 }

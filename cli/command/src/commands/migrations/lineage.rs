@@ -5,7 +5,7 @@ use serde_json::Value;
 use skein_protocol::lineage::DataCatalogRow;
 
 use crate::args::LineageArgs;
-use crate::client::Client;
+use crate::client::{Client, given};
 use crate::exit::Exit;
 use crate::output::Format;
 use crate::output::{self, Table, number};
@@ -16,8 +16,8 @@ pub(crate) fn run(client: &Client, arguments: &LineageArgs, format: Format) -> R
     }
     let mut names = arguments.migrations.clone();
     if names.is_empty() {
-        let query = Vec::from_iter(arguments.policy.clone().map(|policy| ("policy", policy)));
-        names.extend(client.migrations(&query, u32::MAX)?.items.iter().map(|row| row.id.to_string()));
+        let query = given([("policy", &arguments.policy)]);
+        names.extend(client.all_migrations(&query)?.iter().map(|row| row.id.to_string()));
     }
     let mut all = Vec::new();
     for name in &names {

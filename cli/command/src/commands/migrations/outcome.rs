@@ -24,10 +24,10 @@ pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[M
     // The fleet's lists may be long, so a few migrations are asked for one by one.
     let in_phases = |phases: &[Phase]| -> Result<Vec<MigrationRow>> {
         let mut rows: Vec<MigrationRow> = if accepted.len() <= 10 {
-            accepted.iter().map(|id| Ok(detail(client, *id)?.row)).collect::<Result<_>>()?
+            accepted.iter().map(|id| Ok(client.migration(id)?.row)).collect::<Result<_>>()?
         } else {
             let phase = Some(phases.iter().map(|phase| phase.as_str()).collect::<Vec<_>>().join(","));
-            client.migrations(&Filter { phase, ..Filter::default() }.parameters(), u32::MAX)?.items
+            client.all_migrations(&Filter { phase, ..Filter::default() }.parameters())?
         };
         rows.retain(|row| phases.contains(&row.phase) && accepted.contains(&row.id));
         Ok(rows)
@@ -49,7 +49,7 @@ pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[M
             answer.pending += 1;
             continue;
         }
-        let MigrationDetail { row, problem, history, .. } = detail(client, *id)?;
+        let MigrationDetail { row, problem, history, .. } = client.migration(id)?;
         let moved_on = || {
             let refusal =
                 history.iter().rev().find(|item| matches!(item.event(), Some(HistoryEvent::NotWithdrawn { .. })));
@@ -66,8 +66,4 @@ pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[M
             .push(RefusedAction { migration: *id, problem: problem.unwrap_or_else(moved_on).of(&row.dataset) });
     }
     Ok(())
-}
-
-fn detail(client: &Client, id: MigrationId) -> Result<MigrationDetail> {
-    client.get(&format!("/v1/migrations/{id}"), &[])
 }

@@ -10,9 +10,9 @@ use super::act::{Then, finish};
 use super::outcome::await_ends;
 use super::show;
 use crate::args::{QuarantineAction, QuarantineCommand, QuarantineFilterArgs};
-use crate::client::Client;
+use crate::client::{Client, given};
 use crate::exit::Exit;
-use crate::input::confirm;
+use crate::input::require_consent;
 use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, Table, note};
@@ -93,8 +93,7 @@ fn causes(client: &Client, filter: &QuarantineFilterArgs, format: Format) -> Res
 
 fn query(filter: &QuarantineFilterArgs) -> Vec<(&'static str, String)> {
     let QuarantineFilterArgs { policy, code, cause, label, text } = filter;
-    let all = [("policy", policy), ("code", code), ("cause", cause), ("label", label), ("text", text)];
-    all.into_iter().filter_map(|(key, value)| Some((key, value.clone()?))).collect()
+    given([("policy", policy), ("code", code), ("cause", cause), ("label", label), ("text", text)])
 }
 
 /// A filter as it is typed: its options have the names of its parameters.
@@ -118,9 +117,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
     } else {
         "Each restarts from the beginning. A table that is already published only repeats its round."
     };
-    if !confirm(&format!("{verb} {}? {what}", output::counted(total, "table")), action.yes)? {
-        bail!("nothing was done");
-    }
+    require_consent(&format!("{verb} {}? {what}", output::counted(total, "table")), action.yes)?;
     let named = !action.migrations.is_empty();
     let request = QuarantineRequest {
         migrations: if named { chosen.iter().map(|row| row.row.id).collect() } else { Vec::new() },

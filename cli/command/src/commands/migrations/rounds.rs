@@ -7,9 +7,9 @@ use anyhow::Result;
 use skein_ledger::Phase;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::Code;
-use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationDetail, MigrationRow, RoundRow, SyncRequest};
+use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationRow, RoundRow, SyncRequest};
 
-use super::act::{MIGRATIONS_PER_REQUEST, refusals};
+use super::act::refusals;
 use super::lifecycle::outages::OutageNotices;
 use super::lifecycle::removals::{self, TableRemoval};
 use super::list::brief_table;
@@ -90,7 +90,7 @@ pub(crate) fn finish(client: &Client, before: Vec<MigrationRow>) -> Result<bool>
     }
     let mut has_stopped = false;
     for row in rows.iter().filter(|row| row.phase.is_stopped() && !were_stopped.contains(&row.id)) {
-        let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+        let detail = client.migration(row.id)?;
         if let Some(problem) = detail.problem.filter(|problem| problem.code != Code::ByRequest) {
             output::tell(&output::explained(&problem, true));
             has_stopped = true;
@@ -181,10 +181,9 @@ pub(crate) fn request(
     mut chosen: Vec<MigrationRow>,
     wait: bool,
 ) -> Result<(Vec<MigrationRow>, ActionAnswer)> {
-    let mut answer = ActionAnswer::default();
-    for part in chosen.chunks(MIGRATIONS_PER_REQUEST) {
-        answer.add(client.post("/v1/sync", &SyncRequest { migrations: part.iter().map(|row| row.id).collect() })?);
-    }
+    let answer = client.post_in_parts("/v1/sync", &chosen, |part| SyncRequest {
+        migrations: part.iter().map(|row| row.id).collect(),
+    })?;
     let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
     chosen.retain(|row| !refused.contains(&row.id));
     Ok((if wait { await_rounds(client, chosen)? } else { chosen }, answer))
@@ -233,16 +232,14 @@ pub(super) fn await_tables(
 
 fn read_again(client: &Client, rows: &[MigrationRow]) -> Result<Vec<MigrationRow>> {
     if rows.len() <= READ_SINGLY {
-        let read =
-            |row: &MigrationRow| Ok(client.get::<MigrationDetail>(&format!("/v1/migrations/{}", row.id), &[])?.row);
-        return rows.iter().map(read).collect();
+        return rows.iter().map(|row| Ok(client.migration(row.id)?.row)).collect();
     }
     let (ids, policies): (BTreeSet<MigrationId>, BTreeSet<&PolicyName>) =
         rows.iter().map(|row| (row.id, &row.policy)).unzip();
     let mut found = Vec::new();
     for policy in policies {
-        let page = client.migrations(&[("policy", policy.0.clone()), ("superseded", "true".to_owned())], u32::MAX)?;
-        found.extend(page.items.into_iter().filter(|row| ids.contains(&row.id)));
+        let all = client.all_migrations(&[("policy", policy.0.clone()), ("superseded", "true".to_owned())])?;
+        found.extend(all.into_iter().filter(|row| ids.contains(&row.id)));
     }
     Ok(found)
 }

@@ -6,7 +6,7 @@ use anyhow::{Result, bail};
 use serde::Serialize;
 use skein_ledger::Phase;
 use skein_model::ids::{MigrationId, TableName};
-use skein_protocol::api::{Filter, MigrationDetail, MigrationRow, split_values};
+use skein_protocol::api::{Filter, MigrationRow, split_values};
 use skein_protocol::stage::TableStage;
 
 use crate::args::Choice;
@@ -72,12 +72,12 @@ impl Selection {
     ) -> Result<Self> {
         let mut selection = Self { tables: Vec::new(), skipped: Vec::new() };
         for name in &choice.migrations {
-            let detail: MigrationDetail = client.get(&format!("/v1/migrations/{name}"), &[])?;
+            let detail = client.migration(name)?;
             selection.tables.push(detail.row);
         }
         let Some(filter) = filter_of(choice) else { return Ok(selection) };
         let named: BTreeSet<MigrationId> = selection.tables.iter().map(|row| row.id).collect();
-        let matching = client.migrations(&Filter { phase: phases, ..filter }.parameters(), u32::MAX)?.items;
+        let matching = client.all_migrations(&Filter { phase: phases, ..filter }.parameters())?;
         if matching.is_empty() {
             for policy in choice.policy.iter().flat_map(|values| split_values(values)) {
                 client.require_policy(&policy)?;

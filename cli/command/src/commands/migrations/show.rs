@@ -33,7 +33,7 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
         let planned: PlannedDataset = client.get(&format!("/v1/migrations/{migration}/plan"), &[])?;
         if !output::document(format, &planned)? {
             output::print(&whole(&planned))?;
-            let detail: MigrationDetail = client.get(&format!("/v1/migrations/{migration}"), &[])?;
+            let detail = client.migration(migration)?;
             if let Some(hash) = planned.hash.filter(|_| detail.row.phase == Phase::Approval) {
                 output::print(&for_approver(client, &detail.row)?)?;
                 output::next("approve exactly this plan", &["approve", migration, "--plan", &hash.short()]);
@@ -41,7 +41,7 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
         }
         return Ok(Exit::Success);
     }
-    let detail: MigrationDetail = client.get(&format!("/v1/migrations/{migration}"), &[])?;
+    let detail = client.migration(migration)?;
     if !output::document(format, &detail)? {
         print_verdict(&detail.row)?;
         output::print(&warnings::of_row(&detail.row))?;

@@ -22,6 +22,7 @@ use skein_model::ids::TableName;
 use skein_protocol::api::MigrationRow;
 
 use super::connections::absolute;
+use crate::files::{unreadable, unwritable};
 use crate::output::note;
 pub(crate) use opening::{find, with_ledger};
 pub(crate) use settings::require_own_settings;
@@ -127,8 +128,7 @@ impl LedgerFolder {
     /// The connections of its last command; null if there was none.
     pub(super) fn connections(&self) -> Result<Value> {
         let Some(text) = read(&self.config())? else { return Ok(Value::Null) };
-        let config: Value =
-            skein_policy::read_yaml(&text).with_context(|| format!("{} cannot be read", self.config().display()))?;
+        let config: Value = skein_policy::read_yaml(&text).with_context(|| unreadable(&self.config()))?;
         Ok(config["connections"].clone())
     }
 
@@ -238,20 +238,20 @@ fn read(file: &Path) -> Result<Option<String>> {
     match std::fs::read_to_string(file) {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(error).with_context(|| format!("{} cannot be read", file.display())),
+        Err(error) => Err(error).with_context(|| unreadable(file)),
     }
 }
 
 fn read_json<T: DeserializeOwned>(file: &Path) -> Result<Option<T>> {
     let parsed = read(file)?.map(|text| serde_json::from_str(&text)).transpose();
-    parsed.with_context(|| format!("{} cannot be read", file.display()))
+    parsed.with_context(|| unreadable(file))
 }
 
 /// A command that is killed must not leave half of a file.
 fn replace(file: &Path, text: &str) -> Result<()> {
     let draft = file.with_extension("new");
     super::write(&draft, text)?;
-    std::fs::rename(&draft, file).with_context(|| format!("{} cannot be written", file.display()))
+    std::fs::rename(&draft, file).with_context(|| unwritable(file))
 }
 
 fn remove(file: &Path) -> Result<()> {

@@ -7,11 +7,10 @@ use anyhow::{Context, Result, bail};
 use skein_ledger::Phase;
 use skein_model::ids::TableName;
 use skein_model::problem::Code;
-use skein_protocol::api::MigrationDetail;
 
 use super::{FOR_STORE, IN_TARGET, LedgerFolder};
 use crate::args::Connection;
-use crate::client::Refused;
+use crate::client::refusal_code;
 use crate::client::subjects::is_table;
 use crate::commands::migrations::rounds;
 use crate::commands::{status, wait};
@@ -103,7 +102,7 @@ fn knows(ledger: &LedgerFolder, table: &str) -> Result<bool> {
     let answer = node.client.policy_of(table);
     node.stop()?;
     match answer {
-        Err(error) if error.downcast_ref::<Refused>().is_some_and(|one| one.0.code == Code::NotFound) => Ok(false),
+        Err(error) if refusal_code(&error) == Some(Code::NotFound) => Ok(false),
         answer => answer.map(|_| true),
     }
 }
@@ -113,13 +112,13 @@ pub(crate) fn with_ledger(ledger: &LedgerFolder, command: impl FnOnce(Connection
     let _lock = ledger.lock()?;
     ledger.require_not_taken_over()?;
     let node = OwnNode::launch(&ledger.config(), BTreeMap::new())?;
-    let before = node.client.migrations(&[], u32::MAX)?.items;
+    let before = node.client.all_migrations(&[])?;
     let exit = command(node.connection.clone())?;
     // An approval or a retry lets a first copy go on, and nothing else would finish it.
     for row in
         before.iter().filter(|row| row.follow.is_none() && matches!(row.phase, Phase::Approval | Phase::RolledBack))
     {
-        if node.client.get::<MigrationDetail>(&format!("/v1/migrations/{}", row.id), &[])?.row.phase != row.phase {
+        if node.client.migration(row.id)?.row.phase != row.phase {
             output::note!("{}", status::verdict(&wait::until(&node.client, &row.policy.0, wait::at_rest)?));
             break;
         }

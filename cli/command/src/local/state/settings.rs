@@ -10,7 +10,7 @@ use serde_json::Value;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_policy::Policy;
-use skein_protocol::api::{MigrationRow, PolicyDetail};
+use skein_protocol::api::MigrationRow;
 
 use super::{LedgerFolder, read_json, replace};
 use crate::args::Choice;
@@ -53,7 +53,7 @@ impl LedgerFolder {
 /// Refuses to read or copy the chosen tables again, unless the ledger still has the rules and options of their last copy.
 pub(crate) fn require_own_settings(client: &Client, ledger: &LedgerFolder, choice: &Choice) -> Result<()> {
     let mut rows = if choice.migrations.is_empty() && filter_of(choice).is_none() {
-        client.migrations(&[], u32::MAX)?.items
+        client.all_migrations(&[])?
     } else {
         Selection::read(client, choice, |_| None)?.tables
     };
@@ -61,7 +61,7 @@ pub(crate) fn require_own_settings(client: &Client, ledger: &LedgerFolder, choic
     if rows.is_empty() {
         return Ok(());
     }
-    let detail: PolicyDetail = client.get(&format!("/v1/policies/{POLICY}"), &[])?;
+    let detail = client.policy(POLICY)?;
     // A person who applies a policy to the ledger means its rules for all of its tables.
     if !KeptRules::are_recorded(&ledger.path, detail.row.generation) {
         return Ok(());

@@ -49,7 +49,7 @@ impl LedgerFolder {
 
     /// Records the published tables that have no path yet, as after an interrupted command.
     pub(in crate::local) fn record_missing_paths(&self, client: &Client, connection: &Value) -> Result<bool> {
-        let mut rows = client.migrations(&[], u32::MAX)?.items;
+        let mut rows = client.all_migrations(&[])?;
         let paths = self.table_paths()?;
         rows.retain(|row| !paths.contains_key(&row.dataset));
         self.record_paths(client, connection, rows.iter())

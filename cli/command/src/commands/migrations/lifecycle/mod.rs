@@ -11,18 +11,17 @@ pub(crate) mod verify;
 
 use std::collections::BTreeSet;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use serde::Serialize;
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
-use skein_protocol::api::{ActionAnswer, HandoverStatus, MigrationDetail, MigrationRow, RefusedAction};
+use skein_protocol::api::{HandoverStatus, MigrationRow, RefusedAction};
 
-use super::act::MIGRATIONS_PER_REQUEST;
 use super::rounds::await_tables;
 use super::selection::{Selection, unless_published};
 use crate::args::Choice;
 use crate::client::Client;
-use crate::input::confirm;
+use crate::input::require_consent;
 use crate::output;
 use crate::output::Format;
 
@@ -40,10 +39,7 @@ pub(crate) fn run_tasks<T: Serialize>(
     mut tables: Vec<MigrationRow>,
     request: impl Fn(Vec<MigrationId>) -> T,
 ) -> Result<TaskOutcome> {
-    let mut answer = ActionAnswer::default();
-    for part in tables.chunks(MIGRATIONS_PER_REQUEST) {
-        answer.add(client.post(path, &request(part.iter().map(|row| row.id).collect()))?);
-    }
+    let answer = client.post_in_parts(path, &tables, |part| request(part.iter().map(|row| row.id).collect()))?;
     let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
     tables.retain(|row| !refused.contains(&row.id));
     let mut outcome = await_tasks(client, tables)?;
@@ -57,7 +53,7 @@ fn await_tasks(client: &Client, tables: Vec<MigrationRow>) -> Result<TaskOutcome
         let problem = match &row.follow {
             Some(follow) if follow.task.is_none() => follow.task_problem.clone(),
             _ => {
-                let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+                let detail = client.migration(row.id)?;
                 let why = format!("the table is in phase {}", row.phase);
                 detail.problem.or_else(|| {
                     Some(Problem::new(Code::WrongPhase, "its task", why, "`skein show` tells what it waits for"))
@@ -98,8 +94,5 @@ fn ask(verb: &str, tables: &[MigrationRow], yes: bool) -> Result<()> {
         [row] => output::one_line(&row.dataset.to_string()),
         several => format!("{} tables", several.len()),
     };
-    if !confirm(&format!("{verb} {subject}?"), yes)? {
-        bail!("nothing was done");
-    }
-    Ok(())
+    require_consent(&format!("{verb} {subject}?"), yes)
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use skein_ledger::cause::Cause;
 use skein_model::problem::{Code, Problem};
-use skein_protocol::api::{MigrationDetail, MigrationRow};
+use skein_protocol::api::MigrationRow;
 
 use crate::client::Client;
 use crate::progress::Progress;
@@ -44,7 +44,7 @@ fn outages(client: &Client, rows: &[MigrationRow]) -> Result<Vec<Problem>> {
             && read.len() < DETAILS_READ
             && read.insert((&row.source_connection, &row.target_connection, row.owner, row.phase))
         {
-            let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", row.id), &[])?;
+            let detail = client.migration(row.id)?;
             problems.extend(detail.problem.filter(is_outage));
         }
     }

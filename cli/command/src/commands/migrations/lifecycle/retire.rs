@@ -6,14 +6,14 @@ use anyhow::{Result, bail};
 use skein_decisions::lifecycle::retire::Retirement;
 use skein_ledger::Phase;
 use skein_model::ids::MigrationId;
-use skein_protocol::api::{HandoverRequest, MigrationDetail, MigrationRow, NOT_RETIRED, NextKind, RemovalStep};
+use skein_protocol::api::{HandoverRequest, MigrationRow, NOT_RETIRED, NextKind, RemovalStep};
 
 use super::super::act::refusals;
 use super::super::rounds::print_share;
 use super::super::selection::Selection;
 use super::{ask, handover, run_tasks, select};
 use crate::args::RetireArgs;
-use crate::client::Client;
+use crate::client::{Client, given};
 use crate::commands::consumers::usage;
 use crate::commands::warnings;
 use crate::exit::Exit;
@@ -55,7 +55,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Re
         shown.extend(outcome.done);
         refused = outcome.refused;
         for one in refused.iter_mut().filter(|one| stopped.contains(&one.migration)) {
-            let detail: MigrationDetail = client.get(&format!("/v1/migrations/{}", one.migration), &[])?;
+            let detail = client.migration(one.migration)?;
             if let Some(cause) = detail.problem {
                 one.problem.why = format!("{} with {}: {}", one.problem.why, cause.code, cause.why);
                 one.problem.next = cause.next;
@@ -126,21 +126,8 @@ fn read_all(client: &Client, ids: &[MigrationId]) -> Result<Vec<Retirement>> {
 
 fn read_one(client: &Client, id: MigrationId, mut since: Option<u64>) -> Result<Retirement> {
     loop {
-        let query = Vec::from_iter(since.map(|since| ("since", since.to_string())));
-        let mut source: Retirement = client.get(&format!("/v1/migrations/{id}/retirement"), &query)?;
-        if source.since.is_some() {
-            since = source.since;
-        } else {
-            source.drop = None;
-            source.commands.clear();
-            source.withheld.push("the node's release does not prove a removal; upgrade it".to_owned());
-        }
-        if source.statements.is_empty()
-            && source.withheld.is_empty()
-            && (source.drop.is_some() || !source.commands.is_empty())
-        {
-            source.set_aside_limits.push("The node's release cannot print this step. Upgrade the node.".to_owned());
-        }
+        let source: Retirement = client.get(&format!("/v1/migrations/{id}/retirement"), &given([("since", &since)]))?;
+        since = source.since;
         if !source.is_pending {
             return Ok(source);
         }

@@ -2,9 +2,9 @@
 
 use anyhow::Result;
 use skein_model::problem::Code;
-use skein_protocol::api::{ActionAnswer, HandoverRequest, LateRequest, MigrationRow, RefusedAction};
+use skein_protocol::api::{HandoverRequest, LateRequest, MigrationRow, RefusedAction};
 
-use super::super::act::{MIGRATIONS_PER_REQUEST, refusals};
+use super::super::act::refusals;
 use super::super::selection::{Selection, SkippedTable, WithSkipped, is_published};
 use super::{TaskOutcome, handover, run_tasks, select};
 use crate::args::Choice;
@@ -54,12 +54,11 @@ pub(crate) fn unfollow(client: &Client, choice: &Choice, undo: bool, reason: &st
     };
     let none = format!("none of these tables is {wanted}\nnext: `skein list` shows how far they are");
     let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(format, &none)?;
-    let mut answer = ActionAnswer::default();
-    for part in tables.chunks(MIGRATIONS_PER_REQUEST) {
-        let request =
-            HandoverRequest { migrations: part.iter().map(|row| row.id).collect(), reason: reason.to_owned() };
-        answer.add(client.post(if undo { "/v1/follow" } else { "/v1/unfollow" }, &request)?);
-    }
+    let path = if undo { "/v1/follow" } else { "/v1/unfollow" };
+    let answer = client.post_in_parts(path, &tables, |part| HandoverRequest {
+        migrations: part.iter().map(|row| row.id).collect(),
+        reason: reason.to_owned(),
+    })?;
     if !output::document(format, &WithSkipped { answer: &answer, skipped: &skipped })? && answer.done > 0 {
         let state = if undo { "no longer left out" } else { "kept, and left out from now on" };
         note!("{}: {state}", output::counted(answer.done.into(), "table"));

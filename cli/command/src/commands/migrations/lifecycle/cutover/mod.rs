@@ -19,7 +19,7 @@ use super::{ask, handover, run_tasks, select};
 use crate::args::{Choice, CutoverArgs};
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::input::{confirm, is_dialogue, on_interrupt};
+use crate::input::{confirm, is_dialogue, on_interrupt, require_consent};
 use crate::next_step;
 use crate::output::Format;
 use crate::output::{self, note};
@@ -274,9 +274,7 @@ pub(crate) fn approve(client: &Client, cutover: &CutoverView, reason: &str, yes:
         note!("{}", verdict(cutover));
         output::tell(&text(cutover, true));
     }
-    if !confirm(&format!("approve cut-over {}?", cutover.number), yes)? {
-        bail!("nothing was done");
-    }
+    require_consent(&format!("approve cut-over {}?", cutover.number), yes)?;
     show_approved(send(client, cutover.number, CutoverDecision::Approve, reason)?, format)
 }
 
