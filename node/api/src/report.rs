@@ -10,7 +10,7 @@ use skein_ledger::{BatchState, Migration, Phase};
 use skein_model::data_plane::BatchResult;
 use skein_model::evidence::{BatchEvidence, Difference, TableEvidence};
 use skein_model::hash::Hash256;
-use skein_model::ids::{BatchId, BatchNo, StageNo};
+use skein_model::ids::BatchId;
 use skein_model::plan::{Batch, Plan, StageKind};
 use skein_model::problem::Code;
 use skein_model::source::window_label;
@@ -24,7 +24,7 @@ use skein_protocol::api::{EvidenceRows, Report, TrafficReport};
 use super::anomalies::anomalies;
 use super::disclosure::Disclosure;
 use super::request::auth::Caller;
-use super::rows::migration_detail;
+use super::rows::{self, migration_detail};
 use super::selecting::iceberg;
 pub use skein_decisions::judge;
 pub use skein_protocol::report;
@@ -174,7 +174,8 @@ async fn batches(
             && plan.stage(id.stage).is_some_and(|stage| matches!(stage.kind, StageKind::Write | StageKind::Merge));
         !is_repeated && (!is_unit || migration.open_stage().is_none() || migration.checking.is_some())
     };
-    let done = all_batches(migration).into_iter().filter_map(|(id, state)| state.done.map(|(blob, _)| (id, blob)));
+    let done =
+        rows::batches(migration.planned_stages()).filter_map(|(id, state)| state.done.map(|(blob, _)| (id, blob)));
     let mut shown: Vec<(BatchId, Vec<Hash256>)> = Vec::new();
     for (id, blob) in done.filter(|(id, _)| is_shown(*id)) {
         let continues = plan.and_then(|plan| plan.batch(id)).is_some_and(Batch::continues_unit);
@@ -192,20 +193,12 @@ async fn batches(
     stream::iter(reads).buffered(READS_AT_ONCE).try_collect().await
 }
 
-fn all_batches(migration: &Migration) -> Vec<(BatchId, &BatchState)> {
-    let mut all = Vec::new();
-    for (stage, states) in (0_u32..).map(StageNo).zip(migration.planned_stages()) {
-        all.extend((0_u32..).map(BatchNo).zip(states).map(|(batch, state)| (BatchId { stage, batch }, state)));
-    }
-    all
-}
-
 /// The batch whose difference made the migration pause, if it was a batch's.
 fn stopped_batch(migration: &Migration) -> Option<BatchId> {
     let code = migration.problem.as_ref()?.code;
     let stopped =
         |state: &BatchState| state.done.is_none() && state.problem.as_ref().is_some_and(|one| one.code == code);
-    all_batches(migration).into_iter().find(|(_, state)| stopped(state)).map(|(id, _)| id)
+    rows::batches(migration.planned_stages()).find(|(_, state)| stopped(state)).map(|(id, _)| id)
 }
 
 /// What made a migration pause.

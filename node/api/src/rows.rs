@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use skein_ledger::migration::BatchState;
 use skein_ledger::outage::Outage;
 use skein_ledger::policies::PolicyRecord;
-use skein_ledger::{Migration, Phase, State};
+use skein_ledger::{Batches, Migration, Phase, State};
 use skein_model::ids::{BatchId, BatchNo, Generation, StageNo};
 use skein_model::problem::Code;
 use skein_node_runtime::config::Config;
@@ -112,7 +112,7 @@ pub fn migration_detail(state: &State, config: &Config, migration: &Migration, n
 }
 
 fn batch_rows(migration: &Migration) -> Vec<BatchRow> {
-    let rows = batches(migration).take(MAX_BATCHES).map(|(id, batch)| {
+    let rows = batches(&migration.stages).take(MAX_BATCHES).map(|(id, batch)| {
         let row = batch_row(id, batch);
         // Clients read this document as the result of a batch that copies.
         if migration.is_check_batch(id) { BatchRow { evidence: None, ..row } } else { row }
@@ -122,8 +122,8 @@ fn batch_rows(migration: &Migration) -> Vec<BatchRow> {
 }
 
 /// All batches with their names, stage by stage.
-pub(super) fn batches(migration: &Migration) -> impl Iterator<Item = (BatchId, &BatchState)> {
-    let stages = (0_u32..).map(StageNo).zip(&migration.stages);
+pub(super) fn batches(stages: &[Batches]) -> impl Iterator<Item = (BatchId, &BatchState)> {
+    let stages = (0_u32..).map(StageNo).zip(stages);
     stages.flat_map(|(stage, batches)| {
         let numbered = (0_u32..).map(move |number| BatchId { stage, batch: BatchNo(number) });
         numbered.zip(batches)

@@ -57,9 +57,8 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
     if selected.is_empty() {
         let open =
             core.config.rules_of(source).access.as_ref().map(|_| format!(" that {team} may read")).unwrap_or_default();
-        return Err(Problem::new(
-            Code::NothingSelected,
-            format!("the selection of policy {}", policy.metadata.name),
+        return Err(nothing_selected(
+            policy,
             format!("none of the {} tables of connection {source}{open} is included", all.len()),
             all.iter().find_map(skein_planner::too_high).unwrap_or_else(|| match all.first() {
                 Some(first) => format!("look at include and exclude; patterns are over database.table, as in {first}"),
@@ -69,9 +68,8 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
     }
     let selected = without_outputs(core, policy, selected, &BTreeSet::new()).await?;
     if selected.is_empty() {
-        return Err(Problem::new(
-            Code::NothingSelected,
-            format!("the selection of policy {}", policy.metadata.name),
+        return Err(nothing_selected(
+            policy,
             "its patterns match only tables that the policy itself writes",
             "include the tables that it should read",
         ));
@@ -81,12 +79,7 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
     if selected.is_empty() {
         let why = format!("its patterns select {included} tables, and source.match holds for none of them");
         let next = "compare it with the tables' owners and properties, and with their names in DataHub";
-        return Err(Problem::new(
-            Code::NothingSelected,
-            format!("the selection of policy {}", policy.metadata.name),
-            why,
-            next,
-        ));
+        return Err(nothing_selected(policy, why, next));
     }
     // An odd name costs only its own table, which is refused when it is planned. If all are odd, the fault is the policy's.
     if selected.iter().all(|dataset| skein_planner::target_name(policy, dataset).is_err()) {
@@ -114,6 +107,10 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
         targets.push((dataset, name));
     }
     Ok(targets)
+}
+
+fn nothing_selected(policy: &Policy, why: impl Into<String>, next: impl Into<String>) -> Problem {
+    Problem::new(Code::NothingSelected, format!("the selection of policy {}", policy.metadata.name), why, next)
 }
 
 /// Refuses a connection that there is not, or that is no `place`.

@@ -30,7 +30,7 @@ use crate::Api;
 use crate::error::ApiError;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, Params};
-use crate::request::visibility::{sees, sees_policy};
+use crate::request::visibility::{seen_policy, sees, sees_policy};
 
 /// What a status is about.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -42,13 +42,8 @@ pub(crate) struct StatusQuery {
 }
 
 fn check_policy(api: &Api, caller: &Caller, query: &StatusQuery) -> Result<(), ApiError> {
-    if let Some(name) = &query.policy
-        && !api
-            .core
-            .ledger
-            .read(|state| state.policies().get(name).is_some_and(|record| sees_policy(&caller.rights, record)))
-    {
-        return Err(ApiError::not_found(format!("policy {name}"), "list the policies"));
+    if let Some(name) = &query.policy {
+        api.core.ledger.read(|state| seen_policy(state, &caller.rights, name).map(drop))?;
     }
     Ok(())
 }

@@ -30,7 +30,7 @@ use crate::handlers::migrations::versions;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody, Params, idempotency_key, reason, text};
 use crate::request::paging;
-use crate::request::visibility::{hidden_tables, sees_policy};
+use crate::request::visibility::{hidden_tables, seen_policy, sees_policy};
 use crate::rows::{generations, policy_row};
 use crate::selecting::{applied, targets};
 
@@ -102,11 +102,10 @@ pub async fn accept_loss(
     request: AcceptLossRequest,
 ) -> Result<ApplyAnswer, ApiError> {
     let document = api.core.ledger.read(|state| {
-        let record = state.policies().get(name).filter(|record| sees_policy(&caller.rights, record))?;
+        let record = seen_policy(state, &caller.rights, name)?;
         // A rejected version must not come back with the answer.
-        Some(record.pending().map_or(&record.policy, |pending| &pending.policy).document.clone())
-    });
-    let document = document.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
+        Ok::<_, ApiError>(record.pending().map_or(&record.policy, |pending| &pending.policy).document.clone())
+    })?;
     let mut policy = skein_policy::parse(&document).map_err(ApiError::policy)?;
     request.answer.add_to(&mut policy.spec.accept);
     let reason = reason(&request.reason)?;
@@ -187,8 +186,7 @@ pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> R
 /// One policy, if it is seen. `pending` depends on the caller, and is left empty.
 pub fn detail(core: &Core, rights: &Rights, name: &PolicyName) -> Result<PolicyDetail, ApiError> {
     core.ledger.read(|state| {
-        let seen = state.policies().get(name).filter(|record| sees_policy(rights, record));
-        let record = seen.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
+        let record = seen_policy(state, rights, name)?;
         let document = serde_json::from_str(&record.newest().document).map_err(|error| {
             Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
         })?;

@@ -15,7 +15,7 @@ use skein_node_runtime::lifecycle::{FollowError, drift};
 use skein_policy::Policy;
 use skein_protocol::api::{PreviewQuery, RowsPreview};
 
-use super::migrations::{find, none, unplanned};
+use super::migrations::{named, none, unplanned};
 use super::policies::{document, may_apply, select};
 use crate::disclosure::{Disclosure, check_rows};
 use crate::error::ApiError;
@@ -107,7 +107,7 @@ pub async fn of_migration(
     query: &PreviewQuery,
 ) -> Result<RowsPreview, ApiError> {
     let (policy, team, hash, newer) = core.ledger.read(|state| {
-        let migration = state.migration(find(state, &caller.rights, name)?).ok_or_else(|| none(name))?;
+        let migration = named(state, &caller.rights, name)?;
         let record = state.policies().get(&migration.policy).ok_or_else(|| none(name))?;
         let policy = record.version_of(migration);
         migration

@@ -9,13 +9,14 @@ use skein_agent::{Advice, Endpoint, MAX_TRIED_TABLES, PolicyText, Tables, Workbe
 use skein_ledger::access::Permission;
 use skein_ledger::entry::AppliedPolicy;
 use skein_ledger::proposals::{AgentProposal, ProposalKind, ProposalRecord, ProposalState};
-use skein_ledger::{Answer, Entry, State as LedgerState};
+use skein_ledger::{Entry, State as LedgerState};
 use skein_model::plan::Planned;
 use skein_model::plan::trial::{Scan, Trial};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::agent::accept::{self, Acceptor, Present};
 use skein_node_runtime::agent::workbench::PolicyTables;
 use skein_node_runtime::core::Core;
+use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::lifecycle::withheld::versions;
 use skein_node_runtime::task::Task;
 use skein_planner::withheld::withheld_paths;
@@ -306,9 +307,7 @@ pub async fn dismiss_as(
     let (row, _) = find(&api.core, caller, number)?;
     caller.rights_in(&row.team, Permission::Operate, &format!("proposal {number}"))?;
     let entry = Entry::ProposalDismissed { proposal: row.number, reason: extract::reason(&decision.reason)? };
-    if let (_, Answer::Refused(problem)) = api.core.ledger.propose(entry, &caller.name).await? {
-        return Err(problem.into());
-    }
+    source::record(&api.core, entry, &caller.name).await?;
     Ok(find(&api.core, caller, number)?.0)
 }
 

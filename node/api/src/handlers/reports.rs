@@ -26,7 +26,7 @@ use skein_protocol::report::summary::{Wanted, summary};
 use crate::error::ApiError;
 use crate::request::extract::{Call, Params};
 use crate::request::paging::wrong;
-use crate::request::visibility::sees_policy;
+use crate::request::visibility::{seen_policy, sees_policy};
 
 /// Documents that are read without being asked for: a page with them still comes at once.
 const READ_UNASKED: usize = 200;
@@ -67,12 +67,9 @@ pub async fn of(core: &Core, rights: &Rights, query: &ReportQuery) -> Result<Sum
     }
     let mut all = core.ledger.read(|state| {
         if let Some(name) = &wanted.policy {
-            let seen = state.policies().get(name).is_some_and(|record| sees_policy(rights, record));
-            if !seen {
-                return Err(ApiError::not_found(format!("policy {name}"), "list the policies"));
-            }
+            seen_policy(state, rights, name)?;
         }
-        Ok(summary(state, &wanted, |record| sees_policy(rights, record)))
+        Ok::<_, ApiError>(summary(state, &wanted, |record| sees_policy(rights, record)))
     })?;
     let published: Vec<Published> = all.datasets.iter().filter_map(Published::of).collect();
     if query.details.unwrap_or(published.len() <= READ_UNASKED) {

@@ -7,16 +7,27 @@ use std::collections::BTreeSet;
 use skein_ledger::access::{Permission, Rights};
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State};
-use skein_model::ids::{ConnectionName, MigrationId, TableName};
+use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::config::Config;
 use skein_protocol::api::RefusedAction;
 
 use super::auth::Caller;
+use crate::error::ApiError;
 
 /// Whether a policy is seen.
 pub fn sees_policy(rights: &Rights, record: &PolicyRecord) -> bool {
     rights.cover(&record.policy.owner)
+}
+
+/// The policy of this name. One that the caller does not see is reported as absent.
+pub(crate) fn seen_policy<'a>(
+    state: &'a State,
+    rights: &Rights,
+    name: &PolicyName,
+) -> Result<&'a PolicyRecord, ApiError> {
+    let seen = state.policies().get(name).filter(|record| sees_policy(rights, record));
+    seen.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))
 }
 
 /// Whether a migration is seen.

@@ -180,14 +180,7 @@ impl Rules {
     ) -> Result<Approval, Problem> {
         let rule = match self.0.get(&migration.policy) {
             Some(rule) => *rule,
-            None => {
-                let rule = record.approval().map_err(|error| {
-                    let what = format!("the document of policy {}", migration.policy);
-                    Problem::new(Code::Internal, what, error.to_string(), "report this bug")
-                })?;
-                self.0.insert(migration.policy.clone(), rule);
-                rule
-            }
+            None => *self.0.entry(migration.policy.clone()).or_insert(rule(record)?),
         };
         let what = if approve { "approval of a plan" } else { "rejection of a plan" };
         let mut allowed = check_decision(caller, record, rule, what);
@@ -202,6 +195,14 @@ impl Rules {
 pub fn check_decision(caller: &Caller, record: &PolicyRecord, rule: Approval, what: &str) -> Result<(), Problem> {
     let team = &record.policy.owner;
     caller.rights_in(team, Permission::Decide, what)?.check_decision(team, rule.by, what)
+}
+
+/// What a policy wants of approvals.
+pub fn rule(record: &PolicyRecord) -> Result<Approval, Problem> {
+    record.approval().map_err(|error| {
+        let what = format!("the document of policy {}", record.policy.name);
+        Problem::new(Code::Internal, what, error.to_string(), "report this bug")
+    })
 }
 
 /// A plan of a version that gives the policy to another team also needs that team's approval.

@@ -3,7 +3,8 @@
 use axum::Json;
 use axum::extract::Path;
 use skein_ledger::entry::Request;
-use skein_ledger::{Answer, Entry, Migration};
+use skein_ledger::{Entry, Migration};
+use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{Anomalies, ExpectRequest};
 
 use super::actions::operate;
@@ -21,7 +22,7 @@ pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> R
 /// # Errors
 /// When there is no such table, or one of its documents cannot be read.
 pub async fn of_table(api: &Api, caller: &Caller, name: &str) -> Result<Anomalies, ApiError> {
-    let (migration, _) = table(api, caller, name, "the anomalies")?;
+    let migration = super::seen(api, caller, name)?;
     served(api, caller, &migration).await
 }
 
@@ -58,9 +59,7 @@ pub async fn expect(api: &Api, caller: &Caller, name: &str, request: ExpectReque
         return Err(ApiError::invalid("the request", "it names no partition", "name those of the findings"));
     }
     let entry = Entry::AnomaliesMarked { migration: migration.id, patterns, expected: request.expected, reason };
-    if let (_, Answer::Refused(problem)) = core.ledger.propose(entry, &caller.name).await? {
-        return Err(problem.into());
-    }
+    source::record(core, entry, &caller.name).await?;
     let now = served(api, caller, &migration).await?;
     if held(&migration).is_some() && request.expected && !now.findings().any(|row| row.holds) {
         let reason = "its anomalies are expected".to_owned();

@@ -13,13 +13,13 @@ use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::plan::Plan;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_node_runtime::core::{Core, DocumentError};
 use skein_planner::difference::PlanDifference;
 use skein_policy::Approval;
 use skein_protocol::api::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval, Page, PendingVersion};
 
-use super::actions::{check_decision, check_new_owner};
+use super::actions::{check_decision, check_new_owner, rule};
 use super::versions;
 use crate::Api;
 use crate::error::ApiError;
@@ -42,14 +42,6 @@ pub struct Waiting<'a> {
     pub rule: Approval,
     /// In the order of lists, each with the reason why the caller may not approve it.
     pub plans: Vec<(&'a Migration, Option<Problem>)>,
-}
-
-/// What a policy wants of approvals.
-pub fn rule(record: &PolicyRecord) -> Result<Approval, Problem> {
-    record.approval().map_err(|error| {
-        let what = format!("the document of policy {}", record.policy.name);
-        Problem::new(Code::Internal, what, error.to_string(), "report this bug")
-    })
 }
 
 /// All waiting plans that the caller sees and a filter selects (its page is of no matter), by the names of their policies.
@@ -220,8 +212,7 @@ pub(crate) async fn compare(
 /// A migration's present plan, and the one of its dataset that was approved last before it.
 pub fn plans(api: &Api, rights: &Rights, name: &str) -> Result<(Hash256, Option<Hash256>), ApiError> {
     api.core.ledger.read(|state| {
-        let id = migrations::find(state, rights, name)?;
-        let migration = state.migration(id).ok_or_else(|| migrations::none(name))?;
+        let migration = migrations::named(state, rights, name)?;
         let plan = migration.table_plan().ok_or_else(|| migrations::unplanned(name))?;
         Ok((plan.hash, state.approved_before(migration)))
     })

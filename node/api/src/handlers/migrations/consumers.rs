@@ -16,7 +16,6 @@ use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_policy::Policy;
 use skein_protocol::consumers::{Mapping, RewriteQuestion, RewriteReply, TableMapping, ViewMapping};
 
-use super::tasks::table;
 use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::policies;
@@ -143,7 +142,7 @@ pub(crate) async fn show(
 /// # Errors
 /// When the caller sees no such table.
 pub fn of_table(api: &Api, caller: &Caller, name: &str) -> Result<Vec<ScannedRepository>, ApiError> {
-    let (migration, _) = table(api, caller, name, "the consumers")?;
+    let migration = super::seen(api, caller, name)?;
     Ok(api.core.ledger.read(|state| state.consumers_of(&migration)))
 }
 

@@ -10,12 +10,13 @@ use skein_ledger::access::Permission;
 use skein_ledger::consumers::{MOVE_WRITERS, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_ledger::outage::Outage;
-use skein_ledger::{Answer, Entry, Migration, State as LedgerState};
+use skein_ledger::{Entry, Migration, State as LedgerState};
 use skein_model::connection::Connection;
 use skein_model::ids::{ConnectionName, MigrationId};
 use skein_model::lifecycle::{EntryChange, EntryRequest};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::with_window;
+use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
@@ -23,7 +24,7 @@ use skein_protocol::next_step;
 use skein_protocol::readiness::{commit_obstacle, rename_obstacle, source_obstacle};
 
 use super::actions::{MAX_ITEMS, check_decision};
-use super::{Api, ApiError, Caller, find, none};
+use super::{Api, ApiError, Caller};
 use crate::request::extract::{Call, JsonBody, reason};
 use crate::request::visibility::sees_policy;
 
@@ -67,7 +68,8 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
     }
     problem.map_or(Ok(()), Err)?;
     let first = migrations.first().copied();
-    propose(api, caller, Entry::CutoverRequested { migrations, settings: preview.settings, reason }).await?;
+    source::record(core, Entry::CutoverRequested { migrations, settings: preview.settings, reason }, &caller.name)
+        .await?;
     let number = core.ledger.read(|state| Some(state.cutover_of(state.migration(first?)?)?.number));
     Ok(CutoverView { skipped: preview.skipped, ..one(api, caller, number.unwrap_or_default())? })
 }
@@ -78,9 +80,7 @@ async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<C
     let migrations: Vec<MigrationId> = BTreeSet::from_iter(asked.migrations.iter().copied()).into_iter().collect();
     super::tasks::require_undisputed(api, caller, &migrations).await?;
     let (mut preview, policy, renamed) = core.ledger.read(|state| {
-        let found = |id: &MigrationId| {
-            state.migration(find(state, &caller.rights, &id.to_string())?).ok_or_else(|| none(&id.to_string()))
-        };
+        let found = |id: &MigrationId| super::named(state, &caller.rights, &id.to_string());
         let tables: Vec<&Migration> =
             migrations.iter().take(MAX_ITEMS + 1).map(found).collect::<Result<_, ApiError>>()?;
         let first = tables
@@ -187,13 +187,6 @@ async fn check_renames(
     stream::iter(checks).buffered(CHECKED_AT_ONCE).collect::<Vec<_>>().await.into_iter().flatten().collect()
 }
 
-async fn propose(api: &Api, caller: &Caller, entry: Entry) -> Result<(), ApiError> {
-    match api.core.ledger.propose(entry, &caller.name).await?.1 {
-        Answer::Refused(problem) => Err(problem.into()),
-        _ => Ok(()),
-    }
-}
-
 /// Refuses a decision that the caller's rights or the cut-over's step do not allow. Approvers may also give it up.
 pub(super) fn check(
     state: &LedgerState,
@@ -295,16 +288,16 @@ pub async fn decide(
     number: u64,
     asked: CutoverDecisionRequest,
 ) -> Result<CutoverView, ApiError> {
-    skein_node_runtime::fleet::view::source::read_current(&api.core).await?;
+    source::read_current(&api.core).await?;
     let migrations = api.core.ledger.read(|state| {
         let cutover = seen(state, caller, number)?;
         check(state, caller, cutover, asked.decision)?;
         Ok::<_, ApiError>(cutover.tables.clone())
     })?;
-    propose(
-        api,
-        caller,
+    source::record(
+        &api.core,
         Entry::CutoverDecided { number, migrations, decision: asked.decision, reason: reason(&asked.reason)? },
+        &caller.name,
     )
     .await?;
     one(api, caller, number)

@@ -9,7 +9,6 @@ use skein_node_runtime::config::{DataCatalog, DataCatalogKind};
 use skein_node_runtime::core::Core;
 use skein_protocol::lineage::DataCatalogRow;
 
-use super::tasks::table;
 use super::{Api, ApiError};
 use crate::request::extract::Call;
 
@@ -18,7 +17,7 @@ use crate::request::extract::Call;
 /// # Errors
 /// When the caller sees no such migration, or one of its documents cannot be read.
 pub async fn events(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<Vec<Value>>, ApiError> {
-    let (migration, _) = table(&api, &caller, &name, "the lineage")?;
+    let migration = super::seen(&api, &caller, &name)?;
     Ok(Json(skein_node_runtime::data_catalogs::lineage(&api.core, &migration).await?))
 }
 

@@ -68,8 +68,7 @@ pub async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<J
 pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationDetail, ApiError> {
     let now = api.core.now();
     let mut detail = api.core.ledger.read(|state| {
-        let id = find(state, rights, name)?;
-        let migration = state.migration(id).ok_or_else(|| none(name))?;
+        let migration = named(state, rights, name)?;
         let detail = migration_detail(state, &api.core.config, migration, now);
         let next = next_step::of_table(state, migration, now);
         let story = StoryItem::all(&detail.history);
@@ -140,14 +139,13 @@ pub async fn serve_plan<T: Redact + Send + 'static>(
 
 /// The migration that is called `name`, if the caller sees it.
 fn seen(api: &Api, caller: &Caller, name: &str) -> Result<Migration, ApiError> {
-    api.core.ledger.read(|state| state.migration(find(state, &caller.rights, name)?).cloned().ok_or_else(|| none(name)))
+    api.core.ledger.read(|state| named(state, &caller.rights, name).cloned())
 }
 
 /// The blobs of a migration's plan and refusal.
 pub fn documents(api: &Api, rights: &Rights, name: &str) -> Result<(Option<Hash256>, Option<Hash256>), ApiError> {
     api.core.ledger.read(|state| {
-        let id = find(state, rights, name)?;
-        let migration = state.migration(id).ok_or_else(|| none(name))?.as_published();
+        let migration = named(state, rights, name)?.as_published();
         Ok((migration.table_plan().map(|plan| plan.hash), migration.refusal))
     })
 }
@@ -155,6 +153,11 @@ pub fn documents(api: &Api, rights: &Rights, name: &str) -> Result<(Option<Hash2
 /// The migration that is called `name`: by its id, or by its dataset or target, if that is one alone.
 pub fn find(state: &LedgerState, rights: &Rights, name: &str) -> Result<MigrationId, ApiError> {
     find_among(state, rights, name, |migration| !state.is_superseded(migration))
+}
+
+/// The migration that [`find`] finds.
+pub fn named<'a>(state: &'a LedgerState, rights: &Rights, name: &str) -> Result<&'a Migration, ApiError> {
+    state.migration(find(state, rights, name)?).ok_or_else(|| none(name))
 }
 
 /// The same, among some migrations; an id names any.

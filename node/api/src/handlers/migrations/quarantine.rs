@@ -167,7 +167,7 @@ fn problem(migration: &Migration) -> Problem {
 
 /// A quarantined migration with everything about it.
 pub fn row(state: &LedgerState, migration: &Migration) -> QuarantineRow {
-    let failed = batches(migration).filter(|(_, batch)| batch.failures > 0 || !batch.deaths.is_empty());
+    let failed = batches(&migration.stages).filter(|(_, batch)| batch.failures > 0 || !batch.deaths.is_empty());
     let failed = failed.map(|(id, batch)| FailedBatch {
         id: id.to_string(),
         failures: batch.failures,

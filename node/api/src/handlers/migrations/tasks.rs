@@ -23,7 +23,7 @@ use skein_protocol::api::{
 use skein_protocol::usage::UsageEvidence;
 
 use super::actions::operate;
-use super::{Api, ApiError, Caller, find, none};
+use super::{Api, ApiError, Caller, named, none};
 use crate::disclosure::Disclosure;
 use crate::request::extract::{Call, JsonBody, Params, reason};
 use crate::request::visibility::sees;
@@ -113,7 +113,7 @@ pub(crate) fn table(
     what: &str,
 ) -> Result<(Migration, Result<(), Problem>), ApiError> {
     api.core.ledger.read(|state| {
-        let migration = state.migration(find(state, &caller.rights, name)?).ok_or_else(|| none(name))?;
+        let migration = named(state, &caller.rights, name)?;
         let team = &state.policies().get(&migration.policy).ok_or_else(|| none(name))?.policy.owner;
         Ok((migration.clone(), caller.rights_in(team, Permission::Operate, what).map(drop)))
     })

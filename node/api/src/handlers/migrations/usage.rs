@@ -13,7 +13,6 @@ use skein_protocol::usage::{
     read_import,
 };
 
-use super::tasks::table;
 use crate::Api;
 use crate::error::ApiError;
 use crate::handlers::connections;
@@ -89,7 +88,7 @@ pub fn rows(api: &Api, caller: &Caller) -> Vec<UsageImportRow> {
 /// # Errors
 /// When the caller sees no such table.
 pub fn of_table(api: &Api, caller: &Caller, name: &str) -> Result<TableUsage, ApiError> {
-    let (migration, _) = table(api, caller, name, "the usage")?;
+    let migration = super::seen(api, caller, name)?;
     let now = api.core.now();
     Ok(api.core.ledger.read(|state| UsageEvidence::of_migration(state, &migration).view(now)))
 }

@@ -8,8 +8,7 @@ use skein_protocol::api::{
     ApprovalFilter, DecidedVersion, GivenApproval, PendingVersion, PlanDiff, VersionDecision, version_summary,
 };
 
-use super::actions::check_decision;
-use super::approvals::rule;
+use super::actions::{check_decision, rule};
 use crate::Api;
 use crate::error::ApiError;
 use crate::lists::in_phase::InPhase;
