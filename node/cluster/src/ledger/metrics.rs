@@ -17,15 +17,8 @@ const LONGEST_MICROS: u64 = 600_000_000;
 pub struct LedgerMetrics(Mutex<Counters>);
 
 struct Counters {
-    syncs: u64,
-    written_bytes: u64,
-    commits: u64,
-    commit_writes: u64,
-    batches: u64,
-    proposals: u64,
-    repeated: u64,
-    retries: u64,
-    snapshots: u64,
+    /// Its latencies are not kept here, but computed from the histograms.
+    stats: LedgerStats,
     sync_micros: Histogram<u64>,
     commit_micros: Histogram<u64>,
     propose_micros: Histogram<u64>,
@@ -80,15 +73,7 @@ impl Default for LedgerMetrics {
                 .expect("1 .. ten minutes at two digits are bounds that the histogram allows")
         };
         Self(Mutex::new(Counters {
-            syncs: 0,
-            written_bytes: 0,
-            commits: 0,
-            commit_writes: 0,
-            batches: 0,
-            proposals: 0,
-            repeated: 0,
-            retries: 0,
-            snapshots: 0,
+            stats: LedgerStats::default(),
             sync_micros: latencies(),
             commit_micros: latencies(),
             propose_micros: latencies(),
@@ -106,64 +91,49 @@ impl LedgerMetrics {
     /// The counters now.
     #[must_use]
     pub fn stats(&self) -> LedgerStats {
-        self.with(|counters| LedgerStats {
-            syncs: counters.syncs,
-            written_bytes: counters.written_bytes,
-            commits: counters.commits,
-            commit_writes: counters.commit_writes,
-            batches: counters.batches,
-            proposals: counters.proposals,
-            repeated: counters.repeated,
-            retries: counters.retries,
-            snapshots: counters.snapshots,
+        let counters = self.0.lock();
+        LedgerStats {
             sync: Latency::of(&counters.sync_micros),
             commit: Latency::of(&counters.commit_micros),
             propose: Latency::of(&counters.propose_micros),
-        })
+            ..counters.stats
+        }
     }
 
     pub(crate) fn synced(&self, took: Duration) {
-        self.with(|counters| {
-            counters.syncs += 1;
-            record(&mut counters.sync_micros, took);
-        });
+        let mut counters = self.0.lock();
+        counters.stats.syncs += 1;
+        record(&mut counters.sync_micros, took);
     }
 
     pub(crate) fn wrote(&self, bytes: usize) {
-        self.with(|counters| counters.written_bytes += bytes as u64);
+        self.0.lock().stats.written_bytes += bytes as u64;
     }
 
     pub(crate) fn committed(&self, writes: usize, took: Duration) {
-        self.with(|counters| {
-            counters.commits += 1;
-            counters.commit_writes += writes as u64;
-            record(&mut counters.commit_micros, took);
-        });
+        let mut counters = self.0.lock();
+        counters.stats.commits += 1;
+        counters.stats.commit_writes += writes as u64;
+        record(&mut counters.commit_micros, took);
     }
 
     pub(crate) fn batch(&self) {
-        self.with(|counters| counters.batches += 1);
+        self.0.lock().stats.batches += 1;
     }
 
     pub(crate) fn retried(&self) {
-        self.with(|counters| counters.retries += 1);
+        self.0.lock().stats.retries += 1;
     }
 
     pub(crate) fn snapshot(&self) {
-        self.with(|counters| counters.snapshots += 1);
+        self.0.lock().stats.snapshots += 1;
     }
 
     pub(crate) fn answered(&self, repeated: bool, took: Duration) {
-        self.with(|counters| {
-            counters.proposals += 1;
-            counters.repeated += u64::from(repeated);
-            record(&mut counters.propose_micros, took);
-        });
-    }
-
-    fn with<R>(&self, act: impl FnOnce(&mut Counters) -> R) -> R {
-        // Counters stay usable whatever panicked beside them.
-        act(&mut self.0.lock())
+        let mut counters = self.0.lock();
+        counters.stats.proposals += 1;
+        counters.stats.repeated += u64::from(repeated);
+        record(&mut counters.propose_micros, took);
     }
 }
 

@@ -10,8 +10,8 @@ use skein_model::ids::ConnectionName;
 use skein_policy::MAX_APPROVALS;
 
 use super::decode::{check_absolute, plain_name, section};
-use super::hadoop::{self, Lookup};
-use super::reference::Reference;
+use super::hadoop;
+use super::reference::{Lookup, Reference};
 use super::tokens::check_teams;
 use super::{Config, ConfigError};
 

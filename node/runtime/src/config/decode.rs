@@ -1,7 +1,6 @@
 //! From YAML to [`Config`]: section by section, so that every error names its place.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
 
 use serde::Deserialize;
 use serde_yaml_ng::{Mapping, Value};
@@ -15,7 +14,7 @@ use skein_wire::Format;
 use super::Undecoded;
 use super::connections::connections;
 use super::engine::engine;
-use super::fleet::{fleet, is_machine_name};
+use super::fleet::{address, fleet, is_machine_name};
 use super::listening::{Given, listening};
 use super::outside::alerts::alerts;
 use super::outside::data_catalogs::data_catalogs;
@@ -23,7 +22,7 @@ use super::outside::messages::messages;
 use super::outside::sign_in::sign_in;
 use super::outside::{check_proxy, public_url};
 use super::portals::portals;
-use super::reference::{Reference, resolve};
+use super::reference::{Lookup, Reference, resolve};
 use super::scaling::scaling;
 pub(super) use super::sections::section;
 use super::tokens::tokens;
@@ -41,42 +40,32 @@ const MAX_NAME_CHARS: usize = 63;
 struct NodeSection {
     /// The node's name in pages, commands and messages: up to 63 letters, digits and `-_.`, but not only digits. By default, the
     /// first part of `fleet.machine`, of the name in `fleet.advertise`, or of the host name.
-    #[serde(default)]
     name: Option<String>,
     /// The URL at which people open the console.
-    #[serde(default)]
     public_url: Option<String>,
     /// A proxy for HTTPS calls to chats, the identity provider, webhooks, models and data catalogs. Object stores and
     /// Iceberg catalogs follow `HTTPS_PROXY` instead.
-    #[serde(default)]
     outgoing_proxy: Option<skein_node_cluster::host::Proxy>,
     /// Whether Skein shows sample rows, and quotes values in errors and evidence; by default `true`. `false` also
     /// overrides `agent.model.sampleRows`. Set it on every node.
-    #[serde(default)]
     row_samples: Option<bool>,
     /// The IP address and port of the API and the console; by default `127.0.0.1:7400`. Port 0 means any free port.
-    #[serde(default)]
     listen: Option<String>,
     /// The folder of the ledger, the certificates and the administrator's `token`. It is required.
-    #[serde(default)]
     data_dir: Option<String>,
     /// How many batches and validations run at once, from 1 to 1024; by default one for each core. The last batches of a
     /// stage may use as many threads.
-    #[serde(default)]
     slots: Option<usize>,
     /// How many steps of tables up to 4 MiB run beside the slots, from 0 to 255. By default it is eight for each core,
     /// or 0 if `slots` is set.
     small_tables: Option<u8>,
     /// The most working memory of a batch, at least 16MiB; by default 256MiB.
-    #[serde(default)]
     batch_memory: Option<Bytes>,
     /// How long an empty table holds a rolled-back name, so that a delayed commit fails. It is at most a day, and 300
     /// by default.
-    #[serde(default)]
     tombstone_seconds: Option<u64>,
     /// The API's certificate; by default the fleet's authority signs one. `off` allows plain HTTP, but only on loopback
     /// or with `proxies`.
-    #[serde(default)]
     tls: Option<Value>,
     /// Further host names for the certificate that the fleet's authority signs.
     #[serde(default)]
@@ -105,7 +94,6 @@ struct LimitsSection {
 struct ChecksSection {
     /// `entries`, the default, checks what each ledger entry has changed. `full` also checks the whole state every
     /// 4,096 entries, while the ledger waits. `off` checks nothing.
-    #[serde(default)]
     invariants: Option<String>,
 }
 
@@ -191,7 +179,7 @@ fn retype(value: &mut Value, written: &Value, path: &str) -> bool {
 fn decode(
     value: Value,
     slots: usize,
-    lookup: &dyn Fn(&Reference) -> Result<String, String>,
+    lookup: Lookup<'_>,
     mut errors: Vec<ConfigError>,
 ) -> Result<Config, Vec<ConfigError>> {
     let root = match value {
@@ -210,7 +198,7 @@ fn decode(
     let alerts = alerts(sections.alerts, lookup, &mut errors);
     let checks = checks(sections.checks, &mut errors);
     let engine = engine(sections.engine, &mut errors);
-    let listen = listen(node.listen.as_deref(), &mut errors);
+    let listen = address("node.listen", node.listen.as_deref(), DEFAULT_LISTEN, &mut errors);
     let given = Given { tls: node.tls, names: node.names, proxies: node.proxies };
     let public_url = public_url(node.public_url, &mut errors);
     let mut config = Config {
@@ -417,15 +405,6 @@ fn check_node_name(name: &str, errors: &mut Vec<ConfigError>) {
         let why = format!("{name:?} is not a name: up to {MAX_NAME_CHARS} letters, digits and -_., not only digits");
         errors.push(ConfigError::new("node.name", why, "for example `skein-1`"));
     }
-}
-
-fn listen(text: Option<&str>, errors: &mut Vec<ConfigError>) -> SocketAddr {
-    let text = text.unwrap_or(DEFAULT_LISTEN);
-    text.parse().unwrap_or_else(|_| {
-        let why = format!("{text:?} is not an address with a port");
-        errors.push(ConfigError::new("node.listen", why, format!("write an IP address and a port: {DEFAULT_LISTEN}")));
-        SocketAddr::from(([127, 0, 0, 1], 0))
-    })
 }
 
 fn data_dir(path: Option<String>, errors: &mut Vec<ConfigError>) -> String {

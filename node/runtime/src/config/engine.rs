@@ -28,7 +28,6 @@ pub struct EngineConfig {
 struct EngineSection {
     /// With `process`, the default, files are decoded in worker processes, so a crash fails only one batch. Use `none`
     /// only where the node may not start processes.
-    #[serde(default)]
     isolation: Option<String>,
 }
 

@@ -88,31 +88,22 @@ impl Default for FleetConfig {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct FleetSection {
     /// The UDP address for calls between nodes; by default `127.0.0.1:7401`.
-    #[serde(default)]
     listen: Option<String>,
     /// The DNS name or IP address, with a port, at which other nodes reach this one. It is required if `listen` is `0.0.0.0`.
-    #[serde(default)]
     advertise: Option<String>,
     /// The node's failure domain, such as a rack. Voters are spread over the zones.
-    #[serde(default)]
     zone: Option<String>,
     /// The most nodes that vote on the ledger: 1, 3 or 5; by default 5.
-    #[serde(default)]
     voters: Option<usize>,
     /// With `false`, this node neither sends `ca.key` to the voters nor accepts it; by default `true`.
-    #[serde(default)]
     share_authority_key: Option<bool>,
     /// How long a node may be silent before others take over its work, from 1 to 300; by default 5.
-    #[serde(default)]
     session_seconds: Option<u64>,
     /// How long a node must be alive before it votes, and dead before its vote moves; by default 10.
-    #[serde(default)]
     stable_seconds: Option<u64>,
     /// How long a stopping node waits for its running work, from 1 to 3600; by default 30.
-    #[serde(default)]
     drain_seconds: Option<u64>,
     /// On a node that scaling has started: the provider's name for its machine.
-    #[serde(default)]
     machine: Option<String>,
 }
 
@@ -150,7 +141,7 @@ pub(super) fn fleet(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Opti
             format!("write at most {MAX_ZONE_CHARS} characters"),
         ));
     }
-    let listen = address("fleet.listen", listen.as_deref().unwrap_or(DEFAULT_FLEET_LISTEN), errors);
+    let listen = address("fleet.listen", listen.as_deref(), DEFAULT_FLEET_LISTEN, errors);
     if listen.ip().is_unspecified() && advertise.is_none() {
         let next = "write fleet.advertise: the address and port that other nodes reach";
         errors.push(ConfigError::new("fleet.listen", format!("other nodes cannot reach this node at {listen}"), next));
@@ -198,9 +189,10 @@ fn advertised_address(text: &str, errors: &mut Vec<ConfigError>) -> Option<Addre
     None
 }
 
-fn address(at: &str, text: &str, errors: &mut Vec<ConfigError>) -> SocketAddr {
+pub(super) fn address(at: &str, text: Option<&str>, default: &str, errors: &mut Vec<ConfigError>) -> SocketAddr {
+    let text = text.unwrap_or(default);
     text.parse().unwrap_or_else(|_| {
-        let next = format!("write an IP address and a port: {DEFAULT_FLEET_LISTEN}");
+        let next = format!("write an IP address and a port: {default}");
         errors.push(ConfigError::new(at, format!("{text:?} is not an address with a port"), next));
         SocketAddr::from(([127, 0, 0, 1], 0))
     })

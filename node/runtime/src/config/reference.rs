@@ -17,13 +17,11 @@ pub enum Reference {
     OptionalFile(String),
 }
 
+/// Returns the value of a reference, or the reason why it has none.
+pub(super) type Lookup<'a> = &'a dyn Fn(&Reference) -> Result<String, String>;
+
 /// Replaces every reference in every text of `value`.
-pub(super) fn resolve(
-    value: &mut Value,
-    at: &str,
-    lookup: &dyn Fn(&Reference) -> Result<String, String>,
-    errors: &mut Vec<ConfigError>,
-) {
+pub(super) fn resolve(value: &mut Value, at: &str, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) {
     match value {
         Value::String(text) if text.contains("${") => match replaced(text, lookup) {
             Ok(new) => *text = new,
@@ -45,7 +43,7 @@ pub(super) fn resolve(
     }
 }
 
-fn replaced(text: &str, lookup: &dyn Fn(&Reference) -> Result<String, String>) -> Result<String, String> {
+fn replaced(text: &str, lookup: Lookup<'_>) -> Result<String, String> {
     let mut done = String::new();
     let mut rest = text;
     while let Some((before, after)) = rest.split_once("${") {

@@ -125,35 +125,31 @@ impl Metrics {
     /// The counters now.
     #[must_use]
     pub fn stats(&self) -> NodeStats {
-        self.with(|counters| NodeStats {
+        let counters = self.0.lock();
+        NodeStats {
             batch: Latency::of(&counters.batch_micros),
             work: Latency::of(&counters.work_micros),
             request: Latency::of(&counters.request_micros),
             ..counters.stats
-        })
+        }
     }
 
     /// Changes counters.
     pub fn count(&self, change: impl FnOnce(&mut NodeStats)) {
-        self.with(|counters| change(&mut counters.stats));
+        change(&mut self.0.lock().stats);
     }
 
     pub(crate) fn batch_took(&self, time: Duration) {
-        self.with(|counters| record(&mut counters.batch_micros, time));
+        record(&mut self.0.lock().batch_micros, time);
     }
 
     pub(crate) fn work_took(&self, time: Duration) {
-        self.with(|counters| record(&mut counters.work_micros, time));
+        record(&mut self.0.lock().work_micros, time);
     }
 
     /// Records the duration of one API request.
     pub fn request_took(&self, time: Duration) {
-        self.with(|counters| record(&mut counters.request_micros, time));
-    }
-
-    fn with<R>(&self, act: impl FnOnce(&mut Counters) -> R) -> R {
-        // Counters stay usable whatever panicked beside them.
-        act(&mut self.0.lock())
+        record(&mut self.0.lock().request_micros, time);
     }
 }
 

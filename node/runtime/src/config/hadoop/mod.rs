@@ -11,10 +11,8 @@ use serde_yaml_ng::{Mapping, Value};
 use skein_model::connection::{Connections, Hadoop, Qop, is_hdfs};
 
 use super::ConfigError;
-use super::reference::Reference;
+use super::reference::{Lookup, Reference};
 use site::Properties;
-
-pub(super) type Lookup<'a> = &'a dyn Fn(&Reference) -> Result<String, String>;
 
 /// Beginnings of the properties that a client of HDFS uses. The others are dropped: some are passwords.
 const CLIENT_PROPERTIES: [&str; 12] = [

@@ -9,10 +9,8 @@ pub(super) mod sign_in;
 use skein_model::outgoing::destination;
 use skein_trust::Authorities;
 
+use super::reference::Lookup;
 use super::{ConfigError, Reference};
-
-/// Tells what a reference stands for.
-pub(super) type Lookup<'a> = &'a dyn Fn(&Reference) -> Result<String, String>;
 
 /// The host of a service, with its port if it names one. The error does not repeat the address, which may be a secret.
 pub fn service_host(url: &str) -> Result<String, String> {
