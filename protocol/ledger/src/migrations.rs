@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 use skein_model::ids::MigrationId;
 
 use crate::changes::{ChangeCursor, RecentChanges};
@@ -124,7 +124,8 @@ impl FromIterator<SharedMigration> for Migrations {
 }
 
 /// A migration that clones of the state share until one of them changes it. So a snapshot needs no copy of the migrations.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
 pub struct SharedMigration(Arc<Migration>);
 
 impl From<Migration> for SharedMigration {
@@ -144,17 +145,5 @@ impl Deref for SharedMigration {
 impl DerefMut for SharedMigration {
     fn deref_mut(&mut self) -> &mut Migration {
         Arc::make_mut(&mut self.0)
-    }
-}
-
-impl Serialize for SharedMigration {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        Migration::serialize(self, serializer)
-    }
-}
-
-impl<'de> Deserialize<'de> for SharedMigration {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Migration::deserialize(deserializer).map(Self::from)
     }
 }

@@ -102,14 +102,10 @@ impl Decode for CleanRule {
                         let message = "a rule is missing: `dropDuplicates` or `keepOne`";
                         fields.decoder().report(at, PolicyCode::PolicyMissingKey, message, None);
                     }
-                    Self::blank()
+                    Self::KeepOne(KeepOne::blank())
                 }
             }
         })
-    }
-
-    fn blank() -> Self {
-        Self::KeepOne(KeepOne::blank())
     }
 }
 
@@ -121,10 +117,6 @@ impl Decode for KeepOne {
             if_missing: fields.or("ifMissing", IfMissing::default()),
         })
     }
-
-    fn blank() -> Self {
-        Self { key: Vec::new(), order_by: Vec::new(), if_missing: IfMissing::default() }
-    }
 }
 
 impl Decode for OrderBy {
@@ -134,9 +126,5 @@ impl Decode for OrderBy {
             direction: fields.or("direction", Direction::default()),
             nulls: fields.or("nulls", Nulls::default()),
         })
-    }
-
-    fn blank() -> Self {
-        Self { column: String::new(), direction: Direction::default(), nulls: Nulls::default() }
     }
 }

@@ -269,15 +269,6 @@ impl Decode for Policy {
             spec: fields.required("spec"),
         })
     }
-
-    fn blank() -> Self {
-        Self {
-            api_version: ApiVersion::default(),
-            kind: Kind::default(),
-            metadata: Metadata::blank(),
-            spec: Spec::blank(),
-        }
-    }
 }
 
 impl Decode for Metadata {
@@ -293,10 +284,6 @@ impl Decode for Metadata {
             labels: fields.or("labels", BTreeMap::new()),
             description: fields.with("description", description).flatten(),
         })
-    }
-
-    fn blank() -> Self {
-        Self { name: PolicyName::blank(), owner: String::new(), labels: BTreeMap::new(), description: None }
     }
 }
 
@@ -323,29 +310,6 @@ impl Decode for Spec {
             approval: fields.or("approval", Approval::default()),
             run: fields.or("run", Run::default()),
         })
-    }
-
-    fn blank() -> Self {
-        Self {
-            source: Source::blank(),
-            target: Target::blank(),
-            strategy: Strategy::default(),
-            spark: None,
-            schema: SchemaRules::default(),
-            exceptions: Vec::new(),
-            clean: Vec::new(),
-            filter: None,
-            validate: Validate::default(),
-            accept: Vec::new(),
-            rejects: None,
-            examples: Vec::new(),
-            follow: None,
-            verify: None,
-            cutover: None,
-            agent: None,
-            approval: Approval::default(),
-            run: Run::default(),
-        }
     }
 }
 

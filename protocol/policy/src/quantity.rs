@@ -98,19 +98,7 @@ macro_rules! size {
 
         impl Decode for $name {
             fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-                // A bare number lacks its unit; quotes would not help.
-                let Some(scalar) = decoder.scalar(node, concat!("an ", $what)) else { return Self::blank() };
-                match scalar.text().parse() {
-                    Ok(size) => size,
-                    Err(BadText { message, hint }) => {
-                        decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, hint);
-                        Self::blank()
-                    }
-                }
-            }
-
-            fn blank() -> Self {
-                Self { bytes: $least }
+                quantity(node, decoder, concat!("an ", $what)).unwrap_or(Self { bytes: $least })
             }
         }
     };
@@ -206,19 +194,7 @@ as_text!(TimeLimit, {
 
 impl Decode for TimeLimit {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        // A bare number lacks its unit; quotes would not help.
-        let Some(scalar) = decoder.scalar(node, "a time") else { return Self::blank() };
-        match scalar.text().parse() {
-            Ok(limit) => limit,
-            Err(BadText { message, hint }) => {
-                decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, hint);
-                Self::blank()
-            }
-        }
-    }
-
-    fn blank() -> Self {
-        Self { seconds: 1 }
+        quantity(node, decoder, "a time").unwrap_or(Self { seconds: 1 })
     }
 }
 
@@ -296,27 +272,24 @@ impl JsonSchema for Percent {
 
 impl Decode for Percent {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        let Some(scalar) = decoder.scalar(node, "a number of percent") else { return Self::blank() };
+        let zero = Self { millionths: 0 };
+        let Some(scalar) = decoder.scalar(node, "a number of percent") else { return zero };
         let number = match scalar.meaning() {
             Meaning::Integer(_) | Meaning::Fraction => scalar.text().parse::<f64>().ok(),
             _ => None,
         };
         let Some(number) = number else {
             decoder.wrong_type(node, "a number of percent");
-            return Self::blank();
+            return zero;
         };
-        match Self::try_from(number) {
-            Ok(percent) => percent,
-            Err(BadText { message, hint }) => {
-                decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, hint);
-                Self::blank()
-            }
-        }
+        decoder.accept(node, PolicyCode::PolicyOutOfRange, Self::try_from(number)).unwrap_or(zero)
     }
+}
 
-    fn blank() -> Self {
-        Self { millionths: 0 }
-    }
+/// Reads a number with its unit. A bare number is read too, so that its error names the units.
+fn quantity<T: FromStr<Err = BadText>>(node: &Node, decoder: &mut Decoder<'_>, wanted: &str) -> Option<T> {
+    let parsed = decoder.scalar(node, wanted)?.text().parse();
+    decoder.accept(node, PolicyCode::PolicyOutOfRange, parsed)
 }
 
 #[cfg(test)]

@@ -131,16 +131,11 @@ impl Source {
             subfolders: rules().find_map(|rule| rule.subfolders).unwrap_or_default(),
             encoding: rules().find_map(|rule| rule.encoding.clone()),
             names: names.map(|name| (name.from.clone(), name.to.clone())).collect(),
-            instants: false,
             window: self.window().map(str::to_owned),
             spark: SparkReading::Never,
-            dropped: Vec::new(),
-            known: None,
-            sampled_files: Default::default(),
-            rules: Default::default(),
-            scan: Default::default(),
             file_types: self.file_types(dataset).unwrap_or(true),
             is_strict: true,
+            ..ReadOptions::default()
         }
     }
 
@@ -192,11 +187,7 @@ pub fn window_of_document(document: &str) -> Option<String> {
 
 impl Decode for Glob {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.parse(node, PolicyCode::PolicyBadGlob, str::parse).unwrap_or_else(Self::blank)
-    }
-
-    fn blank() -> Self {
-        Self::default()
+        decoder.parse(node, PolicyCode::PolicyBadGlob, str::parse).unwrap_or_default()
     }
 }
 
@@ -211,17 +202,6 @@ impl Decode for Source {
             partitions: fields.with("partitions", window).flatten(),
             read: fields.or("read", Vec::new()),
         })
-    }
-
-    fn blank() -> Self {
-        Self {
-            connection: ConnectionName::blank(),
-            include: Vec::new(),
-            exclude: Vec::new(),
-            matching: None,
-            partitions: None,
-            read: Vec::new(),
-        }
     }
 }
 

@@ -73,16 +73,6 @@ impl Decode for SparkEngine {
             time_limit: fields.or("timeLimit", time_limit()),
         })
     }
-
-    fn blank() -> Self {
-        Self {
-            connection: ConnectionName::blank(),
-            tables: Vec::new(),
-            only_unreadable: false,
-            range_size: range_size(),
-            time_limit: time_limit(),
-        }
-    }
 }
 
 #[cfg(test)]

@@ -95,34 +95,16 @@ impl Witness {
 
 impl Decode for Witness {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        let number = |most: u32| {
-            move |node: &Node, decoder: &mut Decoder<'_>| {
-                decoder.integer(node, 1..=i64::from(most)).and_then(|number| u32::try_from(number).ok())
-            }
-        };
         decoder.object(node, |fields| Self {
             connection: fields.required("connection"),
             tables: fields.set("tables").unwrap_or_default(),
-            at_once: fields.with("atOnce", number(MAX_QUERIES)).flatten().unwrap_or_else(at_once),
+            at_once: fields.within("atOnce", 1..=MAX_QUERIES).unwrap_or_else(at_once),
             partitions_at_a_time: fields
-                .with("partitionsAtATime", number(MAX_PARTITIONS))
-                .flatten()
+                .within("partitionsAtATime", 1..=MAX_PARTITIONS)
                 .unwrap_or_else(partitions_at_a_time),
             sample: fields.or("sample", sample()),
             time_limit: fields.or("timeLimit", time_limit()),
             if_unavailable: fields.or("ifUnavailable", IfUnavailable::default()),
         })
-    }
-
-    fn blank() -> Self {
-        Self {
-            connection: ConnectionName::blank(),
-            tables: Vec::new(),
-            at_once: at_once(),
-            partitions_at_a_time: partitions_at_a_time(),
-            sample: sample(),
-            time_limit: time_limit(),
-            if_unavailable: IfUnavailable::default(),
-        }
     }
 }

@@ -22,7 +22,7 @@ const WRITE_GAP_SECONDS: u64 = 120;
 const LAST_WRITES: usize = 20;
 
 /// Whether a table can be migrated.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum TableStatus {
     /// It can be copied as it is.
@@ -30,6 +30,7 @@ pub enum TableStatus {
     /// It needs a rule, Spark, a setting of the connection or a description, or it shares its folder.
     Decision,
     /// It cannot be migrated until the source changes.
+    #[default]
     Refused,
     /// It is a view, and has no rows of its own.
     View,
@@ -55,7 +56,7 @@ impl TableStatus {
 }
 
 /// One table or view of an assessment.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AssessedTable {
     /// Its name.
@@ -137,41 +138,14 @@ impl AssessedTable {
     /// A table that could not be inspected.
     #[must_use]
     pub fn unreadable(name: TableName, problem: Problem) -> Self {
-        Self { problem: Some(problem.of(&name)), ..Self::named(name) }
-    }
-
-    fn named(name: TableName) -> Self {
-        Self {
-            name,
-            owner: None,
-            status: TableStatus::Refused,
-            problem: None,
-            omissions: Omissions::default(),
-            format: None,
-            location: String::new(),
-            bytes: 0,
-            files: 0,
-            small_files: 0,
-            adoptable_bytes: 0,
-            partitions: 0,
-            rows: None,
-            last_write_millis: None,
-            written_every_seconds: None,
-            is_active: false,
-            shares_folder_with: None,
-            reads: Vec::new(),
-            wave: None,
-            usage: None,
-            batches: 0,
-            times: None,
-            other_folders: BTreeSet::new(),
-        }
+        Self { problem: Some(problem.of(&name)), name, ..Self::default() }
     }
 
     /// Assesses an inspected table.
     #[must_use]
     pub fn of(inspection: &Inspection, now_millis: u64) -> Self {
-        let table = Self { owner: inspection.documentation.owner.clone(), ..Self::named(inspection.dataset.clone()) };
+        let table =
+            Self { owner: inspection.documentation.owner.clone(), name: inspection.dataset.clone(), ..Self::default() };
         if let Some(reads) = inspection.view.as_ref().map(|view| &view.reads) {
             return Self { status: TableStatus::View, reads: reads.clone(), ..table };
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_ledger::entry::{Request, TransferReason};
+use skein_ledger::entry::{Fence, Request, TransferReason};
 use skein_ledger::fold::Proposal;
 use skein_ledger::outage::{BlockedJob, OutageChange};
 use skein_ledger::{Answer, Entry, Migration, Phase, State};
@@ -154,101 +154,85 @@ impl<'a> Moment<'a> {
 
     /// What owners record.
     fn work(&self, entry: &Entry) -> Option<Said<'a>> {
-        let one = |kind, id, detail: String| said(kind, vec![id], detail);
-        let because = |id, problem: &Problem| format!("{}: {}", self.line_or(id, problem.code.as_str()), problem.why);
+        let one = |kind, fence: &Fence, detail: String| said(kind, vec![fence.migration], detail);
+        let from_history =
+            |kind, fence: &Fence, otherwise: &str| one(kind, fence, self.line_or(fence.migration, otherwise));
+        let because = |kind, fence: &Fence, problem: &Problem| {
+            one(kind, fence, format!("{}: {}", self.line_or(fence.migration, problem.code.as_str()), problem.why))
+        };
         Some(match entry {
             Entry::PreparationStarted(fences) => {
                 let ids = fences.iter().map(|fence| fence.migration).collect();
                 self.of_several(EventKind::PreparationStarted, ids, "inspection and planning began")
             }
             Entry::Planned { fence, .. } | Entry::ApprovalAsked(fence, _) => {
-                one(EventKind::Planned, fence.migration, self.line_or(fence.migration, "a plan was made"))
+                from_history(EventKind::Planned, fence, "a plan was made")
             }
             Entry::Replanned { fence, why, .. } | Entry::Postponed { fence, why, .. } => {
-                one(EventKind::PreparationStarted, fence.migration, self.line_or(fence.migration, why))
+                from_history(EventKind::PreparationStarted, fence, why)
             }
             Entry::RoundClosed { fence, recorded: Some(_), .. } => {
                 let number = self.state.migration(fence.migration)?.following.as_ref()?.rounds;
-                one(EventKind::Round, fence.migration, format!("round {number} is done"))
+                one(EventKind::Round, fence, format!("round {number} is done"))
             }
-            Entry::TaskEnded { fence, .. } => {
-                one(EventKind::Task, fence.migration, self.line_or(fence.migration, "its task has ended"))
-            }
-            Entry::WrittenLate { fence, problem, .. } => {
-                one(EventKind::Differs, fence.migration, self.line_or(fence.migration, &problem.why))
-            }
+            Entry::TaskEnded { fence, .. } => from_history(EventKind::Task, fence, "its task has ended"),
+            Entry::WrittenLate { fence, problem, .. } => from_history(EventKind::Differs, fence, &problem.why),
             Entry::LateFilesListed { fence, files } => {
                 let detail = format!("{} with late files", skein_model::shown::partitions(files.partition_count));
-                one(EventKind::Round, fence.migration, self.line_or(fence.migration, &detail))
+                from_history(EventKind::Round, fence, &detail)
             }
             Entry::CutoverAdvanced { number, migrations, to, .. } => {
                 said(EventKind::Cutover, migrations.clone(), format!("cut-over {number}: {}", to.name()))
             }
             Entry::LagChanged { fence, lag } => {
-                one(EventKind::Round, fence.migration, format!("{} partitions are behind the source", lag.behind))
+                one(EventKind::Round, fence, format!("{} partitions are behind the source", lag.behind))
             }
-            Entry::Refused { fence, problem, .. } => {
-                one(EventKind::Refused, fence.migration, because(fence.migration, problem))
-            }
+            Entry::Refused { fence, problem, .. } => because(EventKind::Refused, fence, problem),
             Entry::BatchStarted { fence, batch, attempt, runner } => {
                 let detail = format!("batch {batch} began on node {runner} (attempt {attempt})");
-                one(EventKind::BatchStarted, fence.migration, detail)
+                one(EventKind::BatchStarted, fence, detail)
             }
             Entry::BatchReturned { fence, batch, .. } => {
-                one(EventKind::BatchReturned, fence.migration, format!("batch {batch} came back unfinished"))
+                one(EventKind::BatchReturned, fence, format!("batch {batch} came back unfinished"))
             }
             Entry::BatchDone { fence, batch, .. } if self.state.migration(fence.migration)?.is_check_batch(*batch) => {
-                one(EventKind::BatchDone, fence.migration, format!("check batch {batch} is done"))
+                one(EventKind::BatchDone, fence, format!("check batch {batch} is done"))
             }
             Entry::BatchDone { fence, batch, totals, .. } => {
                 let mut detail = format!("batch {batch} is done: {}", rows(totals));
                 if let Some(line) = self.line(fence.migration) {
                     detail += &format!("; {line}");
                 }
-                one(EventKind::BatchDone, fence.migration, detail)
+                one(EventKind::BatchDone, fence, detail)
             }
-            Entry::BatchFailed { fence, problem, .. } => {
-                one(EventKind::BatchFailed, fence.migration, because(fence.migration, problem))
-            }
+            Entry::BatchFailed { fence, problem, .. } => because(EventKind::BatchFailed, fence, problem),
             Entry::Outage(fence, OutageChange::Met { job, cause, .. }) => {
                 let kind = if let BlockedJob::Batch(..) = job { EventKind::BatchFailed } else { EventKind::WorkFailed };
                 let Problem { code, why, .. } = &cause.problem;
-                one(kind, fence.migration, format!("it waits for {}: {code}: {why}", cause.resource))
+                one(kind, fence, format!("it waits for {}: {code}: {why}", cause.resource))
             }
             Entry::Outage(fence, OutageChange::Over) => {
-                one(EventKind::Round, fence.migration, "it no longer waits for an outage".to_owned())
+                one(EventKind::Round, fence, "it no longer waits for an outage".to_owned())
             }
-            Entry::WorkFailed { fence, problem, .. } => {
-                one(EventKind::WorkFailed, fence.migration, because(fence.migration, problem))
-            }
-            Entry::Differs { fence, problem, .. } => {
-                one(EventKind::Differs, fence.migration, self.line_or(fence.migration, &problem.why))
-            }
+            Entry::WorkFailed { fence, problem, .. } => because(EventKind::WorkFailed, fence, problem),
+            Entry::Differs { fence, problem, .. } => from_history(EventKind::Differs, fence, &problem.why),
             Entry::Compared { fence, verified, problem } => {
                 let kind = if problem.is_some() { EventKind::Differs } else { EventKind::Task };
-                one(kind, fence.migration, self.line_or(fence.migration, &verified.summary))
+                from_history(kind, fence, &verified.summary)
             }
-            Entry::PublishIntent { fence, .. } => {
-                one(EventKind::PublishIntent, fence.migration, self.line_or(fence.migration, "it was validated"))
-            }
-            Entry::Committed { fence, .. } => {
-                one(EventKind::Committed, fence.migration, self.line_or(fence.migration, "published"))
-            }
+            Entry::PublishIntent { fence, .. } => from_history(EventKind::PublishIntent, fence, "it was validated"),
+            Entry::Committed { fence, .. } => from_history(EventKind::Committed, fence, "published"),
             Entry::TombstoneStaged { fence, .. } => {
-                one(EventKind::TombstoneStaged, fence.migration, "its name is going to be taken back".to_owned())
+                one(EventKind::TombstoneStaged, fence, "its name is going to be taken back".to_owned())
             }
-            Entry::Withdrawn { fence, .. } => {
-                one(EventKind::Withdrawn, fence.migration, self.line_or(fence.migration, "withdrawn"))
-            }
-            Entry::WithdrawRefused { fence, problem } => {
-                one(EventKind::WithdrawRefused, fence.migration, because(fence.migration, problem))
-            }
+            Entry::Withdrawn { fence, .. } => from_history(EventKind::Withdrawn, fence, "withdrawn"),
+            Entry::WithdrawRefused { fence, problem } => because(EventKind::WithdrawRefused, fence, problem),
             Entry::TombstoneReleased { fence } => {
-                one(EventKind::NameReleased, fence.migration, self.line_or(fence.migration, "the name is free again"))
+                from_history(EventKind::NameReleased, fence, "the name is free again")
             }
             Entry::Collected { fence, .. } => {
                 let nothing = "no staged file was left over";
-                one(EventKind::Collected, fence.migration, self.line_or(fence.migration, nothing))
+                from_history(EventKind::Collected, fence, nothing)
             }
             _ => return None,
         })
@@ -269,7 +253,7 @@ impl<'a> Moment<'a> {
                 let (kind, verb) =
                     if *approve { (EventKind::Approved, "approved") } else { (EventKind::Rejected, "rejected") };
                 let detail = with_reason(&format!("version {generation} of policy {name} was {verb}"), reason);
-                let tables = record.migrations.iter().filter_map(|id| self.state.migration(*id));
+                let tables = self.state.all_migrations_of(record);
                 let current = tables.filter(|table| !self.state.is_superseded(table)).map(|table| table.id);
                 Said { policy: Some(name), ..said(kind, current.collect(), detail) }
             }

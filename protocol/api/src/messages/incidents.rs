@@ -176,7 +176,7 @@ fn done_at(state: &State, record: &PolicyRecord) -> Option<u64> {
 
 /// A policy's migrations without those that a later generation replaced.
 pub(super) fn current<'a>(state: &'a State, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
-    record.migrations.iter().filter_map(|id| state.migration(*id)).filter(|one| !state.is_superseded(one))
+    state.all_migrations_of(record).filter(|one| !state.is_superseded(one))
 }
 
 /// Whether the policies of a group have migrations under way that may meet the same cause.

@@ -17,5 +17,5 @@ pub use overview::{GridCell, ProgrammeGroup, ProgrammeOverview, StageTotal};
 
 /// The migrations of a policy that belong to the programme.
 fn tables_of<'a>(state: &'a State, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
-    record.migrations.iter().filter_map(|id| state.migration(*id)).filter(|migration| is_counted(state, migration))
+    state.all_migrations_of(record).filter(|migration| is_counted(state, migration))
 }

@@ -22,7 +22,7 @@ pub use witness::witness;
 /// What became of a migration, in one sentence.
 #[must_use]
 pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> String {
-    let is_renamed = migration.handover().is_some_and(|handover| handover.is_renamed);
+    let is_renamed = migration.is_renamed();
     let target = if is_renamed { &migration.dataset } else { &migration.target };
     let because = match &migration.problem {
         Some(problem) => format!(": {}: {}", problem.code, problem.why),

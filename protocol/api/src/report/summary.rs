@@ -54,7 +54,7 @@ pub fn summary(state: &State, wanted: &Wanted, sees: impl Fn(&PolicyRecord) -> b
     for record in state.policies().values().filter(is_wanted) {
         let mut own = Sum::default();
         let mut lines = Vec::new();
-        for migration in record.migrations.iter().filter_map(|id| state.migration(*id)) {
+        for migration in state.all_migrations_of(record) {
             let Some(line) = line(state, record, migration, wanted) else { continue };
             own.add(state, migration, &line);
             all.add(state, migration, &line);

@@ -45,8 +45,7 @@ impl KnownTables {
                     known.add(&backup_name(source));
                 }
                 if migration.is_published() {
-                    let is_renamed = migration.handover().is_some_and(|handover| handover.is_renamed);
-                    for name in [&migration.target].into_iter().chain(is_renamed.then_some(source)) {
+                    for name in [&migration.target].into_iter().chain(migration.is_renamed().then_some(source)) {
                         known.targets.entry(key(name)).or_default().insert(source.database.to_lowercase());
                     }
                 }

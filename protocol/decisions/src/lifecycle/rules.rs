@@ -137,16 +137,9 @@ pub(super) fn mark(
 
 /// Makes a [marked](mark) plan, or the approved rules, the plan of `round`.
 pub(super) fn into_round(plan: &mut Plan, round: PlannedRound) {
-    let unknown = || PlanFollow {
-        identity: String::new(),
-        definition: Hash256::default(),
-        policy: Hash256::default(),
-        contexts: Vec::new(),
-        round: None,
-    };
     plan.strategy.spark.take_if(|spark| spark.role == skein_model::plan::SparkRole::Writes);
     plan.change.iter_mut().for_each(|change| change.base = round.base.clone());
-    plan.follow.get_or_insert_with(unknown).round = Some(Box::new(round));
+    plan.follow.get_or_insert_default().round = Some(Box::new(round));
 }
 
 /// The columns of a plan's table of rejects; none without one.
@@ -190,15 +183,17 @@ fn restrict_table(
         other.files = other.files.iter().filter_map(|file| *positions.get(*file as usize)?).collect();
     }
     other_formats.retain(|other| !other.files.is_empty());
-    if let Some(SourceFormat::Delta(format)) = format {
-        let paths: BTreeSet<String> =
-            files.iter().map(|file| file.path).filter(|path| format.partition_values.contains_key(path)).collect();
-        format.partition_values.retain(|path, _| paths.contains(path));
-    } else if let Some(SourceFormat::Iceberg(format)) = format {
-        let paths: BTreeSet<String> =
-            files.iter().map(|file| file.path).filter(|path| format.partition_values.contains_key(path)).collect();
-        format.partition_values.retain(|path, _| paths.contains(path));
+    match format {
+        Some(SourceFormat::Delta(format)) => keep_values_of(files, &mut format.partition_values),
+        Some(SourceFormat::Iceberg(format)) => keep_values_of(files, &mut format.partition_values),
+        _ => {}
     }
+}
+
+fn keep_values_of<V>(files: &SourceFiles, by_path: &mut BTreeMap<String, V>) {
+    let paths: BTreeSet<String> =
+        files.iter().map(|file| file.path).filter(|path| by_path.contains_key(path)).collect();
+    by_path.retain(|path, _| paths.contains(path));
 }
 
 /// Puts columns that are found by name into the published order. Their own order is that of whichever file is listed first.

@@ -4,7 +4,7 @@ use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 use skein_wire::Format;
 
-use super::Stamp;
+use super::{Applied, Stamp};
 use crate::access::Rights;
 use crate::access::identity::{self, FRESH_SECONDS};
 use crate::access::{AccessToken, PersonSession, Revoked, SignIn};
@@ -14,8 +14,6 @@ use crate::state::State;
 /// Tokens that are kept, worthless ones included: those of a company's teams and programs. The one that became worthless first
 /// makes room; where all are good, no further one is made.
 const TOKENS_KEPT: usize = 10_000;
-
-type Applied = Result<Answer, Problem>;
 
 pub(super) fn issued(
     state: &mut State,

@@ -7,7 +7,7 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::window_of_document;
 use skein_wire::Format;
 
-use super::{Stamp, rounds, tasks, unknown, wrong_phase};
+use super::{Applied, Stamp, rounds, tasks, unknown, wrong_phase};
 use crate::access::forbidden;
 use crate::access::tables::is_same_person;
 use crate::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
@@ -17,8 +17,6 @@ use crate::migration::{Migration, Phase};
 use crate::policies::PolicyRecord;
 use crate::state::State;
 use crate::tasks::{Depth, Task};
-
-type Applied = Result<Answer, Problem>;
 
 impl State {
     /// Refuses a table that cannot be part of a new cut-over.

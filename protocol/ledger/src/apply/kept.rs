@@ -64,18 +64,14 @@ impl State {
     pub fn kept_by(&self, policy: &AppliedPolicy) -> BTreeMap<MigrationId, Kept> {
         let Some(record) = self.policies.get(&policy.name) else { return BTreeMap::new() };
         let revisions = Revisions::of(record, policy);
-        let settled = record
-            .migrations
-            .iter()
-            .filter_map(|id| self.migrations.get(id))
-            .filter(|one| policy.merges && one.is_settled());
+        let settled = self.all_migrations_of(record).filter(|one| policy.merges && one.is_settled());
         let settled: BTreeSet<&TableName> = settled.flat_map(Migration::datasets).collect();
         let wanted = BTreeSet::from_iter(policy.migrations(|dataset| !settled.contains(dataset)));
         let is_unchanged = |migration: &Migration| {
             revisions.leave(migration)
                 && wanted.contains(&(&migration.dataset, &migration.target, migration.merged.clone()))
         };
-        let all = record.migrations.iter().filter_map(|id| self.migrations.get(id));
+        let all = self.all_migrations_of(record);
         let kept = all.filter_map(|migration| match migration.phase {
             Phase::Cancelled | Phase::RolledBack => None,
             Phase::Commit if defects::is(Defect::SupersedeWithIntent) => None,
@@ -93,11 +89,7 @@ impl State {
             return BTreeMap::new();
         };
         let revisions = Revisions::of(record, policy);
-        let current = record
-            .migrations
-            .iter()
-            .filter_map(|id| self.migrations.get(id))
-            .filter(|one| one.stands_for == record.generation);
+        let current = self.all_migrations_of(record).filter(|one| one.stands_for == record.generation);
         for migration in current {
             if revisions.leave(migration) || matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) {
                 kept.entry(migration.id).or_insert(Kept::Unchanged);

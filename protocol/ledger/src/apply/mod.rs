@@ -44,6 +44,8 @@ pub use joins::Joining;
 pub use kept::Kept;
 use outboxes::{exports, outbox};
 
+type Applied = Result<Answer, Problem>;
+
 impl Fold for State {
     type Entry = Entry;
     type Answer = Answer;
@@ -292,9 +294,7 @@ fn alert_delivered(state: &mut State, incident: Hash256, resolved: bool) -> Answ
 
 /// Ends a run for good, with its problem.
 fn quarantine(migration: &mut Migration, problem: Problem) {
-    migration.from = Some(migration.shown_step());
-    migration.problem = Some(Box::new(problem.of(&migration.dataset)));
-    close_batches(migration);
+    pause(migration, problem);
     migration.uncollected = true;
     migration.phase = Phase::Quarantined;
 }

@@ -13,7 +13,7 @@ use super::{Joining, Kept, Stamp, end_unpublished, joins, ownership, remember, r
 use crate::due::Place;
 use crate::entry::{Answer, AppliedPolicy, RequestKey};
 use crate::migration::history::HistoryEvent;
-use crate::migration::{Migration, Phase, WorkState};
+use crate::migration::{Migration, Phase};
 use crate::policies::PolicyRecord;
 use crate::proposals::Acceptance;
 use crate::state::{Claim, State, cycle_with};
@@ -195,7 +195,7 @@ impl State {
     /// The datasets that have a migration under a policy's present generation.
     #[must_use]
     pub fn datasets_of(&self, record: &PolicyRecord) -> BTreeSet<TableName> {
-        let all = record.migrations.iter().filter_map(|id| self.migrations.get(id));
+        let all = self.all_migrations_of(record);
         all.filter(|one| one.stands_for == record.generation).flat_map(Migration::datasets).cloned().collect()
     }
 }
@@ -307,36 +307,12 @@ fn create(
         epoch: Epoch(1),
         run: Run(1),
         phase: Phase::Queued,
-        from: None,
-        problem: None,
-        plan: None,
-        refusal: None,
-        approved: None,
-        stages: Vec::new(),
         next_attempt: Attempt(1),
-        work: WorkState::default(),
-        executed_at: 0,
-        intent: None,
-        difference: None,
-        withdrawing: None,
-        tombstone: None,
-        uncollected: false,
         created_at: stamp.at_millis,
         changed_at: stamp.at_millis,
-        committed_at: None,
-        history: Vec::new(),
-        approved_rules: None,
-        earlier: None,
-        following: None,
         merged,
         compares: policy.compares,
-        compared: None,
-        checking: None,
-        inferred: Vec::new(),
-        outage: None,
-        traffic: None,
-        is_proposed: false,
-        revised_in: None,
+        ..Migration::default()
     };
     let key = Claim::of(&policy.target_connection, target);
     let claimed = state.claims.get(&key).filter(|_| !defects::is(Defect::ClaimIgnored));

@@ -9,13 +9,11 @@ use skein_model::ids::{Attempt, BatchId, NodeId};
 use skein_model::plan::{BatchTotals, KeptBatch};
 use skein_model::problem::{Code, Problem, ProblemKind};
 
-use super::{Stamp, close_batches, enter, next_run_keeping, pause, quarantine, wrong_phase};
+use super::{Applied, Stamp, close_batches, enter, next_run_keeping, pause, quarantine, wrong_phase};
 use crate::entry::{Answer, Fence, PlanSummary, RulesApproval, Work};
 use crate::migration::history::{ApprovalNeed, HistoryEvent};
 use crate::migration::{BatchCounts, BatchState, Batches, Migration, Phase};
 use crate::state::State;
-
-type Applied = Result<Answer, Problem>;
 
 pub(super) fn preparation_started(state: &mut State, stamp: Stamp<'_>, fences: &[Fence]) -> Answer {
     let mut refused = Vec::new();

@@ -5,7 +5,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::TableUuid;
 use skein_model::problem::{Code, Problem};
 
-use super::{Stamp, enter, rounds, wrong_phase};
+use super::{Applied, Stamp, enter, rounds, wrong_phase};
 use crate::documents;
 use crate::entry::DocumentCheck;
 use crate::entry::{Answer, Fence};
@@ -13,8 +13,6 @@ use crate::migration::checking::{Checking, PlannedChecks};
 use crate::migration::history::HistoryEvent;
 use crate::migration::{Batches, Intent, Phase, Tombstone, WithdrawReason};
 use crate::state::State;
-
-type Applied = Result<Answer, Problem>;
 
 pub(super) fn checks_planned(state: &mut State, stamp: Stamp<'_>, fence: Fence, checks: &PlannedChecks) -> Applied {
     let migration = state.fenced(fence)?;

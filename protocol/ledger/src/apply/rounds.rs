@@ -3,18 +3,16 @@
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Code;
 use skein_wire::Format;
 
-use super::{Stamp, close_batches, next_run, tasks, versions, wrong_phase};
+use super::{Applied, Stamp, close_batches, next_run, tasks, versions, wrong_phase};
 use crate::entry::{Answer, Fence};
 use crate::following::{Lag, OpenRound, Publication, ROUNDS_KEPT, RecordedRound};
 use crate::migration::history::{HistoryEvent, TaskName};
 use crate::migration::{Migration, Phase};
 use crate::state::State;
 use crate::tasks::Task;
-
-type Applied = Result<Answer, Problem>;
 
 /// The priority of a round for which writers wait. It is above that of every policy.
 pub(super) const WRITERS_WAIT: u8 = u8::MAX;

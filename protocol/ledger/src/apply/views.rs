@@ -2,7 +2,7 @@
 
 use skein_model::problem::{Code, Problem};
 
-use super::Stamp;
+use super::{Applied, Stamp};
 use crate::entry::Answer;
 use crate::state::State;
 use crate::views::{Audience, View, ViewId};
@@ -11,8 +11,6 @@ use crate::views::{Audience, View, ViewId};
 const VIEWS_OF_ONE: usize = 50;
 /// Views that are kept: a few for each of a company's people.
 const VIEWS_KEPT: usize = 5_000;
-
-type Applied = Result<Answer, Problem>;
 
 pub(super) fn saved(state: &mut State, stamp: Stamp<'_>, name: &str, query: &str, audience: &Audience) -> Applied {
     let same = |view: &&mut View| {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use skein_model::connection::{
     Connection, ENDPOINTS, GlueCatalog, GlueSource, Hadoop, HdfsPlace, HiveCatalog, HiveFiles, HiveMetastore,
     HiveServer2, HiveVersion, IcebergTarget, MovedLocation, PostgresCatalog, RestCatalog, StorageOptions, ZoneOfTables,
-    in_store,
+    in_store, storage_option,
 };
 use skein_model::glob::Glob;
 use skein_model::hash::Hash256;
@@ -221,7 +221,7 @@ impl SharedSettings {
 
     fn add_glue(&mut self, glue: &GlueCatalog, storage: &StorageOptions) {
         let GlueCatalog { region, catalog_id, endpoint, bypass_lake_formation } = glue;
-        self.set_some("region", region.as_deref().or_else(|| option(storage, &["aws_region", "region"])));
+        self.set_some("region", region.as_deref().or_else(|| storage_option(storage, &["aws_region", "region"])));
         self.set_some("catalogId", catalog_id.as_ref());
         self.set_some("endpoint", endpoint.as_deref().map(address));
         self.set_flag("bypassLakeFormation", *bypass_lake_formation);
@@ -362,10 +362,10 @@ impl SharedSettings {
     }
 
     fn add_storage(&mut self, storage: &StorageOptions) {
-        let azure = option(storage, &["azure_storage_endpoint", "azure_endpoint"]);
-        let endpoints = option(storage, &ENDPOINTS).into_iter().chain(azure);
+        let azure = storage_option(storage, &["azure_storage_endpoint", "azure_endpoint"]);
+        let endpoints = storage_option(storage, &ENDPOINTS).into_iter().chain(azure);
         self.set("storage.endpoint", unordered(endpoints.map(address)));
-        self.set_some("storage.account_name", option(storage, &["azure_storage_account_name", "account_name"]));
+        self.set_some("storage.account_name", storage_option(storage, &["azure_storage_account_name", "account_name"]));
     }
 
     fn add_rules(&mut self, rules: &ConnectionRules) {
@@ -402,11 +402,6 @@ fn ordered(values: impl IntoIterator<Item = impl Display>) -> String {
 
 fn unordered(values: impl IntoIterator<Item = impl Display>) -> String {
     ordered(values.into_iter().map(|value| value.to_string()).collect::<BTreeSet<_>>())
-}
-
-fn option<'a>(storage: &'a StorageOptions, names: &[&str]) -> Option<&'a str> {
-    let found = storage.iter().find(|(name, _)| names.contains(&name.to_ascii_lowercase().as_str()));
-    found.map(|(_, value)| value.expose())
 }
 
 fn is_about(name: &str, words: &[&str]) -> bool {

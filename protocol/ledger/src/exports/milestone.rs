@@ -67,7 +67,7 @@ impl Milestone {
             at_millis,
             plan,
             evidence: first.filter(|_| kind == MilestoneKind::Published).map(|intent| intent.evidence),
-            is_renamed: migration.handover().is_some_and(|handover| handover.is_renamed),
+            is_renamed: migration.is_renamed(),
             kind,
         })
     }

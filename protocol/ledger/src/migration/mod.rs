@@ -32,10 +32,11 @@ pub use kind::{RoundTrigger, RunKind};
 pub const HISTORY_LIMIT: usize = 500;
 
 /// Where a migration is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Phase {
     /// Waits for its turn to be inspected.
+    #[default]
     Queued,
     /// Is inspected and planned.
     Preparation,
@@ -265,7 +266,7 @@ pub struct HistoryItem {
 /// One dataset under one policy generation.
 ///
 /// There may be hundreds of thousands, most of them waiting: what those have not yet lies elsewhere (boxed).
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Migration {
     /// Its id.
     pub id: MigrationId,

@@ -207,6 +207,12 @@ impl Migration {
         self.following.as_ref()?.handover.as_ref()
     }
 
+    /// Whether the new table has taken the source's name.
+    #[must_use]
+    pub fn is_renamed(&self) -> bool {
+        self.handover().is_some_and(|handover| handover.is_renamed)
+    }
+
     /// Whether its open round copies late writes.
     #[must_use]
     pub fn copies_late(&self) -> bool {
@@ -216,7 +222,7 @@ impl Migration {
     /// Whether its open round finds the target under the source's name, and the source under its backup name.
     #[must_use]
     pub fn works_under_swapped_names(&self) -> bool {
-        self.copies_late() && self.handover().is_some_and(|handover| handover.is_renamed)
+        self.copies_late() && self.is_renamed()
     }
 
     /// The name under which its open round commits.

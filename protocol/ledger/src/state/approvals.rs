@@ -39,7 +39,7 @@ impl State {
     }
 
     /// A policy's migrations of all generations.
-    pub(crate) fn all_migrations_of<'a>(&'a self, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
+    pub fn all_migrations_of<'a>(&'a self, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
         record.migrations.iter().filter_map(|id| self.migrations.get(id))
     }
 

@@ -13,7 +13,7 @@ mod waits;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName, TableName};
 use skein_wire::Format;
@@ -43,7 +43,8 @@ pub use waits::{cycle, cycle_with};
 
 /// Everything that is known, except for the documents that blobs hold.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[serde(from = "Stored")]
+// `remote` makes the derived code inherent functions, which the impls below call. The stored formats name the type `Stored`.
+#[serde(remote = "Self", rename(deserialize = "Stored"))]
 pub struct State {
     pub(super) policies: BTreeMap<PolicyName, PolicyRecord>,
     pub(super) migrations: Migrations,
@@ -102,72 +103,17 @@ pub struct State {
     pub(super) tally: Tally,
 }
 
-/// A state as it is stored, field by field in the same order.
-#[derive(Deserialize)]
-#[cfg_attr(test, derive(Default, Serialize))]
-struct Stored {
-    policies: BTreeMap<PolicyName, PolicyRecord>,
-    migrations: Migrations,
-    members: BTreeMap<NodeId, Member>,
-    join_tokens: BTreeMap<Hash256, JoinToken>,
-    requests: Vec<(RequestKey, Answer)>,
-    alerts: BTreeMap<Hash256, bool>,
-    claims: BTreeMap<Claim, MigrationId>,
-    by_phase: BTreeMap<Phase, BTreeSet<MigrationId>>,
-    due: Due,
-    access: Access,
-    views: BTreeMap<ViewId, View>,
-    audit: AuditLog,
-    raised_to: Option<Format>,
-    pool: Pool,
-    outbox: Outbox,
-    cutovers: BTreeMap<u64, Cutover>,
-    proposals: BTreeMap<u64, super::proposals::ProposalRecord>,
-    expected: BTreeMap<(PolicyName, TableName), Vec<super::expected::ExpectedPattern>>,
-    exports: BTreeMap<String, ExportQueue>,
-    consumers: BTreeMap<PolicyName, BTreeMap<String, crate::consumers::ScannedRepository>>,
-    assessed: BTreeMap<(ConnectionName, String), AssessedDatabase>,
-    outages: BTreeMap<Resource, OutageSpell>,
-    missing_documents: BTreeMap<Hash256, u64>,
-    logs: StoredLogs,
-    usage: BTreeMap<(ConnectionName, String), UsageImport>,
-    identity: Option<Hash256>,
-    definitions: Definitions,
+impl Serialize for State {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
 }
 
-impl From<Stored> for State {
-    fn from(stored: Stored) -> Self {
-        let tally = Tally::of(stored.migrations.values());
-        Self {
-            policies: stored.policies,
-            migrations: stored.migrations,
-            members: stored.members,
-            join_tokens: stored.join_tokens,
-            requests: stored.requests,
-            alerts: stored.alerts,
-            claims: stored.claims,
-            by_phase: stored.by_phase,
-            due: stored.due,
-            access: stored.access,
-            views: stored.views,
-            audit: stored.audit,
-            raised_to: stored.raised_to,
-            pool: stored.pool,
-            outbox: stored.outbox,
-            cutovers: stored.cutovers,
-            proposals: stored.proposals,
-            expected: stored.expected,
-            exports: stored.exports,
-            consumers: stored.consumers,
-            assessed: stored.assessed,
-            outages: stored.outages,
-            missing_documents: stored.missing_documents,
-            logs: stored.logs,
-            usage: stored.usage,
-            identity: stored.identity,
-            definitions: stored.definitions,
-            tally,
-        }
+impl<'de> Deserialize<'de> for State {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut state = Self::deserialize(deserializer)?;
+        state.tally = Tally::of(state.migrations.values());
+        Ok(state)
     }
 }
 
@@ -451,17 +397,5 @@ impl Claim {
         let mut short = [0; 16];
         short.copy_from_slice(&hash.0[..16]);
         Self(short)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Snapshots have no field names, and two empty maps look alike, so a round trip of a sample would not notice a swap.
-    #[test]
-    fn a_state_is_read_in_the_order_in_which_it_is_written() {
-        let written = serde_json::to_string(&State::default()).unwrap();
-        assert_eq!(written, serde_json::to_string(&Stored::default()).unwrap());
     }
 }

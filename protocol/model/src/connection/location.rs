@@ -1,6 +1,6 @@
 //! Locations in object stores and on disks: which is which, and how a table's readers know them.
 
-use super::StorageOptions;
+use super::{StorageOptions, storage_option};
 
 /// Schemes of locations in stores. HDFS counts as one: it is remote and has no links.
 const OBJECT_SCHEMES: [&str; 12] =
@@ -71,10 +71,7 @@ fn in_azure(location: &str, storage: &StorageOptions) -> Option<String> {
     if container.contains('@') {
         return Some(root_of(scheme, container) + &key);
     }
-    let said = |names: &[&str]| {
-        let found = storage.iter().find(|(name, _)| names.contains(&name.to_ascii_lowercase().as_str()));
-        found.map(|(_, value)| value.expose())
-    };
+    let said = |names: &[&str]| storage_option(storage, names);
     let emulated = || said(&["azure_storage_use_emulator", "use_emulator"]).filter(|text| *text == "true");
     let account = said(&["azure_storage_account_name", "account_name"]).or(emulated().map(|_| EMULATED_ACCOUNT))?;
     // Clouds of some countries have names of their own; an endpoint of another kind is a way to the account, and no name for it.

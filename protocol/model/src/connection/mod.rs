@@ -66,7 +66,7 @@ pub enum Connection {
 }
 
 /// A folder of databases (`NAME.db/`), tables and partitions (`key=value/`).
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HiveFiles {
     /// The warehouse folder: absolute, or in an object store (`s3://bucket/prefix`).
@@ -170,24 +170,7 @@ impl HiveFiles {
     /// A warehouse folder without anything else.
     #[must_use]
     pub fn at(warehouse: impl Into<String>) -> Self {
-        Self {
-            warehouse: warehouse.into(),
-            description: None,
-            allowed_roots: Vec::new(),
-            storage: StorageOptions::new(),
-            hadoop: Hadoop::default(),
-            locations: Vec::new(),
-            writer_time_zone: None,
-            writer_time_zones: Vec::new(),
-            hive_version: HiveVersion::Any,
-            subfolders: Vec::new(),
-            detect_layout: false,
-            layout: None,
-            folder_columns: Vec::new(),
-            csv_header: None,
-            csv: CsvSettings::default(),
-            table_paths: Default::default(),
-        }
+        Self { warehouse: warehouse.into(), ..Self::default() }
     }
 
     /// In which time zones its files were written.
@@ -242,6 +225,13 @@ pub struct IcebergTarget {
 /// Options of an object store, as the crate `object_store` names them: `aws_endpoint`, `aws_access_key_id`,
 /// `aws_secret_access_key`, `aws_region`, `aws_allow_http`, `azure_storage_account_name`, `google_service_account`, ….
 pub type StorageOptions = BTreeMap<String, Secret>;
+
+/// The value of the first option that has one of these lower-case names, in any case.
+#[must_use]
+pub fn storage_option<'a>(storage: &'a StorageOptions, names: &[&str]) -> Option<&'a str> {
+    let found = storage.iter().find(|(name, _)| names.contains(&name.to_ascii_lowercase().as_str()));
+    found.map(|(_, value)| value.expose())
+}
 
 /// An Iceberg REST catalog.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -451,8 +441,7 @@ impl Connection {
     /// The address of its store, where the connection itself says it and it is no cloud's own.
     #[must_use]
     pub fn store_endpoint(&self) -> Option<&str> {
-        let is_endpoint = |name: &str| ENDPOINTS.contains(&name.to_ascii_lowercase().as_str());
-        self.storage().iter().find(|(name, _)| is_endpoint(name)).map(|(_, value)| value.expose())
+        storage_option(self.storage(), &ENDPOINTS)
     }
 
     /// How its object stores are reached.

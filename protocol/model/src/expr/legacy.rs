@@ -2,14 +2,9 @@
 //!
 //! What only one of them knows, or what they read differently, has no such form. Not here: what the engine evaluates (`render`).
 
+use super::quote_identifier;
 use super::tree::{Node, Operator, Test};
 use crate::types::DataType;
-
-/// A column's name as Hive and Spark quote it.
-#[must_use]
-pub fn legacy_name(name: &str) -> String {
-    format!("`{}`", name.replace('`', "``"))
-}
 
 /// A text as Hive and Spark quote it: a doubled quote would end one text and begin another.
 #[must_use]
@@ -23,7 +18,7 @@ pub(super) fn render(node: &Node, resolve: &dyn Fn(&str) -> Option<String>) -> O
     let list = |nodes: &[Node]| nodes.iter().map(part).collect::<Option<Vec<_>>>().map(|parts| parts.join(", "));
     let not = |negated: bool, text: String| if negated { format!("(NOT {text})") } else { text };
     Some(match node {
-        Node::Column(column) => legacy_name(&resolve(&column.name)?),
+        Node::Column(column) => quote_identifier(&resolve(&column.name)?),
         Node::Null => "NULL".to_owned(),
         Node::Boolean(truth) => truth.to_string(),
         Node::Number(number) => number.clone(),

@@ -36,7 +36,7 @@ mod tree;
 pub mod typed;
 
 pub use functions::{KEYED_HASH, aggregate_names, function_names};
-pub use legacy::{legacy_name, legacy_text};
+pub use legacy::legacy_text;
 pub use render::UnknownColumns;
 use shape::Shape;
 pub use text::quote_text;
@@ -254,16 +254,7 @@ pub fn resolver<'a>(columns: &'a [&'a str]) -> impl Fn(&str) -> Option<String> +
 /// `name` as a quoted SQL identifier.
 #[must_use]
 pub fn quote_identifier(name: &str) -> String {
-    let mut quoted = String::with_capacity(name.len() + 2);
-    quoted.push('`');
-    for (number, part) in name.split('`').enumerate() {
-        if number > 0 {
-            quoted.push_str("``");
-        }
-        quoted.push_str(part);
-    }
-    quoted.push('`');
-    quoted
+    format!("`{}`", name.replace('`', "``"))
 }
 
 fn single(line: u32, column: u32, message: impl Into<String>, hint: Option<String>) -> ExpressionErrors {

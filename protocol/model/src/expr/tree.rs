@@ -146,13 +146,9 @@ impl Node {
             Self::Column(_) | Self::Null | Self::Boolean(_) | Self::Number(_) | Self::Text(_) => {}
             Self::Field(value, _) | Self::Not(value) | Self::Negate(value) => value.visit(see),
             Self::Is { value, .. } | Self::Cast { value, .. } => value.visit(see),
-            Self::Binary(left, _, right) => {
+            Self::Binary(left, _, right) | Self::Like { value: left, pattern: right, .. } => {
                 left.visit(see);
                 right.visit(see);
-            }
-            Self::Like { value, pattern, .. } => {
-                value.visit(see);
-                pattern.visit(see);
             }
             Self::In { value, list, .. } => {
                 value.visit(see);
@@ -177,41 +173,39 @@ impl Node {
     }
 
     /// The tree in which each node is what `change` makes of it, the innermost first.
-    pub(super) fn changed(self, change: &mut impl FnMut(Self) -> Self) -> Self {
-        let mut boxed = |node: Box<Self>| Box::new(node.changed(change));
-        let node = match self {
-            Self::Column(_) | Self::Null | Self::Boolean(_) | Self::Number(_) | Self::Text(_) => self,
-            Self::Field(value, field) => Self::Field(boxed(value), field),
-            Self::Not(value) => Self::Not(boxed(value)),
-            Self::Negate(value) => Self::Negate(boxed(value)),
-            Self::Binary(left, operator, right) => Self::Binary(boxed(left), operator, boxed(right)),
-            Self::Is { value, what, negated } => Self::Is { value: boxed(value), what, negated },
-            Self::Like { value, pattern, any_case, negated } => {
-                Self::Like { value: boxed(value), pattern: boxed(pattern), any_case, negated }
+    pub(super) fn changed(mut self, change: &mut impl FnMut(Self) -> Self) -> Self {
+        let mut part = |node: &mut Self| *node = std::mem::replace(node, Self::Null).changed(change);
+        match &mut self {
+            Self::Column(_) | Self::Null | Self::Boolean(_) | Self::Number(_) | Self::Text(_) => {}
+            Self::Field(value, _)
+            | Self::Not(value)
+            | Self::Negate(value)
+            | Self::Is { value, .. }
+            | Self::Cast { value, .. } => part(value),
+            Self::Binary(left, _, right) | Self::Like { value: left, pattern: right, .. } => {
+                part(left);
+                part(right);
             }
-            Self::In { value, list, negated } => {
-                let value = boxed(value);
-                Self::In { value, list: all_changed(list, change), negated }
+            Self::In { value, list, .. } => {
+                part(value);
+                list.iter_mut().for_each(part);
             }
-            Self::Between { value, low, high, negated } => {
-                Self::Between { value: boxed(value), low: boxed(low), high: boxed(high), negated }
+            Self::Between { value, low, high, .. } => {
+                part(value);
+                part(low);
+                part(high);
             }
             Self::Case { operand, branches, otherwise } => {
-                let operand = operand.map(&mut boxed);
-                let branches =
-                    branches.into_iter().map(|(when, then)| (*boxed(Box::new(when)), *boxed(Box::new(then)))).collect();
-                Self::Case { operand, branches, otherwise: otherwise.map(boxed) }
+                operand.iter_mut().for_each(|operand| part(operand));
+                for (when, then) in branches {
+                    part(when);
+                    part(then);
+                }
+                otherwise.iter_mut().for_each(|otherwise| part(otherwise));
             }
-            Self::Cast { value, to, lenient } => Self::Cast { value: boxed(value), to, lenient },
-            Self::Call(function, arguments) => Self::Call(function, all_changed(arguments, change)),
-            Self::Aggregate { function, distinct, argument } => {
-                Self::Aggregate { function, distinct, argument: argument.map(boxed) }
-            }
-        };
-        change(node)
+            Self::Call(_, arguments) => arguments.iter_mut().for_each(part),
+            Self::Aggregate { argument, .. } => argument.iter_mut().for_each(|argument| part(argument)),
+        }
+        change(self)
     }
-}
-
-fn all_changed(nodes: Vec<Node>, change: &mut impl FnMut(Node) -> Node) -> Vec<Node> {
-    nodes.into_iter().map(|node| node.changed(change)).collect()
 }

@@ -30,7 +30,7 @@ use crate::source::{DescribedBy, SourceFiles};
 use crate::source::{Documentation, FilePositions, PlainFormat, RecordedReading};
 
 /// The current state of the target's name.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TargetState {
     /// Where the table will lie.
@@ -40,7 +40,7 @@ pub struct TargetState {
 }
 
 /// All that planning needs to know of one dataset.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Inspection {
     /// The source table.
@@ -142,22 +142,9 @@ impl Inspection {
             described_by: source.described_by.clone(),
             format: Some(source.format.clone()),
             columns: source.columns.clone(),
-            files: SourceFiles::new(),
-            other_formats: Vec::new(),
-            partitioning: Vec::new(),
-            partitioned_columns: Default::default(),
-            other_specs: Vec::new(),
-            documentation: Documentation::default(),
-            absent_columns: BTreeMap::new(),
-            deferred: None,
-            readings: Vec::new(),
-            adoption: Adoptability::default(),
-            view: None,
-            problems: Vec::new(),
-            notes: Default::default(),
-            omissions: Omissions::default(),
             target,
             inputs: PlanInputs { reading: source.reading.clone(), ..PlanInputs::default() },
+            ..Self::default()
         }
     }
 

@@ -292,7 +292,7 @@ pub struct TableFootprint {
 }
 
 /// An Iceberg table as its readers find it, whatever its owners have done to it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct LiveTable {
     /// Its uuid; nil if its name points at no Iceberg metadata.
     pub uuid: TableUuid,
@@ -316,14 +316,6 @@ impl LiveTable {
     /// A table without columns and files.
     #[must_use]
     pub fn empty(uuid: TableUuid) -> Self {
-        Self {
-            uuid,
-            columns: BTreeSet::new(),
-            files: Vec::new(),
-            partitions: None,
-            partitions_with_deletes: BTreeSet::new(),
-            damaged: Vec::new(),
-            is_rolled_back: false,
-        }
+        Self { uuid, ..Self::default() }
     }
 }

@@ -29,7 +29,7 @@ impl TargetVersion {
 }
 
 /// The state of a published table, from its metadata file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TargetHead {
     /// The table's uuid. Nil if its metadata cannot be Skein's.
@@ -80,16 +80,7 @@ impl TargetHead {
     /// A table of which only the uuid is known.
     #[must_use]
     pub fn of_table(uuid: TableUuid) -> Self {
-        Self {
-            uuid,
-            metadata_location: String::new(),
-            version: TargetVersion::default(),
-            sequence: 0,
-            last_field_id: 0,
-            marker: None,
-            ownership: Ownership::default(),
-            is_misreported: false,
-        }
+        Self { uuid, ..Self::default() }
     }
 
     /// Whether a commit that was prepared on `base` still applies. Once it does not, it never will.

@@ -36,7 +36,7 @@ use crate::types::DataType;
 pub use head::{Ownership, TargetHead, TargetVersion};
 
 /// The part of a plan that exists only if its source may change. No data file of such a plan mixes source partitions.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlanFollow {
     /// Changes when the source table is dropped and created again. Empty if the source cannot tell.
@@ -60,7 +60,7 @@ impl PlanFollow {
 }
 
 /// The changes that a round makes to a published table, beside adding the files of its batches.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlannedRound {
     /// Its number. The first copy is round 0.
@@ -98,19 +98,7 @@ impl PlannedRound {
     /// A round that changes nothing.
     #[must_use]
     pub fn empty(number: u64, base: TargetHead) -> Self {
-        Self {
-            number,
-            base,
-            regrouped: GroupChange::default(),
-            replaced: Vec::new(),
-            partitions: PartitionChanges::default(),
-            postponed: 0,
-            changes_schema: false,
-            held: Vec::new(),
-            restored: None,
-            verification: None,
-            compaction: None,
-        }
+        Self { number, base, ..Self::default() }
     }
 }
 

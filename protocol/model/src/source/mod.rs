@@ -294,12 +294,13 @@ pub struct IcebergField {
 }
 
 /// Where the source's columns were learnt from.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum DescribedBy {
     /// The connection's table description file.
     Description,
     /// The data files' footers; partition columns are strings then.
+    #[default]
     Footers,
     /// A metastore.
     Metastore {

@@ -95,55 +95,58 @@ impl DataType {
     /// Whether it is a timestamp of either kind, or has one among its parts.
     #[must_use]
     pub fn has_timestamps(&self) -> bool {
-        match self {
-            Self::Timestamp | Self::TimestampTz => true,
-            Self::Array(element) => element.has_timestamps(),
-            Self::Map(key, value) => key.has_timestamps() || value.has_timestamps(),
-            Self::Struct(fields) => fields.iter().any(|field| field.data_type.has_timestamps()),
-            _ => false,
-        }
+        self.contains(&|part| matches!(part, Self::Timestamp | Self::TimestampTz))
+    }
+
+    /// Whether `wanted` is true of this type, or of a type that is nested in it.
+    #[must_use]
+    pub fn contains(&self, wanted: &dyn Fn(&Self) -> bool) -> bool {
+        wanted(self)
+            || match self {
+                Self::Array(element) => element.contains(wanted),
+                Self::Map(key, value) => key.contains(wanted) || value.contains(wanted),
+                Self::Struct(fields) => fields.iter().any(|field| field.data_type.contains(wanted)),
+                _ => false,
+            }
     }
 
     /// Whether it is `time` or `uuid`, or has one among its parts. Hive's formats have neither.
     #[must_use]
     pub fn has_time_or_uuid(&self) -> bool {
-        match self {
-            Self::Time | Self::Uuid => true,
-            Self::Array(element) => element.has_time_or_uuid(),
-            Self::Map(key, value) => key.has_time_or_uuid() || value.has_time_or_uuid(),
-            Self::Struct(fields) => fields.iter().any(|field| field.data_type.has_time_or_uuid()),
-            _ => false,
-        }
+        self.contains(&|part| matches!(part, Self::Time | Self::Uuid))
     }
 
     /// The type with `binary` in the place of every kind of string, at any depth.
     #[must_use]
     pub fn with_strings_as_bytes(&self) -> Self {
-        let part = |part: &Self| Box::new(part.with_strings_as_bytes());
+        self.map_leaves(&|leaf| match leaf {
+            Self::String | Self::Char { .. } | Self::Varchar { .. } => Self::Binary,
+            other => other.clone(),
+        })
+    }
+
+    /// This type with each of its primitive types replaced.
+    #[must_use]
+    pub fn map_leaves(&self, replace: &dyn Fn(&Self) -> Self) -> Self {
+        let part = |part: &Self| Box::new(part.map_leaves(replace));
         let field = |field: &StructField| StructField {
             name: field.name.clone(),
-            data_type: field.data_type.with_strings_as_bytes(),
+            data_type: field.data_type.map_leaves(replace),
         };
         match self {
-            Self::String | Self::Char { .. } | Self::Varchar { .. } => Self::Binary,
             Self::Array(element) => Self::Array(part(element)),
             Self::Map(key, value) => Self::Map(part(key), part(value)),
             Self::Struct(fields) => Self::Struct(fields.iter().map(field).collect()),
-            other => other.clone(),
+            leaf => replace(leaf),
         }
     }
 
     /// Whether its text has a field's name in backticks, which release 0.5 cannot parse.
     #[must_use]
     pub fn has_quoted_names(&self) -> bool {
-        match self {
-            Self::Array(element) => element.has_quoted_names(),
-            Self::Map(key, value) => key.has_quoted_names() || value.has_quoted_names(),
-            Self::Struct(fields) => {
-                fields.iter().any(|field| needs_quotes(&field.name) || field.data_type.has_quoted_names())
-            }
-            _ => false,
-        }
+        self.contains(
+            &|part| matches!(part, Self::Struct(fields) if fields.iter().any(|field| needs_quotes(&field.name))),
+        )
     }
 
     /// True for types without parts.
@@ -155,13 +158,8 @@ impl DataType {
     /// True when Iceberg has exactly this type (not `tinyint`, `smallint`, `char`, `varchar`), all parts included.
     #[must_use]
     pub fn is_target_type(&self) -> bool {
-        match self {
-            Self::TinyInt | Self::SmallInt | Self::Char { .. } | Self::Varchar { .. } => false,
-            Self::Array(element) => element.is_target_type(),
-            Self::Map(key, value) => key.is_target_type() && value.is_target_type(),
-            Self::Struct(fields) => fields.iter().all(|field| field.data_type.is_target_type()),
-            _ => true,
-        }
+        !self
+            .contains(&|part| matches!(part, Self::TinyInt | Self::SmallInt | Self::Char { .. } | Self::Varchar { .. }))
     }
 
     /// Iceberg's name of a primitive target type (`int`, `long`, `timestamp`, …), if it is one.

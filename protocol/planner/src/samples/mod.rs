@@ -51,21 +51,8 @@ pub fn inspection() -> Inspection {
             column("dt", "string", true),
         ],
         files: vec![file("2024-01-01"), file("2024-01-02")].into(),
-        other_formats: Vec::new(),
-        partitioning: Vec::new(),
-        partitioned_columns: Default::default(),
-        other_specs: Vec::new(),
-        documentation: Default::default(),
-        problems: Vec::new(),
-        notes: Default::default(),
-        omissions: Default::default(),
         target: TargetState { location: "/lake/music/plays".to_owned(), occupied_by: None },
-        absent_columns: Default::default(),
-        deferred: None,
-        readings: Vec::new(),
-        inputs: Default::default(),
-        view: None,
-        adoption: Default::default(),
+        ..Inspection::default()
     }
 }
 

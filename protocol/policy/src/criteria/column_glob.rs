@@ -71,11 +71,9 @@ as_text!(ColumnGlob, {
 
 impl Decode for ColumnGlob {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.parse(node, PolicyCode::PolicyBadGlob, str::parse).unwrap_or_else(Self::blank)
-    }
-
-    fn blank() -> Self {
-        Self { datasets: Glob::blank(), column: String::new() }
+        decoder
+            .parse(node, PolicyCode::PolicyBadGlob, str::parse)
+            .unwrap_or_else(|| Self { datasets: Glob::default(), column: String::new() })
     }
 }
 

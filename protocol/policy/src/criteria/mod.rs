@@ -305,10 +305,6 @@ impl Decode for Validate {
             }
         })
     }
-
-    fn blank() -> Self {
-        Self::default()
-    }
 }
 
 impl Decode for Check {
@@ -327,10 +323,6 @@ impl Decode for Check {
             }
         })
     }
-
-    fn blank() -> Self {
-        Self { name: None, sql: always(), if_missing: IfMissing::default() }
-    }
 }
 
 /// Stands in for a check that could not be read.
@@ -342,10 +334,6 @@ fn always() -> Expression {
 impl Decode for Expression {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         decoder.predicate(node, Kind::Aggregate).unwrap_or_else(always)
-    }
-
-    fn blank() -> Self {
-        always()
     }
 }
 
@@ -359,20 +347,14 @@ impl Decode for Tolerances {
             changed_keys: fields.optional("changedKeys").unwrap_or_default(),
         })
     }
-
-    fn blank() -> Self {
-        Self::default()
-    }
 }
 
 impl Decode for LossAnswer {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         let parse = |text: &str| text.parse().map_err(|error: UnknownLoss| BadText::new(error.to_string()));
-        decoder.parse(node, PolicyCode::PolicyBadName, parse).unwrap_or_else(Self::blank)
-    }
-
-    fn blank() -> Self {
-        Self { kind: LossKind::NulledValues, percent: None }
+        decoder
+            .parse(node, PolicyCode::PolicyBadName, parse)
+            .unwrap_or(Self { kind: LossKind::NulledValues, percent: None })
     }
 }
 
@@ -381,14 +363,10 @@ impl Decode for Approval {
         decoder.object(node, |fields| Self {
             required: fields.or("required", true),
             by: fields.or("by", Approver::default()),
-            count: fields.small("count", 1..=MAX_APPROVALS).unwrap_or_else(one),
+            count: fields.within("count", 1..=MAX_APPROVALS).unwrap_or_else(one),
             not_by_submitter: fields.or("notBySubmitter", false),
             max_removed_percent: fields.optional("maxRemovedPercent"),
         })
-    }
-
-    fn blank() -> Self {
-        Self::default()
     }
 }
 
@@ -404,22 +382,12 @@ fn after(node: &Node, decoder: &mut Decoder<'_>) -> Vec<PolicyName> {
 
 impl Decode for Run {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        let within = |most: u32, least: u32| {
-            move |node: &Node, decoder: &mut Decoder<'_>| {
-                let number = decoder.integer(node, i64::from(least)..=i64::from(most));
-                number.and_then(|number| u32::try_from(number).ok())
-            }
-        };
         decoder.object(node, |fields| Self {
-            priority: fields.small("priority", 0..=MAX_PRIORITY).unwrap_or_else(priority),
+            priority: fields.within("priority", 0..=MAX_PRIORITY).unwrap_or_else(priority),
             after: fields.with("after", after).unwrap_or_default(),
-            max_parallel: fields.with("maxParallel", within(MAX_PARALLEL, 1)).flatten(),
-            attempts: fields.with("attempts", within(MAX_ATTEMPTS, 1)).flatten().unwrap_or_else(attempts),
+            max_parallel: fields.within("maxParallel", 1..=MAX_PARALLEL),
+            attempts: fields.within("attempts", 1..=MAX_ATTEMPTS).unwrap_or_else(attempts),
             memory: fields.optional("memory"),
         })
-    }
-
-    fn blank() -> Self {
-        Self::default()
     }
 }

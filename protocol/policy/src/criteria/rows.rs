@@ -104,8 +104,4 @@ impl Decode for BTreeMap<String, DefaultValue> {
         });
         values.collect()
     }
-
-    fn blank() -> Self {
-        Self::new()
-    }
 }

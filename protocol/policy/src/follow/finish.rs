@@ -35,10 +35,6 @@ impl Decode for Verify {
             quick: fields.or("quick", usual.quick),
         })
     }
-
-    fn blank() -> Self {
-        Self::default()
-    }
 }
 
 /// How `skein cutover` moves the writing jobs to the new tables.
@@ -135,9 +131,5 @@ impl Decode for CutoverRules {
             rename: fields.or("rename", usual.rename),
             require: fields.optional("require"),
         })
-    }
-
-    fn blank() -> Self {
-        Self::default()
     }
 }

@@ -97,12 +97,8 @@ impl Decode for Follow {
             keep: fields.or("keep", usual.keep),
             new_columns: fields.or("newColumns", usual.new_columns),
             max_drop_percent: fields.or("maxDropPercent", usual.max_drop_percent),
-            compact_at: fields.small("compactAt", 0..=u8::MAX),
+            compact_at: fields.within("compactAt", 0..=u8::MAX),
             recreated: fields.optional("recreated"),
         })
-    }
-
-    fn blank() -> Self {
-        Self::default()
     }
 }

@@ -130,8 +130,4 @@ impl Decode for Exception {
             schema: fields.or("schema", SchemaRules::default()),
         })
     }
-
-    fn blank() -> Self {
-        Self { datasets: Vec::new(), extends: false, without: Vec::new(), schema: SchemaRules::default() }
-    }
 }

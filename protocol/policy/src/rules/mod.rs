@@ -72,10 +72,6 @@ macro_rules! schema_rules {
                     types: fields.or("types", TypeRules::default()),
                 })
             }
-
-            fn blank() -> Self {
-                Self::default()
-            }
         }
     };
 }

@@ -243,9 +243,9 @@ impl Decode for Target {
             name: fields.or("name", NameTemplate::default()),
             partitioning: fields.or("partitioning", Partitioning::default()),
             sort_by: fields.or("sortBy", Vec::new()),
-            format_version: fields.small("formatVersion", MIN_FORMAT_VERSION..=MAX_FORMAT_VERSION),
+            format_version: fields.within("formatVersion", MIN_FORMAT_VERSION..=MAX_FORMAT_VERSION),
             file_size: fields.optional("fileSize"),
-            zstd_level: fields.small("zstdLevel", MIN_ZSTD_LEVEL..=MAX_ZSTD_LEVEL),
+            zstd_level: fields.within("zstdLevel", MIN_ZSTD_LEVEL..=MAX_ZSTD_LEVEL),
             distinct_counts: fields.or("distinctCounts", false),
             table_properties: fields.or("tableProperties", Properties::default()).0,
             if_exists: fields.optional("ifExists").filter(|mode| *mode != IfTableExists::Refuse),
@@ -253,32 +253,11 @@ impl Decode for Target {
             origin_column: fields.optional("originColumn"),
         })
     }
-
-    fn blank() -> Self {
-        Self {
-            connection: ConnectionName::blank(),
-            name: NameTemplate::default(),
-            partitioning: Partitioning::default(),
-            sort_by: Vec::new(),
-            format_version: None,
-            file_size: None,
-            zstd_level: None,
-            distinct_counts: false,
-            table_properties: BTreeMap::new(),
-            if_exists: None,
-            upsert: None,
-            origin_column: None,
-        }
-    }
 }
 
 impl Decode for NameTemplate {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         decoder.parse(node, PolicyCode::PolicyBadTemplate, str::parse).unwrap_or_default()
-    }
-
-    fn blank() -> Self {
-        Self::default()
     }
 }
 
@@ -304,10 +283,6 @@ impl Decode for Partitioning {
             }
         }
     }
-
-    fn blank() -> Self {
-        Self::default()
-    }
 }
 
 impl Decode for PartitionBy {
@@ -317,10 +292,6 @@ impl Decode for PartitionBy {
             transform: fields.or("transform", Transform::Identity),
             name: fields.optional("name"),
         })
-    }
-
-    fn blank() -> Self {
-        Self { column: String::new(), transform: Transform::Identity, name: None }
     }
 }
 
@@ -341,10 +312,6 @@ impl Decode for Transform {
             })
         };
         decoder.parse(node, PolicyCode::PolicyBadTransform, parse).unwrap_or(Self::Identity)
-    }
-
-    fn blank() -> Self {
-        Self::Identity
     }
 }
 

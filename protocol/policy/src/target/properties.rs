@@ -63,10 +63,6 @@ impl Decode for Properties {
         }
         Self(properties)
     }
-
-    fn blank() -> Self {
-        Self::default()
-    }
 }
 
 /// Whether a property of a source table may go to its target. Those that steer Iceberg's readers and writers may not: only a policy

@@ -21,7 +21,12 @@ pub(crate) trait Decode: Sized {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self;
 
     /// What stands in for a value that is missing. Checks that follow ignore it.
-    fn blank() -> Self;
+    ///
+    /// It is the value that an empty mapping decodes to, so `decode` must not call it.
+    fn blank() -> Self {
+        let empty = Node { at: Position::START, value: Value::Map(Vec::new()) };
+        Self::decode(&empty, &mut Decoder::new(""))
+    }
 }
 
 /// Reads one document.
@@ -85,13 +90,12 @@ impl<'t> Decoder<'t> {
         parse: impl FnOnce(&str) -> Result<T, BadText>,
     ) -> Option<T> {
         let text = self.text(node)?;
-        match parse(text) {
-            Ok(value) => Some(value),
-            Err(bad) => {
-                self.report(node.at, code, bad.message, bad.hint);
-                None
-            }
-        }
+        self.accept(node, code, parse(text))
+    }
+
+    /// The value that was read from `node`, or none after its error is reported.
+    pub(crate) fn accept<T>(&mut self, node: &Node, code: PolicyCode, read: Result<T, BadText>) -> Option<T> {
+        read.map_err(|bad| self.report(node.at, code, bad.message, bad.hint)).ok()
     }
 
     /// A whole number within `range`.

@@ -45,11 +45,14 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
         self.optional(key).unwrap_or(default)
     }
 
-    /// A small number within `range`, which may be missing.
-    pub(crate) fn small(&mut self, key: &'static str, range: RangeInclusive<u8>) -> Option<u8> {
-        let range = i64::from(*range.start())..=i64::from(*range.end());
+    /// A whole number within `range`, which may be missing.
+    pub(crate) fn within<T>(&mut self, key: &'static str, range: RangeInclusive<T>) -> Option<T>
+    where
+        T: Copy + Into<i64> + TryFrom<i64>,
+    {
+        let range = (*range.start()).into()..=(*range.end()).into();
         let number = self.with(key, |node, decoder| decoder.integer(node, range)).flatten();
-        number.and_then(|number| u8::try_from(number).ok())
+        number.and_then(|number| T::try_from(number).ok())
     }
 
     /// A list in which nothing stands twice.

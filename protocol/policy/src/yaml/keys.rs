@@ -34,14 +34,6 @@ macro_rules! keys {
                     Self { $($($r,)+)? $($($o,)+)? $($($d,)+)? }
                 })
             }
-
-            fn blank() -> Self {
-                Self {
-                    $($($r: $crate::yaml::decode::Decode::blank(),)+)?
-                    $($($o: None,)+)?
-                    $($($d: Default::default(),)+)?
-                }
-            }
         }
     };
 }

@@ -100,19 +100,11 @@ impl Decode for PolicyName {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         Self(decoder.parse(node, PolicyCode::PolicyBadName, dns_label).unwrap_or_default())
     }
-
-    fn blank() -> Self {
-        Self::default()
-    }
 }
 
 impl Decode for ConnectionName {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         Self(decoder.parse(node, PolicyCode::PolicyBadName, dns_label).unwrap_or_default())
-    }
-
-    fn blank() -> Self {
-        Self::default()
     }
 }
 
@@ -120,9 +112,5 @@ impl Decode for ConnectionName {
 impl Decode for String {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         decoder.parse(node, PolicyCode::PolicyBadName, column).unwrap_or_default()
-    }
-
-    fn blank() -> Self {
-        Self::new()
     }
 }

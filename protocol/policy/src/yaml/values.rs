@@ -27,10 +27,6 @@ impl Decode for bool {
             None => false,
         }
     }
-
-    fn blank() -> Self {
-        false
-    }
 }
 
 impl<T: Decode> Decode for Vec<T> {
@@ -47,20 +43,12 @@ impl<T: Decode> Decode for Vec<T> {
             }
         }
     }
-
-    fn blank() -> Self {
-        Vec::new()
-    }
 }
 
 /// Labels: any text under keys that the caller checks.
 impl Decode for BTreeMap<String, String> {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         texts_by_name(node, decoder, names::label_key, PolicyCode::PolicyBadName, names::label_value)
-    }
-
-    fn blank() -> Self {
-        Self::new()
     }
 }
 
@@ -99,11 +87,7 @@ impl Decode for DataType {
                 if cut { bad.hint("within { } a type with a comma needs quotes: \"decimal(18,4)\"") } else { bad }
             })
         };
-        decoder.parse(node, PolicyCode::PolicyBadType, parse).unwrap_or_else(Self::blank)
-    }
-
-    fn blank() -> Self {
-        Self::String
+        decoder.parse(node, PolicyCode::PolicyBadType, parse).unwrap_or(Self::String)
     }
 }
 
@@ -139,10 +123,6 @@ macro_rules! choice {
         impl $crate::yaml::decode::Decode for $name {
             fn decode(node: &$crate::yaml::tree::Node, decoder: &mut $crate::yaml::decode::Decoder<'_>) -> Self {
                 decoder.choice(node, &[$(($text, Self::$variant)),+]).unwrap_or_default()
-            }
-
-            fn blank() -> Self {
-                Self::default()
             }
         }
     };

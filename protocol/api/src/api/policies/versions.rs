@@ -55,7 +55,7 @@ impl PendingVersion {
         let brings_plan = |table: &Migration| {
             table.is_proposed && (table.phase.is_active() || matches!(table.phase, Phase::Approval | Phase::Committed))
         };
-        record.pending().is_some() && !record.migrations.iter().filter_map(|id| state.migration(*id)).any(brings_plan)
+        record.pending().is_some() && !state.all_migrations_of(record).any(brings_plan)
     }
 }
 

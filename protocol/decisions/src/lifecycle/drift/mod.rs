@@ -105,7 +105,7 @@ impl RulesInForce {
         replaced.extend(self.replaced_columns.iter().cloned());
         table.masked_late = clear_values::masked_among(policy, &self.plan, &replaced);
         if !table.masked_late.is_empty() {
-            let is_renamed = migration.handover().is_some_and(|handover| handover.is_renamed);
+            let is_renamed = migration.is_renamed();
             let name = if is_renamed { &migration.dataset } else { &migration.target };
             table.warnings.push(clear_values::in_history(&self.plan, name, &table.masked_late).to_string());
         }

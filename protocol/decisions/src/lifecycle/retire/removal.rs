@@ -128,7 +128,7 @@ impl RemovalStep {
 }
 
 /// The space that a source takes, and the statements that free it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Retirement {
     /// The source table.
@@ -184,26 +184,7 @@ impl Retirement {
     /// No files, statements or findings.
     #[must_use]
     pub fn of(dataset: TableName) -> Self {
-        Self {
-            dataset,
-            files: 0,
-            bytes: 0,
-            drop: None,
-            commands: Vec::new(),
-            statements: Vec::new(),
-            set_aside_limits: Vec::new(),
-            warning: None,
-            shared_files: 0,
-            retired_at: None,
-            is_dropped: false,
-            withheld: Vec::new(),
-            only_in_source: Vec::new(),
-            unmoved_consumers: Vec::new(),
-            recent_readers: Vec::new(),
-            notes: Default::default(),
-            since: None,
-            is_pending: false,
-        }
+        Self { dataset, ..Self::default() }
     }
 
     /// Whether it has statements that remove something, although the table is not retired.

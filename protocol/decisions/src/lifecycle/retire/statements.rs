@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use skein_model::expr::quote_identifier;
 use skein_model::ids::TableName;
 use skein_model::lifecycle::{FileId, SourceEntry, SourceFolder, set_aside_folder};
 use skein_model::note::{Notes, RetirementNote};
@@ -12,7 +13,7 @@ use super::{EntryNaming, HandoverFacts, bounded, listed};
 use crate::lifecycle::staging;
 
 pub(super) fn quoted_table(name: &TableName) -> String {
-    [&name.database, &name.table].map(|part| format!("`{}`", part.replace('`', "``"))).join(".")
+    [&name.database, &name.table].map(|part| quote_identifier(part)).join(".")
 }
 
 pub(super) fn quoted_path(path: &str) -> String {

@@ -7,8 +7,8 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{NodeId, SessionNo};
 use skein_model::problem::{Code, Problem, ProblemKind};
 
-use super::Stamp;
 use super::ownership::{self, Death};
+use super::{Applied, Stamp};
 use crate::entry::Answer;
 use crate::fold::Fold;
 use crate::members::pool::PoolLimits;
@@ -23,8 +23,6 @@ const MEMBERS_KEPT: usize = 2000;
 const NAMES_OF_A_LOST_NODE: usize = 16;
 /// Join tokens that are kept: those of a fleet that grows by a thousand nodes a day. The one that expires first makes room.
 const JOIN_TOKENS_KEPT: usize = 1000;
-
-type Applied = Result<Answer, Problem>;
 
 pub(super) fn session_opened(
     state: &mut State,

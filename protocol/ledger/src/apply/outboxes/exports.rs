@@ -87,7 +87,7 @@ impl Milestone {
         match &mut self.kind {
             MilestoneKind::Stopped(why) => *why = stop_of(migration)?,
             MilestoneKind::RolledBack if migration.withdrawing != Some(WithdrawReason::Rollback) => return None,
-            _ => self.is_renamed |= migration.handover().is_some_and(|handover| handover.is_renamed),
+            _ => self.is_renamed |= migration.is_renamed(),
         }
         Some(self)
     }

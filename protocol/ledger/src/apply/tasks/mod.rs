@@ -8,7 +8,7 @@ use skein_model::shown;
 use skein_wire::Format;
 
 use super::requests::each;
-use super::{Stamp, pause, remember, rounds, unknown, wrong_phase};
+use super::{Applied, Stamp, pause, remember, rounds, unknown, wrong_phase};
 use crate::cutover::CutoverStep;
 use crate::entry::{Answer, Fence};
 use crate::following::{Lag, LeftOut};
@@ -17,8 +17,6 @@ use crate::migration::history::{HistoryEvent, TaskName};
 use crate::migration::{Migration, Phase};
 use crate::state::State;
 use crate::tasks::{Comparison, Depth, Handover, Task, TaskEnd};
-
-type Applied = Result<Answer, Problem>;
 
 impl State {
     /// Refuses a task that a table does not allow at `now`.

@@ -60,14 +60,17 @@ pub fn has_hive_text(kind: &DataType) -> bool {
 
 /// Whether all versions of Hive hash such values alike, and as this side does.
 fn is_hashed_alike(kind: &DataType) -> bool {
-    match kind {
-        DataType::Decimal { .. } | DataType::Timestamp | DataType::TimestampTz | DataType::Binary => false,
-        DataType::Char { .. } | DataType::Varchar { .. } => false,
-        DataType::Array(item) => is_hashed_alike(item),
-        DataType::Map(key, item) => is_hashed_alike(key) && is_hashed_alike(item),
-        DataType::Struct(fields) => fields.iter().all(|field| is_hashed_alike(&field.data_type)),
-        _ => true,
-    }
+    !kind.contains(&|part| {
+        matches!(
+            part,
+            DataType::Decimal { .. }
+                | DataType::Timestamp
+                | DataType::TimestampTz
+                | DataType::Binary
+                | DataType::Char { .. }
+                | DataType::Varchar { .. }
+        )
+    })
 }
 
 /// The digits behind the point of a number's type.

@@ -30,21 +30,7 @@ pub(crate) struct PageEntry {
     /// The page itself, in messages to and from worker processes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
-    page: Option<SharedPage>,
-}
-
-struct SharedPage(Arc<FilePage>);
-
-impl Serialize for SharedPage {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        FilePage::serialize(&self.0, to)
-    }
-}
-
-impl<'de> Deserialize<'de> for SharedPage {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        FilePage::deserialize(from).map(Arc::new).map(Self)
-    }
+    page: Option<Arc<FilePage>>,
 }
 
 impl Slot {
@@ -150,15 +136,13 @@ impl SourceFiles {
     }
 
     pub(crate) fn entries(&self) -> Vec<PageEntry> {
-        let entry =
-            |slot: &Slot| PageEntry { name: slot.name, totals: slot.totals, page: slot.page.clone().map(SharedPage) };
+        let entry = |slot: &Slot| PageEntry { name: slot.name, totals: slot.totals, page: slot.page.clone() };
         self.slots.iter().map(entry).collect()
     }
 
     pub(crate) fn of_entries(entries: Vec<PageEntry>) -> Result<Self, &'static str> {
         let mut list = Self { is_paged: true, ..Self::default() };
         for PageEntry { name, totals, page } in entries {
-            let page = page.map(|shared| shared.0);
             if totals.files == 0 || page.as_ref().is_some_and(|page| page.totals() != totals) {
                 return Err(OTHER_FILES);
             }
