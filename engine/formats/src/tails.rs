@@ -5,12 +5,11 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use skein_engine_storage::blocking::work_for;
 use skein_engine_storage::files::Opened;
 use skein_engine_storage::places::{self, Places};
 use skein_engine_storage::progress::ReadProgress;
 use skein_engine_storage::scheduler::WAITING_THREADS;
-use skein_model::data_plane::activity::ActivityGauge;
+use skein_engine_storage::threads::on_threads;
 
 use super::kind::SelfDescribing;
 use super::tail::{Shapes, Tail};
@@ -107,20 +106,8 @@ pub fn read_each<S: Default, T: Send>(
             done.push((index, guarded(|| read(index, places.open(path)?, &mut shapes))));
         }
     };
-    let mut all: Vec<_> = if threads == 1 {
-        work(0)
-    } else {
-        let gauge = &ActivityGauge::current();
-        std::thread::scope(|scope| {
-            let work = &work;
-            let workers: Vec<_> =
-                (0..threads).map(|reader| scope.spawn(move || work_for(gauge, || work(reader)))).collect();
-            workers
-                .into_iter()
-                .flat_map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-                .collect()
-        })
-    };
+    let mut all: Vec<_> =
+        if threads == 1 { work(0) } else { on_threads(threads, &work).into_iter().flatten().collect() };
     all.sort_by_key(|(index, _)| *index);
     all.into_iter().map(|(_, tail)| tail).collect()
 }

@@ -2,10 +2,13 @@
 //! for a damaged file, and that allocates nothing for bytes that it does not have.
 
 use std::io::{self, ErrorKind, Read};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use skein_engine_storage::files::{Archived, Cursor, Opened};
+use skein_engine_storage::threads::lock;
+
+use crate::schema::decoding::DecodeFailure;
 
 /// The file, and the error that it met.
 #[derive(Clone)]
@@ -32,7 +35,13 @@ impl Watched {
 
     /// The system's error, if one was met since the last call.
     pub fn take_failure(&self) -> Option<io::Error> {
-        self.failure.lock().unwrap_or_else(PoisonError::into_inner).take()
+        lock(&self.failure).take()
+    }
+
+    /// The cause of a decoder's failure: the read that failed, if there was one.
+    #[must_use]
+    pub fn cause_of(&self, failure: DecodeFailure) -> DecodeFailure {
+        self.take_failure().map_or(failure, DecodeFailure::Io)
     }
 
     /// Its length when it was opened.
@@ -67,7 +76,7 @@ fn record(failure: &Mutex<Option<io::Error>>, error: &io::Error) {
         None if Archived::caused(error) => io::Error::new(error.kind(), Archived),
         None => io::Error::new(error.kind(), error.to_string()),
     };
-    *failure.lock().unwrap_or_else(PoisonError::into_inner) = Some(copy);
+    *lock(failure) = Some(copy);
 }
 
 /// Reads on from a position.

@@ -14,6 +14,8 @@ use arrow::compute::take;
 use arrow::datatypes::{DataType, Field, FieldRef, Fields, Int32Type, Schema, SchemaRef};
 use arrow::error::ArrowError;
 
+use crate::types::any_leaf;
+
 /// The form in which a reader gives text columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TextForm {
@@ -44,12 +46,7 @@ pub fn repeated(one: &ArrayRef, rows: usize) -> Option<ArrayRef> {
 
 /// Whether a type is a dictionary, or has one at any depth.
 pub fn has_dictionary(data_type: &DataType) -> bool {
-    match data_type {
-        DataType::Dictionary(..) => true,
-        DataType::List(part) | DataType::Map(part, _) => has_dictionary(part.data_type()),
-        DataType::Struct(fields) => fields.iter().any(|field| has_dictionary(field.data_type())),
-        _ => false,
-    }
+    any_leaf(data_type, &|leaf| matches!(leaf, DataType::Dictionary(..)))
 }
 
 /// `array` without dictionaries, at any depth.

@@ -106,6 +106,16 @@ pub fn source_schema(columns: &[SourceColumn]) -> SchemaRef {
     Arc::new(Schema::new(fields))
 }
 
+/// Whether `wanted` is true of a type without parts that is, or is nested in, `data_type`.
+#[must_use]
+pub fn any_leaf(data_type: &ArrowType, wanted: &dyn Fn(&ArrowType) -> bool) -> bool {
+    match data_type {
+        ArrowType::List(element) | ArrowType::Map(element, _) => any_leaf(element.data_type(), wanted),
+        ArrowType::Struct(fields) => fields.iter().any(|field| any_leaf(field.data_type(), wanted)),
+        leaf => wanted(leaf),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -39,7 +39,7 @@ pub(crate) fn is_within(path: &str, outer: &str) -> bool {
 }
 
 /// Problems and notes of one dataset.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Findings {
     dataset: TableName,
     problems: Vec<Problem>,
@@ -64,17 +64,7 @@ impl Findings {
 
     /// Nothing found yet of `dataset`.
     pub(super) fn new(dataset: &TableName) -> Self {
-        Self {
-            dataset: dataset.clone(),
-            problems: Vec::new(),
-            seen: BTreeMap::new(),
-            notes: Notes::default(),
-            omissions: Omissions::default(),
-            notations: Notations::new(),
-            archived: 0,
-            progress: ReadProgress::default(),
-            unasked_columns: None,
-        }
+        Self { dataset: dataset.clone(), ..Self::default() }
     }
 
     /// The same, of an inspection that tells which files it reads.
@@ -211,6 +201,11 @@ impl Findings {
         }
         self.notes.extend(self.omissions.entries().iter().cloned());
         (self.problems, self.notes)
+    }
+
+    /// Fails with the first problem, if there is one.
+    pub(super) fn into_result(self) -> Result<(), Failure> {
+        self.finish().0.into_iter().next().map_or(Ok(()), |problem| Err(location::failure(problem)))
     }
 }
 

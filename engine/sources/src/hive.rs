@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use skein_engine_formats::kind::Format;
 use skein_engine_formats::text::plain::PlainSettings;
@@ -12,6 +12,7 @@ use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::places::Places;
 use skein_engine_storage::progress::ReadProgress;
+use skein_engine_storage::threads::lock;
 use skein_model::connection::{CsvSettings, GlueSource, HiveFiles, HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
 use skein_model::ids::{ConnectionName, TableName};
@@ -57,16 +58,7 @@ impl HiveSource {
     /// The connection `connection` to folders, configured by `config` and read through `files`. Nothing is opened yet.
     #[must_use]
     pub fn new(connection: ConnectionName, config: HiveFiles, files: Files) -> Self {
-        let origin = Origin::Files { config, cached: Mutex::new(None) };
-        Self {
-            connection,
-            origin,
-            places: files.into(),
-            progress: ReadProgress::default(),
-            layout: OnceLock::new(),
-            beside: Mutex::default(),
-            databases: RecentDatabases::default(),
-        }
+        Self::of(connection, Origin::Files { config, cached: Mutex::new(None) }, files)
     }
 
     /// From now on, inspections tell which files they read.
@@ -77,17 +69,17 @@ impl HiveSource {
     /// The connection `connection` to a metastore. Nothing is opened yet.
     #[must_use]
     pub fn of_metastore(connection: ConnectionName, config: HiveMetastore, files: Files) -> Self {
-        Self::of_tables(connection, MetastoreTables { config, glue: None }, files)
+        Self::of(connection, Origin::Metastore(MetastoreTables { config, glue: None }), files)
     }
 
     /// The connection `connection` to Glue. Nothing is opened yet.
     pub fn of_glue(connection: ConnectionName, config: GlueSource, files: Files, runtime: Arc<IoRuntime>) -> Self {
         let glue = GlueTables::new(&config, runtime);
-        Self::of_tables(connection, MetastoreTables { config: config.reading(), glue: Some(Box::new(glue)) }, files)
+        let tables = MetastoreTables { config: config.reading(), glue: Some(Box::new(glue)) };
+        Self::of(connection, Origin::Metastore(tables), files)
     }
 
-    fn of_tables(connection: ConnectionName, tables: MetastoreTables, files: Files) -> Self {
-        let origin = Origin::Metastore(tables);
+    fn of(connection: ConnectionName, origin: Origin, files: Files) -> Self {
         Self {
             connection,
             origin,
@@ -112,7 +104,7 @@ impl HiveSource {
             Some(description) => description.tables.keys().cloned().collect(),
             None => BTreeSet::new(),
         };
-        *self.beside.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *lock(&self.beside) = None;
         let warehouse = Path::new(&config.warehouse);
         let failed = |error| location::failure(unreadable(warehouse, &error));
         let layout = self.layout(config).map_err(failed)?;
@@ -279,7 +271,7 @@ impl HiveSource {
         if is_outside || matches!(layout, FolderLayout::Table(_)) {
             return Ok(Vec::new());
         }
-        let mut known = self.beside.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = lock(&self.beside);
         if known.is_none() {
             let tables = layout.table_paths(&self.places, root, &config.table_paths).map_err(failed)?;
             let description = config.description.as_deref().map(Path::new);
@@ -366,7 +358,7 @@ pub(super) fn description_file(
     let failed = |error: &std::io::Error| location::failure(unreadable(path, error));
     let identity = places.identity(path).map_err(|error| failed(&error))?;
     // Held while the file is read, so that others wait for the result instead of reading it, too.
-    let mut cached = cached.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut cached = lock(cached);
     if let Some((known, description)) = cached.as_ref()
         && *known == identity
     {

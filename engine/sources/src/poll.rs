@@ -71,9 +71,7 @@ impl HiveSource {
             found = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
         }
         require_roots()?;
-        if let Some(problem) = findings.finish().0.into_iter().next() {
-            return Err(failed(problem));
-        }
+        findings.into_result()?;
         let own = found.files.own_formats.into_iter().map(|(partition, own)| (partition, hash(&own).first_word()));
         // Leftovers are not among the files. So that a round reports new ones, they count as a change of their partition, or of
         // the table if they may be all that a partition has.

@@ -84,10 +84,7 @@ impl HiveSource {
         subfolders.may_be_migrated = plan.comparison.is_some() && described.is_some();
         let coverage = Coverage { window, ..Coverage::ALL };
         let listing = listing::list(&located, &roots, (&partitions, coverage), &subfolders, acid, &mut findings);
-        let (problems, _) = findings.finish();
-        if let Some(problem) = problems.into_iter().next() {
-            return Err(location::failure(problem));
-        }
+        findings.into_result()?;
         let files = listing.files.list;
         if let Some(snapshot) = snapshot {
             let deletes = listing.acid.deletes.values().map(seen_files::source_file);

@@ -6,6 +6,7 @@ use skein_model::source::FilePositions;
 use skein_model::source::{DescribedBy, Documentation, OtherFormat, SourceColumn, SourceFiles, SourceFormat};
 
 /// What an inspection saw, apart from problems and notes.
+#[derive(Default)]
 pub(super) struct Seen {
     pub(super) location: String,
     pub(super) described_by: DescribedBy,
@@ -22,17 +23,6 @@ pub(super) struct Seen {
 impl Seen {
     /// Nothing yet.
     pub(super) fn nothing(described_by: DescribedBy) -> Self {
-        Self {
-            location: String::new(),
-            described_by,
-            format: None,
-            columns: Vec::new(),
-            files: SourceFiles::new(),
-            other_formats: Vec::new(),
-            documentation: Documentation::default(),
-            absent_columns: BTreeMap::new(),
-            deferred: None,
-            misread: BTreeMap::new(),
-        }
+        Self { described_by, ..Self::default() }
     }
 }

@@ -8,13 +8,14 @@ use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::path::{Component, Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use skein_model::connection::{in_store, is_hdfs, is_object};
 
 use crate::files::{BelowFolder, Files, FolderFilter, FolderVisitor, ListedFolder, Opened, Stat, WantedFile};
 use crate::fingerprint::Identity;
 use crate::refusal::{RefusalReason, StoreRefusal};
+use crate::threads::lock;
 
 /// The ways to look at places: of a machine and of the stores that its connections name.
 #[derive(Debug, Clone)]
@@ -115,7 +116,7 @@ impl Places {
     }
 
     fn known(&self, location: &str) -> Option<Arc<ListedObjects>> {
-        let last = self.listed.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let last = lock(self.listed.as_ref()?).clone();
         last.filter(|listed| listed.folder == location)
     }
 
@@ -125,7 +126,7 @@ impl Places {
 
     fn keep(&self, listed: ListedObjects) {
         if let Some(last) = &self.listed {
-            *last.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(listed));
+            *lock(last) = Some(Arc::new(listed));
         }
     }
 

@@ -12,7 +12,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
 
 use crate::io_runtime::IoRuntime;
-use crate::threads::map_on_threads;
+use crate::threads::{lock, map_on_threads};
 
 /// The requests that a process may have open to one bucket. Buckets count separately, so that one that hangs delays no other.
 pub const OPEN_REQUESTS: usize = 64;
@@ -35,7 +35,7 @@ impl Scheduler {
     pub(crate) async fn turn(&self, location: &str) -> OwnedSemaphorePermit {
         let bucket = in_store(location).map(|(root, _)| root).unwrap_or_default();
         let requests = {
-            let mut all = self.requests.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut all = lock(&self.requests);
             Arc::clone(all.entry(bucket).or_insert_with(|| Arc::new(Semaphore::new(OPEN_REQUESTS))))
         };
         requests.acquire_owned().await.expect("the semaphore is never closed")
@@ -127,7 +127,7 @@ impl Budget {
     }
 
     fn lock(&self) -> MutexGuard<'_, u64> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.held)
     }
 }
 

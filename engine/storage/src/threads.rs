@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::sync_channel;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use skein_model::data_plane::Failure;
 use skein_model::data_plane::activity::ActivityGauge;
@@ -22,25 +22,29 @@ pub fn map_on_threads<T: Sync, R: Send>(threads: usize, items: &[T], work: impl 
     }
     let next = AtomicUsize::new(0);
     let results = Mutex::new(BTreeMap::new());
-    on_threads(items.len().min(threads), &|| {
+    on_threads(items.len().min(threads), &|_| {
         loop {
             let position = next.fetch_add(1, Ordering::Relaxed);
             let Some(item) = items.get(position) else { return };
             let result = work(item);
-            results.lock().unwrap_or_else(PoisonError::into_inner).insert(position, result);
+            lock(&results).insert(position, result);
         }
     });
     results.into_inner().unwrap_or_else(PoisonError::into_inner).into_values().collect()
 }
 
-fn on_threads(count: usize, work: &(dyn Fn() + Sync)) {
-    let gauge = ActivityGauge::current();
+/// Runs `work` on `count` threads, each with its number, and returns the results in that order. A panic is passed on.
+pub fn on_threads<R: Send>(count: usize, work: &(dyn Fn(usize) -> R + Sync)) -> Vec<R> {
+    let gauge = &ActivityGauge::current();
     std::thread::scope(|scope| {
-        let threads: Vec<_> = (0..count).map(|_| scope.spawn(|| work_for(&gauge, work))).collect();
-        for thread in threads {
-            thread.join().unwrap_or_else(|panic| resume_unwind(panic));
-        }
-    });
+        let threads: Vec<_> = (0..count).map(|number| scope.spawn(move || work_for(gauge, || work(number)))).collect();
+        threads.into_iter().map(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic))).collect()
+    })
+}
+
+/// Locks a mutex, also after a thread panicked while it held it. A panic fails only its own job, so other jobs go on.
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Runs `produce`, and gives `consume` each item that it sends, in order. With several `threads`, both work at the same time.

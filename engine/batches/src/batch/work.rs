@@ -1,7 +1,7 @@
 //! One hand-out of a batch with all that it needs: what to do, where files go, how to stop.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use skein_engine_catalogs::iceberg::names::{Handout, staged_path};
 use skein_engine_rows::transform::Transform;
@@ -10,6 +10,7 @@ use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::{Files, Throttle};
 use skein_engine_storage::progress::ReadProgress;
+use skein_engine_storage::threads::lock;
 use skein_model::connection::LegacyEngine;
 use skein_model::data_plane::{BatchRequest, Failure, FileReadings};
 use skein_model::plan::{Batch, BatchKind, Plan};
@@ -40,7 +41,7 @@ pub struct Counters {
 impl Counters {
     /// The versions of the objects whose bytes the present batch has read back and compared.
     pub(crate) fn readings(&self) -> MutexGuard<'_, FileReadings> {
-        self.readings.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.readings)
     }
 
     /// Adds to one of the counters, from any thread.

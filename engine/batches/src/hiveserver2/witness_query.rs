@@ -9,7 +9,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::connection::LegacyEngine;
-use skein_model::expr::{legacy_name, legacy_text};
+use skein_model::expr::{legacy_text, quote_identifier};
 use skein_model::plan::Plan;
 use skein_model::source::HIVE_NULL_PARTITION;
 use skein_model::types::DataType;
@@ -48,7 +48,8 @@ pub(super) fn strict_queries(
 ) -> Vec<Query> {
     let mut parts = parts(plan, scope, partitions_at_a_time as usize);
     if let ([None], Some(column)) = (&parts[..], plan.source.columns.iter().find(|column| column.partition)) {
-        parts = ["IS NOT NULL", "IS NULL"].map(|test| Some(format!("{} {test}", legacy_name(&column.name)))).into();
+        parts =
+            ["IS NOT NULL", "IS NULL"].map(|test| Some(format!("{} {test}", quote_identifier(&column.name)))).into();
     }
     over(plan, scope, engine, parts)
 }
@@ -97,7 +98,7 @@ fn select(
     let conditions =
         if conditions.is_empty() { String::new() } else { format!("\n  WHERE {}", conditions.join(" AND ")) };
     let (distinct, dataset) = (if planned.distinct { "DISTINCT " } else { "" }, &plan.source.dataset);
-    let from = format!("{}.{}", legacy_name(&dataset.database), legacy_name(&dataset.table));
+    let from = format!("{}.{}", quote_identifier(&dataset.database), quote_identifier(&dataset.table));
     format!(
         "SELECT {}\nFROM (\n  SELECT {distinct}{}\n  FROM {from}{conditions}\n) `t`",
         cells.join(",\n  "),
@@ -108,7 +109,7 @@ fn select(
 /// A column as the outer query sees it.
 fn value(plan: &Plan, engine: LegacyEngine, position: usize) -> String {
     let column = &plan.source.columns[position];
-    let name = legacy_name(&column.name);
+    let name = quote_identifier(&column.name);
     let is_text = matches!(column.data_type, DataType::String | DataType::Char { .. } | DataType::Varchar { .. });
     let name = if column.partition && is_text {
         // Some readers show the folder's name where the value is null.
@@ -122,7 +123,7 @@ fn value(plan: &Plan, engine: LegacyEngine, position: usize) -> String {
 /// Conditions that part the rows among queries; none for all rows.
 fn parts(plan: &Plan, scope: &Scope<'_>, most: usize) -> Vec<Option<String>> {
     let Some(column) = plan.source.columns.iter().find(|column| column.partition) else { return vec![None] };
-    let name = legacy_name(&column.name);
+    let name = quote_identifier(&column.name);
     // How many partitions there are of each value, in the order of values.
     let mut counts: BTreeMap<Option<&str>, BTreeSet<&[Option<String>]>> = BTreeMap::new();
     for partition in plan.source.files.partitions().into_iter().filter(|partition| scope.includes(partition)) {

@@ -29,7 +29,7 @@ const EPOCH_YEAR: i64 = 1970;
 /// When the transform has no meaning for the column's type, or a value no partition (hours of years past 246,000).
 pub fn apply(transform: Transform, column: &ArrayRef) -> Result<ArrayRef, ArrowError> {
     match transform {
-        Transform::Identity => Ok(identity(column)),
+        Transform::Identity => Ok(with_one_nan(column)),
         Transform::Year => in_time(transform, column, |micros| civil_of(micros).0 - EPOCH_YEAR),
         Transform::Month => in_time(transform, column, |micros| {
             let (year, month, _) = civil_of(micros);
@@ -46,8 +46,9 @@ pub fn apply(transform: Transform, column: &ArrayRef) -> Result<ArrayRef, ArrowE
     }
 }
 
-/// The value itself; all NaN are one value, so that they are one partition.
-fn identity(column: &ArrayRef) -> ArrayRef {
+/// The column with one NaN for all, so that they are one partition and sort together.
+#[must_use]
+pub fn with_one_nan(column: &ArrayRef) -> ArrayRef {
     match column.data_type() {
         ArrowType::Float32 => Arc::new(
             column.as_primitive::<Float32Type>().unary::<_, Float32Type>(|v| if v.is_nan() { f32::NAN } else { v }),

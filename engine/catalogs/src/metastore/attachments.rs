@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use skein_model::ids::TableName;
 use skein_model::source::Grant;
-use thrift::protocol::{TInputProtocol, TOutputProtocol, TType};
+use thrift::protocol::{TInputProtocol, TType};
 
-use super::call::{Argument, Written};
-use super::write::{field, text};
+use super::tree::{Value, structure, text};
 use super::{MetastoreError, Session, wire};
 
 /// The call, the kind of constraint, the request's fields for catalog, database and table, and the answer's field for the column.
@@ -22,39 +21,16 @@ const CONSTRAINTS: [(&str, &str, [i16; 3], i16); 6] = [
 /// `HiveObjectType.TABLE`.
 const TABLE: i32 = 3;
 
-/// A request that names a table, in fields with these numbers.
-#[derive(Debug)]
-pub(super) struct AboutTable<'a> {
-    names: [&'a str; 3],
-    numbers: [i16; 3],
-    /// Whether it is a `HiveObjectRef`, which also names the kind of object.
-    is_object: bool,
-}
-
-impl<'a> AboutTable<'a> {
-    /// The `HiveObjectRef` of a catalog, a database and a table.
-    pub(super) fn object(names: [&'a str; 3]) -> Self {
-        Self { names, numbers: [6, 2, 3], is_object: true }
-    }
-}
-
-impl Written for AboutTable<'_> {
-    fn fields(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
-        if self.is_object {
-            field(output, 1, TType::I32, |output| output.write_i32(TABLE))?;
-        }
-        self.numbers.into_iter().zip(self.names).try_for_each(|(number, name)| text(output, number, name))
-    }
+/// The `HiveObjectRef` of a table.
+pub(super) fn object(catalog: &str, name: &TableName) -> Value {
+    structure([(1, Value::Int(TABLE)), (6, text(catalog)), (2, text(&name.database)), (3, text(&name.table))])
 }
 
 /// The strings in the field `wanted` of a list of structs.
 fn strings(input: &mut dyn TInputProtocol, wanted: i16) -> thrift::Result<BTreeSet<String>> {
-    let mut found = BTreeSet::new();
-    wire::list(input, TType::Struct, |input| {
-        found.insert(wire::one_field(input, (wanted, TType::String), |input| input.read_string())?);
-        Ok(())
-    })?;
-    Ok(found)
+    let read =
+        |input: &mut dyn TInputProtocol| wire::one_field(input, (wanted, TType::String), |input| input.read_string());
+    wire::list(input, TType::Struct, read).map(BTreeSet::from_iter)
 }
 
 /// Reads a `HiveObjectPrivilege`.
@@ -106,7 +82,7 @@ impl Session {
             Ok(())
         };
         for (call, kind, numbers, column) in CONSTRAINTS {
-            let request = [Argument::Struct(1, &AboutTable { names, numbers, is_object: false })];
+            let request = [(1, structure(numbers.into_iter().zip(names.map(text))))];
             let read = |input: &mut dyn TInputProtocol| {
                 wire::one_field(input, (1, TType::List), |input| strings(input, column))
             };
@@ -124,11 +100,10 @@ impl Session {
         table: &TableName,
         owner: Option<&str>,
     ) -> Result<BTreeSet<Grant>, MetastoreError> {
-        let object = AboutTable::object([catalog.unwrap_or("hive"), &table.database, &table.table]);
-        let mut grants = BTreeSet::new();
-        self.call("list_privileges", &[Argument::Struct(3, &object)], None, TType::List, |input| {
-            wire::list(input, TType::Struct, |input| grant(input).map(|grant| _ = grants.insert(grant)))
-        })?;
+        let arguments = [(3, object(catalog.unwrap_or("hive"), table))];
+        let listed = self
+            .call("list_privileges", &arguments, None, TType::List, |input| wire::list(input, TType::Struct, grant))?;
+        let mut grants = BTreeSet::from_iter(listed);
         grants.retain(|grant| grant.kind != "USER" || Some(grant.principal.as_str()) != owner);
         Ok(grants)
     }

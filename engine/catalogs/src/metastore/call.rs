@@ -8,76 +8,17 @@ use std::time::Instant;
 
 use skein_engine_storage::transport::{frame, frame_length};
 use thrift::protocol::{
-    TBinaryInputProtocol, TBinaryOutputProtocol, TFieldIdentifier, TInputProtocol, TListIdentifier, TMessageIdentifier,
-    TMessageType, TOutputProtocol, TStructIdentifier, TType,
+    TBinaryInputProtocol, TBinaryOutputProtocol, TInputProtocol, TMessageIdentifier, TMessageType, TOutputProtocol,
+    TType,
 };
 
 use super::channel::Channel;
+use super::tree::{self, Field};
 use super::wire::{self, MAX_ANSWER_BYTES};
 use super::{MetastoreError, Session};
 
 /// Bytes that are read from the connection at once.
 const READ_BYTES: usize = 64 << 10;
-
-/// An argument with the number of its field.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Argument<'a> {
-    /// A text.
-    Text(i16, &'a str),
-    /// A number of 16 bits.
-    Short(i16, i16),
-    /// A list of texts.
-    Texts(i16, &'a [String]),
-    /// Yes or no.
-    Flag(i16, bool),
-    /// A struct.
-    Struct(i16, &'a dyn Written),
-}
-
-/// A struct that can be written.
-pub(super) trait Written: std::fmt::Debug {
-    /// Writes its fields.
-    fn fields(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()>;
-}
-
-/// Writes a struct whose fields `content` writes.
-pub(super) fn structure(
-    output: &mut dyn TOutputProtocol,
-    content: impl FnOnce(&mut dyn TOutputProtocol) -> thrift::Result<()>,
-) -> thrift::Result<()> {
-    output.write_struct_begin(&TStructIdentifier::new(""))?;
-    content(output)?;
-    output.write_field_stop()?;
-    output.write_struct_end()
-}
-
-impl Argument<'_> {
-    pub(super) fn write(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
-        let (number, kind) = match self {
-            Self::Text(number, _) => (*number, TType::String),
-            Self::Short(number, _) => (*number, TType::I16),
-            Self::Texts(number, _) => (*number, TType::List),
-            Self::Flag(number, _) => (*number, TType::Bool),
-            Self::Struct(number, _) => (*number, TType::Struct),
-        };
-        output.write_field_begin(&TFieldIdentifier::new("", kind, number))?;
-        match self {
-            Self::Text(_, text) => output.write_string(text)?,
-            Self::Short(_, value) => output.write_i16(*value)?,
-            Self::Flag(_, value) => output.write_bool(*value)?,
-            Self::Struct(_, value) => structure(output, |output| value.fields(output))?,
-            Self::Texts(_, texts) => {
-                let size = i32::try_from(texts.len()).expect("a page has some hundred names");
-                output.write_list_begin(&TListIdentifier::new(TType::String, size))?;
-                for text in *texts {
-                    output.write_string(text)?;
-                }
-                output.write_list_end()?;
-            }
-        }
-        output.write_field_end()
-    }
-}
 
 /// What an answer is, once it could be read.
 pub(super) enum Answer<T> {
@@ -102,7 +43,7 @@ impl Session {
     pub(super) fn call<T>(
         &mut self,
         name: &'static str,
-        arguments: &[Argument<'_>],
+        arguments: &[Field],
         declared: Option<i16>,
         result_type: TType,
         read: impl FnOnce(&mut dyn TInputProtocol) -> thrift::Result<T>,
@@ -140,7 +81,7 @@ impl Session {
     fn exchange<T>(
         &mut self,
         name: &str,
-        arguments: &[Argument<'_>],
+        arguments: &[Field],
         left: &Cell<u64>,
         result_type: TType,
         read: impl FnOnce(&mut dyn TInputProtocol) -> thrift::Result<T>,
@@ -183,11 +124,11 @@ fn other_service(answer: &[u8]) -> Option<&'static str> {
     }
 }
 
-fn request(name: &str, sequence: i32, arguments: &[Argument<'_>]) -> thrift::Result<Vec<u8>> {
+fn request(name: &str, sequence: i32, arguments: &[Field]) -> thrift::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     let mut output = TBinaryOutputProtocol::new(&mut bytes, true);
     output.write_message_begin(&TMessageIdentifier::new(name, TMessageType::Call, sequence))?;
-    structure(&mut output, |output| arguments.iter().try_for_each(|argument| argument.write(output)))?;
+    tree::write(&mut output, arguments)?;
     output.write_message_end()?;
     Ok(bytes)
 }

@@ -3,8 +3,8 @@
 use skein_model::ids::TableName;
 use thrift::protocol::TType;
 
-use super::call::Argument;
-use super::request::TableRequest;
+use super::request::table_request;
+use super::tree::text;
 use super::{MetastoreError, NO_SUCH_TABLE, Session, Table, objects, wire};
 
 /// A database's name for the calls that list tables and partitions.
@@ -29,7 +29,7 @@ impl Session {
         if catalog.is_none() {
             return self.databases();
         }
-        self.call("get_databases", &[Argument::Text(1, &in_catalog(catalog, ""))], None, TType::List, wire::texts)
+        self.call("get_databases", &[(1, text(&in_catalog(catalog, "")))], None, TType::List, wire::texts)
     }
 
     /// One table or view of a catalog, or of the default one; none if there is none.
@@ -37,7 +37,7 @@ impl Session {
         if catalog.is_none() {
             return self.table(name);
         }
-        let request = [Argument::Struct(1, &TableRequest(name, catalog))];
+        let request = [(1, table_request(name, catalog))];
         match self.call("get_table_req", &request, Some(NO_SUCH_TABLE), TType::Struct, objects::found_table) {
             Err(MetastoreError::Declared) => Ok(None),
             answer => answer.map(Some),

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 
 use skein_model::connection::MetastoreService;
 use skein_model::ids::TableName;
-use thrift::protocol::{TInputProtocol, TListIdentifier, TOutputProtocol, TType};
+use thrift::protocol::{TInputProtocol, TType};
 
-use super::call::{Argument, Written, structure};
-use super::wire::{fields, list};
-use super::write::{field, text};
+use super::request::naming;
+use super::tree::{Field, Value, list, structure, text};
+use super::wire::{self, fields};
 use super::{MetastoreError, Session};
 
 const AGENT: &str = "skein";
@@ -23,44 +23,20 @@ const CHECK_EVERY: Duration = Duration::from_millis(100);
 const SWEEP_EVERY: Duration = Duration::from_secs(5);
 const PATIENCE: Duration = Duration::from_secs(30);
 
-#[derive(Debug)]
-struct LockRequest<'a>(&'a TableName);
-
-#[derive(Debug)]
-struct LocksOf<'a>(&'a TableName);
-
-#[derive(Debug)]
-struct LockId(i64);
-
-impl Written for LockRequest<'_> {
-    fn fields(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
-        field(output, 1, TType::List, |output| {
-            output.write_list_begin(&TListIdentifier::new(TType::Struct, 1))?;
-            structure(output, |output| {
-                field(output, 1, TType::I32, |output| output.write_i32(EXCLUSIVE))?;
-                field(output, 2, TType::I32, |output| output.write_i32(TABLE))?;
-                text(output, 3, &self.0.database)?;
-                text(output, 4, &self.0.table)?;
-                field(output, 6, TType::I32, |output| output.write_i32(NO_TRANSACTION))
-            })?;
-            output.write_list_end()
-        })?;
-        // User, host and agent.
-        (3..=5).try_for_each(|number| text(output, number, AGENT))
-    }
+fn lock_request(name: &TableName) -> Value {
+    let component = structure([
+        (1, Value::Int(EXCLUSIVE)),
+        (2, Value::Int(TABLE)),
+        (3, text(&name.database)),
+        (4, text(&name.table)),
+        (6, Value::Int(NO_TRANSACTION)),
+    ]);
+    // 3 to 5 are the user, the host and the agent.
+    structure([(1, list(TType::Struct, [component])), (3, text(AGENT)), (4, text(AGENT)), (5, text(AGENT))])
 }
 
-impl Written for LocksOf<'_> {
-    fn fields(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
-        text(output, 1, &self.0.database)?;
-        text(output, 2, &self.0.table)
-    }
-}
-
-impl Written for LockId {
-    fn fields(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
-        field(output, 1, TType::I64, |output| output.write_i64(self.0))
-    }
+fn lock_id(id: i64) -> Value {
+    structure([(1, Value::Long(id))])
 }
 
 /// A lock's id, and whether it is held.
@@ -92,7 +68,7 @@ fn listed_locks(input: &mut dyn TInputProtocol) -> thrift::Result<Vec<ListedLock
         if (number, kind) != (1, TType::List) {
             return Ok(false);
         }
-        list(input, TType::Struct, |input| {
+        locks.extend(wire::list(input, TType::Struct, |input| {
             let mut lock = ListedLock::default();
             fields(input, |input, number, kind| {
                 match (number, kind) {
@@ -104,9 +80,8 @@ fn listed_locks(input: &mut dyn TInputProtocol) -> thrift::Result<Vec<ListedLock
                 }
                 Ok(true)
             })?;
-            locks.push(lock);
-            Ok(())
-        })?;
+            Ok(lock)
+        })?);
         Ok(true)
     })?;
     Ok(locks)
@@ -139,7 +114,7 @@ impl Session {
         without: WithoutLocks<'_>,
         change: impl FnOnce(&mut Self) -> T,
     ) -> Result<T, MetastoreError> {
-        let answer = self.call("lock", &[Argument::Struct(1, &LockRequest(name))], None, TType::Struct, response);
+        let answer = self.call("lock", &[(1, lock_request(name))], None, TType::Struct, response);
         if let (Err(error), WithoutLocks::Proceed(service)) = (&answer, without)
             && self.lacks_locks(service, name, error)?
         {
@@ -183,7 +158,7 @@ impl Session {
     }
 
     fn locks_of(&mut self, name: &TableName) -> Result<Vec<ListedLock>, MetastoreError> {
-        self.call("show_locks", &[Argument::Struct(1, &LocksOf(name))], None, TType::Struct, listed_locks)
+        self.call("show_locks", &[(1, structure(naming(name, [])))], None, TType::Struct, listed_locks)
     }
 
     fn wait_for_lock(&mut self, name: &TableName, id: i64) -> Result<(), MetastoreError> {
@@ -196,9 +171,7 @@ impl Session {
                 next_sweep += SWEEP_EVERY;
             }
             std::thread::sleep(CHECK_EVERY);
-            if let (_, true) =
-                self.call("check_lock", &[Argument::Struct(1, &LockId(id))], None, TType::Struct, response)?
-            {
+            if let (_, true) = self.call("check_lock", &[(1, lock_id(id))], None, TType::Struct, response)? {
                 return Ok(());
             }
         }
@@ -209,11 +182,11 @@ impl Session {
     pub(super) fn change(
         &mut self,
         call: &'static str,
-        arguments: &[Argument<'_>],
+        arguments: &[Field],
         declared: Option<i16>,
     ) -> Result<bool, MetastoreError> {
         if let Some(id) = self.lock {
-            self.command("heartbeat", &[Argument::Struct(1, &LockId(id))], None)?;
+            self.command("heartbeat", &[(1, lock_id(id))], None)?;
         }
         let answer = self.command(call, arguments, declared);
         if matches!(answer, Err(MetastoreError::Broken { .. })) {
@@ -225,7 +198,7 @@ impl Session {
     /// Releases a lock. One that has expired is as good.
     fn unlock(&mut self, id: i64) -> Result<(), MetastoreError> {
         const NO_SUCH_LOCK: i16 = 1;
-        self.command("unlock", &[Argument::Struct(1, &LockId(id))], Some(NO_SUCH_LOCK)).map(drop)
+        self.command("unlock", &[(1, lock_id(id))], Some(NO_SUCH_LOCK)).map(drop)
     }
 }
 
@@ -233,6 +206,7 @@ impl Session {
 mod tests {
     use skein_engine_testing::metastore::{self as stand_in, Reaction, config, exception, reply};
     use skein_model::data_plane::Service;
+    use thrift::protocol::{TListIdentifier, TOutputProtocol};
 
     use super::*;
 
@@ -262,7 +236,7 @@ mod tests {
                     output.write_list_begin(&TListIdentifier::new(TType::String, 0)).unwrap();
                 })),
                 "show_locks" if has_locks => Reaction::Send(reply(call, sequence, TType::Struct, |output| {
-                    structure(output, |_| Ok(())).unwrap();
+                    stand_in::structure(output, |_| ());
                 })),
                 _ => Reaction::SendAndClose(Vec::new()),
             });
@@ -279,7 +253,9 @@ mod tests {
         const WAITING: i32 = 2;
         let address = stand_in::start(|call, sequence| {
             let waiting = |output: &mut stand_in::Output<'_>| {
-                structure(output, |output| field(output, 2, TType::I32, |output| output.write_i32(WAITING))).unwrap();
+                stand_in::structure(output, |output| {
+                    stand_in::field(output, 2, TType::I32, |output| output.write_i32(WAITING).unwrap());
+                });
             };
             Reaction::Send(reply(call, sequence, TType::Struct, waiting))
         });
@@ -296,7 +272,9 @@ mod tests {
         let address = stand_in::start(move |call, sequence| {
             tell.send(call.to_owned()).unwrap();
             let acquired = |output: &mut stand_in::Output<'_>| {
-                structure(output, |output| field(output, 2, TType::I32, |output| output.write_i32(ACQUIRED))).unwrap();
+                stand_in::structure(output, |output| {
+                    stand_in::field(output, 2, TType::I32, |output| output.write_i32(ACQUIRED).unwrap());
+                });
             };
             Reaction::Send(match call {
                 "lock" => reply(call, sequence, TType::Struct, acquired),

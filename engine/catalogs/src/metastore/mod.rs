@@ -20,6 +20,7 @@ mod request;
 #[cfg(test)]
 mod tests;
 mod transactions;
+mod tree;
 mod wire;
 mod write;
 
@@ -32,13 +33,13 @@ use skein_model::connection::{MetastoreAddress, MetastoreService, Qop};
 use skein_model::ids::TableName;
 use thrift::protocol::TType;
 
-use call::Argument;
 pub use catalogs::in_catalog;
 pub use entries::change_entry;
 pub use error::MetastoreError;
 pub(crate) use locks::WithoutLocks;
 pub use objects::{Column, Partition, Storage, Table};
-use request::TableRequest;
+use request::{naming, table_request};
+use tree::{Value, text, texts};
 pub(crate) use write::NewTable;
 
 /// Partitions that are asked for at once: an answer of some megabytes at most, and few enough for the metastore's own limits.
@@ -100,14 +101,14 @@ impl Session {
 
     /// Names of all tables and views of a database.
     pub fn tables(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
-        self.call("get_all_tables", &[Argument::Text(1, database)], None, TType::List, wire::texts)
+        self.call("get_all_tables", &[(1, text(database))], None, TType::List, wire::texts)
     }
 
     /// Names of a database's views. Metastores before Hive 2.3 name its tables too.
     pub fn possible_views(&mut self, database: &str) -> Result<Vec<String>, MetastoreError> {
         let mut names = Vec::new();
         for kind in ["VIRTUAL_VIEW", "MATERIALIZED_VIEW"] {
-            let arguments = [Argument::Text(1, database), Argument::Text(2, "*"), Argument::Text(3, kind)];
+            let arguments = [(1, text(database)), (2, text("*")), (3, text(kind))];
             match self.call("get_tables_by_type", &arguments, None, TType::List, wire::texts) {
                 Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => return self.tables(database),
                 answer => names.extend(answer?),
@@ -115,7 +116,7 @@ impl Session {
         }
         // Presto's materialized views have the type of a table. Derby and Oracle cannot compare a parameter with `=`.
         let filter = r#"hive_filter_field_params__presto_materialized_view LIKE "true""#;
-        let arguments = [Argument::Text(1, database), Argument::Text(2, filter), Argument::Short(3, NO_LIMIT)];
+        let arguments = [(1, text(database)), (2, text(filter)), (3, Value::Short(NO_LIMIT))];
         match self.call("get_table_names_by_filter", &arguments, None, TType::List, wire::texts) {
             Err(MetastoreError::UnknownCall { .. } | MetastoreError::Told { .. }) => return self.tables(database),
             answer => names.extend(answer?),
@@ -125,12 +126,11 @@ impl Session {
 
     /// One table or view; none if there is none.
     pub fn table(&mut self, name: &TableName) -> Result<Option<Table>, MetastoreError> {
-        let request = [Argument::Struct(1, &TableRequest(name, None))];
+        let request = [(1, table_request(name, None))];
         let mut answer = self.call("get_table_req", &request, Some(NO_SUCH_TABLE), TType::Struct, objects::found_table);
         // Metastores before Hive 2.3 know the older call alone, those since Hive 4.0.1 the newer one.
         if let Err(MetastoreError::UnknownCall { .. }) = answer {
-            let arguments = [Argument::Text(1, &name.database), Argument::Text(2, &name.table)];
-            answer = self.call("get_table", &arguments, Some(NO_SUCH_TABLE), TType::Struct, objects::table);
+            answer = self.call("get_table", &naming(name, []), Some(NO_SUCH_TABLE), TType::Struct, objects::table);
         }
         match answer {
             Ok(table) => Ok(Some(table)),
@@ -140,8 +140,7 @@ impl Session {
     }
 
     fn partition_names(&mut self, name: &TableName) -> Result<Vec<String>, MetastoreError> {
-        let arguments =
-            [Argument::Text(1, &name.database), Argument::Text(2, &name.table), Argument::Short(3, NO_LIMIT)];
+        let arguments = naming(name, [(3, Value::Short(NO_LIMIT))]);
         self.call("get_partition_names", &arguments, None, TType::List, wire::texts)
     }
 
@@ -152,16 +151,12 @@ impl Session {
         is_wanted: impl FnMut(&String) -> bool,
         mut each: impl FnMut(Partition),
     ) -> Result<(), MetastoreError> {
-        let of = [Argument::Text(1, &name.database), Argument::Text(2, &name.table)];
         let mut names = self.partition_names(name)?;
         names.retain(is_wanted);
         for page in names.chunks(PAGE) {
-            let arguments = [of[0], of[1], Argument::Texts(3, page)];
+            let arguments = naming(name, [(3, texts(page))]);
             self.call("get_partitions_by_names", &arguments, None, TType::List, |input| {
-                wire::list(input, TType::Struct, |input| {
-                    each(objects::partition(input)?);
-                    Ok(())
-                })
+                wire::list(input, TType::Struct, |input| objects::partition(input).map(&mut each))
             })?;
         }
         Ok(())

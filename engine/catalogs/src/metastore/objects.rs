@@ -89,20 +89,11 @@ fn column(input: &mut dyn TInputProtocol) -> thrift::Result<Column> {
     Ok(column)
 }
 
-fn columns(input: &mut dyn TInputProtocol) -> thrift::Result<Vec<Column>> {
-    let mut columns = Vec::new();
-    list(input, TType::Struct, |input| {
-        columns.push(column(input)?);
-        Ok(())
-    })?;
-    Ok(columns)
-}
-
 fn storage(input: &mut dyn TInputProtocol) -> thrift::Result<Storage> {
     let mut storage = Storage::default();
     fields(input, |input, number, kind| {
         match (number, kind) {
-            (1, TType::List) => storage.columns = columns(input)?,
+            (1, TType::List) => storage.columns = list(input, TType::Struct, column)?,
             (2, TType::String) => storage.location = text(input)?,
             (3, TType::String) => storage.input_format = text(input)?,
             (6, TType::I32) => storage.buckets = input.read_i32()?,
@@ -130,7 +121,7 @@ pub(super) fn table(input: &mut dyn TInputProtocol) -> thrift::Result<Table> {
             (3, TType::String) => table.owner = text(input)?,
             (4, TType::I32) => table.created_at = Some(input.read_i32()?),
             (7, TType::Struct) => table.storage = storage(input)?,
-            (8, TType::List) => table.partition_columns = columns(input)?,
+            (8, TType::List) => table.partition_columns = list(input, TType::Struct, column)?,
             (9, TType::Map) => table.properties = text_map(input)?,
             (10, TType::String) => table.view_text = text(input)?,
             (12, TType::String) => table.kind = input.read_string()?,

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use skein_model::ids::TableName;
 use skein_model::transactional::{AcidState, ValidIds};
-use thrift::protocol::{TInputProtocol, TOutputProtocol, TType};
+use thrift::protocol::{TInputProtocol, TType};
 use thrift::{ProtocolErrorKind, new_protocol_error};
 
-use super::call::{Argument, Written};
+use super::tree::{Value, structure, text, texts};
 use super::{MetastoreError, Session, wire};
 
 /// Numbers of the fields that hold a list of valid ids.
@@ -24,20 +24,12 @@ const TRANSACTIONS: Layout = Layout { high_water_mark: 1, invalid: 2, aborted_bi
 const WRITE_IDS: Layout = Layout { high_water_mark: 2, invalid: 3, aborted_bits: 5 };
 
 /// `GetValidWriteIdsRequest`.
-#[derive(Debug)]
-struct WriteIdsRequest<'a> {
-    tables: &'a [String],
-    transactions: &'a ValidIds,
-}
-
-impl Written for WriteIdsRequest<'_> {
-    fn fields(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
-        let ValidIds { high_water_mark, open, aborted } = self.transactions;
-        let list = |ids: &BTreeSet<u64>| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
-        let first_open = open.first().copied().unwrap_or(i64::MAX.unsigned_abs());
-        Argument::Texts(1, self.tables).write(output)?;
-        Argument::Text(2, &format!("{high_water_mark}:{first_open}:{}:{}", list(open), list(aborted))).write(output)
-    }
+fn write_ids_request(tables: &[String], transactions: &ValidIds) -> Value {
+    let ValidIds { high_water_mark, open, aborted } = transactions;
+    let list = |ids: &BTreeSet<u64>| ids.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
+    let first_open = open.first().copied().unwrap_or(i64::MAX.unsigned_abs());
+    let valid = format!("{high_water_mark}:{first_open}:{}:{}", list(open), list(aborted));
+    structure([(1, texts(tables)), (2, text(&valid))])
 }
 
 impl Session {
@@ -57,11 +49,10 @@ impl Session {
 
     /// The write ids of each table at the moment of `transactions`.
     fn write_ids(&mut self, tables: &[String], transactions: &ValidIds) -> Result<Vec<ValidIds>, MetastoreError> {
-        let request = [Argument::Struct(1, &WriteIdsRequest { tables, transactions })];
+        let request = [(1, write_ids_request(tables, transactions))];
         self.call("get_valid_write_ids", &request, None, TType::Struct, |input| {
-            let mut found = Vec::new();
-            wire::one_field(input, (1, TType::List), |input| {
-                wire::list(input, TType::Struct, |input| valid_ids(input, WRITE_IDS).map(|ids| found.push(ids)))
+            let found = wire::one_field(input, (1, TType::List), |input| {
+                wire::list(input, TType::Struct, |input| valid_ids(input, WRITE_IDS))
             })?;
             if found.len() == tables.len() { Ok(found) } else { Err(invalid("it is not about the tables asked for")) }
         })
@@ -81,10 +72,7 @@ fn valid_ids(input: &mut dyn TInputProtocol, layout: Layout) -> thrift::Result<V
     wire::fields(input, |input, number, kind| {
         match kind {
             TType::I64 if number == layout.high_water_mark => high_water_mark = Some(id(input)?),
-            TType::List if number == layout.invalid => {
-                let ids = uncommitted.insert(Vec::new());
-                wire::list(input, TType::I64, |input| id(input).map(|id| ids.push(id)))?;
-            }
+            TType::List if number == layout.invalid => uncommitted = Some(wire::list(input, TType::I64, id)?),
             TType::String if number == layout.aborted_bits => bits = Some(input.read_bytes()?),
             _ => return Ok(false),
         }

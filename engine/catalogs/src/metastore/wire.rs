@@ -64,31 +64,25 @@ pub(super) fn one_field<T>(
 }
 
 /// Reads a list, element by element.
-pub(super) fn list(
+pub(super) fn list<T>(
     input: &mut dyn TInputProtocol,
     of: TType,
-    mut element: impl FnMut(&mut dyn TInputProtocol) -> thrift::Result<()>,
-) -> thrift::Result<()> {
+    mut element: impl FnMut(&mut dyn TInputProtocol) -> thrift::Result<T>,
+) -> thrift::Result<Vec<T>> {
     let begin = input.read_list_begin()?;
     if begin.size > 0 && begin.element_type != of {
         let message = format!("a list of {} where {of} is expected", begin.element_type);
         return Err(new_protocol_error(ProtocolErrorKind::InvalidData, message));
     }
     // What is claimed is not allocated: elements are taken as they come.
-    for _ in 0..begin.size {
-        element(input)?;
-    }
-    input.read_list_end()
+    let elements = (0..begin.size).map(|_| element(input)).collect::<thrift::Result<_>>()?;
+    input.read_list_end()?;
+    Ok(elements)
 }
 
 /// Reads a list of texts.
 pub(super) fn texts(input: &mut dyn TInputProtocol) -> thrift::Result<Vec<String>> {
-    let mut texts = Vec::new();
-    list(input, TType::String, |input| {
-        texts.push(input.read_string()?);
-        Ok(())
-    })?;
-    Ok(texts)
+    list(input, TType::String, |input| input.read_string())
 }
 
 /// Reads a map of texts.

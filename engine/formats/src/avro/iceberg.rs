@@ -28,7 +28,7 @@ pub(crate) fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFail
         let schema = shapes.shared(StoredRecord::of_file(&header)?.schema());
         Ok(Tail { rows: rows(&watched, &header)?, ..Tail::of_groups(Vec::new(), schema, by_id::calendar()) })
     };
-    read().map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
+    read().map_err(|failure| watched.cause_of(failure))
 }
 
 /// The fields of a record. Those of the type `null` take no bytes, and are left out.

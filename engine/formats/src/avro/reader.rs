@@ -81,20 +81,13 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
         let rows = rows(&watched, &header)?;
         let (own, schema) = shapes.shared(header.schema)?;
         Ok(Tail {
-            files: 1,
             rows,
-            row_groups: Vec::new(),
-            schema,
-            calendar: header.calendar,
             omissions: own.omitted_types(),
             avro: Some(own),
-            events: false,
-            unadoptable: Default::default(),
-            durations: Vec::new(),
-            long_times: Vec::new(),
+            ..Tail::of_groups(Vec::new(), schema, header.calendar)
         })
     };
-    look().map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
+    look().map_err(|failure| watched.cause_of(failure))
 }
 
 /// Decodes the file's fields that are among the `columns` in the file's own types. Adapters then convert them.
@@ -146,7 +139,7 @@ impl AvroReader {
     ) -> Result<Self, DecodeFailure> {
         let watched = Watched::new(file);
         let opened = Self::look_at(&watched, columns, format, counted_rows, batch_rows);
-        opened.map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
+        opened.map_err(|failure| watched.cause_of(failure))
     }
 
     /// The same for the file called `path` of an Iceberg table: its columns are found by their ids.
@@ -167,7 +160,7 @@ impl AvroReader {
             let step = stored.step(|position| positions.binary_search(&position).ok());
             Self::of(&watched, &header, step, &made, adapted, None, batch_rows)
         };
-        open().map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
+        open().map_err(|failure| watched.cause_of(failure))
     }
 
     fn look_at(
@@ -269,7 +262,7 @@ impl AvroReader {
     /// The next batch; `None` at the end.
     pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
         let batch = self.read_on();
-        batch.map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))
+        batch.map_err(|failure| self.watched.cause_of(failure))
     }
 
     fn read_on(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {

@@ -7,10 +7,11 @@
 
 use std::collections::{HashMap, HashSet};
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
 use orc_rust::reader::ChunkReader;
+use skein_engine_storage::threads::lock;
 
 use super::blocks::{Codec, packed_plainly, unpacked};
 use super::fractions::{Runs, are_fractions};
@@ -90,7 +91,7 @@ impl Chunks {
     }
 
     fn begun(&self) -> MutexGuard<'_, Begun> {
-        self.begun.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.begun)
     }
 
     /// An error if a doubtful stream that begins at `start` has more than fractions.

@@ -13,7 +13,6 @@ use skein_model::transactional::{RowId, ValidIds};
 
 use super::stray_strings::StringBits;
 use super::tail::{HIVE_2_EVENTS, ROW_COLUMN, open};
-use crate::schema::adapted::plain;
 use crate::schema::decoding::{DecodeFailure, guarded};
 use crate::tail::MISSING_EVENTS;
 use crate::watched::Watched;
@@ -145,8 +144,8 @@ fn without_rows(file: Opened) -> Result<impl Iterator<Item = Result<RecordBatch,
     let mask = ProjectionMask::roots(root, columns);
     let mut batches = guarded(|| Ok::<_, DecodeFailure>(opened.builder.with_projection(mask).build()))?;
     Ok(std::iter::from_fn(move || {
-        let next = guarded(|| batches.next().transpose().map_err(|error| DecodeFailure::Damaged(plain(error))));
-        next.map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io)).transpose()
+        let next = guarded(|| batches.next().transpose());
+        next.map_err(|failure| watched.cause_of(failure)).transpose()
     }))
 }
 

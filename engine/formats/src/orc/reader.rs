@@ -30,7 +30,7 @@ use super::timestamps::{decoded, settled};
 use crate::kind::SelfDescribing;
 use crate::live_rows::LiveRows;
 use crate::parquet::by_id;
-use crate::schema::adapted::{Adapted, plain};
+use crate::schema::adapted::Adapted;
 use crate::schema::decoding::{DecodeFailure, guarded};
 use crate::schema::reading::Reading;
 use crate::tail::UNEXPECTED_EVENTS;
@@ -229,15 +229,13 @@ impl OrcReader {
                 let mut changed = ColumnReading::default();
                 let mut settled = settled(array, field.data_type(), &self.clock, &mut changed.shortened)?;
                 if self.high_bits.is_some() {
-                    settled = stray_strings::decoded(&settled, &mut changed.replaced)
-                        .map_err(|error| DecodeFailure::Damaged(plain(error)))?;
+                    settled = stray_strings::decoded(&settled, &mut changed.replaced)?;
                 }
                 self.adapted.count_changed(index, &changed);
-                padding.trim(settled).map_err(|error| DecodeFailure::Damaged(plain(error)))
+                padding.trim(settled).map_err(DecodeFailure::from)
             })
             .collect::<Result<_, _>>()?;
-        let batch = dictionaries::batch(&self.schema, arrays, batch.num_rows())
-            .map_err(|error| DecodeFailure::Damaged(plain(error)))?;
+        let batch = dictionaries::batch(&self.schema, arrays, batch.num_rows())?;
         let batch = self.adapted.apply(&batch)?;
         if self.refuses_old_days {
             iceberg::refuse_old_days(&batch)?;
@@ -253,9 +251,9 @@ impl OrcReader {
                 (Some(low), Some(high)) => Some(low.and_then(|low| stray_strings::joined(&low, &high?))),
                 (all, _) => all,
             };
-            batch.transpose().map_err(|error| DecodeFailure::Damaged(plain(error)))
+            batch.transpose()
         });
-        next.map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))
+        next.map_err(|failure| self.watched.cause_of(failure))
     }
 
     /// Goes on from the current batch with two decoders (see `stray_strings`).

@@ -8,7 +8,6 @@ use skein_model::transactional::RowId;
 
 use super::events::RowFilter;
 use super::tail::ROW_COLUMN;
-use crate::schema::adapted::plain;
 use crate::schema::decoding::DecodeFailure;
 
 /// The rows of one file that are still to come.
@@ -39,8 +38,7 @@ impl ShownRows {
             }
             (None, Some(first)) => filter_record_batch(&batch, &self.filter.of_plain(first, stored)),
             (None, None) => Ok(batch),
-        };
-        let shown = shown.map_err(|error| DecodeFailure::Damaged(plain(error)))?;
+        }?;
         self.skip(stored as u64);
         self.left = self.left.checked_sub(shown.num_rows() as u64).ok_or_else(|| miscounted("more"))?;
         Ok(shown)

@@ -5,6 +5,7 @@
 //! The decoder follows the tree of types wherever it leads, so the tree is looked at first: one that leads back to itself
 //! would use up the stack.
 
+use skein_engine_rows::types::any_leaf;
 use skein_model::varint;
 use std::collections::{HashMap, HashSet};
 
@@ -134,18 +135,13 @@ struct Looked {
 }
 
 fn has_times(data_type: &ArrowType) -> bool {
-    match data_type {
-        ArrowType::Timestamp(_, zone) => zone.is_none(),
-        ArrowType::List(element) | ArrowType::Map(element, _) => has_times(element.data_type()),
-        ArrowType::Struct(fields) => fields.iter().any(|field| has_times(field.data_type())),
-        _ => false,
-    }
+    any_leaf(data_type, &|leaf| matches!(leaf, ArrowType::Timestamp(_, None)))
 }
 
 /// Opens a file; a failure of the system comes before what the decoder makes of it.
 pub(super) fn open(watched: Watched, bits: StringBits) -> Result<Opened, DecodeFailure> {
     let opened = look_at(&watched).and_then(|looked| decode(watched.clone(), looked, bits));
-    opened.map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
+    opened.map_err(|failure| watched.cause_of(failure))
 }
 
 fn damaged(why: &str) -> DecodeFailure {

@@ -246,7 +246,7 @@ impl ParquetReader {
             self.surveyed_rows = self.surveyed_rows.saturating_add(group_rows);
             for (index, survey) in &mut self.int96 {
                 guarded(|| survey.read(&self.watched, group, positions[*index]))
-                    .map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))?;
+                    .map_err(|failure| self.watched.cause_of(failure))?;
             }
         }
         Ok(())
@@ -266,7 +266,7 @@ impl ParquetReader {
 
     fn decode(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
         let next = guarded(|| self.batches.next_batch().map_err(|error| DecodeFailure::Damaged(error.to_string())));
-        next.map_err(|failure| self.watched.take_failure().map_or(failure, DecodeFailure::Io))
+        next.map_err(|failure| self.watched.cause_of(failure))
     }
 
     /// Goes on from the current row with strings as bytes.

@@ -153,8 +153,7 @@ impl Adapted {
             }
             arrays.push(array);
         }
-        let shown =
-            dictionaries::batch(&self.schema, arrays, rows).map_err(|error| DecodeFailure::Damaged(plain(error)))?;
+        let shown = dictionaries::batch(&self.schema, arrays, rows)?;
         self.odd_days.refuse(&shown)?;
         Ok(shown)
     }

@@ -10,6 +10,7 @@ use arrow::array::{
     TimestampMicrosecondArray, UInt32Array, new_null_array,
 };
 use arrow::compute::take;
+use percent_encoding::percent_decode_str;
 use skein_engine_rows::types::{UTC, arrow_type};
 use skein_model::connection::HiveVersion;
 use skein_model::source::HIVE_NULL_PARTITION;
@@ -46,18 +47,10 @@ pub fn specification(text: &str) -> Result<Vec<KeyValue>, String> {
 
 /// Decodes `%XX` exactly once. A percent sign without two hexadecimal digits stands for itself, as in Hive.
 pub fn decode(text: &str) -> Result<String, String> {
-    if !text.contains('%') {
-        return Ok(text.to_owned());
-    }
-    let bytes = text.as_bytes();
-    let mut decoded = Vec::with_capacity(bytes.len());
-    let mut at = 0;
-    while at < bytes.len() {
-        let escaped = (bytes[at] == b'%').then(|| bytes.get(at + 1..at + 3)).flatten().and_then(hexadecimal);
-        decoded.push(escaped.unwrap_or(bytes[at]));
-        at += if escaped.is_some() { 3 } else { 1 };
-    }
-    String::from_utf8(decoded).map_err(|_| format!("the escapes in {text:?} make no UTF-8 text"))
+    percent_decode_str(text)
+        .decode_utf8()
+        .map(String::from)
+        .map_err(|_| format!("the escapes in {text:?} make no UTF-8 text"))
 }
 
 fn hexadecimal(digits: &[u8]) -> Option<u8> {

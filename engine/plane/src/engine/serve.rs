@@ -8,11 +8,12 @@
 use std::fs::File;
 use std::io::{self, Write};
 use std::pin::pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use skein_engine_storage::failure::{internal, of_io};
 use skein_engine_storage::progress::ReadProgress;
+use skein_engine_storage::threads::lock;
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
 use skein_model::data_plane::traffic::TrafficMeter;
 use skein_model::data_plane::{BatchRequest, BatchRunner, Failure, StagedFile};
@@ -85,7 +86,7 @@ struct Reports(Mutex<File>);
 impl Reports {
     fn say(&self, report: &Report) -> io::Result<()> {
         let frame = frame::encode(report)?;
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).write_all(&frame)
+        lock(&self.0).write_all(&frame)
     }
 
     /// An inspection is streamed, because its frame is larger than the inspection itself.
@@ -96,7 +97,7 @@ impl Reports {
         if !is_inspection {
             return self.say(&report);
         }
-        let written = frame::write_streamed(&report, &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
+        let written = frame::write_streamed(&report, &mut *lock(&self.0));
         match written {
             Err(error) if error.kind() == io::ErrorKind::FileTooLarge => {
                 let why = format!("its list of files would be {error}");

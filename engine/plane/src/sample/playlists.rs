@@ -77,6 +77,7 @@ impl Playlists {
     }
 }
 
+#[derive(Default)]
 struct Columns {
     playlist_id: Int64Builder,
     name: StringBuilder,
@@ -86,24 +87,6 @@ struct Columns {
     duration_ms: Int64Builder,
     rating: Decimal128Builder,
     created_at: TimestampMicrosecondBuilder,
-}
-
-impl Default for Columns {
-    fn default() -> Self {
-        let rating = Decimal128Builder::new()
-            .with_precision_and_scale(4, 2)
-            .expect("4 digits, 2 of them after the decimal point");
-        Self {
-            playlist_id: Int64Builder::new(),
-            name: StringBuilder::new(),
-            owner: StringBuilder::new(),
-            followers: Int32Builder::new(),
-            is_public: BooleanBuilder::new(),
-            duration_ms: Int64Builder::new(),
-            rating,
-            created_at: TimestampMicrosecondBuilder::new(),
-        }
-    }
 }
 
 impl Columns {
@@ -137,7 +120,7 @@ impl Columns {
             Arc::new(self.followers.finish()),
             Arc::new(self.is_public.finish()),
             Arc::new(self.duration_ms.finish()),
-            Arc::new(self.rating.finish()),
+            Arc::new(self.rating.finish().with_data_type(DataType::Decimal128(4, 2))),
             Arc::new(self.created_at.finish()),
         ];
         RecordBatch::try_new(schema(), columns).expect("the columns are made for this schema")

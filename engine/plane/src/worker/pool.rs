@@ -13,6 +13,7 @@ use std::{fmt, io};
 use skein_engine_batches::metrics::EngineMetrics;
 use skein_engine_storage::failure::{internal, of_io};
 use skein_engine_storage::files::Vended;
+use skein_engine_storage::threads::lock;
 use skein_model::connection::Connections;
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{BatchRequest, BatchResult, CheckResult, CheckTask, Failure};
@@ -211,7 +212,7 @@ impl Workers {
     }
 
     fn idle(&self) -> MutexGuard<'_, Idle> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.idle)
     }
 
     /// How many are idle.

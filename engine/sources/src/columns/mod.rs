@@ -27,7 +27,6 @@ use skein_model::source::SourceColumn;
 use skein_model::types::{DataType, MAX_TYPE_DEPTH};
 
 use crate::description::DescribedColumn;
-use crate::description::properties::holds;
 use crate::findings::{self, Findings};
 use uniting::StoredColumn;
 use unread::{FIELD_NAMES, UnsupportedField, survives_plan};
@@ -73,7 +72,7 @@ pub(crate) fn described_type(column: &DescribedColumn, types: TypeSet) -> Result
         Ok(data_type) if types != TypeSet::Files && data_type.has_time_or_uuid() => {
             "only Parquet and Avro files that no SerDe describes may have this type"
         }
-        Ok(data_type) if types == TypeSet::Hive && holds(&data_type, &|part| *part == DataType::TimestampTz) => {
+        Ok(data_type) if types == TypeSet::Hive && data_type.contains(&|part| *part == DataType::TimestampTz) => {
             "a table with a SerDe cannot have this type; describe a timestamp and set \
              schema.types.timestamp to timestamptz"
         }

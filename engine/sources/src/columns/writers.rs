@@ -9,12 +9,12 @@ use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::schema::calendar::WriterZone;
 use skein_engine_formats::schema::reading::{Reading, Typing};
 use skein_engine_formats::tail::Tail;
+use skein_engine_rows::types::any_leaf;
 use skein_model::note::TimestampNote;
 use skein_model::time::zone::Zone;
 use skein_model::types::DataType;
 
 use super::{Alike, parquet_types};
-use crate::description::properties::holds;
 use crate::findings::Findings;
 
 /// A column as files that are alike have it.
@@ -141,8 +141,8 @@ fn found<'a>(groups: &'a [Alike<'a>], columns: &'a [(String, DataType)]) -> Vec<
 fn column<'a>(name: &'a str, in_table: &DataType, group: &'a Alike<'a>) -> Option<Column<'a>> {
     let schema = group.schema();
     let position = *schema.positions(name).first()?;
-    let is_instant = holds(in_table, &|part| *part == DataType::TimestampTz)
-        && !holds(in_table, &|part| *part == DataType::Timestamp);
+    let is_instant = in_table.contains(&|part| *part == DataType::TimestampTz)
+        && !in_table.contains(&|part| *part == DataType::Timestamp);
     Some(Column {
         name,
         is_instant,
@@ -208,12 +208,4 @@ fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findi
 
 fn is_time(leaf: &ArrowType) -> bool {
     matches!(leaf, ArrowType::Timestamp(..))
-}
-
-fn any_leaf(data_type: &ArrowType, wanted: &dyn Fn(&ArrowType) -> bool) -> bool {
-    match data_type {
-        ArrowType::List(element) | ArrowType::Map(element, _) => any_leaf(element.data_type(), wanted),
-        ArrowType::Struct(fields) => fields.iter().any(|field| any_leaf(field.data_type(), wanted)),
-        leaf => wanted(leaf),
-    }
 }

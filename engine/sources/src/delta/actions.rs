@@ -150,7 +150,7 @@ pub(super) fn read_parquet(
         }
         Ok::<_, DecodeFailure>(())
     });
-    read.map_err(|failure| watched.take_failure().map_or(failure, DecodeFailure::Io))
+    read.map_err(|failure| watched.cause_of(failure))
 }
 
 /// A value of a checkpoint as a commit would have it.

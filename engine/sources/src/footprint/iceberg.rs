@@ -7,10 +7,9 @@ use iceberg::spec::{TableMetadata, TableProperties};
 use skein_engine_catalogs::iceberg::catalog::{LOCATION_PROPERTIES, Listed};
 use skein_engine_catalogs::iceberg::lifecycle::{Snapshots, visit_locations};
 use skein_engine_catalogs::iceberg::table::metadata_for_reading;
-use skein_engine_storage::blocking::work_for;
 use skein_engine_storage::cancel::Cancel;
+use skein_engine_storage::threads::on_threads;
 use skein_model::data_plane::Failure;
-use skein_model::data_plane::activity::ActivityGauge;
 use skein_model::ids::TableUuid;
 use skein_model::lifecycle::{ContentsRequest, LocationUse, SourceContents, SourceFolder, TableFootprint};
 
@@ -39,17 +38,9 @@ pub(super) fn footprints(
         Ok(used.into_footprint(listed.name.clone(), Some(source.connection.to_string()), storage))
     };
     let tables = source.catalog.tables()?;
-    let gauge = ActivityGauge::current();
-    std::thread::scope(|scope| {
-        let chunks = tables.chunks(tables.len().div_ceil(THREADS).max(1));
-        let threads: Vec<_> = chunks
-            .map(|chunk| scope.spawn(|| work_for(&gauge, || chunk.iter().map(footprint).collect::<Vec<_>>())))
-            .collect();
-        threads
-            .into_iter()
-            .flat_map(|thread| thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-            .collect()
-    })
+    let chunks: Vec<_> = tables.chunks(tables.len().div_ceil(THREADS).max(1)).collect();
+    let found = on_threads(chunks.len(), &|number| chunks[number].iter().map(footprint).collect::<Vec<_>>());
+    found.into_iter().flatten().collect()
 }
 
 /// The folders in which a purge of the table deletes files.

@@ -138,26 +138,9 @@ impl IcebergSource {
         let mut inspection = Inspection {
             dataset: dataset.clone(),
             connection: self.connection.clone(),
-            location: String::new(),
             described_by: DescribedBy::Iceberg { snapshot: None, said: Hash256::of(metadata.as_bytes()) },
-            format: None,
-            columns: Vec::new(),
-            files: SourceFiles::new(),
-            other_formats: Vec::new(),
-            partitioning: Vec::new(),
-            partitioned_columns: Default::default(),
-            other_specs: Vec::new(),
-            documentation: Default::default(),
-            view: None,
-            adoption: Default::default(),
-            absent_columns: Default::default(),
-            deferred: None,
-            readings: Vec::new(),
-            problems: Vec::new(),
-            notes: Default::default(),
-            omissions: Default::default(),
             target,
-            inputs: Default::default(),
+            ..Inspection::default()
         };
         if let Some(table) = table {
             for field in table.unsupported.values() {
@@ -230,10 +213,7 @@ impl IcebergSource {
         let files = table.as_ref().and_then(|table| {
             if findings.prevented() { None } else { DataFiles::present(table, &roots, window, &mut findings) }
         });
-        let (problems, _) = findings.finish();
-        if let Some(problem) = problems.into_iter().next() {
-            return Err(location::failure(problem));
-        }
+        findings.into_result()?;
         let (Some(table), Some(files)) = (table, files) else {
             return Err(changed(dataset, "its metadata cannot be read"));
         };
@@ -266,9 +246,7 @@ impl IcebergSource {
         // A lost file must fail the listing: a round would take its absence for a delete.
         let window = request.reading.window.as_deref();
         let files = files.and_then(|table| DataFiles::of(table, &roots, &PartitionScope::All, window, &mut findings));
-        if let Some(problem) = findings.finish().0.into_iter().next() {
-            return Err(location::failure(problem));
-        }
+        findings.into_result()?;
         let Some(table) = table.filter(|_| is_known || files.is_some()) else {
             return Err(changed(&request.dataset, "its metadata cannot be read"));
         };

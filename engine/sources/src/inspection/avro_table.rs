@@ -15,7 +15,7 @@ use skein_model::loss::LossKind;
 use skein_model::note::{ColumnNote, TimestampNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
-use skein_model::types::{DataType, StructField};
+use skein_model::types::DataType;
 
 use crate::columns::unread::UnsupportedField;
 use crate::columns::{NOT_SHOWN, other_decimals};
@@ -86,17 +86,10 @@ pub(crate) fn columns(schema: &TableSchema, dropped: &[String], findings: &mut F
 
 /// Described columns as Hive shows them over Avro, which has no small integers.
 pub(crate) fn shown(data_type: &DataType) -> DataType {
-    match data_type {
+    data_type.map_leaves(&|leaf| match leaf {
         DataType::TinyInt | DataType::SmallInt => DataType::Int,
-        DataType::Array(element) => DataType::Array(Box::new(shown(element))),
-        DataType::Map(key, value) => DataType::Map(Box::new(shown(key)), Box::new(shown(value))),
-        DataType::Struct(fields) => {
-            let field =
-                |field: &StructField| StructField { name: field.name.clone(), data_type: shown(&field.data_type) };
-            DataType::Struct(fields.iter().map(field).collect())
-        }
         other => other.clone(),
-    }
+    })
 }
 
 /// Holds the files' schemas against the table's. All files get the columns that are made of them.

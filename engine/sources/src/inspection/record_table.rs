@@ -16,7 +16,7 @@ use skein_model::types::DataType;
 
 use super::text_table::{Columns, Lines, as_strings, note_version, report_unclear};
 use super::{Inspector, Seen};
-use crate::description::{TableDescription, properties};
+use crate::description::TableDescription;
 use crate::findings::Findings;
 use crate::listing::Listing;
 use crate::location::unreadable;
@@ -161,7 +161,7 @@ impl Inspector<'_> {
 
 /// The names of the columns that hold `wanted` at any depth, if any do.
 fn holding(columns: &Columns, wanted: &DataType) -> Option<Vec<String>> {
-    let found = columns.iter().filter(|(_, data_type)| properties::holds(data_type, &|part| part == wanted));
+    let found = columns.iter().filter(|(_, data_type)| data_type.contains(&|part| part == wanted));
     let names: Vec<String> = found.map(|(name, _)| name.clone()).collect();
     (!names.is_empty()).then_some(names)
 }

@@ -95,8 +95,6 @@ impl HiveSource {
             files: seen.files,
             other_formats: seen.other_formats,
             partitioning,
-            partitioned_columns: Default::default(),
-            other_specs: Vec::new(),
             documentation: seen.documentation,
             absent_columns: seen.absent_columns,
             deferred: seen.deferred,
@@ -110,7 +108,7 @@ impl HiveSource {
             notes,
             omissions,
             target,
-            inputs: Default::default(),
+            ..Inspection::default()
         };
         let Some(table) = described else { return Ok(inspection) };
         let mut inspection = self.with_spark(inspection, table, scope, reading)?;

@@ -136,7 +136,7 @@ impl Inspector<'_> {
         columns: &Columns,
     ) -> Result<SourceFormat, String> {
         let types = || columns.iter().map(|(_, data_type)| data_type);
-        let has = |wanted: fn(&DataType) -> bool| types().any(|data_type| properties::holds(data_type, &wanted));
+        let has = |wanted: fn(&DataType) -> bool| types().any(|data_type| data_type.contains(&wanted));
         let (hive_version, zone) = (self.source.hive_version(), self.writer_zone(columns));
         // Only Hive 2 shows instants in its machine's zone.
         let timestamps = || match types().any(DataType::has_timestamps) {
@@ -282,7 +282,7 @@ pub(super) fn note_version(settings: &SourceFormat, columns: &Columns, findings:
         _ => None,
     };
     let is_time = |data_type: &DataType| matches!(data_type, DataType::Date | DataType::Timestamp);
-    let times = columns.iter().filter(|(_, data_type)| properties::holds(data_type, &is_time));
+    let times = columns.iter().filter(|(_, data_type)| data_type.contains(&is_time));
     let names: Vec<String> = times.map(|(name, _)| name.clone()).collect();
     let Some(version) = version.filter(|_| !names.is_empty()) else { return };
     findings.note(match version {

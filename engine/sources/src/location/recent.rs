@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use skein_engine_storage::threads::lock;
 use skein_model::ids::TableName;
 
 /// A smaller database is listed each time.
@@ -50,7 +51,7 @@ impl RecentDatabases {
     }
 
     fn databases(&self) -> MutexGuard<'_, BTreeMap<String, ListedDatabase>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }
 

@@ -39,7 +39,7 @@ impl OpaqueTable<'_> {
     pub(super) fn walk_or_fail(&self, scope: &PartitionScope) -> Result<PseudoFiles, Failure> {
         let mut findings = Findings::new(self.dataset);
         let files = self.walk(scope, true, &mut findings)?;
-        findings.finish().0.into_iter().next().map_or(Ok(files), |problem| Err(location::failure(problem)))
+        findings.into_result().map(|()| files)
     }
 
     pub(super) fn walk(

@@ -69,9 +69,7 @@ impl Decode for ConvertedPartition {
             tally.fitting += values(&array);
             arrays.push(array);
         }
-        dictionaries::batch(&self.schema, arrays, batch.num_rows())
-            .map(Some)
-            .map_err(|error| DecodeFailure::Damaged(plain(error)))
+        dictionaries::batch(&self.schema, arrays, batch.num_rows()).map(Some).map_err(DecodeFailure::from)
     }
 
     fn rows(&self) -> Option<u64> {

@@ -6,13 +6,14 @@ use std::collections::{BTreeMap, HashSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use skein_model::data_plane::{Failure, Service};
 use skein_model::ids::ConnectionName;
 use skein_model::problem::{Code, Problem};
 
 use super::Files;
+use crate::threads::lock;
 
 /// Bytes of the paths that are remembered: some thousand folders. Every round adds new ones, so past this all are forgotten,
 /// which costs only that they are synced again.
@@ -129,11 +130,11 @@ impl Folders {
     }
 
     fn in_use(&self) -> MutexGuard<'_, BTreeMap<ConnectionName, Vec<PathBuf>>> {
-        self.in_use.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.in_use)
     }
 
     fn known(&self) -> MutexGuard<'_, KnownFolders> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.known)
     }
 }
 

@@ -1,13 +1,14 @@
 //! Files that one job keeps in memory, because it will read them again.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 
 use super::reading::TAIL_BYTES;
 use super::{Files, Opened};
 use crate::scheduler::{Budget, Reservation};
+use crate::threads::lock;
 
 /// Which files are kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,7 +58,7 @@ impl Files {
     }
 
     pub(super) fn kept(&self, location: &str) -> Option<Opened> {
-        let files = self.kept.as_ref()?.files.lock().unwrap_or_else(PoisonError::into_inner);
+        let files = lock(&self.kept.as_ref()?.files);
         files.get(location).map(|(file, _)| file.clone())
     }
 
@@ -79,7 +80,7 @@ impl Files {
         if let Some(kept) = &self.kept
             && let Some(reservation) = kept.budget.try_reserve(file.length() + ENTRY_BYTES)
         {
-            kept.files.lock().unwrap_or_else(PoisonError::into_inner).insert(location.to_owned(), (file, reservation));
+            lock(&kept.files).insert(location.to_owned(), (file, reservation));
         }
     }
 

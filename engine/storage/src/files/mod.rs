@@ -12,7 +12,7 @@ use std::io::{self, Read, Write};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use skein_model::connection::{StorageOptions, is_hdfs, is_object};
 use skein_model::ids::{MigrationId, TableName};
@@ -20,6 +20,7 @@ use skein_model::sums::Sum128;
 use tempfile::{NamedTempFile, TempPath};
 
 use crate::scheduler::Budget;
+use crate::threads::lock;
 use folders::Folders;
 
 mod aws;
@@ -174,14 +175,14 @@ impl Files {
 
     fn note_created(&self, location: &str) {
         if let Some(created) = &self.created {
-            created.lock().unwrap_or_else(PoisonError::into_inner).push(location.to_owned());
+            lock(created).push(location.to_owned());
         }
     }
 
     /// Deletes the files that were [noted](Files::noting_created), which a failed batch of `migration` has staged.
     pub fn delete_created(&self, migration: MigrationId) -> io::Result<()> {
         let Some(created) = &self.created else { return Ok(()) };
-        let created = std::mem::take(&mut *created.lock().unwrap_or_else(PoisonError::into_inner));
+        let created = std::mem::take(&mut *lock(created));
         created.iter().try_for_each(|location| self.delete(location, Unpublished::StagedFile(migration)))
     }
 

@@ -1,9 +1,11 @@
 //! Keeps the reads of a batch to a rate.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
+
+use crate::threads::lock;
 
 /// A reader that has paused, to decode or to write, catches up on at most so much time.
 const MAX_CREDIT: Duration = Duration::from_secs(1);
@@ -45,7 +47,7 @@ impl Throttle {
     }
 
     fn wait_for(&self, bytes: u64, now: Instant) -> Duration {
-        let mut paid_at = self.paid_at.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut paid_at = lock(&self.paid_at);
         let forfeited = now.saturating_duration_since(*paid_at).saturating_sub(MAX_CREDIT);
         *paid_at += forfeited + Duration::from_nanos(bytes.saturating_mul(1_000_000_000) / self.bytes_per_second);
         paid_at.saturating_duration_since(now)

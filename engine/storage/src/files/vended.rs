@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt::Debug;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
 
 use async_trait::async_trait;
@@ -22,6 +22,7 @@ use skein_model::ids::TableName;
 use skein_model::secret::{Secret, Secrets};
 
 use super::objects::{client, generic, invalid};
+use crate::threads::lock;
 
 /// Most tables whose clients are kept: each has connections of its own. More than the batches that a node runs at once.
 const MAX_KEPT: usize = 128;
@@ -107,13 +108,13 @@ impl VendedStores {
         let usual = format!("{}/{}", name.database, name.table);
         let suffix = self.below(key).and_then(|below| below.strip_prefix(&usual));
         if !suffix.is_some_and(|suffix| suffix.is_empty() || suffix.starts_with(BESIDE)) {
-            self.placed.lock().unwrap_or_else(PoisonError::into_inner).insert(key.to_owned(), name.clone());
+            lock(&self.placed).insert(key.to_owned(), name.clone());
         }
     }
 
     /// The folder and the table that `key` belongs to: the nearest that was noted, or else `<warehouse>/<database>/<table>`.
     fn table_of(&self, key: &str) -> io::Result<(String, TableName)> {
-        let placed = self.placed.lock().unwrap_or_else(PoisonError::into_inner);
+        let placed = lock(&self.placed);
         let mut folders = std::iter::successors(Some(key), |folder| Some(folder.rsplit_once('/')?.0));
         if let Some((folder, name)) = folders.find_map(|folder| placed.get_key_value(folder)) {
             return Ok((folder.clone(), name.clone()));
@@ -134,7 +135,7 @@ impl VendedStores {
     /// The folder of the table that `key` belongs to, and its credentials.
     fn source(&self, key: &str) -> io::Result<(String, Arc<Source>)> {
         let (folder, name) = self.table_of(key)?;
-        let mut sources = self.sources.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut sources = lock(&self.sources);
         if let Some(source) = sources.get(&folder) {
             return Ok((folder, Arc::clone(source)));
         }
@@ -157,7 +158,7 @@ impl VendedStores {
         options.extend(self.options.clone());
         let made = client(&self.root, &options, Some(Arc::new(Provider(source))));
         let store = made.map_err(|error| invalid(&folder, &error.to_string()))?;
-        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut open = lock(&self.open);
         if open.len() >= MAX_KEPT {
             open.pop_front();
         }
@@ -179,14 +180,14 @@ impl VendedStores {
     }
 
     fn known(&self, folder: &str) -> Option<Arc<dyn ObjectStore>> {
-        let open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let open = lock(&self.open);
         open.iter().find(|(known, _)| known == folder).map(|(_, store)| Arc::clone(store))
     }
 
     /// What was said by a store, without the credentials that it may repeat: S3 answers a signature that it does not accept with all
     /// that was signed, and the session's token is part of that.
     pub(super) fn hide(&self, said: &str) -> String {
-        let sources = self.sources.lock().unwrap_or_else(PoisonError::into_inner);
+        let sources = lock(&self.sources);
         sources.values().fold(said.to_owned(), |said, source| source.secrets().hide(&said))
     }
 }
@@ -231,7 +232,7 @@ impl Source {
     }
 
     fn held(&self) -> Option<Lease> {
-        self.leases.lock().unwrap_or_else(PoisonError::into_inner).0.clone()
+        lock(&self.leases).0.clone()
     }
 
     /// The lease that is held, or a new one. Blocks.
@@ -240,7 +241,7 @@ impl Source {
         if let Some(lease) = fresh() {
             return Ok(lease);
         }
-        let _asking = self.asking.lock().unwrap_or_else(PoisonError::into_inner);
+        let _asking = lock(&self.asking);
         if let Some(lease) = fresh() {
             return Ok(lease);
         }
@@ -259,7 +260,7 @@ impl Source {
     }
 
     fn take(&self, lease: Lease) {
-        let mut leases = self.leases.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut leases = lock(&self.leases);
         let before = leases.0.replace(lease);
         leases.1 = before;
     }
@@ -270,7 +271,7 @@ impl Source {
     }
 
     fn secrets(&self) -> Secrets {
-        let leases = self.leases.lock().unwrap_or_else(PoisonError::into_inner);
+        let leases = lock(&self.leases);
         let vended = [&leases.0, &leases.1].into_iter().flatten().map(|lease| &lease.vended);
         let secrets = vended.flat_map(|one| [Some(&one.secret_key), one.session_token.as_ref()]).flatten();
         Secrets::new(secrets.map(Secret::expose))

@@ -10,7 +10,7 @@ use arrow::buffer::BooleanBuffer;
 use hashbrown::HashTable;
 use hashbrown::hash_table::Entry;
 use skein_engine_storage::failure::of_temporary_file;
-use skein_engine_storage::threads::map_on_threads;
+use skein_engine_storage::threads::{lock, map_on_threads};
 use skein_model::data_plane::Failure;
 
 use super::distinct::distinct;
@@ -79,7 +79,7 @@ impl SpilledHashes {
             let mut seen = HashTable::with_capacity((self.ranges[range].0.len() * BLOCK_HASHES).min(FIRST_SET_HASHES));
             let mut repeated = Vec::new();
             let mark = |repeated: &mut Vec<u32>| {
-                let mut repeats = repeats.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut repeats = lock(&repeats);
                 repeated.drain(..).for_each(|row| repeats.set_bit(row as usize, true));
             };
             self.read(range, |hash, row| {

@@ -3,9 +3,10 @@
 //! A [`Codec`] tries several ways to compress each column, and needs a few pages to profit from that. A small batch has too few.
 //! Only the size of files depends on which batches a process has run before.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use skein_engine_rows::encode::Codec;
+use skein_engine_storage::threads::lock;
 use skein_model::data_plane::BatchRequest;
 use skein_model::ids::{MigrationId, Run};
 
@@ -26,6 +27,6 @@ impl IdleCodecs {
     }
 
     fn idle(&self) -> MutexGuard<'_, Vec<(MigrationId, Run, Codec)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0)
     }
 }

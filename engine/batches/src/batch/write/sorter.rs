@@ -3,13 +3,11 @@
 //! Values compare as Iceberg has it (table specification, "Sort orders"): texts and binaries by their bytes, -0.0 before 0.0, NaN
 //! behind all numbers.
 
-use std::sync::Arc;
-
-use arrow::array::{ArrayRef, AsArray, RecordBatch, UInt32Array};
+use arrow::array::{ArrayRef, RecordBatch, UInt32Array};
 use arrow::compute::{SortColumn, SortOptions, concat_batches, lexsort_to_indices, take_record_batch};
-use arrow::datatypes::{DataType, Float32Type, Float64Type};
 use arrow::error::ArrowError;
 use arrow::row::{RowConverter, Rows, SortField};
+use skein_engine_catalogs::iceberg::transform::with_one_nan;
 use skein_engine_rows::dictionaries::unpack;
 use skein_model::plan::PlanTarget;
 
@@ -53,7 +51,7 @@ impl Sorter {
 
     /// For each row, bytes that compare in the plan's order.
     pub(crate) fn keys(&self, rows: &RecordBatch) -> Result<Rows, ArrowError> {
-        let columns = self.terms.iter().map(|(position, _)| Ok(comparable(&unpack(rows.column(*position))?)));
+        let columns = self.terms.iter().map(|(position, _)| Ok(with_one_nan(&unpack(rows.column(*position))?)));
         let columns: Vec<ArrayRef> = columns.collect::<Result<_, ArrowError>>()?;
         let fields = columns.iter().zip(&self.terms);
         let fields =
@@ -66,7 +64,7 @@ impl Sorter {
             .terms
             .iter()
             .map(|(position, options)| SortColumn {
-                values: comparable(rows.column(*position)),
+                values: with_one_nan(rows.column(*position)),
                 options: Some(*options),
             })
             .collect();
@@ -74,23 +72,10 @@ impl Sorter {
     }
 }
 
-/// The column with one NaN for all. Arrow sorts a NaN with its sign bit set before all numbers.
-fn comparable(column: &ArrayRef) -> ArrayRef {
-    match column.data_type() {
-        DataType::Float32 => {
-            let values = column.as_primitive::<Float32Type>();
-            Arc::new(values.unary::<_, Float32Type>(|value| if value.is_nan() { f32::NAN } else { value }))
-        }
-        DataType::Float64 => {
-            let values = column.as_primitive::<Float64Type>();
-            Arc::new(values.unary::<_, Float64Type>(|value| if value.is_nan() { f64::NAN } else { value }))
-        }
-        _ => Arc::clone(column),
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use arrow::array::Float64Array;
 
     use super::*;

@@ -7,13 +7,14 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use iceberg::spec::TableMetadata;
 use serde_json::{Value, json};
 use skein_engine_storage::failure;
 use skein_engine_storage::files::{Files, MetadataSource, Vendor};
 use skein_engine_storage::io_runtime::IoRuntime;
+use skein_engine_storage::threads::lock;
 use skein_model::connection::{Ability, CatalogAbilities, IcebergCatalog, IcebergTarget};
 use skein_model::data_plane::{
     Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
@@ -262,7 +263,7 @@ struct Known(BTreeSet<String>);
 impl Known {
     /// Makes a namespace unless it is known; it is from then on. Two may make it beside each other.
     fn once(known: &Mutex<Self>, name: &str, make: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
-        let names = || known.lock().unwrap_or_else(PoisonError::into_inner);
+        let names = || lock(known);
         if names().0.contains(name) {
             return Ok(());
         }

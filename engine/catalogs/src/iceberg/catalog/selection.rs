@@ -2,8 +2,7 @@
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use skein_engine_storage::blocking::work_for;
-use skein_model::data_plane::activity::ActivityGauge;
+use skein_engine_storage::threads::on_threads;
 use skein_model::data_plane::{Class, Failure};
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
@@ -48,15 +47,9 @@ pub fn source_tables(catalog: &dyn Catalog, scope: &DatabaseScope) -> Result<Vec
         Ok(found)
     };
     let mut found: Vec<(TableName, Option<Failure>)> = Vec::with_capacity(listed.len());
-    let gauge = ActivityGauge::current();
-    std::thread::scope(|threads| {
-        let threads: Vec<_> =
-            (0..listed.len().min(THREADS)).map(|_| threads.spawn(|| work_for(&gauge, load))).collect();
-        for thread in threads {
-            found.extend(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?);
-        }
-        Ok::<_, Failure>(())
-    })?;
+    for share in on_threads(listed.len().min(THREADS), &|_| load()) {
+        found.extend(share?);
+    }
     found.sort_by(|one, other| one.0.cmp(&other.0));
     match refusal(&found) {
         Some(failure) if *scope != DatabaseScope::Readable => Err(failure),

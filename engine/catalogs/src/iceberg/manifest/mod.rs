@@ -3,7 +3,9 @@
 //! In: data files with their statistics. Out: Avro files. Holds: their Avro schemas. Not here: names, the disk
 //! (`stage`), reading (`manifest_reader`).
 
-use iceberg::spec::{DataFileFormat, ManifestContentType, ManifestFile, PrimitiveLiteral, PrimitiveType, Schema};
+use iceberg::spec::{
+    DataFileFormat, FieldSummary, ManifestContentType, ManifestFile, PrimitiveLiteral, PrimitiveType, Schema,
+};
 use serde_json::{Value, json};
 
 use super::avro::{Encoder, Marker, container};
@@ -80,19 +82,6 @@ pub(super) struct Listed {
     pub(super) rows: u64,
     /// The range of each partition field.
     pub(super) partitions: Vec<FieldSummary>,
-}
-
-/// What a manifest list says of one partition field of a manifest.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct FieldSummary {
-    /// Whether a file has null.
-    pub(super) contains_null: bool,
-    /// Whether a file has NaN.
-    pub(super) contains_nan: bool,
-    /// Least value in the binary single-value form; none if all are null or NaN.
-    pub(super) lower: Option<Vec<u8>>,
-    /// Greatest value likewise.
-    pub(super) upper: Option<Vec<u8>>,
 }
 
 /// A manifest that adds `entries` in snapshot `snapshot_id`.
@@ -176,12 +165,7 @@ pub(super) fn listed_in(
     };
     let (existing, deleted) = (earlier(false), earlier(true));
     let kept = entries.iter().filter_map(|entry| entry.history).filter(|history| !history.is_deleted);
-    let summary = |summary: &FieldSummary| iceberg::spec::FieldSummary {
-        contains_null: summary.contains_null,
-        contains_nan: Some(summary.contains_nan),
-        lower_bound: summary.lower.clone().map(Into::into),
-        upper_bound: summary.upper.clone().map(Into::into),
-    };
+
     let first_row_id = *next_row_id;
     *next_row_id += listed.rows - deleted.1;
     ManifestFile {
@@ -198,7 +182,7 @@ pub(super) fn listed_in(
         added_rows_count: Some(listed.rows - existing.1 - deleted.1),
         existing_rows_count: Some(existing.1),
         deleted_rows_count: Some(deleted.1),
-        partitions: Some(listed.partitions.iter().map(summary).collect()),
+        partitions: Some(listed.partitions.clone()),
         key_metadata: None,
         first_row_id: Some(first_row_id),
     }
@@ -360,12 +344,12 @@ fn summary<'a>(
     kind: &PrimitiveType,
     values: impl Iterator<Item = Option<&'a PrimitiveLiteral>>,
 ) -> Result<FieldSummary, NotAValue> {
-    let mut found = FieldSummary::default();
+    let mut found = FieldSummary { contains_nan: Some(false), ..FieldSummary::default() };
     let mut range: Option<(&PrimitiveLiteral, &PrimitiveLiteral)> = None;
     for value in values {
         match value {
             None => found.contains_null = true,
-            Some(value) if value.is_nan() => found.contains_nan = true,
+            Some(value) if value.is_nan() => found.contains_nan = Some(true),
             Some(value) => {
                 let (low, high) = range.unwrap_or((value, value));
                 range = Some((
@@ -376,13 +360,13 @@ fn summary<'a>(
         }
     }
     if let Some((low, high)) = range {
-        found.lower = Some(to_bytes(kind, low)?);
-        found.upper = Some(to_bytes(kind, high)?);
+        found.lower_bound = Some(to_bytes(kind, low)?.into());
+        found.upper_bound = Some(to_bytes(kind, high)?.into());
     }
     Ok(found)
 }
 
-fn field_summary(encoder: &mut Encoder, summary: &iceberg::spec::FieldSummary) {
+fn field_summary(encoder: &mut Encoder, summary: &FieldSummary) {
     encoder.boolean(summary.contains_null);
     encoder.present();
     encoder.boolean(summary.contains_nan.unwrap_or(true));

@@ -132,11 +132,7 @@ impl ReadManifest {
             if file.content_type() != DataContentType::Data {
                 return Err(damaged(&location, &format!("{} is not a data file", file.file_path())));
             }
-            let partition = file
-                .partition()
-                .iter()
-                .map(|value| value.and_then(iceberg::spec::Literal::as_primitive_literal))
-                .collect();
+            let partition = super::table::partition_of(entry);
             let (bytes, rows) = (file.file_size_in_bytes(), file.record_count());
             files.push(ListedFile { location: file.file_path().to_owned(), bytes, rows, partition });
         }

@@ -4,10 +4,8 @@ use skein_model::ids::TableName;
 use thrift::protocol::TType;
 
 use super::DEFAULT_CATALOG;
-use super::tree::{Tree, Value};
-use crate::metastore::attachments::AboutTable;
-use crate::metastore::call::Argument;
-use crate::metastore::{MetastoreError, Session, wire};
+use crate::metastore::tree::{Tree, Value, list, structure, text};
+use crate::metastore::{MetastoreError, Session, attachments, wire};
 
 /// The fields of a `HiveObjectPrivilege` that tell it from others: principal, its kind, privilege and authorizer.
 const IDENTITY: [&[i16]; 4] = [&[2], &[3], &[4, 1], &[5]];
@@ -29,14 +27,14 @@ impl Session {
                 continue;
             }
             if let Some(Value::Struct(mut object)) = grant.at(&[1]).cloned() {
-                object.set_string(2, &to.database);
-                object.set_string(3, &to.table);
-                grant.set(1, TType::Struct, Value::Struct(object));
+                object.set(2, text(&to.database));
+                object.set(3, text(&to.table));
+                grant.set(1, Value::Struct(object));
             }
             // One call may name only one authorizer.
             let call = "grant_privileges";
-            let bag = Tree::of_list(1, grant.clone());
-            if !self.call(call, &[Argument::Struct(1, &bag)], None, TType::Bool, |input| input.read_bool())? {
+            let bag = structure([(1, list(TType::Struct, [Value::Struct(grant.clone())]))]);
+            if !self.call(call, &[(1, bag)], None, TType::Bool, |input| input.read_bool())? {
                 let why = format!("a grant on {to} was not stored");
                 return Err(MetastoreError::Told { address: "the metastore".to_owned(), call, why });
             }
@@ -46,11 +44,9 @@ impl Session {
     }
 
     fn grants(&mut self, table: &TableName) -> Result<Vec<Tree>, MetastoreError> {
-        let object = AboutTable::object([DEFAULT_CATALOG, &table.database, &table.table]);
-        let mut grants = Vec::new();
-        self.call("list_privileges", &[Argument::Struct(3, &object)], None, TType::List, |input| {
-            wire::list(input, TType::Struct, |input| Tree::read(input).map(|grant| grants.push(grant)))
-        })?;
-        Ok(grants)
+        let arguments = [(3, attachments::object(DEFAULT_CATALOG, table))];
+        self.call("list_privileges", &arguments, None, TType::List, |input| {
+            wire::list(input, TType::Struct, Tree::read)
+        })
     }
 }

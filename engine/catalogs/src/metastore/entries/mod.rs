@@ -1,7 +1,6 @@
 //! Renames and drops the entries of source tables. Only external tables are touched, whose files Hive neither moves nor deletes.
 
 mod grants;
-mod tree;
 
 use std::time::Duration;
 
@@ -12,12 +11,10 @@ use skein_model::lifecycle::{EntryChange, EntryFacts, EntryRequest, SourceEntry,
 use skein_model::problem::{Code, Problem};
 use thrift::protocol::TType;
 
-use super::call::Argument;
 use super::catalogs::in_catalog;
-use super::request::TableRequest;
-use super::write::Context;
+use super::request::{naming, table_request};
+use super::tree::{Tree, Value, text, text_map};
 use super::{MetastoreError, Session, Table, WithoutLocks, wire};
-use tree::Tree;
 
 /// The catalog in which Iceberg tables are published.
 const DEFAULT_CATALOG: &str = "hive";
@@ -190,23 +187,21 @@ impl Session {
 
     /// A table with every field that the metastore gives it.
     fn whole_table(&mut self, name: &TableName) -> Result<Tree, MetastoreError> {
-        let names = [Argument::Text(1, &name.database), Argument::Text(2, &name.table)];
-        let request = [Argument::Struct(1, &TableRequest(name, None))];
+        let request = [(1, table_request(name, None))];
         match self.call("get_table_req", &request, None, TType::Struct, |input| {
             wire::one_field(input, (1, TType::Struct), Tree::read)
         }) {
-            Err(MetastoreError::UnknownCall { .. }) => self.call("get_table", &names, None, TType::Struct, Tree::read),
+            Err(MetastoreError::UnknownCall { .. }) => {
+                self.call("get_table", &naming(name, []), None, TType::Struct, Tree::read)
+            }
             answer => answer,
         }
     }
 
     fn rename_table(&mut self, mut table: Tree, from: &TableName, to: &TableName) -> Result<(), MetastoreError> {
-        let names = [Argument::Text(1, &from.database), Argument::Text(2, &from.table)];
-        table.set_string(1, &to.table);
-        table.set_string(2, &to.database);
-        let context = [("DO_NOT_UPDATE_STATS".to_owned(), "true".to_owned())].into();
-        let arguments = [names[0], names[1], Argument::Struct(3, &table), Argument::Struct(4, &Context(&context))];
-        self.change("alter_table_with_environment_context", &arguments, None).map(drop)
+        table.set(1, text(&to.table));
+        table.set(2, text(&to.database));
+        self.alter_table(from, Value::Struct(table), text_map([("DO_NOT_UPDATE_STATS", "true")]))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use skein_model::connection::HiveVersion;
 
-use super::Read;
+use super::{Read, split_sign};
 
 /// Digits that Hive's decimals hold, before and behind the point.
 const MOST_DIGITS: i64 = 38;
@@ -42,11 +42,7 @@ fn unscaled(text: &[u8], version: HiveVersion) -> Option<(bool, Number)> {
     let newer = matches!(version, HiveVersion::V4 | HiveVersion::Any);
     let ends_in_blank = newer && text.last().is_some_and(is_blank);
     let text = if newer { without_blanks(text) } else { text };
-    let (negative, rest) = match text {
-        [b'-', rest @ ..] => (true, rest),
-        [b'+', rest @ ..] => (false, rest),
-        rest => (false, rest),
-    };
+    let (negative, rest) = split_sign(text);
     let digits = |text: &[u8]| text.iter().take_while(|byte| byte.is_ascii_digit()).count();
     let (whole, rest) = rest.split_at(digits(rest));
     let (fraction, rest) = match rest {
@@ -85,11 +81,7 @@ fn without_blanks(text: &[u8]) -> &[u8] {
 }
 
 fn exponent(text: &[u8]) -> Option<i64> {
-    let (negative, digits) = match text {
-        [b'-', rest @ ..] => (true, rest),
-        [b'+', rest @ ..] => (false, rest),
-        rest => (false, rest),
-    };
+    let (negative, digits) = split_sign(text);
     let significant = digits.iter().position(|digit| *digit != b'0').unwrap_or(digits.len());
     if digits.is_empty() || digits.len() - significant > EXPONENT_DIGITS {
         return None;

@@ -1,6 +1,6 @@
 //! Booleans, integers and floating-point numbers: Hive's versions read them alike.
 
-use super::{Read, all_digits, trimmed};
+use super::{Read, all_digits, split_sign, trimmed};
 
 /// Whether Hive tries to read a number at all: where a short text has no digit, it does not, and shows null.
 fn may_be_number(text: &[u8]) -> bool {
@@ -47,11 +47,7 @@ fn any_integer(text: &[u8]) -> Option<Read<i64>> {
     if !may_be_number(text) {
         return None;
     }
-    let (negative, digits) = match text {
-        [b'-', rest @ ..] => (true, rest),
-        [b'+', rest @ ..] => (false, rest),
-        rest => (false, rest),
-    };
+    let (negative, digits) = split_sign(text);
     let (whole, fraction) = match memchr::memchr(b'.', digits) {
         Some(point) => (&digits[..point], Some(&digits[point + 1..])),
         None => (digits, None),

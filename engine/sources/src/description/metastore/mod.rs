@@ -15,10 +15,9 @@ use sha2::{Digest, Sha256};
 use skein_engine_catalogs::metastore::{Column, MetastoreError, Partition, Session, Storage, Table, in_catalog};
 use skein_engine_formats::kind::{Format, LineSerde, SelfDescribing};
 use skein_engine_formats::schema::partitions::specification;
-use skein_engine_storage::blocking::work_for;
+use skein_engine_storage::threads::on_threads;
 use skein_model::connection::{HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
-use skein_model::data_plane::activity::ActivityGauge;
 use skein_model::glob::DatabaseScope;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
@@ -160,17 +159,9 @@ impl MetastoreTables {
             return glue.visit_tables(self.config.hive_version, each);
         }
         let names = Vec::from_iter(self.names()?);
-        let gauge = &ActivityGauge::current();
         for wave in names.chunks(SESSIONS * TABLES_PER_SESSION) {
-            let shares: Vec<_> = std::thread::scope(|scope| {
-                let threads: Vec<_> = wave
-                    .chunks(TABLES_PER_SESSION)
-                    .map(|share| scope.spawn(move || work_for(gauge, || self.read_tables(share))))
-                    .collect();
-                let joined = threads.into_iter().map(|thread| thread.join());
-                joined.map(|share| share.unwrap_or_else(|panic| std::panic::resume_unwind(panic))).collect()
-            });
-            for share in shares {
+            let shares: Vec<_> = wave.chunks(TABLES_PER_SESSION).collect();
+            for share in on_threads(shares.len(), &|number| self.read_tables(shares[number])) {
                 for (name, table) in share? {
                     each(name, table)?;
                 }

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 pub(crate) use serdes::{
-    check_depth, check_types, holds, is_true, json_lines_format, line_serde_format, open_csv_format, text_format,
+    check_depth, check_types, is_true, json_lines_format, line_serde_format, open_csv_format, text_format,
     timestamp_formats,
 };
 

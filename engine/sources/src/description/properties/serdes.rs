@@ -205,7 +205,7 @@ pub(crate) fn check_types<'a>(
     properties: &Properties,
     types: impl Iterator<Item = &'a DataType> + Clone,
 ) -> Result<(), String> {
-    let has = |wanted: fn(&DataType) -> bool| types.clone().any(|data_type| holds(data_type, &wanted));
+    let has = |wanted: fn(&DataType) -> bool| types.clone().any(|data_type| data_type.contains(&wanted));
     if has(|data_type| *data_type == DataType::Boolean) {
         refused(properties, "hive.lazysimple.extended_boolean_literal", &|value| !is_true(value))?;
     }
@@ -235,17 +235,6 @@ fn separators(data_type: &DataType) -> usize {
         DataType::Struct(fields) => 1 + fields.iter().map(|field| separators(&field.data_type)).max().unwrap_or(0),
         _ => 0,
     }
-}
-
-/// Whether `data_type` or a part of it is `wanted`.
-pub(crate) fn holds(data_type: &DataType, wanted: &dyn Fn(&DataType) -> bool) -> bool {
-    wanted(data_type)
-        || match data_type {
-            DataType::Array(element) => holds(element, wanted),
-            DataType::Map(key, value) => holds(key, wanted) || holds(value, wanted),
-            DataType::Struct(fields) => fields.iter().any(|field| holds(&field.data_type, wanted)),
-            _ => false,
-        }
 }
 
 fn encoding(name: Option<&str>) -> Result<TextEncoding, String> {

@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 
 use skein_model::connection::{is_metadata_file, is_object};
 use uuid::Uuid;
 use uuid::fmt::Hyphenated;
 
 use crate::files::{Files, WantedFile};
+use crate::threads::lock;
 
 const CAPACITY_BYTES: usize = 32 << 20;
 /// The memory of an entry besides its content.
@@ -136,7 +137,7 @@ impl Files {
     }
 
     fn metadata_cache(&self) -> MutexGuard<'_, MetadataCache> {
-        self.metadata.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.metadata)
     }
 }
 

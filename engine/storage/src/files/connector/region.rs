@@ -3,7 +3,7 @@
 //! Only the region's name is taken from the store. A configured endpoint never changes, and without one the host is Amazon's for
 //! that region.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 
 use hyper::header::AUTHORIZATION;
 use hyper::{Method, StatusCode};
@@ -15,6 +15,7 @@ use super::refusals::without_retry;
 use super::{StoreClient, buffered, error_field, header};
 use crate::files::environment::StoreSettings;
 use crate::refusal::RefusalReason;
+use crate::threads::lock;
 
 const REGION_HEADER: &str = "x-amz-bucket-region";
 
@@ -72,7 +73,7 @@ impl BucketRegion {
     }
 
     fn known(&self) -> MutexGuard<'_, Option<String>> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.known)
     }
 
     /// Sends a request, and once more if the bucket is in another region. The wrong region has not applied it.

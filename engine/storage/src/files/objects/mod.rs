@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use object_store::path::Path as Key;
@@ -18,6 +18,7 @@ use super::download;
 use super::vended::{Vended, VendedStores, Vendor, table_bucket};
 use crate::io_runtime::IoRuntime;
 use crate::scheduler::Scheduler;
+use crate::threads::lock;
 
 mod clients;
 mod errors;
@@ -102,7 +103,7 @@ impl ObjectStores {
 
     pub(super) fn note_table(&self, name: &TableName, folder: &str, storage: Option<&StorageOptions>) {
         if let Some((root, storage)) = table_bucket(folder).zip(storage) {
-            self.table_buckets.lock().unwrap_or_else(PoisonError::into_inner).insert(root, storage.clone());
+            lock(&self.table_buckets).insert(root, storage.clone());
         } else if let Some((root, key)) = in_store(folder)
             && let Some(warehouse) = self.warehouse(&root, key)
         {
@@ -138,11 +139,11 @@ impl ObjectStores {
     }
 
     fn store(&self, root: &str, location: &str) -> io::Result<Arc<dyn ObjectStore>> {
-        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut open = lock(&self.open);
         if let Some(store) = open.get(root) {
             return Ok(Arc::clone(store));
         }
-        let table_buckets = self.table_buckets.lock().unwrap_or_else(PoisonError::into_inner);
+        let table_buckets = lock(&self.table_buckets);
         let options = self.options.get(root).or_else(|| table_buckets.get(root));
         let options = options.ok_or_else(|| invalid(location, "no connection of this node has its bucket"))?;
         let store = client(root, options, None).map_err(|error| invalid(root, &error.to_string()))?;

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::{self, Read};
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::{Buf, Bytes};
 use skein_model::sums::Sum128;
@@ -12,6 +12,7 @@ use super::pieces::{MIN_PIECE_BYTES, length};
 use super::plan::{PrefixHash, Progress, ReadPlan};
 use super::remote::{RemoteFile, TAIL_BYTES};
 use crate::files::{Stat, Throttle};
+use crate::threads::lock;
 
 /// The first bytes of a remote file, which all of its cursors share.
 const HEAD_BYTES: u64 = 256 << 10;
@@ -48,7 +49,7 @@ impl RemoteReader {
     }
 
     fn plan(&self) -> MutexGuard<'_, ReadPlan> {
-        self.plan.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.plan)
     }
 
     /// The bytes from `at` on that the tail or a stated range has. The caller has then consumed those before `consumed`.

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use skein_model::connection::is_object;
 
@@ -10,6 +10,7 @@ use super::opened::Opened;
 use super::remote::{RemoteFile, TAIL_BYTES};
 use crate::files::Files;
 use crate::scheduler::{OPEN_REQUESTS, Reservation, Transfer};
+use crate::threads::lock;
 
 /// A file that is read whole comes in one request up to this size.
 const ONE_REQUEST_BYTES: u64 = 8 << 20;
@@ -47,7 +48,7 @@ struct Queued {
 impl FileQueue {
     /// Takes the file at `location` if it is among the next ones, and begins to open as many as the budget allows.
     fn take(&self, files: &Files, location: &str) -> Option<Queued> {
-        let mut queue = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut queue = lock(&self.0);
         let position = queue.iter().take(OPEN_REQUESTS).position(|queued| queued.file.location == location)?;
         // The other half is for the ranges of the file that is being read.
         let most = files.limits().window() / 2;

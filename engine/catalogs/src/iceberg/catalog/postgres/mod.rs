@@ -5,11 +5,12 @@
 //!
 //! The tables are those of pyiceberg's, iceberg-rust's and Java's SQL catalogs; Java's first version has no `iceberg_type`.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use skein_engine_storage::files::{Files, MetadataSource};
 use skein_engine_storage::io_runtime::IoRuntime;
+use skein_engine_storage::threads::lock;
 use skein_model::connection::PostgresCatalog as Config;
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, Service};
 use skein_model::ids::TableName;
@@ -61,7 +62,7 @@ impl PostgresCatalog {
     }
 
     fn slot(&self) -> MutexGuard<'_, Option<Open>> {
-        self.client.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.client)
     }
 
     /// Runs a step in one transaction on the connection, which is made anew if need be and given up when the step fails.

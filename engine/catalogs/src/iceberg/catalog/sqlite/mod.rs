@@ -7,12 +7,13 @@
 //! a failed COMMIT for a success.
 use std::path::PathBuf;
 use std::sync::mpsc::{SyncSender, sync_channel};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use rusqlite::{OptionalExtension, Transaction, TransactionBehavior, params};
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::{Files, MetadataSource};
+use skein_engine_storage::threads::lock;
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::ids::TableName;
 
@@ -99,11 +100,11 @@ impl SqliteCatalog {
     }
 
     fn slot(&self) -> MutexGuard<'_, Option<Open>> {
-        self.connection.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.connection)
     }
 
     fn registrations(&self) -> MutexGuard<'_, Registrations> {
-        self.registrations.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.registrations)
     }
 
     /// Makes all registrations that wait in one transaction, in their order, and answers after its commit.

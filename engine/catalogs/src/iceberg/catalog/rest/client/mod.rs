@@ -4,7 +4,7 @@
 //! pool, the prefix and the endpoints that the catalog told. Not here: what is asked, tokens (`token`).
 
 use std::io;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use reqwest::{Method, RequestBuilder, StatusCode, Url};
 use serde::Deserialize;
@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::outgoing::{self, MAX_ANSWER_BYTES, body_of};
+use skein_engine_storage::threads::lock;
 use skein_model::connection::{HostedCatalog, RestCatalog as Config, StorageOptions};
 use skein_model::data_plane::{Failure, Service};
 use skein_model::outgoing::destination;
@@ -433,7 +434,7 @@ impl Client {
     }
 
     fn held_token(&self) -> std::sync::MutexGuard<'_, Option<Token>> {
-        self.token.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.token)
     }
 
     pub(super) fn unavailable(&self, why: &str) -> Problem {

@@ -1,15 +1,20 @@
-//! A Thrift struct with all of its fields, known or not, so that it can be changed and sent back without losing any.
+//! Thrift structs as trees of values. Requests are built as such, and a table is read as one so that it can be changed and sent
+//! back without losing unknown fields.
 
-use thrift::protocol::{TInputProtocol, TListIdentifier, TMapIdentifier, TOutputProtocol, TSetIdentifier, TType};
+use thrift::protocol::{
+    TFieldIdentifier, TInputProtocol, TListIdentifier, TMapIdentifier, TOutputProtocol, TSetIdentifier,
+    TStructIdentifier, TType,
+};
 use thrift::{ProtocolErrorKind, new_protocol_error};
 
-use crate::metastore::call::{Written, structure};
-use crate::metastore::wire::{self, MAX_DEPTH};
-use crate::metastore::write::field;
+use super::wire::{self, MAX_DEPTH};
 
-/// The fields of a struct, each with its number and type.
+/// A field of a struct, or an argument of a call, with its number.
+pub(super) type Field = (i16, Value);
+
+/// The fields of a struct.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Tree(Vec<(i16, TType, Value)>);
+pub(super) struct Tree(Vec<Field>);
 
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Value {
@@ -35,52 +40,71 @@ impl Tree {
     fn read_at(input: &mut dyn TInputProtocol, depth: usize) -> thrift::Result<Self> {
         let mut fields = Vec::new();
         wire::fields(input, |input, number, kind| {
-            fields.push((number, kind, Value::read(input, kind, depth + 1)?));
+            fields.push((number, Value::read(input, kind, depth + 1)?));
             Ok(true)
         })?;
         Ok(Self(fields))
     }
 
-    /// A struct whose only field is a list of one struct.
-    pub(super) fn of_list(number: i16, item: Self) -> Self {
-        Self(vec![(
-            number,
-            TType::List,
-            Value::List(TListIdentifier::new(TType::Struct, 1), vec![Value::Struct(item)]),
-        )])
-    }
-
     /// The field that these numbers lead to, through nested structs.
     pub(super) fn at(&self, path: &[i16]) -> Option<&Value> {
         let (number, rest) = path.split_first()?;
-        match (&self.0.iter().find(|(known, ..)| known == number)?.2, rest) {
+        match (&self.0.iter().find(|(known, _)| known == number)?.1, rest) {
             (value, []) => Some(value),
             (Value::Struct(inner), _) => inner.at(rest),
             _ => None,
         }
     }
 
-    pub(super) fn set(&mut self, number: i16, kind: TType, value: Value) {
-        self.0.retain(|(known, ..)| *known != number);
-        self.0.push((number, kind, value));
-    }
-
-    pub(super) fn set_string(&mut self, number: i16, string: &str) {
-        self.set(number, TType::String, Value::Bytes(string.into()));
+    pub(super) fn set(&mut self, number: i16, value: Value) {
+        self.0.retain(|(known, _)| *known != number);
+        self.0.push((number, value));
     }
 
     /// Takes those of these fields that `other` has.
     pub(super) fn take_fields(&mut self, other: Self, numbers: &[i16]) {
-        for (number, kind, value) in other.0.into_iter().filter(|(number, ..)| numbers.contains(number)) {
-            self.set(number, kind, value);
+        for (number, value) in other.0.into_iter().filter(|(number, _)| numbers.contains(number)) {
+            self.set(number, value);
         }
     }
 }
 
-impl Written for Tree {
-    fn fields(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
-        self.0.iter().try_for_each(|(number, kind, value)| field(output, *number, *kind, |output| value.write(output)))
+pub(super) fn text(text: &str) -> Value {
+    Value::Bytes(text.into())
+}
+
+pub(super) fn structure(fields: impl IntoIterator<Item = Field>) -> Value {
+    Value::Struct(Tree(fields.into_iter().collect()))
+}
+
+pub(super) fn list(of: TType, items: impl IntoIterator<Item = Value>) -> Value {
+    let items = Vec::from_iter(items);
+    Value::List(TListIdentifier::new(of, size(items.len())), items)
+}
+
+pub(super) fn texts(items: &[String]) -> Value {
+    list(TType::String, items.iter().map(|item| text(item)))
+}
+
+pub(super) fn text_map<'a>(entries: impl IntoIterator<Item = (&'a str, &'a str)>) -> Value {
+    let items: Vec<Value> = entries.into_iter().flat_map(|(key, value)| [text(key), text(value)]).collect();
+    Value::Map(TMapIdentifier::new(TType::String, TType::String, size(items.len() / 2)), items)
+}
+
+fn size(length: usize) -> i32 {
+    i32::try_from(length).expect("a request has the columns or properties of one table, or a page of names")
+}
+
+/// Writes a struct with these fields.
+pub(super) fn write(output: &mut dyn TOutputProtocol, fields: &[Field]) -> thrift::Result<()> {
+    output.write_struct_begin(&TStructIdentifier::new(""))?;
+    for (number, value) in fields {
+        output.write_field_begin(&TFieldIdentifier::new("", value.kind(), *number))?;
+        value.write(output)?;
+        output.write_field_end()?;
     }
+    output.write_field_stop()?;
+    output.write_struct_end()
 }
 
 impl Value {
@@ -123,6 +147,22 @@ impl Value {
         })
     }
 
+    fn kind(&self) -> TType {
+        match self {
+            Self::Bool(_) => TType::Bool,
+            Self::Byte(_) => TType::I08,
+            Self::Short(_) => TType::I16,
+            Self::Int(_) => TType::I32,
+            Self::Long(_) => TType::I64,
+            Self::Double(_) => TType::Double,
+            Self::Bytes(_) => TType::String,
+            Self::Struct(_) => TType::Struct,
+            Self::List(..) => TType::List,
+            Self::Set(..) => TType::Set,
+            Self::Map(..) => TType::Map,
+        }
+    }
+
     fn write(&self, output: &mut dyn TOutputProtocol) -> thrift::Result<()> {
         let items = match self {
             Self::Bool(value) => return output.write_bool(*value),
@@ -132,7 +172,7 @@ impl Value {
             Self::Long(value) => return output.write_i64(*value),
             Self::Double(value) => return output.write_double(*value),
             Self::Bytes(value) => return output.write_bytes(value),
-            Self::Struct(tree) => return structure(output, |output| tree.fields(output)),
+            Self::Struct(tree) => return write(output, &tree.0),
             Self::List(begin, items) => output.write_list_begin(begin).map(|()| items),
             Self::Set(begin, items) => output.write_set_begin(begin).map(|()| items),
             Self::Map(begin, items) => output.write_map_begin(begin).map(|()| items),
@@ -165,9 +205,7 @@ mod tests {
             TType::List => Value::List(TListIdentifier::new(inner, size), items(size)),
             TType::Set => Value::Set(TSetIdentifier::new(inner, size), items(size)),
             TType::Map => Value::Map(TMapIdentifier::new(inner, inner, size), items(2 * size)),
-            _ => {
-                Value::Struct(Tree((1..).zip(items(size + 1)).map(|(number, value)| (number, inner, value)).collect()))
-            }
+            _ => structure((1..).zip(items(size + 1))),
         }
     }
 
