@@ -92,6 +92,11 @@ fn files_without_rows_side_files_escaped_and_null_partitions_give_the_right_rows
         std::fs::create_dir_all(path.parent().expect("it has one")).expect("it can be made");
         std::fs::write(path, content).expect("it can be written");
     }
+    // A recent `_temporary` would be the sign of a running job.
+    for path in ["_temporary/0/part-9", "_temporary/0", "_temporary"] {
+        let entry = std::fs::File::open(file(&world, "music.db/songs").join(path)).expect("it exists");
+        entry.set_modified(std::time::UNIX_EPOCH).expect("its time can be set");
+    }
     let node = world.start();
     node.cli.migrate(&policy("music", "music.*", ""));
     node.cli.expect("music.songs", "committed", "");

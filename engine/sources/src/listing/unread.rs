@@ -6,7 +6,7 @@ use skein_engine_storage::files::NAMELESS_FOLDER;
 use skein_model::omission::{Omission, OmissionKind, is_known_marker};
 
 use super::leftovers::streaming::is_log_file;
-use super::writers::is_staging;
+use super::writers::{TEMPORARY_FOLDER, is_staging};
 use super::{SINK_LOG, Walk};
 use crate::location::names::{data_stem, is_hidden_data};
 use crate::location::tree::{FOLDER_MARK, Tree};
@@ -41,7 +41,7 @@ impl Walk<'_> {
                     self.omit_hidden(&path.join(&name), &text, &format!("{relative}/{text}"));
                 }
             }
-        } else if holds_files(&self.tree, path, 0) {
+        } else if name == TEMPORARY_FOLDER || holds_files(&self.tree, path, 0) {
             let folder = format!("{relative}/");
             self.findings.omit(if is_staging(name) {
                 Omission::file(OmissionKind::UncommittedFiles, &folder)

@@ -10,8 +10,10 @@ use super::{Listing, MAX_FILES, Walk};
 use crate::location::names::data_stem;
 use crate::location::tree::{Kind, Tree};
 
+/// Hadoop's committer can move each task's files into the table at once, so this folder can be empty in the middle of a job.
+pub(super) const TEMPORARY_FOLDER: &str = "_temporary";
 const STAGING_PREFIXES: [&str; 7] =
-    ["_temporary", ".spark-staging", ".hive-staging", "_tmp.", "_task_tmp.", "_SCRATCH", "_DYN"];
+    [TEMPORARY_FOLDER, ".spark-staging", ".hive-staging", "_tmp.", "_task_tmp.", "_SCRATCH", "_DYN"];
 /// `hdfs dfs -put` writes a file under such a name.
 const COPYING: &str = "._COPYING_";
 const FINISHED: &str = "_SUCCESS";

@@ -7,7 +7,7 @@ use skein_ledger::entry::RulesApproval;
 use skein_model::defects::{self, Defect};
 use skein_model::ids::{Generation, MigrationId, TableName};
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::{Partition, PartitionFiles, PartitionScope, SourceListing, partition_name};
+use skein_model::lifecycle::{Partition, PartitionFiles, PartitionScope, SourceListing, Writer, partition_name};
 use skein_model::note::RoundNote;
 use skein_model::plan::Planned;
 use skein_model::problem::{Code, Problem};
@@ -79,11 +79,22 @@ pub fn running_job(listing: &SourceListing, columns: &[SourceColumn], now: u64) 
     }
     let follow = Follow::default();
     let listed = listing.partitions();
-    let partition = written_by_jobs(listing, &listed, &follow, now).next()?;
-    let what = format!("partition {} is being written", partition_name(columns, partition));
+    let is_recent = |modified_at: u64| now < modified_at + follow.max_lag_millis();
+    // A job with dynamic partitions has one `_temporary` above them, which does not name those that its finished tasks have filled.
+    let is_above_partitions = |writer: &Writer| {
+        writer.partition.is_none() && writer.path.as_ref().is_some_and(|path| path.ends_with("/_temporary"))
+    };
+    let partition = match written_by_jobs(listing, &listed, &follow, now).next() {
+        Some(partition) => partition.clone(),
+        None if listing.writers.iter().any(|writer| is_above_partitions(writer) && is_recent(writer.modified_at)) => {
+            listing.files.iter().find(|file| is_recent(file.modified_nanos / 1_000_000))?.partition
+        }
+        None => return None,
+    };
+    let what = format!("partition {} is being written", partition_name(columns, &partition));
     let why = format!(
-        "it has the staging folder of a job, such as `_temporary`, that changed within the last {} minutes. Its files may be only \
-         a part of that job's output. If the job has failed, check the partition and remove that folder",
+        "it or its table has the staging folder of a job, such as `_temporary`, that changed within the last {} minutes. Its files \
+         may be only a part of that job's output. If the job has failed, check the partition and remove that folder",
         follow.max_lag_millis() / 60_000
     );
     let next = "retry when the job has finished";
@@ -133,4 +144,28 @@ pub fn plan(
     rules::mark(&mut plan, policy, listing, &partitions);
     let approval = rules::approval(&plan, true, None);
     Some((Planned::Ready(plan), Some(approval)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::lifecycle::fixture;
+
+    const NOW: u64 = 1 << 40;
+    const DAY: u64 = 24 * 60 * 60 * 1000;
+
+    #[test]
+    fn a_temporary_folder_above_the_partitions_stops_a_copy_only_while_it_and_a_file_are_recent() {
+        let is_refused = |folder: &str, folder_age: u64, file_age: u64| {
+            let source = fixture::plan(None).source;
+            let writer = Writer { partition: None, path: Some(format!("/t/{folder}")), modified_at: NOW - folder_age };
+            let mut listing = SourceListing { files: source.files, writers: vec![writer], ..SourceListing::default() };
+            listing.files.update(|file| file.modified_nanos = (NOW - file_age) * 1_000_000);
+            running_job(&listing, &source.columns, NOW).is_some()
+        };
+        assert!(is_refused("_temporary", 0, 0));
+        assert!(!is_refused("_temporary", DAY, 0));
+        assert!(!is_refused("_temporary", 0, DAY));
+        assert!(!is_refused(".hive-staging_1", 0, 0), "Hive moves its files at the end of a job");
+    }
 }
