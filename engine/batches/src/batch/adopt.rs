@@ -112,7 +112,6 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
     let mut profiler = Profiler::of(plan);
     let mut witness = WitnessRows::of_table(work);
     let mut read: Vec<ReadFile> = Vec::new();
-    let mut adopted_sums = BTreeMap::new();
     let mut passed = RowPass::new(work, summed)?.run(|kept: &Kept<'_>| {
         let rows = kept.target.num_rows() as u64;
         match read.last_mut() {
@@ -122,15 +121,12 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
         let partition = plan.source.files.partition_at(kept.file as usize);
         profiler.iter_mut().try_for_each(|profiler| profiler.add(partition, kept.target)).map_err(broken)?;
         witness.iter_mut().try_for_each(|witness| witness.add(work, kept.target))?;
-        let before = expecting.expected.rows.sum.0;
-        expecting.add(work, kept)?;
-        if summed {
-            let sum: &mut Sum128 =
-                adopted_sums.entry(location_of(&plan.source, &plan.source.files.at(kept.file as usize))).or_default();
-            sum.0 = sum.0.wrapping_add(expecting.expected.rows.sum.0.wrapping_sub(before));
-        }
-        Ok(())
+        expecting.add(work, kept)
     })?;
+    let mut adopted_sums = BTreeMap::new();
+    for (file, rows) in &expecting.expected.by_file {
+        adopted_sums.insert(location_of(&plan.source, &plan.source.files.at(*file as usize)), rows.sum);
+    }
     let partitioner = Partitioner::of(&plan.target)?;
     let leaves = Leaf::all_of(&plan.target)?;
     let mut files = Vec::new();
@@ -151,7 +147,7 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
     };
     let follow = plan.follow.as_ref().map(|_| read.iter().zip(&files).map(share).collect());
     let counts = std::mem::take(&mut passed.counts);
-    let file_sums = std::mem::take(&mut passed.file_sums);
+    let file_sums = expecting.expected.file_sums(plan, &passed);
     let expected = expecting.expected;
     let (lossless, rows, columns) = (expected.lossless, expected.rows, expected.columns.clone());
     let found = Found { lossless, rows, columns, distinct: None, witness, file_sums: Default::default() };

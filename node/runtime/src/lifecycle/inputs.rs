@@ -437,7 +437,8 @@ pub(super) async fn tried(
         Err(problem) => Some(problem),
     };
     if let (None, Some(change)) = (&problem, &plan.change) {
-        problem = Box::pin(super::others::repeated_plan(core, &plan, &change.base)).await?;
+        problem =
+            Box::pin(super::others::repeated_load(core, &plan, &change.base, &loads::LoadedRows::default())).await?;
     }
     if problem.is_none() {
         problem = Box::pin(super::others::repeated_source(core, &plan)).await?;

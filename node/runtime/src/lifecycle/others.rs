@@ -1,20 +1,19 @@
 //! Gathers the facts from which `skein_decisions::lifecycle::{others, loads}` judge the commits of other writers.
 
 use futures::future::join_all;
-use skein_decisions::lifecycle::loads::{LoadFacts, LoadedRows};
+use skein_decisions::lifecycle::loads::LoadedRows;
 use skein_decisions::lifecycle::others::{Accepted, Changes, JudgedTable, RowSearch, is_round_ahead};
 use skein_decisions::lifecycle::{TableIndex, loads};
 use skein_model::connection::Connection;
 use skein_model::data_plane::{Class, Failure, FileReadings, FindRowsRequest, Survey};
 use skein_model::ids::MigrationId;
-use skein_model::lifecycle::{ListRequest, Output, TargetHead};
+use skein_model::lifecycle::{Output, TargetHead};
 use skein_model::plan::Plan;
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::problem::Problem;
-use skein_model::source::{ReadOptions, SourceFiles};
 
+use super::MERGED_AT_ONCE;
 use super::published::{Published, read_files};
-use super::{FollowError, MERGED_AT_ONCE};
 use crate::core::{Core, DocumentError};
 
 /// How an output differs from the index, and the verdict on that.
@@ -163,35 +162,12 @@ async fn survey(core: &Core, table: JudgedTable<'_>, head: &TargetHead, checks_f
     }
 }
 
-/// The problem of a plan that may repeat a load of the table at `head`. `rows` are the digests of its batches.
+/// The problem of a plan that may repeat a load of the table at `head`. `rows` are the digests of its batches, if they have run.
 pub(crate) async fn repeated_load(
     core: &Core,
     plan: &Plan,
     head: &TargetHead,
     rows: &LoadedRows,
-) -> Result<Option<Problem>, DocumentError> {
-    compare_loads(core, plan, head, LoadFacts { rows, whole_source: &SourceFiles::new() }).await
-}
-
-/// The same before any batch has run. It also searches the source outside of its window for the files of an earlier load.
-pub(super) async fn repeated_plan(core: &Core, plan: &Plan, head: &TargetHead) -> Result<Option<Problem>, FollowError> {
-    let earlier = core.ledger.read(|state| loads::earlier_loads(state, plan, &head.ownership));
-    let mut whole_source = SourceFiles::new();
-    if earlier.is_ok_and(|loads| loads.iter().any(|load| load.needs_whole_source(plan))) {
-        for source in plan.sources() {
-            let reading = ReadOptions { window: None, ..source.reading.clone() };
-            let request = ListRequest::all(source.connection.clone(), source.dataset.clone(), reading);
-            whole_source.append(&core.act(|plane| plane.list_partitions(request)).await?.files);
-        }
-    }
-    Ok(compare_loads(core, plan, head, LoadFacts { rows: &LoadedRows::default(), whole_source: &whole_source }).await?)
-}
-
-async fn compare_loads(
-    core: &Core,
-    plan: &Plan,
-    head: &TargetHead,
-    facts: LoadFacts<'_>,
 ) -> Result<Option<Problem>, DocumentError> {
     let earlier = match core.ledger.read(|state| loads::earlier_loads(state, plan, &head.ownership)) {
         Ok(earlier) => earlier,
@@ -211,11 +187,11 @@ async fn compare_loads(
             let Some(mut published) = Published::of(&other) else { continue };
             index = Some(published.index_with_open_round(core, &other, head).await?);
         }
-        if let Err(problem) = load.check(plan, index.as_ref(), facts) {
+        if let Err(problem) = load.check(plan, index.as_ref(), rows) {
             return Ok(Some(problem));
         }
     }
-    Ok(loads::check_merged_rows(plan, facts.rows, &head.ownership).err())
+    Ok(loads::check_repeats(plan, rows, &head.ownership).err())
 }
 
 /// The problem of a merge of Iceberg tables that may have the same rows.

@@ -85,7 +85,6 @@ impl RoundOutcome {
     pub fn of(mut index: TableIndex, plan: &Plan, run: Run, results: Vec<BatchResult>) -> Self {
         let kind = plan.kind();
         let mut results = packing::joined(plan, results);
-        let loaded = LoadedRows::of(plan, &index.rules, &results);
         let damage = results.iter().find_map(|result| result.damage.clone());
         let read_back = results.iter_mut().flat_map(|result| std::mem::take(&mut result.read_back)).collect();
         let mut lost_in_packing = packing::differences(plan, &results);
@@ -97,6 +96,7 @@ impl RoundOutcome {
             taken.extend(index.copied_files().map(|file| file.partition.clone()));
         }
         let ungrouped = index.change_undoably(&round.regrouped);
+        let loaded = LoadedRows::of(plan, &index, &results);
         let mut displaced = Vec::new();
         let mut change = match kind {
             PlanKind::Rollback { restored, .. } => GroupChange { removed: Vec::new(), added: restored.to_vec() },

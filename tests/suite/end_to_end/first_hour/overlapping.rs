@@ -210,6 +210,29 @@ fn a_part_of_a_copy_is_appended_only_after_a_person_has_allowed_it() {
 }
 
 #[test]
+fn a_copy_of_a_masked_file_is_not_appended_by_a_later_round_or_load() {
+    let world = World::empty();
+    let run = |line: &str, code| without_node(&world, line, code).split_whitespace().collect::<Vec<_>>().join(" ");
+    let policy = "{target: {ifExists: append}, schema: {mask: [{column: email, with: redact}]}}";
+    let append = |folder: &str, code| run(&format!("skein copy {folder}/t new --policy - <<<'{policy}'"), code);
+    let write = |path: &str, id: u32| {
+        run(&format!(r"mkdir -p $(dirname {path}); printf 'id,email\n{id},a@b.org\n' > {path}"), 0);
+    };
+    write("first/t/dec.csv", 1);
+    write("inbox/t/jan.csv", 2);
+    write("inbox/t/feb.csv", 3);
+    write("archive/t/mar.csv", 4);
+    append("first", 0);
+    append("inbox", 0);
+
+    run("cp inbox/t/jan.csv archive/t/old.csv; cp inbox/t/jan.csv inbox/t/copy.csv", 0);
+    for folder in ["archive", "inbox"] {
+        let refusal = append(folder, 3);
+        assert!(refusal.contains("same row count and checksum"), "{refusal}");
+    }
+}
+
+#[test]
 fn tables_with_equal_rows_are_merged_only_after_a_person_has_allowed_it() {
     let world = World::with(&[("a.db/de/x", FEW), ("a.db/fr/x", OTHERS)]);
     let merge = |name: &str, properties: &str, code| {
@@ -248,6 +271,7 @@ fn a_partition_is_not_copied_beside_the_staging_folder_of_a_running_job() {
     let copy = "skein copy legacy/warehouse/jan/t new";
     let refusal = without_node(&world, copy, 3);
     assert!(refusal.contains("partition dt=1 is being written"), "{refusal}");
+    without_node(&world, &format!("rm legacy/warehouse/jan/t/dt=1/_temporary/0/y; {copy}"), 3);
     let abandon = "find legacy/warehouse/jan/t/dt=1/_temporary -exec touch -t 202001010000 {} +";
     assert!(without_node(&world, &format!("{abandon}; {copy}"), 0).contains("3 rows"));
 }

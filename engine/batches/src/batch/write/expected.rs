@@ -1,22 +1,42 @@
 //! Sums over the kept rows: what reading the files back must find.
 
+use std::collections::BTreeMap;
+
 use skein_engine_rows::checksum::RowHasher;
 use skein_engine_rows::extremes::Columns;
 use skein_engine_rows::types::source_schema;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
+use skein_model::plan::Plan;
 use skein_model::sums::RowSum;
 
 use super::layout::Layout;
-use super::rows::add;
+use super::rows::{RowPassTotals, add};
 use crate::batch::failures::refused;
 use crate::batch::work::Work;
+
+/// The table's owner holds the results of all batches at once, so a plain copy of more files gets no sums of single files.
+const MAX_SUMMED_FILES: usize = 10_000;
 
 /// What must be found: sums over the kept rows as they were given to the files.
 pub(crate) struct Expected {
     pub(crate) lossless: RowSum,
     pub(crate) rows: RowSum,
+    /// The share of each source file in `rows`, if the batch sums.
+    pub(crate) by_file: BTreeMap<u32, RowSum>,
     pub(crate) columns: Columns,
+}
+
+impl Expected {
+    /// The sums by which a copy of a source file is recognised. Their digests become table properties, with which a reader could
+    /// confirm a guess of a hidden value. A plan that hides values therefore gets the sums of the rows as written.
+    pub(crate) fn file_sums(&self, plan: &Plan, passed: &RowPassTotals<'_>) -> Vec<(u32, RowSum)> {
+        if plan.source.files.len() > MAX_SUMMED_FILES && plan.change.is_none() && plan.merged.is_empty() {
+            return Vec::new();
+        }
+        let sums = if plan.withholds_values() { &self.by_file } else { &passed.file_sums };
+        sums.clone().into_iter().collect()
+    }
 }
 
 /// Computes what must be found, and nothing twice.
@@ -44,6 +64,7 @@ impl Expecting {
             expected: Expected {
                 lossless: RowSum::default(),
                 rows: RowSum::default(),
+                by_file: BTreeMap::new(),
                 columns: Columns::new(plan.target.columns.len(), plan.checks.min_max),
             },
         })
@@ -60,6 +81,7 @@ impl Expecting {
             return Ok(());
         }
         let before = expected.lossless.sum.0;
+        let rows_before = expected.rows;
         if self.all_source_is_lossless {
             // The pass has hashed these rows already, over the same columns.
             add(&mut expected.lossless, kept.hashes, rows);
@@ -73,6 +95,7 @@ impl Expecting {
         } else {
             self.target.add(kept.target, &mut expected.rows).map_err(|error| refused(work, error))?;
         }
+        expected.by_file.entry(kept.file).or_default().merge(&expected.rows.without(rows_before));
         Ok(())
     }
 }

@@ -42,7 +42,7 @@ pub(super) use sorter::Sorter;
 pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {
     let Written { files, unsynced, mut passed, expected, partitions, rejects, profiles } = write_files(work)?;
     let counts = std::mem::take(&mut passed.counts);
-    let file_sums = std::mem::take(&mut passed.file_sums);
+    let file_sums = expected.file_sums(work.plan(), &passed);
     let verify = || unsynced.sync_during(|| prove(work, &files, passed, expected));
     let (evidence, synced) = Counters::time(&work.counters.verify_micros, verify);
     if let Err(error) = synced {

@@ -33,9 +33,6 @@ use crate::batch::failures::{placed, refused};
 use crate::batch::input::{Input, Place, Readings, Sources};
 use crate::batch::work::{Counters, Work};
 
-/// The table's owner holds the results of all batches at once, so a plan of more files gets no sums of single files.
-const MAX_SUMMED_FILES: usize = 10_000;
-
 /// Rows that are kept, from one record batch.
 pub(crate) struct Kept<'a> {
     /// The source's columns.
@@ -95,7 +92,7 @@ pub(crate) struct RowPassTotals<'a> {
     pub(crate) audits: BTreeMap<u32, skein_engine_formats::parquet::audit::Audited>,
     pub(crate) sources: Vec<SourceEvidence>,
     pub(crate) counts: Vec<(Partition, RowCounts)>,
-    pub(crate) file_sums: Vec<(u32, RowSum)>,
+    pub(crate) file_sums: BTreeMap<u32, RowSum>,
 }
 
 #[derive(Default)]
@@ -178,9 +175,7 @@ impl<'a> RowPass<'a> {
             for ((rule, now), before) in plan.rules.iter().zip(&self.removed).zip(removed) {
                 counts.add_removed(&rule.id, now.rows - before.rows);
             }
-            if self.summed && plan.source.files.len() <= MAX_SUMMED_FILES {
-                self.file_sums.entry(file).or_default().merge(&self.source.without(source));
-            }
+            self.file_sums.entry(file).or_default().merge(&self.source.without(source));
             if let Some((table, _)) = plan.merged.first().and_then(|_| plan.table_of(file)) {
                 let share = SourceEvidence::of(&mut self.sources, &table.dataset);
                 share.read.merge(&self.source.without(source));
@@ -399,7 +394,7 @@ impl<'a> RowPass<'a> {
             self.work.plan().rejects.as_ref().map(|_| Removed { rule: REJECTS.to_owned(), rows: self.rejected });
         Ok(RowPassTotals {
             sources: self.sources,
-            file_sums: self.file_sums.into_iter().collect(),
+            file_sums: self.file_sums,
             footer_rows: sources.footer_rows,
             source: self.source,
             removed: removed.chain(rejected).collect(),

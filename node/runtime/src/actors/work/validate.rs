@@ -264,7 +264,7 @@ impl Worker {
                 .map(Some));
         }
         let Some(round) = plan.round() else {
-            let verdict = loads::check_merged_rows(plan, &outcome.loaded, &Ownership::default());
+            let verdict = loads::check_repeats(plan, &outcome.loaded, &Ownership::default());
             return Ok(verdict.map(|()| None).map_err(|problem| self.load_refused(problem)));
         };
         let head = self
@@ -305,7 +305,7 @@ impl Worker {
     ) -> Result<Staged, Failure> {
         let fence = self.context.fence;
         let uuid = TableUuid::derive(fence.migration, fence.run, &self.plan_hash()?);
-        let properties = outcome.loaded.record(plan, &Ownership::default()).into_iter().collect();
+        let properties = outcome.loaded.record(plan, &Ownership::default());
         let staged = self.stage_table(plan, take(&mut outcome.target.added), uuid, properties, prepared).await?;
         if defects::is(Defect::PublishBeforeIntent) {
             let (connection, name) = (self.context.target_connection.clone(), self.context.target.clone());

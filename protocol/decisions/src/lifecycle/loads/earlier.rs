@@ -2,7 +2,8 @@
 //!
 //! * Two loads of one location are different only if the ledger has the index of the earlier one, and a window separates their
 //!   partitions.
-//! * Two loads of different locations are different unless they have a file, or a row count and checksum, in common.
+//! * Two loads of different locations are different if they have no file, and no row count and checksum, in common, and the
+//!   table knows enough of the earlier one's files to tell.
 //! * In every other case, a person must say so in a `skein.disjoint` property of the table.
 
 use std::collections::BTreeSet;
@@ -15,9 +16,10 @@ use skein_model::plan::change::ChangeMode;
 use skein_model::plan::loaded_from::{self, DISJOINT};
 use skein_model::plan::{Plan, PlanKind, Rule};
 use skein_model::problem::Problem;
-use skein_model::source::{SourceFile, SourceFiles, SourceFormat};
+use skein_model::source::{SourceFile, SourceFormat};
 use skein_planner::coupling::Coupling;
 
+use super::rows::DigestExtent;
 use super::{LoadedRows, NONE, collision, creator, guests, is_stated, overlap};
 use crate::lifecycle::TableIndex;
 
@@ -34,15 +36,6 @@ pub struct EarlierLoad<'a> {
     locations: Vec<&'a str>,
     fingerprints: BTreeSet<&'a str>,
     rows: LoadedRows,
-}
-
-/// The facts about a new load that its plan does not have.
-#[derive(Debug, Clone, Copy)]
-pub struct LoadFacts<'a> {
-    /// Its digests. They are empty until its batches have run.
-    pub rows: &'a LoadedRows,
-    /// The files of its source without a window, if an earlier load [needs them](EarlierLoad::needs_whole_source).
-    pub whole_source: &'a SourceFiles,
 }
 
 /// The loads beside whose rows `plan` puts source rows.
@@ -106,18 +99,22 @@ impl<'a> EarlierLoad<'a> {
         self.locations.is_empty() || self.locations.iter().any(|location| overlaps_a_source(plan, location))
     }
 
-    /// Whether the table knows only a sample of its files, all of which could be outside the window of `plan`.
-    #[must_use]
-    pub fn needs_whole_source(&self, plan: &Plan) -> bool {
-        !self.rows.is_complete && !plan.kind().is_round() && has_window(plan) && !self.may_share_location(plan)
+    /// Whether the table knows too few of its files to recognise them in `plan`. Without digests it has only a sample of
+    /// fingerprints, all of which could be outside a window.
+    fn is_known_too_little(&self, plan: &Plan) -> bool {
+        match self.rows.extent {
+            DigestExtent::Complete => false,
+            DigestExtent::Partial => !plan.kind().is_round() && has_window(plan) && !self.may_share_location(plan),
+            DigestExtent::Newest => !plan.source.files.is_empty(),
+        }
     }
 
     /// Refuses `plan` unless it is shown, or stated, to have other rows than this load. `index` is this load's whole index, if
-    /// the ledger has it.
+    /// the ledger has it. `rows` are the digests of `plan`, which are empty until its batches have run.
     ///
     /// # Errors
     /// `TARGET_COLLISION`, with the property by which a person can state it.
-    pub fn check(&self, plan: &Plan, index: Option<&TableIndex>, facts: LoadFacts<'_>) -> Result<(), Problem> {
+    pub fn check(&self, plan: &Plan, index: Option<&TableIndex>, rows: &LoadedRows) -> Result<(), Problem> {
         if self.is_stated(plan) {
             return Ok(());
         }
@@ -130,12 +127,16 @@ impl<'a> EarlierLoad<'a> {
             format!(
                 "another run of Skein has loaded {origin} into it, and this run does not have the list of its files"
             )
-        } else if let Some(file) = self.own_file(plan.source.files.iter().chain(facts.whole_source)) {
+        } else if let Some(file) = self.own_file(plan) {
             format!("another run of Skein has already loaded the same file {} from {origin}", file.path)
-        } else if self.rows.shares_rows_with(facts.rows) {
+        } else if self.rows.shares_rows_with(rows) {
             format!(
                 "another run of Skein has already loaded the same rows from {origin}: the source, or one of its files, has the \
                  same row count and checksum"
+            )
+        } else if self.is_known_too_little(plan) {
+            format!(
+                "another run of Skein has loaded {origin} into it, and it lacks the checksums of some of those files"
             )
         } else {
             return Ok(());
@@ -149,16 +150,16 @@ impl<'a> EarlierLoad<'a> {
         Err(collision(plan, format!("{why}. This load could put rows into the table twice"), next))
     }
 
-    /// One of `files` that this load has read.
-    fn own_file(&self, mut files: impl Iterator<Item = SourceFile>) -> Option<SourceFile> {
+    /// A file of `plan` that this load has read.
+    fn own_file(&self, plan: &Plan) -> Option<SourceFile> {
         if self.fingerprints.is_empty() {
             return None;
         }
-        files.find(|file| {
+        plan.source.files.iter().find(|file| {
             let [exact, of_copy] = loaded_from::fingerprints(file);
             // Small files that were written together can share the second one, so complete digests decide instead.
             self.fingerprints.contains(exact.as_str())
-                || !self.rows.is_complete && self.fingerprints.contains(of_copy.as_str())
+                || self.rows.extent != DigestExtent::Complete && self.fingerprints.contains(of_copy.as_str())
         })
     }
 

@@ -2,64 +2,18 @@
 //!
 //! For example, Skein has copied `/hive/de` to `t_de` and `/hive/fr` to `t_fr`. It has also merged either those two folders or
 //! those two tables into `t_all`. A merge of `t_*` is refused, because an origin of `t_all` is also an origin of `t_de`.
-//! A copy of a copy has another origin, and is recognised by its row count and checksum after the batches have read it.
+//! A copy of a copy has another origin, and [`super::repeats`] recognises it after the batches have read it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::lifecycle::{LocationKey, Ownership};
+use skein_model::plan::Plan;
 use skein_model::plan::loaded_from::{self, DISJOINT};
-use skein_model::plan::{Plan, Rule};
 use skein_model::problem::Problem;
-use skein_model::sums::RowSum;
 
-use super::rows::digest;
-use super::{LoadedRows, NONE, collision, creator, guests, is_stated, overlap};
-
-/// Refuses a table that joins a merge with the row count and checksum of another of its tables, or of all others together.
-///
-/// # Errors
-/// `TARGET_COLLISION`, with the property by which a person can allow it.
-pub fn check_merged_rows(plan: &Plan, rows: &LoadedRows, table: &Ownership) -> Result<(), Problem> {
-    // The other rules remove duplicates across the tables.
-    if !plan.rules.iter().all(|planned| matches!(planned.rule, Rule::Filter { .. })) {
-        return Ok(());
-    }
-    let published =
-        if plan.kind().is_round() { LoadedRows::recorded(plan.migration, table) } else { LoadedRows::default() };
-    let total: RowSum = rows.merged.values().copied().sum();
-    let mut by_digest: BTreeMap<Option<String>, Vec<&TableName>> = BTreeMap::new();
-    for (dataset, read) in &rows.merged {
-        by_digest.entry(digest(*read)).or_default().push(dataset);
-    }
-    for dataset in &rows.joining {
-        let read = rows.merged[dataset];
-        let Some(own) = digest(read) else { continue };
-        let twin = by_digest[&Some(own.clone())].iter().find(|other| **other != dataset);
-        let other = match twin {
-            Some(twin) => twin.to_string(),
-            None if total.without(read) == read => "all other sources together".to_owned(),
-            None if published.contains(&own) => "rows that the merge has published".to_owned(),
-            None => continue,
-        };
-        let statement = format!("{DISJOINT}{own}");
-        if is_stated(&plan.target.properties, &statement) || is_stated(&table.properties, &statement) {
-            continue;
-        }
-        let why = format!(
-            "its source {dataset} has the same row count and checksum as {other}, so the merge would have those rows twice"
-        );
-        let exists = plan.change.is_some() || plan.kind().is_round();
-        let place = if exists { "on the table" } else { "in the policy's target.tableProperties" };
-        let next = format!(
-            "leave the copy out, with the policy's source.exclude. If the equal rows belong in the table, set the property \
-             {statement} to \"true\" {place}, then retry"
-        );
-        return Err(collision(plan, why, next));
-    }
-    Ok(())
-}
+use super::{NONE, collision, creator, guests, overlap};
 
 /// A location whose rows one source of the merge may have.
 #[derive(Debug)]

@@ -11,11 +11,12 @@
 //!
 //! An append of `/exports/jan`, `/exports/feb/dt=1` or `/exports` is refused. One of `/exports/mar` or `/exports/apr` goes ahead,
 //! unless it has the files or the [rows](rows) of January or February. [`earlier`] compares a load with the table's earlier ones,
-//! and [`merged`] compares the sources of a merge. Upserts and replacements of partitions always go ahead, because repeating them
-//! doubles nothing.
+//! [`repeats`] compares the parts of one load, and [`merged`] the origins of a merge's sources. Upserts and replacements of
+//! partitions always go ahead, because repeating them doubles nothing.
 
 mod earlier;
 mod merged;
+mod repeats;
 mod rows;
 
 use std::borrow::Borrow;
@@ -30,8 +31,9 @@ use skein_model::plan::{Plan, PlanKind, loaded_from};
 use skein_model::problem::{Code, Problem};
 
 use super::commit::ROLLED_BACK;
-pub use earlier::{EarlierLoad, LoadFacts, earlier_loads, rival};
-pub use merged::{MergedOrigins, check_merged_rows};
+pub use earlier::{EarlierLoad, earlier_loads, rival};
+pub use merged::MergedOrigins;
+pub use repeats::check_repeats;
 pub use rows::LoadedRows;
 
 /// The value by which a person says that a load has no rows in common with any other.

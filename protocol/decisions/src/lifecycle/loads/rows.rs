@@ -8,112 +8,196 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::data_plane::BatchResult;
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
-use skein_model::lifecycle::Ownership;
+use skein_model::lifecycle::{FileId, Ownership, Partition};
+use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::sums::RowSum;
 
-/// Catalogs limit the length of a property, so a table keeps only this many digests of each kind.
-const MAX_TOTALS: usize = 40;
-const MAX_FILES: usize = 100;
-/// The last line of a property that has the digest of every file.
-const COMPLETE: &str = "complete";
+use crate::lifecycle::TableIndex;
 
-/// A short hash of a row count and a checksum. `None` without rows, which cannot be doubled.
-pub(super) fn digest(rows: RowSum) -> Option<String> {
-    (rows.rows > 0).then(|| Hash256::of(format!("{} {}", rows.rows, rows.sum).as_bytes()).short())
+/// Every metadata file of the table has the digests, so only this many are kept of each load.
+const MAX_DIGESTS: usize = 5_000;
+/// Catalogs limit the length of a property, so the record is cut into several.
+const PROPERTY_BYTES: usize = 2_000;
+
+/// A short hash of a row count and a checksum.
+fn digest(rows: RowSum) -> u64 {
+    Hash256::of(format!("{} {}", rows.rows, rows.sum).as_bytes()).first_word() >> 16
+}
+
+pub(super) fn table_tag(table: &TableName) -> u64 {
+    Hash256::of(table.to_string().as_bytes()).first_word() >> 32
+}
+
+pub(super) fn file_tag(file: FileId) -> u64 {
+    file >> 32
+}
+
+/// The rows of a commit, of a source table or of a source file. Only an append or a merge records which one it is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct LoadedPart {
+    pub(super) digest: u64,
+    pub(super) table: Option<u64>,
+    pub(super) file: Option<u64>,
+}
+
+impl LoadedPart {
+    fn parse(word: &str) -> Option<Self> {
+        let mut numbers = word.split(':').map_while(|number| u64::from_str_radix(number, 16).ok());
+        Some(Self { digest: numbers.next()?, table: numbers.next(), file: numbers.next() })
+    }
+
+    fn word(&self) -> String {
+        let numbers = [Some(self.digest), self.table, self.file].into_iter().flatten();
+        numbers.map(|number| format!("{number:x}")).collect::<Vec<_>>().join(":")
+    }
+}
+
+/// Which of a load's files have a digest. A load of several commits has the greatest of their values.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum DigestExtent {
+    Complete,
+    /// Some were copied without checksums, or by a release up to 0.6.
+    #[default]
+    Partial,
+    /// There are too many.
+    Newest,
+}
+
+impl DigestExtent {
+    fn word(self) -> &'static str {
+        match self {
+            Self::Complete => "complete",
+            Self::Partial => "partial",
+            Self::Newest => "newest",
+        }
+    }
 }
 
 /// The digests of one commit, or of all commits of a migration. The default knows nothing.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LoadedRows {
-    /// Of all rows as written, of all rows as read, and of each table of a merge. The oldest come first.
-    totals: Vec<String>,
-    /// Of each source file's rows as read.
-    files: BTreeSet<String>,
-    /// Whether `files` has every file.
-    pub(super) is_complete: bool,
-    /// The rows of each table of a merge as read, unless the rules keep none of them. It is not stored.
-    pub(super) merged: BTreeMap<TableName, RowSum>,
-    /// The tables that the commit adds to a merge. It is not stored.
-    pub(super) joining: BTreeSet<TableName>,
+    /// The oldest come first.
+    pub(super) parts: Vec<LoadedPart>,
+    pub(super) extent: DigestExtent,
+    /// The digests of the tables that have the same rows as all other tables of a merge together. It is not stored.
+    pub(super) halves: BTreeSet<u64>,
+    /// The tags of the published source files whose rows stay in the table, by partition. It is not stored.
+    pub(super) staying: BTreeMap<Partition, Vec<u64>>,
 }
 
 impl LoadedRows {
-    /// The digests of a run. `published` is the plan of the table's rows before it.
-    pub(in crate::lifecycle) fn of(plan: &Plan, published: &Plan, results: &[BatchResult]) -> Self {
+    /// The digests of a run that was planned on `index`.
+    pub(in crate::lifecycle) fn of(plan: &Plan, index: &TableIndex, results: &[BatchResult]) -> Self {
         let copies = || results.iter().filter(|result| result.replaced.is_none());
         let is_load = matches!(plan.kind(), PlanKind::FirstCopy | PlanKind::Update(_));
         if !is_load || !copies().all(|result| result.evidence.summed) {
             return Self::default();
         }
-        let mut loaded = Self::default();
         let mut files: BTreeMap<u32, RowSum> = BTreeMap::new();
+        let mut tables: BTreeMap<&TableName, RowSum> = BTreeMap::new();
         for result in copies() {
             for (file, rows) in &result.file_sums {
                 files.entry(*file).or_default().merge(rows);
             }
             for share in result.evidence.sources.iter().filter(|share| share.kept.rows > 0) {
-                loaded.merged.entry(share.dataset.clone()).or_default().merge(&share.read);
+                tables.entry(&share.dataset).or_default().merge(&share.read);
             }
         }
-        loaded.joining = loaded.merged.keys().cloned().collect();
-        if plan.kind().is_round() {
-            for table in published.sources() {
-                loaded.joining.remove(&table.dataset);
+        let written: RowSum = copies().map(|result| result.evidence.found).sum();
+        // The batches sum each file in the same way.
+        let total = if plan.withholds_values() { written } else { copies().map(|one| one.evidence.source).sum() };
+        let mut loaded = Self::default();
+        if files.values().copied().sum::<RowSum>() == total {
+            loaded.extent = DigestExtent::Complete;
+        }
+        let is_traced = plan.change_mode() == Some(ChangeMode::Append) || !plan.merged.is_empty();
+        for (position, rows) in files {
+            if is_traced && let Some((table, _)) = plan.table_of(position) {
+                let file = file_tag(plan.source.files.at(position as usize).id());
+                loaded.add(rows, Some(table_tag(&table.dataset)), Some(file));
+            } else {
+                loaded.add(rows, None, None);
             }
         }
-        loaded.totals.extend(digest(copies().map(|result| result.evidence.found).sum()));
-        // Every reader of the table sees its properties, and could confirm a guess of a hidden value with a digest of source rows.
-        if !plan.withholds_values() {
-            let read: RowSum = copies().map(|result| result.evidence.source).sum();
-            loaded.totals.extend(digest(read));
-            loaded.totals.extend(loaded.merged.values().copied().filter_map(digest));
-            loaded.is_complete = files.values().copied().sum::<RowSum>() == read;
-            loaded.files = files.into_values().filter_map(digest).collect();
+        let of_all_tables: RowSum = tables.values().copied().sum();
+        if is_traced && let Some(round) = plan.round() {
+            // A round reads only a part of the tables that the merge has already.
+            for table in index.rules.sources() {
+                tables.remove(&table.dataset);
+            }
+            let replaced: BTreeSet<_> = round.replaced.iter().collect();
+            let kept = index.groups.loaded().iter().filter(|group| !replaced.contains(&group.id));
+            for source in kept.flat_map(|group| &group.sources) {
+                let tags = source.files.iter().copied().map(file_tag);
+                loaded.staying.entry(source.partition.clone()).or_default().extend(tags);
+            }
         }
+        for (table, rows) in tables {
+            loaded.add(rows, Some(table_tag(table)), None);
+            if of_all_tables.without(rows) == rows {
+                loaded.halves.insert(digest(rows));
+            }
+        }
+        loaded.add(written, None, None);
+        loaded.add(total, None, None);
         loaded
     }
 
-    fn property(migration: MigrationId) -> String {
-        format!("skein.loaded-rows.{migration}")
+    fn add(&mut self, rows: RowSum, table: Option<u64>, file: Option<u64>) {
+        if rows.rows > 0 {
+            self.parts.push(LoadedPart { digest: digest(rows), table, file });
+        }
     }
 
-    /// The digests that `table` has of a migration.
+    fn property(migration: MigrationId, piece: usize) -> String {
+        format!("skein.loaded-rows.{migration}.{piece}")
+    }
+
+    /// The digests that `table` has of a migration. The pieces of a longer, earlier record may follow the end of its record.
     pub(super) fn recorded(migration: MigrationId, table: &Ownership) -> Self {
-        let mut lines = table.properties.get(&Self::property(migration)).map_or("", String::as_str).lines();
-        let mut digests = || lines.next().unwrap_or_default().split_whitespace().map(str::to_owned);
-        let totals = digests().collect();
-        let files = digests().collect();
-        Self { totals, files, is_complete: lines.next() == Some(COMPLETE), ..Self::default() }
+        let pieces = (0..=usize::MAX).map_while(|piece| table.properties.get(&Self::property(migration, piece)));
+        let text: String = pieces.map(String::as_str).collect();
+        let mut sections = text.split(';');
+        let parts = sections.next().unwrap_or_default().split(',').filter_map(LoadedPart::parse).collect();
+        let word = sections.next();
+        let extent = [DigestExtent::Complete, DigestExtent::Newest].into_iter().find(|one| word == Some(one.word()));
+        Self { parts, extent: extent.unwrap_or_default(), ..Self::default() }
     }
 
-    /// The property that adds this commit of `plan` to the table's digests. Of too many files it keeps those with the lowest
-    /// digests, which are a random sample.
+    /// The properties that add this commit of `plan` to the table's digests.
     #[must_use]
-    pub fn record(&self, plan: &Plan, table: &Ownership) -> Option<(String, String)> {
+    pub fn record(&self, plan: &Plan, table: &Ownership) -> BTreeMap<String, String> {
+        let mut properties = BTreeMap::new();
         let mut all = match plan.kind() {
             // The table may have the digests of a run that was rolled back.
-            PlanKind::FirstCopy => Self { is_complete: true, ..Self::default() },
+            PlanKind::FirstCopy => Self { extent: DigestExtent::Complete, ..Self::default() },
             PlanKind::Update(_) if !plan.source.files.is_empty() => Self::recorded(plan.migration, table),
-            _ => return None,
+            _ => return properties,
         };
-        for total in &self.totals {
-            if all.totals.len() < MAX_TOTALS && !all.totals.contains(total) {
-                all.totals.push(total.clone());
+        let mut known: BTreeSet<LoadedPart> = all.parts.iter().copied().collect();
+        let withholds_values = plan.withholds_values();
+        for part in &self.parts {
+            // A table's digest is of its rows as read. Every reader of the properties could confirm a guess of a hidden value with it.
+            let is_secret = withholds_values && part.table.is_some() && part.file.is_none();
+            if !is_secret && known.insert(*part) {
+                all.parts.push(*part);
             }
         }
-        all.files.extend(self.files.iter().cloned());
-        let is_complete = all.is_complete && self.is_complete && all.files.len() <= MAX_FILES;
-        let files: Vec<String> = all.files.into_iter().take(MAX_FILES).collect();
-        let extent = if is_complete { COMPLETE } else { "partial" };
-        Some((Self::property(plan.migration), format!("{}\n{}\n{extent}", all.totals.join(" "), files.join(" "))))
-    }
-
-    pub(super) fn contains(&self, digest: &String) -> bool {
-        self.files.contains(digest) || self.totals.contains(digest)
+        let surplus = all.parts.len().saturating_sub(MAX_DIGESTS);
+        let is_too_large = surplus > 0 || plan.source.files.len() > MAX_DIGESTS;
+        let extent = if is_too_large { DigestExtent::Newest } else { all.extent.max(self.extent) };
+        let words: Vec<String> = all.parts[surplus..].iter().map(LoadedPart::word).collect();
+        let text = format!("{};{};", words.join(","), extent.word());
+        for (piece, bytes) in text.as_bytes().chunks(PROPERTY_BYTES).enumerate() {
+            properties.insert(Self::property(plan.migration, piece), String::from_utf8_lossy(bytes).into_owned());
+        }
+        properties.retain(|name, value| table.properties.get(name) != Some(value));
+        properties
     }
 
     pub(super) fn shares_rows_with(&self, other: &Self) -> bool {
-        self.totals.iter().chain(&self.files).any(|digest| other.contains(digest))
+        let own: BTreeSet<u64> = self.parts.iter().map(|part| part.digest).collect();
+        other.parts.iter().any(|part| own.contains(&part.digest))
     }
 }

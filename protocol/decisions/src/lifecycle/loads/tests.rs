@@ -2,16 +2,16 @@ use skein_model::data_plane::BatchResult;
 use skein_model::evidence::SourceEvidence;
 use skein_model::hash::Hash256;
 use skein_model::ids::{Run, TableName};
-use skein_model::lifecycle::{FileGroup, GroupId, GroupKind, GroupSource};
+use skein_model::lifecycle::{FileGroup, GroupId, GroupKind, GroupSource, PlannedRound};
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{PlannedRule, Rule};
-use skein_model::source::{SourceColumn, SourceFiles};
+use skein_model::source::{SourceColumn, SourceFile};
 use skein_model::sums::{RowSum, Sum128};
 use skein_model::types::DataType;
 
 use super::earlier::statement_of_policies;
 use super::*;
-use crate::lifecycle::{TableIndex, fixture};
+use crate::lifecycle::{TableIndex, fixture, rules};
 
 fn other() -> MigrationId {
     fixture::migration().in_ledger(&Hash256::of(b"another ledger"))
@@ -29,13 +29,13 @@ fn table(properties: &[(String, &str)]) -> Ownership {
     Ownership { properties, ..Ownership::default() }
 }
 
-fn verdict(plan: &Plan, table: &Ownership, index: Option<&TableIndex>, facts: LoadFacts<'_>) -> Result<(), Problem> {
+fn verdict(plan: &Plan, table: &Ownership, index: Option<&TableIndex>, rows: &LoadedRows) -> Result<(), Problem> {
     check(&State::default(), plan, table)?;
-    earlier_loads(&State::default(), plan, table)?.iter().try_for_each(|load| load.check(plan, index, facts))
+    earlier_loads(&State::default(), plan, table)?.iter().try_for_each(|load| load.check(plan, index, rows))
 }
 
 fn with_rows(plan: &Plan, table: &Ownership, rows: &LoadedRows) -> Result<(), Problem> {
-    verdict(plan, table, None, LoadFacts { rows, whole_source: &SourceFiles::new() })
+    verdict(plan, table, None, rows)
 }
 
 fn is_refused(plan: &Plan, table: &Ownership) -> bool {
@@ -46,7 +46,7 @@ fn is_refused(plan: &Plan, table: &Ownership) -> bool {
 fn check_known_load(plan: &Plan, known: &TableIndex, stated: &Ownership) -> Result<(), Problem> {
     let mut table = table(&[(marker_property(other()), "1"), (loaded_from::property(other()), "/old/jan")]);
     table.properties.extend(stated.properties.clone());
-    verdict(plan, &table, Some(known), LoadFacts { rows: &LoadedRows::default(), whole_source: &SourceFiles::new() })
+    verdict(plan, &table, Some(known), &LoadedRows::default())
 }
 
 fn state_what_is_advised(refusal: &Problem, properties: &mut BTreeMap<String, String>) {
@@ -100,24 +100,23 @@ fn a_source_is_recognised_by_its_files_after_it_has_moved() {
 }
 
 #[test]
-fn a_window_of_a_moved_source_is_recognised_by_the_files_outside_of_it() {
+fn a_window_needs_a_statement_beside_a_load_without_digests() {
     let first = plan(ChangeMode::Append, "/old/jan");
     let recorded = loaded_from::value(&first, "");
     let table = table(&[(marker_property(other()), "1"), (loaded_from::property(other()), &recorded)]);
     let mut window = plan(ChangeMode::Append, "/archive/jan");
     window.source.reading.window = Some("dt = '2'".to_owned());
     window.source.files.update(|file| file.path.push('2'));
-    assert!(earlier_loads(&State::default(), &window, &table).unwrap()[0].needs_whole_source(&window));
-    let facts = LoadFacts { rows: &LoadedRows::default(), whole_source: &first.source.files };
-    assert!(verdict(&window, &table, None, facts).is_err());
+    assert!(is_refused(&window, &table));
+    assert!(!is_refused(&window, &table_with(&[10])));
 }
 
 fn rows(sum: u128) -> RowSum {
     RowSum { rows: 2, sum: Sum128(sum) }
 }
 
-/// The digests of a load whose files have these checksums. In a merge, each file is a table.
-fn loaded(plan: &Plan, files: &[u128]) -> LoadedRows {
+/// The digests of a load whose files have these checksums.
+fn loaded_on(index: &TableIndex, plan: &Plan, files: &[u128]) -> LoadedRows {
     let mut result =
         BatchResult { file_sums: (0..).zip(files.iter().copied().map(rows)).collect(), ..BatchResult::default() };
     result.evidence.summed = true;
@@ -125,11 +124,46 @@ fn loaded(plan: &Plan, files: &[u128]) -> LoadedRows {
     result.evidence.found = result.evidence.source;
     if !plan.merged.is_empty() {
         for (file, read) in result.file_sums.clone() {
-            let dataset = TableName::new("shop", format!("t{file}"));
+            let dataset = plan.table_of(file).unwrap().0.dataset.clone();
             result.evidence.sources.push(SourceEvidence { dataset, read, kept: read });
         }
     }
-    LoadedRows::of(plan, plan, &[result])
+    LoadedRows::of(plan, index, &[result])
+}
+
+fn loaded(plan: &Plan, files: &[u128]) -> LoadedRows {
+    loaded_on(&TableIndex::before(plan, Run(1)), plan, files)
+}
+
+/// Gives `plan` files with these sorted paths. In a merge, each begins with its table.
+fn with_files(mut plan: Plan, paths: &[&str]) -> Plan {
+    let sample = plan.source.files.at(0);
+    let file = |path: &str| SourceFile { path: path.to_owned(), ..sample.clone() };
+    plan.source.files = paths.iter().copied().map(file).collect();
+    let mut tables: BTreeMap<&str, Vec<SourceFile>> = BTreeMap::new();
+    for (table, path) in paths.iter().filter_map(|path| path.strip_prefix("shop.")?.split_once('/')) {
+        tables.entry(table).or_default().push(file(path));
+    }
+    for (table, files) in tables {
+        let mut source = plan.source.clone();
+        source.dataset = TableName::new("shop", table);
+        source.files = files.into_iter().collect();
+        plan.merged.push(source);
+    }
+    plan
+}
+
+/// The verdict on a round of `later` after `first`, whose files leave the table if the round `replaces` them.
+fn check_round(first: (&Plan, &[u128]), later: (&Plan, &[u128]), replaces: bool) -> Result<(), Problem> {
+    let mut table = Ownership::default();
+    table.properties.extend(loaded(first.0, first.1).record(first.0, &table));
+    let mut round = PlannedRound::empty(1, fixture::head());
+    if replaces {
+        round.replaced.push(GroupId(Run(1), 0));
+    }
+    let mut plan = later.0.clone();
+    rules::into_round(&mut plan, round);
+    check_repeats(&plan, &loaded_on(&index_of_known_load(first.0), &plan, later.1), &table)
 }
 
 /// A table into which another ledger has appended files with these checksums.
@@ -159,7 +193,8 @@ fn a_statement_allows_equal_rows_for_the_rounds_of_both_loads_and_for_no_third_o
     state_what_is_advised(&with_rows(&second, &table, &rows).unwrap_err(), &mut table.properties);
     assert_eq!(with_rows(&second, &table, &rows), Ok(()));
 
-    table.properties.extend([record(&second, &table).unwrap(), rows.record(&second, &table).unwrap()]);
+    table.properties.extend(record(&second, &table));
+    table.properties.extend(rows.record(&second, &table));
     table.properties.insert(marker_property(second.migration), "1".to_owned());
     let third = Plan { migration: fixture::migration(), ..second };
     assert!(with_rows(&third, &table, &rows).is_err());
@@ -170,29 +205,92 @@ fn a_statement_allows_equal_rows_for_the_rounds_of_both_loads_and_for_no_third_o
 }
 
 #[test]
-fn the_digests_of_many_files_stay_short_and_are_marked_as_a_sample() {
-    assert!(LoadedRows::recorded(other(), &table_with(&[1, 2])).is_complete);
-    let table = table_with(&Vec::from_iter(1..5_000));
-    assert!(!LoadedRows::recorded(other(), &table).is_complete);
+fn each_file_of_a_large_load_is_recognised_and_a_larger_one_needs_a_statement() {
+    let next = plan(ChangeMode::Append, "/archive");
+    let table = table_with(&Vec::from_iter(1..1_000));
     assert!(table.properties.values().all(|value| value.len() <= 2048));
+    for file in [1, 500, 999] {
+        assert!(with_rows(&next, &table, &loaded(&next, &[file, 7_000])).is_err(), "{file}");
+    }
+    let new_rows = loaded(&next, &[7_000]);
+    assert_eq!(with_rows(&next, &table, &new_rows), Ok(()));
+
+    let mut table = table_with(&Vec::from_iter(1..6_000));
+    state_what_is_advised(&with_rows(&next, &table, &new_rows).unwrap_err(), &mut table.properties);
+    assert_eq!(with_rows(&next, &table, &new_rows), Ok(()));
 }
 
 #[test]
-fn a_load_that_withholds_a_column_records_no_digest_of_source_rows() {
-    let mut plan = plan(ChangeMode::Append, "/inbox");
-    plan.target.columns.remove(0);
-    let (_, recorded) = loaded(&plan, &[10, 20]).record(&plan, &Ownership::default()).unwrap();
-    assert_eq!(recorded.lines().nth(1), Some(""));
+fn a_merge_that_withholds_a_column_records_no_digest_of_a_source_table() {
+    let mut merge = with_files(fixture::plan(None), &["shop.a/1", "shop.b/1"]);
+    merge.target.columns.remove(0);
+    let mut table = Ownership::default();
+    table.properties.extend(loaded(&merge, &[10, 20]).record(&merge, &table));
+    let recorded = LoadedRows::recorded(merge.migration, &table);
+    assert_eq!(recorded.parts.iter().filter(|part| part.file.is_some()).count(), 2);
+    assert!(recorded.parts.iter().all(|part| part.table.is_none() || part.file.is_some()));
+}
+
+#[test]
+fn equal_files_need_a_statement_in_an_append_and_none_in_a_plain_copy() {
+    let paths = ["feb", "jan", "jan (1)"];
+    let mut table = Ownership::default();
+    let copy = with_files(fixture::plan(None), &paths);
+    assert_eq!(check_repeats(&copy, &loaded(&copy, &[1, 2, 2]), &table), Ok(()));
+
+    let append = with_files(plan(ChangeMode::Append, "/inbox"), &paths);
+    assert_eq!(check_repeats(&append, &loaded(&append, &[1, 2, 4]), &table), Ok(()));
+    let rows = loaded(&append, &[1, 2, 2]);
+    let refusal = check_repeats(&append, &rows, &table).unwrap_err();
+    assert!(refusal.why.contains("jan has the same row count and checksum as the file jan (1)"), "{refusal}");
+
+    state_what_is_advised(&refusal, &mut table.properties);
+    assert_eq!(check_repeats(&append, &rows, &table), Ok(()));
+    let other_folder = with_files(plan(ChangeMode::Append, "/archive"), &paths);
+    assert!(check_repeats(&other_folder, &rows, &table).is_err());
+}
+
+#[test]
+fn a_round_appends_the_rows_of_a_published_file_only_if_that_file_leaves() {
+    let first = with_files(plan(ChangeMode::Append, "/inbox"), &["jan"]);
+    let later = with_files(plan(ChangeMode::Append, "/inbox"), &["jan (1)"]);
+    assert!(check_round((&first, &[1]), (&later, &[1]), false).is_err());
+    assert_eq!(check_round((&first, &[1]), (&later, &[2]), false), Ok(()));
+    assert_eq!(check_round((&first, &[1]), (&later, &[1]), true), Ok(()), "the file was renamed");
+}
+
+#[test]
+fn a_copy_is_recognised_after_a_round_without_a_commit_has_found_its_original_renamed() {
+    let append = |path| with_files(plan(ChangeMode::Append, "/inbox"), &[path]);
+    let mut table = Ownership::default();
+    table.properties.extend(loaded(&append("jan"), &[1]).record(&append("jan"), &table));
+    let mut round = append("jan (1)");
+    rules::into_round(&mut round, PlannedRound::empty(2, fixture::head()));
+    let rows = loaded_on(&index_of_known_load(&append("january")), &round, &[1]);
+    assert!(check_repeats(&round, &rows, &table).is_err());
+}
+
+#[test]
+fn a_merge_compares_the_files_of_different_tables_only() {
+    let merge = |paths: &[&str]| with_files(fixture::plan(None), paths);
+    let first = merge(&["shop.a/1", "shop.a/2", "shop.b/1", "shop.b/2"]);
+    let verdict = |files: &[u128]| check_repeats(&first, &loaded(&first, files), &Ownership::default());
+    assert!(verdict(&[1, 2, 2, 8]).is_err());
+    assert_eq!(verdict(&[1, 1, 4, 8]), Ok(()));
+
+    let published = (&first, &[1, 2, 4, 8][..]);
+    assert!(check_round(published, (&merge(&["shop.b/3"]), &[1]), false).is_err());
+    assert_eq!(check_round(published, (&merge(&["shop.a/3"]), &[1]), false), Ok(()));
+    assert_eq!(check_round(published, (&merge(&["shop.b/3"]), &[1]), true), Ok(()), "the file has moved");
 }
 
 #[test]
 fn a_merge_of_tables_with_equal_rows_needs_a_statement_or_a_rule_for_duplicates() {
-    let mut merge = fixture::plan(None);
-    merge.merged.push(merge.source.clone());
-    let verdict = |plan: &Plan, tables: &[u128]| check_merged_rows(plan, &loaded(plan, tables), &Ownership::default());
+    let mut merge = with_files(fixture::plan(None), &["shop.t0/1", "shop.t1/1", "shop.t2/1"]);
+    let verdict = |plan: &Plan, tables: &[u128]| check_repeats(plan, &loaded(plan, tables), &Ownership::default());
     assert_eq!(verdict(&merge, &[1, 2, 4]), Ok(()));
     let refusal = verdict(&merge, &[1, 2, 1]).unwrap_err();
-    assert!(refusal.why.contains("shop.t0 has the same row count and checksum as shop.t2"), "{refusal}");
+    assert!(refusal.why.contains("shop.t0/1 has the same row count and checksum as the file shop.t2/1"), "{refusal}");
 
     let mut deduplicating = merge.clone();
     deduplicating.rules.push(PlannedRule { id: "clean".to_owned(), rule: Rule::DropExactDuplicates });

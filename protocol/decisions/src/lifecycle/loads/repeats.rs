@@ -1,0 +1,115 @@
+//! Decides whether an append or a merge has the same rows twice within itself.
+//!
+//! For example, `jan.csv` is appended, and a later round finds `jan (1).csv` with the same row count and checksum. That round is
+//! refused, unless it also takes the rows of `jan.csv` out, as after a rename. A merge compares only the files of different tables,
+//! because equal files within one table are that table's content. For the same reason, a plain copy compares nothing.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use skein_model::hash::Hash256;
+use skein_model::lifecycle::Ownership;
+use skein_model::plan::change::ChangeMode;
+use skein_model::plan::loaded_from::DISJOINT;
+use skein_model::plan::{Plan, Rule};
+use skein_model::problem::Problem;
+
+use super::rows::{LoadedPart, file_tag, table_tag};
+use super::{LoadedRows, collision, is_stated};
+
+/// Refuses a commit of `plan` that has a source file or table with the rows of another one, of this commit or of an earlier one.
+///
+/// # Errors
+/// `TARGET_COLLISION`, with the property by which a person can allow it.
+pub fn check_repeats(plan: &Plan, rows: &LoadedRows, table: &Ownership) -> Result<(), Problem> {
+    // The other rules remove duplicates.
+    if !plan.rules.iter().all(|planned| matches!(planned.rule, Rule::Filter { .. })) {
+        return Ok(());
+    }
+    let mut by_digest: BTreeMap<u64, Vec<LoadedPart>> = BTreeMap::new();
+    for part in rows.parts.iter().filter(|part| part.table.is_some()) {
+        by_digest.entry(part.digest).or_default().push(*part);
+    }
+    if plan.kind().is_round() && !by_digest.is_empty() {
+        add_published(plan, rows, &LoadedRows::recorded(plan.migration, table), &mut by_digest);
+    }
+    let is_append = plan.change_mode() == Some(ChangeMode::Append);
+    for (digest, equal) in &by_digest {
+        let first = &equal[0];
+        let is_other_file = |other: &LoadedPart| other.file.is_some() && other.file != first.file;
+        let twin = equal.iter().find(|other| other.table != first.table || is_append && is_other_file(other));
+        if twin.is_none() && !rows.halves.contains(digest) {
+            continue;
+        }
+        let statement = statement(plan, equal);
+        if !is_stated(&plan.target.properties, &statement) && !is_stated(&table.properties, &statement) {
+            return Err(refusal(plan, first, twin, &statement));
+        }
+    }
+    Ok(())
+}
+
+/// Adds the `published` parts whose rows may still be in the table to the new parts that have their digest.
+fn add_published(
+    plan: &Plan,
+    rows: &LoadedRows,
+    published: &LoadedRows,
+    by_digest: &mut BTreeMap<u64, Vec<LoadedPart>>,
+) {
+    let staying: BTreeSet<u64> = rows.staying.values().flatten().copied().collect();
+    // A round that finds a file renamed or touched commits nothing, so a file without a record may have any recorded digest.
+    let recorded: BTreeSet<u64> = published.parts.iter().filter_map(|part| part.file).collect();
+    let mut beside_unrecorded = BTreeSet::new();
+    for (partition, files) in plan.partitions() {
+        if rows.staying.get(&partition).is_some_and(|tags| tags.iter().any(|tag| !recorded.contains(tag))) {
+            beside_unrecorded.extend(files.files.iter().copied().map(file_tag));
+        }
+    }
+    for part in &published.parts {
+        let Some(equal) = by_digest.get_mut(&part.digest) else { continue };
+        let may_stay = match part.file {
+            Some(file) => staying.contains(&file) || equal[0].file.is_some_and(|new| beside_unrecorded.contains(&new)),
+            // A total may be of rows that have left since, so only a table that joins the merge is compared with it.
+            None => equal.iter().any(|one| one.file.is_none()),
+        };
+        if may_stay {
+            equal.push(*part);
+        }
+    }
+}
+
+/// The name stands for the source tables that have the `equal` parts, so one answer covers all files that they share.
+fn statement(plan: &Plan, equal: &[LoadedPart]) -> String {
+    let tables: BTreeSet<u64> = equal.iter().filter_map(|part| part.table).collect();
+    let mut named: Vec<u8> = tables.into_iter().flat_map(u64::to_le_bytes).collect();
+    if plan.merged.is_empty() {
+        // Folders that are appended one after another often have the same name.
+        named.extend(plan.source.location.bytes());
+    }
+    format!("{DISJOINT}{}", Hash256::of(&named).short())
+}
+
+fn refusal(plan: &Plan, part: &LoadedPart, twin: Option<&LoadedPart>, statement: &str) -> Problem {
+    let other = twin.map_or_else(|| "all other sources together".to_owned(), |twin| describe(plan, twin));
+    let why = format!(
+        "{} has the same row count and checksum as {other}, so the table would have those rows twice",
+        describe(plan, part)
+    );
+    let exists = plan.change.is_some() || plan.kind().is_round();
+    let place = if exists { "on the table" } else { "in the policy's target.tableProperties" };
+    let next = format!(
+        "remove a copied file from the source, or leave a copied table out with the policy's source.exclude. If all equal files \
+         of these sources belong in the table, set the property {statement} to \"true\" {place}. Then retry"
+    );
+    collision(plan, why, next)
+}
+
+fn describe(plan: &Plan, part: &LoadedPart) -> String {
+    let file = plan.source.files.iter().find(|file| Some(file_tag(file.id())) == part.file);
+    let table = plan.sources().iter().find(|table| Some(table_tag(&table.dataset)) == part.table);
+    match (file, table) {
+        (Some(file), _) => format!("the file {}", file.path),
+        (None, Some(table)) if part.file.is_some() => format!("a published file of {}", table.dataset),
+        (None, Some(table)) => format!("the source {}", table.dataset),
+        (None, None) => "rows that are published".to_owned(),
+    }
+}
