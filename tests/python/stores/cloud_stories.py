@@ -136,12 +136,13 @@ def rights(programs: Path, folder: Path) -> None:
         scene.judge("unwritten")
         plan = scene.run("show", "db.unwritten", "--plan").expect(0)
         require("Skein may not list" in " ".join(plan.stdout.split()), f"the plan has no warning: {plan}")
+        require(any(key.endswith("/unwritten/metadata/skein-folder-taken.txt") for key in store.keys("new/")), "the folder is not marked")
 
         scene.run("rollback", "db.unwritten", "--yes").expect(0)
         require(any("/unwritten/metadata/999999999-" in key for key in store.keys("new/")), "the folder is not covered")
         scene.run("retry", "db.unwritten", "--yes").expect(0)
         scene.await_phase("unwritten", "committed")
-        require(any("/unwritten_skein_" in key and "/data/" in key for key in store.keys("new/")), "the cover hides the new table")
+        require(any("/unwritten_skein_1/" in key and "/data/" in key for key in store.keys("new/")), "the cover hides the new table")
 
 
 def settings(programs: Path, folder: Path) -> None:

@@ -236,7 +236,7 @@ impl Subject {
         inspection.inputs.rejects = self.rejects_state(core, policy, is_preview).await?;
         if !is_preview {
             for state in inspection.inputs.rejects.iter_mut().chain([&mut inspection.target]) {
-                self.take_free_folder(core, policy, state).await?;
+                take_free_folder(core, state).await?;
             }
         }
         let Some(mode) = policy.spec.target.change_mode().filter(|_| inspection.target.occupied_by.is_some()) else {
@@ -273,34 +273,6 @@ impl Subject {
         {
             target.location = location;
         }
-    }
-
-    /// Moves a new table to a folder beside its usual one if that has another Iceberg table, such as one that was renamed. In a
-    /// shared folder, the removal of one table's orphan files deletes the other's rows.
-    async fn take_free_folder(&self, core: &Core, policy: &Policy, state: &mut TargetState) -> Result<(), Failure> {
-        if state.occupied_by.is_some() || is_placed(&state.location) {
-            return Ok(());
-        }
-        let usual = state.location.clone();
-        for number in 1_u32.. {
-            match core.act(|plane| plane.folder_contents(state.location.clone())).await? {
-                FolderContents::Table => state.location = format!("{usual}{BESIDE}{number}"),
-                FolderContents::Free | FolderContents::Foreign(_) => break,
-                // Without a listing, no metadata file can be numbered above the one that covers a rolled-back table.
-                FolderContents::Unknown => {
-                    let connection = policy.spec.target.connection.clone();
-                    if let Some(tombstone) = core
-                        .act(|plane| plane.load(connection, self.target.clone()))
-                        .await?
-                        .filter(|table| table.tombstone)
-                    {
-                        state.location = format!("{usual}{BESIDE}{}", tombstone.uuid.0.simple());
-                    }
-                    break;
-                }
-            }
-        }
-        Ok(())
     }
 
     /// The state of the name of the policy's table of rejects. One that an earlier run has left does not occupy it.
@@ -398,6 +370,21 @@ pub(crate) async fn inspect_files(
 /// Working memory of a policy's batches on this node.
 pub(crate) fn memory_bytes(core: &Core, policy: &Policy) -> u64 {
     policy.spec.run.memory.map_or(u64::MAX, |memory| memory.bytes()).min(core.config.batch_memory_bytes)
+}
+
+/// Moves a new table to a folder beside its usual one if that has another Iceberg table, such as one that was renamed. In a shared
+/// folder, the removal of one table's orphan files deletes the other's rows.
+async fn take_free_folder(core: &Core, state: &mut TargetState) -> Result<(), Failure> {
+    if state.occupied_by.is_some() || is_placed(&state.location) {
+        return Ok(());
+    }
+    let usual = state.location.clone();
+    let mut number = 0_u32;
+    while core.act(|plane| plane.folder_contents(state.location.clone())).await? == FolderContents::Table {
+        number += 1;
+        state.location = format!("{usual}{BESIDE}{number}");
+    }
+    Ok(())
 }
 
 /// Refuses a new table whose folder has the files of another table. That table's readers would meet Iceberg's files, and the

@@ -20,6 +20,8 @@ use super::head;
 use super::names::{METADATA_FOLDER, MetadataNames};
 
 const PUBLISHED: &str = ".metadata.json";
+/// The file by which a later table learns, without a listing, that the folder is in use.
+const TAKEN: &str = "skein-folder-taken.txt";
 /// A folder in a store that begins with this many empty objects is taken to have data.
 const MOST_EMPTY_OBJECTS: usize = 1_000;
 
@@ -115,13 +117,20 @@ pub(super) enum Version {
     Own(u64),
 }
 
-/// The version for the metadata file of `names`. `None` if the store does not allow listing the folder.
+/// The version for the metadata file of `names`. If the store does not allow listing the folder, this marks the folder as
+/// [taken](TAKEN) and returns `None`.
 pub(super) fn next_version(files: &Files, names: &MetadataNames) -> Result<Option<Version>, Failure> {
     let folder = format!("{}/{METADATA_FOLDER}", names.place());
     let listed = match names_in(files, &folder) {
         Ok(listed) => listed,
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-        Err(error) if is_listing_denied(files, &error, &names.metadata()) => return Ok(None),
+        Err(error) if is_listing_denied(files, &error, &names.metadata()) => {
+            let mark = format!("{folder}/{TAKEN}");
+            if !is_revealed(files, &mark)? {
+                write_metadata_files(files, &[(mark, b"Skein puts no further table into this folder.\n".to_vec())])?;
+            }
+            return Ok(None);
+        }
         Err(error) => return Err(of_io("listing a table's metadata files", &folder, &error)),
     };
     let mut next = 0;
@@ -156,7 +165,8 @@ pub fn folder_contents(files: &Files, location: &str) -> Result<FolderContents, 
             Ok(FolderContents::Free)
         }
         Err(error) if is_listing_denied(files, &error, &format!("{location}/{METADATA_FOLDER}/none")) => {
-            Ok(FolderContents::Unknown)
+            let is_taken = is_revealed(files, &format!("{location}/{METADATA_FOLDER}/{TAKEN}"))?;
+            Ok(if is_taken { FolderContents::Table } else { FolderContents::Unknown })
         }
         Err(error) => Err(of_io("listing a new table's folder", location, &error)),
     }
