@@ -100,11 +100,11 @@ impl<'a> EarlierLoad<'a> {
     }
 
     /// Whether the table knows too few of its files to recognise them in `plan`. Without digests it has only a sample of
-    /// fingerprints, all of which could be outside a window.
+    /// fingerprints, all of which could be outside a window. A load without any had no files, or a person has named its source.
     fn is_known_too_little(&self, plan: &Plan) -> bool {
         match self.rows.extent {
             DigestExtent::Complete => false,
-            DigestExtent::Partial => !plan.kind().is_round() && has_window(plan) && !self.may_share_location(plan),
+            DigestExtent::Partial => !self.fingerprints.is_empty() && !plan.kind().is_round() && has_window(plan),
             DigestExtent::Newest => !plan.source.files.is_empty(),
         }
     }
