@@ -85,8 +85,8 @@ impl Findings {
             self.problem(
                 Code::SettingNeeded,
                 "The time zone of the files' writer is not known",
-                "Hive converts timestamps from its machine's time zone to UTC when it writes them, and these files do not record that zone",
-                "Name the zone of Hive's machines with --writer-time-zone (a connection's `writerTimeZone`), such as UTC or America/New_York",
+                "Hive and Spark convert timestamps from their own time zone when they write them, and these files do not record that zone",
+                "Name the zone of their machines with --writer-time-zone (a connection's `writerTimeZone`), such as UTC or America/New_York",
             );
         }
     }

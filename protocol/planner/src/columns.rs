@@ -32,6 +32,8 @@ pub(super) struct Columns {
     pub(super) masked_paths: Vec<Problem>,
     /// Source columns that lose values by a drop or a mask.
     pub(super) withheld: Vec<String>,
+    /// Target columns with `char(n)` values, to which `schema.types.char` applies.
+    pub(super) padded: Vec<String>,
     /// Checks that identifier fields and an existing table's required columns need.
     pub(super) required: Vec<SqlCheck>,
     pub(super) notes: Notes,
@@ -54,7 +56,9 @@ impl Columns {
         let mut columns = Self::default();
         let mut schema = policy.spec.schema_of(&inspection.dataset).into_owned();
         // Hive compares `char` values without their padding, and Iceberg's readers compare strings with it.
-        if inspection.inputs.reading.is_strict && !matches!(policy.spec.strategy, Strategy::Copy | Strategy::Adopt) {
+        // A comparison disregards the padding of both sides.
+        let is_strict = inspection.inputs.reading.is_strict;
+        if is_strict && !matches!(policy.spec.strategy, Strategy::Copy | Strategy::Adopt | Strategy::Compare) {
             schema.types.char.get_or_insert(CharRule::Trim);
         }
         let schema = &schema;
@@ -78,7 +82,7 @@ impl Columns {
         let mut all = std::mem::take(&mut projection.columns);
         all.sort_by_key(|column| column.rank.unwrap_or(usize::MAX));
         for column in &all {
-            columns.lower(schema, column, &projection);
+            columns.lower(schema, column, &projection, is_strict);
         }
         columns.notes.append(&mut projection.notes);
         columns.identifier_fields = identifiers::kept(policy, inspection, &all, &mut columns.notes);
@@ -108,7 +112,7 @@ impl Columns {
     }
 
     /// Adds what rules have made of a column.
-    fn lower(&mut self, schema: &SchemaRules, column: &Projected, projection: &Projection<'_>) {
+    fn lower(&mut self, schema: &SchemaRules, column: &Projected, projection: &Projection<'_>, is_strict: bool) {
         let parts = column.with_fields();
         self.notes.extend(parts.iter().flat_map(|part| part.notes.iter()).cloned());
         self.masking.hidden.extend(column.source.clone().filter(|_| parts.iter().any(|part| part.is_hidden)));
@@ -117,7 +121,7 @@ impl Columns {
         if column.is_dropped {
             return;
         }
-        match self.target_column(schema, column, projection) {
+        match self.target_column(schema, column, projection, is_strict) {
             Ok(target) => self.target.push(target),
             Err(not) => {
                 let rule = if column.cast.is_some() { "cast" } else { "the fields" };
@@ -131,6 +135,7 @@ impl Columns {
         schema: &SchemaRules,
         column: &Projected,
         projection: &Projection<'_>,
+        is_strict: bool,
     ) -> Result<TargetColumn, NotLowered> {
         let (name, doc) = (column.name.clone(), column.doc.clone());
         let computed = |sql: String| Origin::Computed { sql, replaces: column.source.clone() };
@@ -168,7 +173,12 @@ impl Columns {
                 (to.clone(), conversion)
             }
             None => {
-                let (conversion, note) = conversion::natural_conversion(&name, &from, &schema.types);
+                // Tables that were published before format 11 keep the padding within arrays, maps and structs.
+                let is_padded = from.has_padding() && !is_computed && (is_strict || from.is_primitive());
+                if is_padded {
+                    self.padded.push(name.clone());
+                }
+                let (conversion, note) = conversion::natural_conversion(&name, &from, is_padded, &schema.types);
                 self.notes.extend(note);
                 (conversion::natural(&from, &schema.types), conversion)
             }

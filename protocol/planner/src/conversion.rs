@@ -31,9 +31,14 @@ pub(super) fn natural(source: &DataType, rules: &TypeRules) -> DataType {
 }
 
 /// What happens to values on the way to their natural type, and what people should know of it.
-pub(super) fn natural_conversion(column: &str, source: &DataType, rules: &TypeRules) -> (Conversion, Option<RuleNote>) {
+pub(super) fn natural_conversion(
+    column: &str,
+    source: &DataType,
+    is_padded: bool,
+    rules: &TypeRules,
+) -> (Conversion, Option<RuleNote>) {
     let target = natural(source, rules);
-    if matches!(source, DataType::Char { .. }) && rules.char == Some(CharRule::Trim) {
+    if is_padded && rules.char == Some(CharRule::Trim) {
         let note = RuleNote::PaddingTrimmed { column: column.to_owned(), from: source.clone() };
         return (Conversion::TrimPadding, Some(note));
     }

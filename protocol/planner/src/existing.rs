@@ -21,6 +21,7 @@ impl Columns {
     /// Gives the target the table's columns, in its order and with its types, and its partitioning.
     pub(super) fn fit_into(&mut self, policy: &Policy, inspection: &Inspection, layout: &TableLayout) {
         self.fit_columns(policy, inspection, &layout.columns);
+        self.ask_about_padding(policy, inspection);
         self.partitioning.clone_from(&layout.partitioning);
         let target = &policy.spec.target;
         let shapes = target.partitioning != Partitioning::default()
@@ -28,6 +29,21 @@ impl Columns {
             || !target.table_properties.is_empty();
         if shapes || target.format_version.is_some() {
             self.notes.push(TargetNote::LayoutOfExistingTable);
+        }
+    }
+
+    /// Nothing records whether a table's strings are padded, and either default would be wrong for some tables.
+    fn ask_about_padding(&mut self, policy: &Policy, inspection: &Inspection) {
+        let inputs = &inspection.inputs;
+        let has_rows = inputs.existing.as_ref().is_some_and(|table| !table.files.is_empty());
+        let is_unset = policy.spec.schema_of(&inspection.dataset).types.char.is_none();
+        if has_rows && is_unset && !inputs.is_round && !self.padded.is_empty() {
+            self.problems.push(Problem::new(
+                Code::SettingNeeded,
+                format!("The existing table may or may not pad the char values of {}", self.padded.join(", ")),
+                "'SE' and 'SE ' would be two keys, partitions or values",
+                "Set schema.types.char in the policy: keepPadding if the table's values end in spaces, as Skein 0.6 wrote them, and trim otherwise",
+            ));
         }
     }
 

@@ -16,6 +16,7 @@ use skein_engine_catalogs::iceberg::schema::writer_schema;
 use skein_engine_catalogs::iceberg::table::{metadata_at, spelt};
 use skein_engine_rows::checksum::{EvolvedHasher, RowHasher};
 use skein_engine_rows::dictionaries::unpack_batch;
+use skein_engine_rows::transform::conform::uuid_text;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::Opened;
 use skein_model::data_plane::{BatchResult, Failure, FileReading, PartitionSum, RowDetails, VerifiedBatch};
@@ -271,15 +272,6 @@ fn values_by(row: &RecordBatch, shorten: fn(&str, usize) -> String) -> Result<Ve
         Ok(Some(shorten(&text, VALUE_CHARS)))
     };
     row.columns().iter().map(|column| value(column)).collect()
-}
-
-/// The usual spelling of a UUID: lower case, with hyphens.
-pub(super) fn uuid_text(bytes: &[u8]) -> String {
-    let mut text = format!("{:032x}", bytes.iter().fold(0_u128, |number, byte| number << 8 | u128::from(*byte)));
-    for position in [8, 13, 18, 23] {
-        text.insert(position, '-');
-    }
-    text
 }
 
 pub(super) fn broken(error: ArrowError) -> Failure {

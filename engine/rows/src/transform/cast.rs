@@ -43,7 +43,7 @@ pub fn cast(field: &Field, values: &ArrayRef) -> Result<ArrayRef, TransformError
 }
 
 /// `values` without spaces at their ends.
-pub fn trim(field: &Field, values: &ArrayRef) -> Result<ArrayRef, TransformError> {
+pub(super) fn trim(field: &Field, values: &ArrayRef) -> Result<ArrayRef, TransformError> {
     let Some(texts) = values.as_string_opt::<i32>() else {
         return Err(TransformError::Plan { why: format!("column {} has no padding to trim", field.name()) });
     };

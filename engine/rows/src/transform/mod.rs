@@ -13,6 +13,7 @@ use arrow::error::ArrowError;
 use ring::hmac;
 use skein_model::expr::{Expression, Kind};
 use skein_model::plan::{Conversion, Masking, Origin, Plan, Rule, SqlCheck, TargetColumn};
+use skein_model::types::DataType;
 
 use crate::dictionaries;
 use crate::expression::HashKeys;
@@ -21,6 +22,7 @@ use computed::Computed;
 
 pub mod cast;
 mod computed;
+pub mod conform;
 mod error;
 mod filter;
 #[cfg(test)]
@@ -56,8 +58,8 @@ enum ColumnTransform {
     Widen(usize),
     /// The source column in a type that may not hold every value.
     Cast(usize),
-    /// The source column without spaces at the end.
-    Trim(usize),
+    /// The source column, which has this type, without the spaces at the end of its `char(n)` values.
+    Trim(usize, DataType),
     /// One value for all rows: a single row, and as many as the longest batch had.
     Constant { one: ArrayRef, repeated: ArrayRef },
     /// An expression, cast to the column's type.
@@ -85,7 +87,7 @@ impl Transform {
         };
         let steps = plan.target.columns.iter().map(|column| {
             let is_hidden = matches!(&column.origin, Origin::Computed { sql, .. } if reads_hidden(sql));
-            Ok((ColumnTransform::new(column, &source, &keys)?, is_hidden))
+            Ok((ColumnTransform::new(column, plan, &source, &keys)?, is_hidden))
         });
         let steps = steps.collect::<Result<_, TransformError>>()?;
         let mut filter = None;
@@ -277,7 +279,7 @@ impl ColumnTransform {
             Self::Take(index) => Ok(Arc::clone(batch.column(*index))),
             Self::Widen(index) => cast::widen(field, &plain(*index)?),
             Self::Cast(index) => cast::cast(field, &plain(*index)?),
-            Self::Trim(index) => cast::trim(field, &plain(*index)?),
+            Self::Trim(index, from) => cast::widen(field, &conform::conform(field.name(), &plain(*index)?, from)?),
             Self::Constant { one, repeated } => {
                 let rows = batch.num_rows();
                 let has_dictionaries = batch.columns().iter().any(|column| dictionaries::parts(column).is_some());
@@ -298,7 +300,7 @@ impl ColumnTransform {
         }
     }
 
-    fn new(column: &TargetColumn, source: &Schema, keys: &HashKeys) -> Result<Self, TransformError> {
+    fn new(column: &TargetColumn, plan: &Plan, source: &Schema, keys: &HashKeys) -> Result<Self, TransformError> {
         let to = arrow_type(&column.data_type);
         let field = Field::new(&column.name, to.clone(), true);
         let name = match &column.origin {
@@ -323,8 +325,7 @@ impl ColumnTransform {
         let from = source.field(index).data_type();
         let no_cast = || TransformError::NoCast { column: column.name.clone(), from: from.clone(), to: to.clone() };
         match &column.conversion {
-            Conversion::TrimPadding if *from == ArrowType::Utf8 && to == ArrowType::Utf8 => Ok(Self::Trim(index)),
-            Conversion::TrimPadding => Err(no_cast()),
+            Conversion::TrimPadding => Ok(Self::Trim(index, plan.source.columns[index].data_type.clone())),
             Conversion::Add => Err(TransformError::Plan { why: format!("column {name} is both new and the source's") }),
             _ if *from == to => Ok(Self::Take(index)),
             _ if !arrow::compute::can_cast_types(from, &to) => Err(no_cast()),

@@ -1,9 +1,14 @@
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, AsArray, Decimal128Array, Float64Array, Int64Array, RecordBatch, StringArray};
+use arrow::array::{
+    ArrayRef, AsArray, Decimal128Array, Float64Array, Int64Array, ListArray, RecordBatch, StringArray, StructArray,
+};
+use arrow::buffer::OffsetBuffer;
 use arrow::datatypes::{DataType as ArrowType, Date32Type, Decimal128Type, Field, Float64Type, Int32Type};
 
+use super::conform::conform;
 use super::{RowFilter, cast};
+use crate::types::arrow_type;
 
 fn cast_to(to: ArrowType, values: ArrayRef) -> Result<ArrayRef, String> {
     cast::cast(&Field::new("c", to, true), &values).map_err(|error| error.to_string())
@@ -59,6 +64,19 @@ fn padding_is_trimmed_at_the_end_only() {
     let texts: ArrayRef = Arc::new(StringArray::from(vec![Some(" a  "), None, Some("b"), Some("   ")]));
     let trimmed = cast::trim(&Field::new("c", ArrowType::Utf8, true), &texts).unwrap();
     assert_eq!(trimmed.as_string::<i32>(), &StringArray::from(vec![Some(" a"), None, Some("b"), Some("")]));
+}
+
+#[test]
+fn padding_is_trimmed_in_the_char_parts_of_a_column_only() {
+    let data_type = "struct<a:array<char(2)>,v:varchar(2)>".parse().unwrap();
+    let ArrowType::Struct(fields) = arrow_type(&data_type) else { panic!("it is a struct") };
+    let ArrowType::List(element) = fields[0].data_type() else { panic!("it is a list") };
+    let column = |code: &str| -> ArrayRef {
+        let codes = Arc::new(StringArray::from(vec![Some(code), None]));
+        let list = ListArray::new(Arc::clone(element), OffsetBuffer::from_lengths([2]), codes, None);
+        Arc::new(StructArray::new(fields.clone(), vec![Arc::new(list), Arc::new(StringArray::from(vec!["y "]))], None))
+    };
+    assert_eq!(&conform("c", &column("x "), &data_type).unwrap(), &column("x"));
 }
 
 #[test]

@@ -175,16 +175,19 @@ fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findi
     {
         findings.first_note(TimestampNote::SparkInstants { columns });
     }
-    let is_unsaid = |column: &Column<'_>| match &column.group.tail.calendar.zone {
+    let lacks_zone = |column: &Column<'_>| match &column.group.tail.calendar.zone {
         WriterZone::Said(..) => false,
-        _ if reading.writer_zone.is_none() && is_of_spark(column) => false,
         // ORC's first writers counted from a moment of their own zone, and did not note it.
         WriterZone::Unsaid if format == SelfDescribing::Orc => column.holds(&is_time),
         WriterZone::Unsaid | WriterZone::Kept => column.is_turned(),
     };
-    // Avro's timestamps count as INT96. All others say that they are in UTC.
-    let is_converted =
-        |column: &Column<'_>| column.int96 && !column.is_instant && column.group.has_rows && is_unsaid(column);
+    let is_unsaid = |column: &Column<'_>| lacks_zone(column) && (reading.writer_zone.is_some() || !is_of_spark(column));
+    // Hive's `timestamp` shows an instant in the zone of its machines. Without Hive's types, only `fileTypes: false` makes
+    // a local time of one, and that asks for UTC.
+    let is_converted = |column: &Column<'_>| {
+        let is_local = reading.typing == Typing::Hive || column.int96 && !is_of_spark(column);
+        is_local && !column.is_instant && column.group.has_rows && lacks_zone(column)
+    };
     if let (None, Some(columns)) = (reading.writer_zone, named(all, is_converted)) {
         findings.ask_for_zone(&columns);
     }

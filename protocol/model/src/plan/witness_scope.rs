@@ -114,6 +114,8 @@ fn place(plan: &Plan, planned: &Witnessed, name: &str) -> Option<Place> {
         // Files of the new table hold rows of all partitions: which of them are in the sample, the source's files tell.
         _ if planned.sample.is_some() => Place::Source,
         _ if matches!(plan.target.columns[position].origin, Origin::Computed { .. }) => Place::Source,
+        // The engines trim only columns, and not their parts.
+        Conversion::TrimPadding if !plan.target.columns[position].data_type.is_primitive() => Place::Source,
         Conversion::Same | Conversion::Widen | Conversion::TrimPadding => Place::Table(position),
         Conversion::Cast { .. } | Conversion::Add => Place::Source,
     })

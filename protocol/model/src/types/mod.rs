@@ -116,6 +116,12 @@ impl DataType {
         self.contains(&|part| matches!(part, Self::Time | Self::Uuid))
     }
 
+    /// Whether it is `char(n)`, or has one among its parts.
+    #[must_use]
+    pub fn has_padding(&self) -> bool {
+        self.contains(&|part| matches!(part, Self::Char { .. }))
+    }
+
     /// The type with `binary` in the place of every kind of string, at any depth.
     #[must_use]
     pub fn with_strings_as_bytes(&self) -> Self {

@@ -16,7 +16,7 @@ use skein_model::plan::{OrderBy, Plan, PlanSource, PlannedRule, Rule};
 use skein_model::types::DataType;
 use skein_model::witness::spark_comparable;
 
-use spark_sql::{Script, contains, order_term, ordered_by};
+use spark_sql::{Script, order_term, ordered_by};
 
 /// The view of the source's rows.
 const SOURCE: &str = "skein_source";
@@ -149,7 +149,7 @@ fn first_of_each(
     order: &[String],
 ) -> String {
     let key: Vec<_> = columns.iter().filter(|(column, _)| key.iter().any(|one| one == column)).collect();
-    if key.iter().any(|(_, data_type)| contains(data_type, |part| matches!(part, DataType::Float | DataType::Double))) {
+    if key.iter().any(|(_, data_type)| data_type.contains(&|part| matches!(part, DataType::Float | DataType::Double))) {
         script.difference("it takes 0.0 and -0.0 for the same value; Skein keeps them apart");
     }
     let key: Vec<String> = key.iter().map(|(column, data_type)| spark_comparable(&name(column), data_type)).collect();

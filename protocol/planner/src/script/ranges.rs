@@ -12,7 +12,7 @@ use skein_model::types::DataType;
 use skein_model::witness::spark_comparable;
 
 use super::exports::{FILE_COLUMN, MAX_PARTITIONS, export_shape, files_for_spark};
-use super::spark_sql::{Script, contains, lines, table_name, type_name};
+use super::spark_sql::{Script, lines, table_name, type_name};
 use super::target::iceberg_type;
 use super::{declare_rules, declare_source, source, target, title};
 
@@ -45,7 +45,7 @@ pub(crate) fn statements(plan: &Plan, id: StagingId, files: &[u32], is_renamed: 
     let mut script = Script::default();
     SETTINGS.iter().for_each(|setting| script.statement(&format!("SET spark.sql.{setting}")));
     // Otherwise timestamps are the wall clocks that the server shows its users.
-    let is_instant = |column: &SourceColumn| contains(&column.data_type, |part| *part == DataType::TimestampTz);
+    let is_instant = |column: &SourceColumn| column.data_type.contains(&|part| *part == DataType::TimestampTz);
     if plan.source.keeps_instants() || plan.source.columns.iter().any(is_instant) {
         script.statement("SET spark.sql.session.timeZone=UTC");
     }

@@ -9,7 +9,7 @@ use skein_model::source::{
 use skein_model::types::DataType;
 
 use super::Condition;
-use super::spark_sql::{Script, contains, lines, properties, table_name, type_name};
+use super::spark_sql::{Script, lines, properties, table_name, type_name};
 
 /// Declares `view`. Returns the external table that the script has to drop at its end, if it made one.
 pub(super) fn declare(
@@ -72,7 +72,7 @@ pub(super) fn value(column: &SourceColumn, is_hive: bool) -> String {
     match &column.data_type {
         DataType::Char { length } => value = format!("rpad({value}, {length}, ' ')"),
         DataType::Varchar { length } => value = format!("left({value}, {length})"),
-        nested if contains(nested, |part| matches!(part, DataType::Char { .. } | DataType::Varchar { .. })) => {
+        nested if nested.contains(&|part| matches!(part, DataType::Char { .. } | DataType::Varchar { .. })) => {
             value = format!("if({value} IS NULL, NULL, {value})");
         }
         _ => {}

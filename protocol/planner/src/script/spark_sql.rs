@@ -65,16 +65,6 @@ pub(super) fn type_name(data_type: &DataType, timestamp: &str) -> String {
     }
 }
 
-/// Whether the type, or any type nested in it, is `wanted`.
-pub(super) fn contains(data_type: &DataType, wanted: fn(&DataType) -> bool) -> bool {
-    match data_type {
-        DataType::Array(item) => contains(item, wanted),
-        DataType::Map(key, value) => contains(key, wanted) || contains(value, wanted),
-        DataType::Struct(fields) => fields.iter().any(|field| contains(&field.data_type, wanted)),
-        other => wanted(other),
-    }
-}
-
 pub(super) fn order_term(order: &OrderBy) -> String {
     ordered_by(&name(&order.column), order)
 }

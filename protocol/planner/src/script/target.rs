@@ -162,6 +162,28 @@ pub fn partition_field(field: &PartitionField) -> String {
     }
 }
 
+/// The value without the padding of its `char(n)` parts.
+fn trimmed(value: &str, data_type: &DataType) -> String {
+    match data_type {
+        _ if !data_type.has_padding() => value.to_owned(),
+        DataType::Array(element) => format!("transform({value}, e -> {})", trimmed("e", element)),
+        DataType::Map(key, item) => format!(
+            "transform_values(transform_keys({value}, (k, v) -> {}), (k, v) -> {})",
+            trimmed("k", key),
+            trimmed("v", item)
+        ),
+        DataType::Struct(fields) => {
+            let mut parts = Vec::new();
+            for field in fields {
+                parts.push(quote_text(&field.name));
+                parts.push(trimmed(&format!("{value}.{}", name(&field.name)), &field.data_type));
+            }
+            format!("if({value} IS NULL, NULL, named_struct({}))", parts.join(", "))
+        }
+        _ => format!("rtrim({value})"),
+    }
+}
+
 /// A column's value before and after its conversion.
 pub(super) fn value(script: &mut Script, plan: &Plan, column: &TargetColumn) -> (String, String) {
     let to = iceberg_type(&column.data_type);
@@ -181,7 +203,10 @@ pub(super) fn value(script: &mut Script, plan: &Plan, column: &TargetColumn) -> 
     };
     let is_computed = matches!(column.origin, Origin::Computed { .. });
     let converted = match (&from, &column.data_type) {
-        _ if column.conversion == Conversion::TrimPadding => format!("rtrim({value})"),
+        (Some(from), _) if column.conversion == Conversion::TrimPadding => {
+            let trimmed = trimmed(&value, from);
+            if from.is_primitive() { trimmed } else { format!("CAST({trimmed} AS {to})") }
+        }
         // Skein writes ISO 8601, with a fraction of no, three or six digits.
         (Some(DataType::Timestamp), DataType::String) => {
             format!(r"regexp_replace(date_format({value}, 'yyyy-MM-dd\'T\'HH:mm:ss.SSSSSS'), '([.]000)?000$', '')")

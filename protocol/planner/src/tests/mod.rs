@@ -1,5 +1,6 @@
 mod difference;
 mod masks;
+mod padding;
 mod pages;
 
 use skein_model::note::{StringReason, TextNote};

@@ -85,9 +85,5 @@ pub(super) fn omit_spellings(name: &str, fields: &SeenFields, findings: &mut Fin
 
 /// Whether the type is a number, or has one among its parts.
 pub(super) fn has_numbers(data_type: &DataType) -> bool {
-    match data_type {
-        DataType::Array(inner) | DataType::Map(_, inner) => has_numbers(inner),
-        DataType::Struct(fields) => fields.iter().any(|field| has_numbers(&field.data_type)),
-        other => other.is_number(),
-    }
+    data_type.contains(&DataType::is_number)
 }
