@@ -1,6 +1,6 @@
 //! Unites the tables of a merge, so that the rest of planning sees one source.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::inspection::Inspection;
 use skein_model::note::ColumnNote;
@@ -9,11 +9,12 @@ use skein_model::omission::Omission;
 use skein_model::plan::merge::{partition_positions, united_file, united_path};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::FilePositions;
-use skein_model::source::{SourceColumn, SourceFiles};
+use skein_model::source::{RecordedReading, SourceColumn, SourceFiles};
 use skein_model::types::DataType;
+use skein_policy::rules::exception::is_part_of;
 use skein_policy::{Policy, SchemaRules};
 
-use super::columns::{find, same_name};
+use super::columns::find;
 use super::masked_paths;
 
 /// The union of `first` and `others`. It has the name and the documentation of `first`.
@@ -62,6 +63,7 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
             }
         }
     }
+    check_spellings(&mut union, &schema);
     union.columns.sort_by_key(|column| column.partition);
     union.partitioned_columns = tables.iter().flat_map(masked_paths::partitioned_columns).cloned().collect();
     union.partitioning.retain(|field| tables.iter().all(|table| table.partitioning.contains(field)));
@@ -74,6 +76,35 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
     union.absent_columns = absent_columns(&union, &tables);
     union.inputs.merged = tables.iter().filter_map(Inspection::as_source).collect();
     union
+}
+
+/// The columns and fields in which one number may be spelled in one way in the files of `one`, and in another in those of `other`.
+pub fn respelled<'a>(one: &'a RecordedReading, other: &'a RecordedReading) -> impl Iterator<Item = &'a String> {
+    one.scales.keys().filter(|path| {
+        let mut theirs = other.scales.get(*path).into_iter().flatten();
+        theirs.any(|their| one.scales[*path].iter().any(|own| own.0 == their.0 && own.1 != their.1))
+    })
+}
+
+/// Asks about numbers such as `3.1` in one table and `3.10` in another. Each table's inspection has seen only its own.
+fn check_spellings(union: &mut Inspection, schema: &SchemaRules) {
+    let mut paths = BTreeSet::new();
+    for (position, reading) in union.readings.iter().enumerate() {
+        paths.extend(union.readings[..position].iter().flat_map(|earlier| respelled(reading, earlier)));
+    }
+    for path in paths.into_iter().filter(|path| !is_ruled(schema, path)) {
+        union.problems.push(Problem::new(
+            Code::RuleInapplicable,
+            format!("merge of column {path}"),
+            "its tables write numbers with different decimal places, so values such as 3.1 and 3.10 would become one",
+            "cast the column in the policy: to string to keep the spellings, or to a number",
+        ));
+    }
+}
+
+/// Whether a rule decides the type of a column or field, or drops it.
+fn is_ruled(schema: &SchemaRules, path: &str) -> bool {
+    schema.all().iter().any(|one| matches!(one.key, "cast" | "drop" | "compute") && is_part_of(path, one.rule.column()))
 }
 
 /// For each column that some files lack, their positions in the union.
@@ -124,10 +155,7 @@ fn add_column(union: &mut Inspection, first: &SourceColumn, tables: &[Inspection
         kinds.iter().try_fold(first.data_type.clone(), |wide, (_, column)| unite(&wide, &column.data_type))
     };
     let mut wide = united_by(DataType::united);
-    let is_ruled = schema
-        .all()
-        .iter()
-        .any(|one| matches!(one.key, "cast" | "drop" | "compute") && same_name(one.rule.column(), name));
+    let is_ruled = is_ruled(schema, name);
     let have_text =
         kinds.iter().all(|(_, column)| column.data_type.is_primitive() && column.data_type != DataType::Binary);
     if wide.is_none() && !(is_ruled && have_text) {

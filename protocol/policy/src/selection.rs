@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use skein_model::expr::{Expression, Kind as ExpressionKind};
 use skein_model::glob::{DatabaseScope, Glob};
 use skein_model::ids::{ConnectionName, TableName};
-use skein_model::source::{Documentation, ReadOptions, SparkReading};
+use skein_model::source::{Documentation, ReadOptions};
 
 use super::error::PolicyCode;
 use super::yaml::decode::{Decode, Decoder};
@@ -127,15 +127,14 @@ impl Source {
     pub fn reading_of(&self, dataset: &TableName) -> ReadOptions {
         let rules = || self.read_rules(dataset);
         let names = rules().rev().flat_map(|rule| rule.rename.iter().flatten());
+        let defaults = ReadOptions::of_new_table();
         ReadOptions {
             subfolders: rules().find_map(|rule| rule.subfolders).unwrap_or_default(),
             encoding: rules().find_map(|rule| rule.encoding.clone()),
             names: names.map(|name| (name.from.clone(), name.to.clone())).collect(),
             window: self.window().map(str::to_owned),
-            spark: SparkReading::Never,
-            file_types: self.file_types(dataset).unwrap_or(true),
-            is_strict: true,
-            ..ReadOptions::default()
+            file_types: self.file_types(dataset).unwrap_or(defaults.file_types),
+            ..defaults
         }
     }
 

@@ -26,7 +26,7 @@ use site::{Outcome, Seen, Site};
 /// Formats that are tried beside each other.
 const BESIDE: usize = 4;
 /// Codes that a file's content may have. Others say that something else is wrong: a disk, a rule, Skein.
-const CODES: [Code; 14] = [
+const CODES: [Code; 15] = [
     Code::FileDamaged,
     Code::FormatUnsupported,
     Code::SchemaConflict,
@@ -36,6 +36,7 @@ const CODES: [Code; 14] = [
     Code::ColumnMissing,
     Code::DescriptionInvalid,
     Code::NoSchema,
+    Code::SettingNeeded,
     Code::PartitionLayout,
     Code::Difference,
     Code::MemoryExceeded,

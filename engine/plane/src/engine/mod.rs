@@ -49,7 +49,7 @@ use skein_model::lifecycle::{
 };
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
-use skein_model::source::SourceFiles;
+use skein_model::source::{ReadOptions, SourceFiles};
 use skein_model::witness::Answer;
 
 use crate::settings::EngineSettings;
@@ -373,7 +373,8 @@ impl SourceReader for Engine {
 
     async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
         let target = TargetState { location: "/none".to_owned(), occupied_by: None };
-        self.inspect_isolated(connection, dataset, target, (PartitionScope::All, Default::default())).await
+        let reading = ReadOptions::of_new_table();
+        self.inspect_isolated(connection, dataset, target, (PartitionScope::All, reading)).await
     }
 
     async fn documentation(

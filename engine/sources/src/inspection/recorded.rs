@@ -31,6 +31,7 @@ impl Inspector<'_> {
             settings,
             formats: formats(seen, notes),
             notations,
+            scales: seen.scales.clone(),
         }
     }
 }

@@ -109,16 +109,16 @@ fn other_parts_show_that_a_first_row_is_a_header() {
         [("x|y\n", ROWS), ("v|w\n", "x|y\n"), ("a|b\nv|w\n", "a|b\nx|y\n"), ("open\nshut\n", "open\nshut\n")]
     {
         let found = parts(one, other);
-        assert_eq!(codes(&found), [Code::NoSchema]);
+        assert_eq!(codes(&found), [Code::SettingNeeded]);
         assert!(found.problems[0].next.contains("--header true"));
     }
-    assert_eq!(codes(&parts("v|w\n", "v|w\n")), [Code::NoSchema]);
+    assert_eq!(codes(&parts("v|w\n", "v|w\n")), [Code::SettingNeeded]);
     for snapshots in [
         ["000000_0", "000000_0_copy_1"],
         ["d=1/0000_part_00", "d=2/0000_part_00"],
         ["day10000_part_00", "day20000_part_00"],
     ] {
-        assert_eq!(codes(&table(&snapshots.map(|path| (path, "v,w\nx,y\n")))), [Code::NoSchema]);
+        assert_eq!(codes(&table(&snapshots.map(|path| (path, "v,w\nx,y\n")))), [Code::SettingNeeded]);
     }
 }
 

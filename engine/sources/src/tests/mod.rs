@@ -421,10 +421,14 @@ fn the_types_of_undescribed_csv_fit_all_its_files_and_hives_text_needs_a_descrip
     assert_eq!(sales.other_formats[0].files, [1]);
     warehouse.text("sales/dt=3/a.csv", "id,city\n1,Rome\n");
     assert_eq!(codes(&warehouse.inspect("sales")), [Code::SchemaConflict]);
-    for text in ["1\x01a\n2\x01b\n", "SE,Sweden\nNO,Norway\n", "1\ta\n2\tb\n"] {
+    for (text, code) in [
+        ("1\x01a\n2\x01b\n", Code::NoSchema),
+        ("SE,Sweden\nNO,Norway\n", Code::SettingNeeded),
+        ("1\ta\n2\tb\n", Code::SettingNeeded),
+    ] {
         warehouse.text("hive/000000_0", text);
         let hive = warehouse.inspect("hive");
-        assert_eq!((codes(&hive), hive.files.len()), (vec![Code::NoSchema], 1), "{text:?}");
+        assert_eq!((codes(&hive), hive.files.len()), (vec![code], 1), "{text:?}");
     }
 }
 

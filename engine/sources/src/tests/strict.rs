@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, DurationMillisecondArray, RecordBatch};
+use arrow::array::{ArrayRef, DurationMillisecondArray, RecordBatch, TimestampMicrosecondArray};
 use parquet::arrow::ArrowWriter;
 use parquet::data_type::{Int96, Int96Type};
 use parquet::file::properties::WriterProperties;
@@ -20,7 +20,7 @@ use super::{PARQUET, TEXT, Warehouse, codes, columns};
 use crate::hive::Origin;
 
 fn strict() -> ReadOptions {
-    ReadOptions { is_strict: true, file_types: true, ..ReadOptions::default() }
+    ReadOptions::of_new_table()
 }
 
 fn of_csv(text: &str) -> Inspection {
@@ -40,17 +40,50 @@ fn poll(warehouse: &Warehouse) -> SourceListing {
 }
 
 #[test]
-fn a_first_row_with_the_form_of_the_others_needs_an_answer() {
-    for text in ["Anna,Berlin\nBo,Paris\n", "Anna,Berlin\n", "Anna,Berlin,\nBo,Paris,3\n", "x1,a@b.org\nBo,c@d.org\n"] {
+fn a_first_row_of_strings_needs_an_answer_unless_it_shows_names() {
+    let many = |first: &str| format!("{first}\n{}", "Cy,Graz\n".repeat(20));
+    for text in [
+        "Anna,Berlin\nBo,Paris\n",
+        "Anna,Berlin\n",
+        "Anna,Berlin,\nBo,Paris,3\n",
+        "x1,a@b.org\nBo,c@d.org\n",
+        "al,rome\nCy,Graz\n",
+        "al_b,rome\ncy_2,Graz\n",
+        "Al,Kansas City\nCy,Graz\n",
+        "Al,7\nCy,8\n",
+        &many("3M,Rome"),
+    ] {
         let found = of_csv(text);
         assert_eq!(codes(&found), [Code::SettingNeeded], "{text}");
         assert!(found.problems[0].next.contains("--header false"));
     }
-    for text in ["town,land\nMalmö,SE\n", "Name,Town\nAnna,Berlin\n", "Who,Age\nAnna,3\n", "id,total\n"] {
+    for text in [
+        "name,country\nMalmö,SE\n",
+        "First Name,Town\nAnna,Berlin\n",
+        "dept_no,site\nsales,graz\n",
+        "homeTown,pet\nGraz,cat\n",
+        "id,total\n",
+        &many("who,where"),
+    ] {
         let found = of_csv(text);
         assert_eq!(found.problems, [], "{text}");
         assert_eq!(found.omissions.entries(), [], "{text}");
+        assert!(found.notes.sentences().iter().any(|note| note.contains("taken as the header")), "{text}");
     }
+    let typed = of_csv("Who,Age\nAnna,3\n");
+    assert_eq!(typed.problems, []);
+    assert!(!typed.notes.sentences().iter().any(|note| note.contains("--header")));
+}
+
+#[test]
+fn the_scales_of_inferred_numbers_are_recorded() {
+    let scales = |found: Inspection| format!("{:?}", found.readings[0].scales);
+    let found = of_csv("V,price,code\n3.1,1.50,2.1\n7,2.25,2.10\n");
+    assert_eq!(scales(found), r#"{"price": {(1, 2), (2, 2)}, "v": {(0, 0), (1, 1)}}"#);
+    let warehouse = Warehouse::new(None);
+    warehouse.text("t/a.jsonl", "{\"app\": {\"v\": [3.10]}}\n");
+    assert_eq!(scales(warehouse.inspect_with("t", &strict())), r#"{"app.v": {(1, 2)}}"#);
+    assert_eq!(scales(warehouse.inspect("t")), "{}");
 }
 
 #[test]
@@ -113,6 +146,25 @@ fn int96_needs_a_zone_only_if_its_writer_converted_it() {
     }
     let with_zone = source.inspect_part(&without_zone.dataset, without_zone.target, (&PartitionScope::All, &strict()));
     assert_eq!(with_zone.unwrap().format, without_zone.format);
+}
+
+#[test]
+fn instants_need_a_zone_only_in_a_column_of_local_times() {
+    let warehouse = Warehouse::new(Some(&format!(r#""t": {{{PARQUET}, "columns": {{"at": "timestamp"}}}}"#)));
+    let undescribed = Warehouse::new(None);
+    let times: ArrayRef = Arc::new(TimestampMicrosecondArray::from(vec![5]).with_timezone("+00:00"));
+    let batch = RecordBatch::try_from_iter([("at", times)]).unwrap();
+    for path in [warehouse.path("t/a"), undescribed.path("t/a")] {
+        let mut writer = ArrowWriter::try_new(File::create(path).unwrap(), batch.schema(), None).unwrap();
+        writer.write(&batch).unwrap();
+        writer.close().unwrap();
+    }
+    assert_eq!(codes(&warehouse.inspect_with("t", &strict())), [Code::SettingNeeded]);
+    assert_eq!(warehouse.inspect("t").problems, []);
+    assert_eq!(warehouse.inspect_with("t", &ReadOptions { instants: true, ..strict() }).problems, []);
+    for file_types in [true, false] {
+        assert_eq!(undescribed.inspect_with("t", &ReadOptions { file_types, ..strict() }).problems, []);
+    }
 }
 
 #[test]

@@ -27,7 +27,7 @@ use skein_protocol::assess::estimate::{self, Estimate, NodeCosts};
 use skein_protocol::assess::{
     self, AssessProgress, AssessRequest, AssessedTable, Assessment, TableStatus, WaveSettings,
 };
-use skein_protocol::readiness::{ReadinessItem, ReadinessTable, StoredTimes, shares_names};
+use skein_protocol::readiness::{ReadinessItem, ReadinessTable, shares_names};
 use skein_protocol::usage::{UsageEvidence, UsageImportRow, day};
 use tokio::sync::watch;
 
@@ -237,11 +237,7 @@ impl Job {
             datasets: vec![table.name.clone()],
             migration: None,
             has_old_rules: false,
-            times: match table.times {
-                // A new table keeps these as timestamptz.
-                Some(times) if times.needs_file_types() => Some(StoredTimes::Absent),
-                times => times,
-            },
+            times: table.times,
         });
         let tables: Vec<ReadinessTable> = tables.collect();
         readiness::judge(&self.core, &policy, &tables, readiness::Freshness::Now).await.items

@@ -34,8 +34,7 @@ pub enum StoredTimes {
 
 impl StoredTimes {
     /// Whether the timestamps keep their time zone only with `source.read.fileTypes`.
-    #[must_use]
-    pub fn needs_file_types(self) -> bool {
+    fn needs_file_types(self) -> bool {
         matches!(self, Self::MarkedUtc | Self::OfSparkUndescribed)
     }
 

@@ -33,7 +33,7 @@ pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOpt
 pub use opaque::{OpaqueFormat, SparkReading};
 pub use pieces::{BatchSurvey, TextScan, even_borders};
 pub use plain::{CsvDialect, PlainFormat, Quoting};
-pub use reading::{Notations, ReadOptions, RecordedReading, RuleInputs};
+pub use reading::{Notations, ReadOptions, RecordedReading, RuleInputs, Scales};
 pub use records::{BinaryFormat, RecordFormat};
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat, TimestampFormats};
 pub use window::{WindowCondition, empty_window, parse_window, window_label, window_problem, with_window};

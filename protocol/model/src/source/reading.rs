@@ -104,6 +104,12 @@ impl RuleInputs {
 }
 
 impl ReadOptions {
+    /// The defaults for a table that is not published yet.
+    #[must_use]
+    pub fn of_new_table() -> Self {
+        Self { file_types: true, is_strict: true, ..Self::default() }
+    }
+
     /// Whether the policy says nothing.
     #[must_use]
     pub fn is_empty(&self) -> bool {
@@ -125,6 +131,10 @@ impl ReadOptions {
 /// The engine names them, and they are only compared with each other.
 pub type Notations = BTreeMap<String, BTreeSet<String>>;
 
+/// For each column or field of inferred numbers, the decimal places that a number needs and those that it is written with.
+/// `3.1` has `(1, 1)`, and `3.10` has `(1, 2)`.
+pub type Scales = BTreeMap<String, BTreeSet<(u16, u16)>>;
+
 /// How the files of a table were read. It lets a round, which inspects only some files, decide as a copy of all would.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -139,4 +149,7 @@ pub struct RecordedReading {
     pub formats: BTreeSet<Hash256>,
     /// The notations that its files have.
     pub notations: Notations,
+    /// The scales of its numbers.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub scales: Scales,
 }

@@ -440,3 +440,19 @@ fn padding_is_trimmed_in_a_new_table_and_kept_in_one_that_was_published_with_it(
     assert!(!is_trimmed("  schema: { types: { char: keepPadding } }\n", true));
     assert!(!is_trimmed("  strategy: copy\n", true));
 }
+
+#[test]
+fn a_merge_asks_about_numbers_that_its_tables_may_spell_differently() {
+    let problems = |spec: &str, scale: (u16, u16)| {
+        let table = |name: &str, scale| {
+            let mut reading = samples::reading();
+            reading.scales.insert("i".to_owned(), [scale].into());
+            Inspection { dataset: TableName::new("music", name), readings: vec![reading], ..inspection() }
+        };
+        merge::unite(&policy(spec), table("a", (1, 2)), vec![table("b", scale)]).problems.len()
+    };
+    assert_eq!(problems("", (1, 1)), 1);
+    assert_eq!(problems("", (1, 2)), 0);
+    assert_eq!(problems("", (2, 2)), 0);
+    assert_eq!(problems("  schema: { cast: [{ column: i, type: double }] }\n", (1, 1)), 0);
+}

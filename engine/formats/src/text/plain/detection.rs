@@ -172,44 +172,41 @@ fn sample(body: &str, separator: u8, quoting: Quoting) -> Vec<Vec<String>> {
     all
 }
 
-/// Whether the first row of the CSV file that begins with `head` has the form of the rows below it, and so may be one of them.
+/// Whether the first row of the CSV file that begins with `head` may be one of its rows, because nothing shows that it has names.
 ///
-/// `name,country` above `Malmö,SE` is a header, because no value below it is in lower case. `Ada,Oslo` above `Bo,Bern` may be data.
+/// `name,country` has common names, and `dept_no,site` above `D1,Graz` has an identifier. `al,rome` differs from `Cy,Graz` only in
+/// case, which counts only if many rows follow and none is like it.
 pub(super) fn has_header_like_rows(head: &[u8], format: &PlainFormat) -> Result<bool, TextError> {
-    const COMMON_NAMES: [&str; 14] = [
-        "id",
-        "name",
-        "key",
-        "value",
-        "code",
-        "type",
-        "title",
-        "description",
-        "text",
-        "label",
-        "status",
-        "city",
-        "country",
-        "email",
-    ];
+    const MANY_ROWS: usize = 20;
     let Some(dialect) = format.csv.as_ref().filter(|dialect| dialect.header) else { return Ok(false) };
     let text = encoding(&format.encoding)?.decode(head).0;
     let body: String = text.split_inclusive('\n').skip(format.skip_lines as usize).collect();
     let rows = sample(&body, dialect.separator, dialect.quoting);
     let [header, rows @ ..] = rows.as_slice() else { return Ok(false) };
-    let mut is_like_rows = true;
+    let mut has_name = false;
+    let mut unlike_columns = 0;
     for (position, name) in header.iter().enumerate() {
         let form = FieldForm::of(name);
-        let mut values = rows.iter().filter_map(|row| row.get(position)).filter(|value| !value.is_empty()).peekable();
-        let is_like_values =
-            name.is_empty() || values.peek().is_none() || values.any(|value| FieldForm::of(value) == form);
-        if is_like_values && form.is_address {
+        if form.is_address {
             return Ok(true);
         }
-        let last_word = name.trim().rsplit('_').next().unwrap_or_default();
-        is_like_rows &= is_like_values && !COMMON_NAMES.contains(&last_word.to_lowercase().as_str());
+        let mut values = rows.iter().filter_map(|row| row.get(position)).filter(|value| !value.is_empty()).peekable();
+        let has_identifiers = values.clone().any(|value| FieldForm::of(value).is_identifier);
+        let is_unlike = !name.is_empty() && values.peek().is_some() && values.all(|value| FieldForm::of(value) != form);
+        unlike_columns += usize::from(is_unlike);
+        has_name |= is_common_name(name) || is_unlike && form.is_identifier && !has_identifiers;
     }
-    Ok(is_like_rows)
+    Ok(!has_name && (rows.len() < MANY_ROWS || unlike_columns * 2 <= header.len()))
+}
+
+/// Whether a field ends in a word that often names a column, and is seldom a value.
+fn is_common_name(field: &str) -> bool {
+    const WORDS: &str = "address category city code comment company country date department description email gender id key label \
+                         language name phone region state status text title type url username value";
+    let field = field.trim().to_lowercase();
+    // Few words count after a space, because of values such as `Kansas City`.
+    let last_word = field.rsplit('_').next().unwrap_or_default();
+    WORDS.split(' ').any(|word| word == last_word) || field.ends_with(" name") || field.ends_with(" id")
 }
 
 /// The traits of a string that the values of one column usually share.
@@ -219,6 +216,8 @@ struct FieldForm {
     has_lower_case: bool,
     has_upper_case: bool,
     has_digit: bool,
+    /// In `snake_case` or `camelCase`.
+    is_identifier: bool,
     /// An email address or a URL.
     is_address: bool,
 }
@@ -229,6 +228,8 @@ impl FieldForm {
             has_lower_case: text.contains(char::is_lowercase),
             has_upper_case: text.contains(char::is_uppercase),
             has_digit: text.contains(|c: char| c.is_ascii_digit()),
+            is_identifier: text.chars().all(|c| c.is_alphanumeric() || c == '_')
+                && (text.contains('_') || text.starts_with(char::is_lowercase) && text.contains(char::is_uppercase)),
             is_address: text.contains("://") || text.split_once('@').is_some_and(|(_, host)| host.contains('.')),
         }
     }

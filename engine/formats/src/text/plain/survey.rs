@@ -79,7 +79,7 @@ pub struct FileSurvey {
     /// They are nulls if the table has a single column, which other files or a description decide.
     #[serde(default)]
     pub has_doubtful_blanks: bool,
-    /// Whether the row that was taken for its header has the form of the other rows.
+    /// Whether the row that was taken for its header may be data, as far as its strings tell.
     #[serde(default)]
     pub has_header_like_rows: bool,
     /// Assumptions, as the ends of sentences about the file.

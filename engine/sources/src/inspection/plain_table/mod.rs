@@ -30,7 +30,9 @@ use crate::findings::Findings;
 use crate::listing::{Found, Listing};
 use crate::read::failures::decode_failure;
 use crate::seen_files::source_file;
-use names::{ColumnNames, DESCRIBE, EarlierFiles, FirstRows, MAX_NOTED, NO_HEADER, SPLIT, check_described};
+use names::{
+    ColumnNames, DESCRIBE, EarlierFiles, FirstRows, HEADER_OR_DATA, MAX_NOTED, NO_HEADER, SPLIT, check_described,
+};
 use quoting::{BareQuotes, Escapes};
 use rules::{has_numbers, omit_spellings, type_for_rules};
 
@@ -50,8 +52,11 @@ struct TableSurvey {
     first_path: String,
     /// Remarks, each with the first file that it is true of.
     remarks: BTreeMap<String, String>,
+    /// Whether a name stands above numbers or times.
     has_evident_header: bool,
-    /// The first file whose header has the form of its rows.
+    /// Whether the first row of a file with further rows reads like names.
+    has_evident_names: bool,
+    /// The first file whose first row may be data.
     header_like_rows: Option<String>,
     /// Notes on the features of files that nodes of release 0.5 cannot read, each for its first file.
     renamed: Option<TextNote>,
@@ -115,16 +120,12 @@ impl Inspector<'_> {
                 findings.problem(Code::NoSchema, "Nothing describes the table's columns", "its files are blank", next);
                 return None;
             }
-            // A first row that has only the known table's names is a header.
-            let known_names = self.known_names();
-            let is_first_row_known = survey.fields.names().iter().all(|name| known_names.has(name));
-            let is_doubtful = header.is_none() && !survey.has_evident_header && !is_first_row_known;
-            if let Some(path) = survey.header_like_rows.as_ref().filter(|_| is_doubtful && self.reading.is_strict) {
-                let error = SurveyError::FirstRow("nothing tells its first row from a row of data".to_owned());
-                findings.add(Problem { code: Code::SettingNeeded, ..refusal(path, &error) });
-                return None;
+            if header.is_none() && self.reading.is_strict {
+                self.check_first_row(&survey, findings).map_err(|problem| findings.add(problem)).ok()?;
             }
-            inferred(&survey, known, &listing.keys, &settings.rules, findings)
+            let columns = inferred(&survey, known, &listing.keys, &settings.rules, findings);
+            self.record_scales(&survey.fields, &columns, seen);
+            columns
         } else {
             if settings.header != Some(false) && !survey.fields.names().is_empty() {
                 note_missing(&described, &survey.fields, findings);
@@ -161,6 +162,35 @@ impl Inspector<'_> {
         self.compare_with_folders(listing, seen, stored, findings);
         self.check_file_dates(listing, seen, &columns, findings);
         Some(columns)
+    }
+
+    /// Asks whether the first row of a table of strings is a header, unless something shows that it is.
+    fn check_first_row(&self, survey: &TableSurvey, findings: &mut Findings) -> Result<(), Problem> {
+        let known_names = self.known_names();
+        let is_known = survey.fields.names().iter().all(|name| known_names.has(name));
+        if is_known || survey.has_evident_header || !survey.is_csv() {
+            return Ok(());
+        }
+        if let Some(path) = survey.header_like_rows.as_ref().filter(|_| !survey.has_evident_names) {
+            return Err(refusal(
+                path,
+                &SurveyError::FirstRow("nothing tells its first row from a row of data".to_owned()),
+            ));
+        }
+        let remark =
+            "has only strings, and its first row is taken as the header; if that row is data, add --header false";
+        findings.note(TextNote::Remark { file: survey.first_path.clone(), remark: remark.to_owned() });
+        Ok(())
+    }
+
+    /// Lets later rounds, and the other tables of a merge, notice that they may spell one of these numbers differently.
+    fn record_scales(&self, fields: &SeenFields, columns: &Columns, seen: &mut Seen) {
+        let is_copied = self.reading.known.as_ref().is_none_or(|known| known.purpose == InspectionPurpose::Round);
+        for (name, data_type) in columns {
+            if is_copied && self.reading.is_strict && self.reading.rules.cast_of(name).is_none() {
+                fields.record_scales(name, data_type, &mut seen.scales);
+            }
+        }
     }
 
     fn known_names(&self) -> ColumnNames {
@@ -333,7 +363,7 @@ impl TableSurvey {
         if survey.has_header_like_rows {
             self.header_like_rows.get_or_insert_with(|| file.path.clone());
         } else if survey.rows > 0 {
-            self.has_evident_header = true;
+            self.has_evident_names = true;
         }
         self.fields.merge(survey.fields);
         if (1..self.fields.names().len()).contains(&own.min(before)) {
@@ -392,8 +422,8 @@ fn refusal(path: &str, error: &SurveyError) -> Problem {
     const UNREADABLE: &str = "A file cannot be read as CSV or JSON lines";
     let (code, what, next) = match error {
         SurveyError::FirstRow(_) => (
-            Code::NoSchema,
-            "The first row may be a header or data",
+            Code::SettingNeeded,
+            HEADER_OR_DATA,
             format!(
                 "If that row names the columns, as years may, add --header true. {NO_HEADER}. {SPLIT}. Otherwise {DESCRIBE}"
             ),

@@ -15,6 +15,7 @@ pub(super) const DESCRIBE: &str = "describe the table in a description file (--d
 pub(super) const SPLIT: &str = "If only the first part of a split file has the header, join the parts with `cat`";
 pub(super) const NO_HEADER: &str = "If it is data, add --header false (a connection's `csvHeader`, a description's \
                                     `header`), and select this table with --include if others have a header";
+pub(super) const HEADER_OR_DATA: &str = "The first row may be a header or data";
 /// Most columns that a message names.
 pub(super) const MAX_NOTED: usize = 50;
 
@@ -148,13 +149,15 @@ impl FirstRows {
         let doubtful = self.0.iter().filter(|(names, evidence)| !evidence.suffices_for(names));
         let Some((names, evidence)) = doubtful.min_by_key(|&(_, evidence)| &evidence.first_path) else { return Ok(()) };
         let why = "it is not Parquet, ORC, Avro or JSON lines, and neither its name nor its values show that it is CSV with a header";
-        let next = if names.len() > 1 || evidence.has_rows {
-            format!("If its first row names the columns, add --header true. {NO_HEADER}. Otherwise {DESCRIBE}")
-        } else {
-            format!("Correct the file, or {DESCRIBE}")
-        };
         let why = format!("{:?}: {why}", evidence.first_path);
-        Err(Problem::new(Code::NoSchema, "Nothing describes the table's columns", why, next))
+        Err(if names.len() > 1 || evidence.has_rows {
+            let next =
+                format!("If its first row names the columns, add --header true. {NO_HEADER}. Otherwise {DESCRIBE}");
+            Problem::new(Code::SettingNeeded, HEADER_OR_DATA, why, next)
+        } else {
+            let next = format!("Correct the file, or {DESCRIBE}");
+            Problem::new(Code::NoSchema, "Nothing describes the table's columns", why, next)
+        })
     }
 }
 

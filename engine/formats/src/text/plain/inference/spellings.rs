@@ -5,10 +5,10 @@
 //! such a class have one shape, equal numbers have equal texts. That holds for `2.10` and `2.50`, and for `2.1`, `2.25` and `7`.
 //! While a column has few different numbers, each is a class of its own, so that `2.50` beside `7.5` raises no doubt.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use skein_model::source::RuleInputs;
+use skein_model::source::{RuleInputs, Scales};
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION};
 
 use super::{ARRAY, BOOLEAN, FLOATING, IRREGULAR_OBJECT, NUMBERS, OBJECT, SeenFields, SeenValues};
@@ -39,6 +39,9 @@ pub(super) struct Spellings {
     /// The kinds of JSON values that are no strings.
     #[serde(default)]
     bare_kinds: u16,
+    /// The [`Scales`] of the numbers that have a fraction and no exponent.
+    #[serde(default)]
+    scales: BTreeSet<(u16, u16)>,
 }
 
 /// The shape of the numbers in each class. Both are packed into integers, which keeps the stored form short.
@@ -88,8 +91,12 @@ impl Spellings {
             usize::from(text.contains('E')) + 2 * usize::from(significant == 0 && numeral.is_negative),
         ];
         let shape = parts.into_iter().fold(0, |shape, part| shape << 10 | part as u64 & 0x3ff);
-        if !is_plain_integer {
+        if !is_plain_integer && self.classes.by_class.get(&class) != Some(&shape) {
             self.classes.add(class, shape, MAX_CLASSES);
+            if numeral.exponent.is_empty() {
+                let needed = numeral.fraction.iter().rposition(|digit| *digit != b'0').map_or(0, |last| last + 1);
+                self.scales.insert((needed as u16, numeral.fraction.len() as u16));
+            }
             if significant == 0 || magnitude >= significant as i64 {
                 self.other_integers |= 1 << if significant == 0 { 1 } else { magnitude.min(63) };
             }
@@ -117,6 +124,7 @@ impl Spellings {
         self.layouts.merge(other.layouts, 1);
         self.quoted_kinds |= other.quoted_kinds;
         self.bare_kinds |= other.bare_kinds;
+        self.scales.extend(other.scales);
         self.plain_integers |= other.plain_integers;
         self.other_integers |= other.other_integers;
         self.classes.merge(other.classes, MAX_CLASSES);
@@ -180,6 +188,25 @@ impl SeenValues {
         }
     }
 
+    fn record_scales(&self, path: &str, data_type: &DataType, scales: &mut Scales) {
+        match (data_type, &self.items) {
+            (DataType::Array(element), Some(items)) => items.record_scales(path, element, scales),
+            (DataType::Struct(fields), _) => {
+                for field in fields {
+                    if let Some(seen) = self.fields.values_of(&field.name) {
+                        seen.record_scales(&format!("{path}.{}", field.name), &field.data_type, scales);
+                    }
+                }
+            }
+            (number, _) if number.is_number() => {
+                let own = scales.entry(path.to_lowercase()).or_default();
+                own.extend(&self.spellings.scales);
+                own.extend((self.spellings.plain_integers != 0).then_some((0, 0)));
+            }
+            _ => {}
+        }
+    }
+
     fn has_mixed_parts(&self) -> bool {
         let mut parts = self.items.as_deref().into_iter().chain(&self.fields.values);
         parts.any(|part| part.has_only(NUMBERS) && part.spellings.is_mixed() || part.has_mixed_parts())
@@ -222,6 +249,13 @@ impl SeenFields {
     pub fn keep_spellings(&self, name: &str, data_type: &mut DataType) {
         if let Some(seen) = self.values_of(name) {
             seen.keep_spellings(data_type);
+        }
+    }
+
+    /// Adds the scales of the numbers in a column of this type.
+    pub fn record_scales(&self, name: &str, data_type: &DataType, scales: &mut Scales) {
+        if let Some(seen) = self.values_of(name) {
+            seen.record_scales(name, data_type, scales);
         }
     }
 
