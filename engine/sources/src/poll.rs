@@ -74,7 +74,7 @@ impl HiveSource {
         findings.into_result()?;
         let own = found.files.own_formats.into_iter().map(|(partition, own)| (partition, hash(&own).first_word()));
         // Leftovers are not among the files. So that a round reports new ones, they count as a change of their partition, or of
-        // the table if a manifest lacks them.
+        // the table if they may be all that a partition has.
         let mut formats: BTreeMap<_, _> = own.collect();
         let mut leftovers = found.leftovers.unlisted.clone();
         for (partition, twins) in found.leftovers.twins {

@@ -212,7 +212,7 @@ pub(super) struct UnloadManifests {
 
 /// How a table's files differ from its manifests.
 pub(super) struct ManifestDifferences {
-    /// The paths of the files that no manifest lists, in the folders that have a listed file.
+    /// The paths of the files that no manifest lists.
     pub(super) unlisted: BTreeSet<String>,
     /// The listed addresses that no file has.
     pub(super) missing: Vec<String>,
@@ -244,10 +244,9 @@ impl UnloadManifests {
                 }
             }
         }
-        // An export that adds partitions replaces the manifest, so a manifest says nothing about the folders that it does not name.
-        let folders: BTreeSet<_> = listed.iter().map(|path| Path::new(path).parent()).collect();
-        let is_unlisted = |path: &String| !listed.contains(path) && folders.contains(&Path::new(path).parent());
-        let unlisted = files.iter().map(|file| file.path).filter(is_unlisted);
+        let folders: BTreeSet<&Path> = self.manifests.iter().map(|(folder, _)| Path::new(folder)).collect();
+        let has_manifest = |path: &str| Path::new(path).ancestors().any(|folder| folders.contains(folder));
+        let unlisted = files.iter().map(|file| file.path).filter(|path| !listed.contains(path) && has_manifest(path));
         Some(ManifestDifferences { unlisted: unlisted.collect(), missing })
     }
 }

@@ -73,10 +73,10 @@ fn a_manifest_is_compared_with_the_folder() {
     let listed = manifest(&["d=1/a", "d=1/b", "d=2/a"]);
     let whole = table(&[("manifest", &listed), ("d=1/a", ROWS), ("d=1/b", ""), ("d=2/a", ROWS)]);
     assert!(!tells(&whole, "Redshift's manifest"));
-    let changed = table(&[("manifest", &listed), ("d=1/a", ROWS), ("d=1/b", ""), ("d=1/c", ROWS)]);
+    let changed = table(&[("manifest", &listed), ("d=1/a", ROWS), ("d=1/b", ""), ("d=3/a", ROWS)]);
     assert_eq!(codes(&changed), [Code::SourceUnreadable]);
     assert!(tells(&changed, r#"lacks ("s3://bucket/unload/d=2/a")"#));
-    assert!(tells(&changed, r#"(Redshift's manifest does not list them): "d=1/c""#));
+    assert!(tells(&changed, r#"(Redshift's manifest does not list them): "d=3/a""#));
 }
 
 #[test]

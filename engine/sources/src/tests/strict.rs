@@ -250,15 +250,13 @@ fn a_compressed_twin_is_left_out_and_a_poll_notices_it() {
 }
 
 #[test]
-fn a_manifest_speaks_only_for_the_folders_that_it_names_and_a_poll_notices_a_file_that_it_lacks() {
+fn a_partition_that_a_manifest_lacks_is_left_out_and_a_poll_notices_it() {
     let warehouse = Warehouse::new(None);
     warehouse.parquet("t/d=1/a", 1);
     warehouse.text("t/manifest", r#"{"entries": [{"url": "s3://exports/t/d=1/a"}]}"#);
-    warehouse.parquet("t/d=0/a", 1);
     let before = poll(&warehouse);
-    assert_eq!(before.files.len(), 2);
-    warehouse.parquet("t/d=1/b", 1);
-    assert_eq!(leftovers(&warehouse.inspect("t")), ["d=1/b"]);
+    warehouse.parquet("t/d=2/a", 1);
+    assert_eq!(leftovers(&warehouse.inspect("t")), ["d=2/a"]);
     let after = poll(&warehouse);
     assert_eq!(after.files, before.files);
     assert_ne!(after.definition, before.definition);
