@@ -103,7 +103,6 @@ pub(crate) struct LackingFix(ProposalDetail);
 /// Warns of the accepted proposals that are in the applied policy and not in `document`, and returns them.
 pub(crate) fn warn_of_lacking(client: &Client, document: &str, file: &Path) -> Vec<LackingFix> {
     let lacking = lacking(client, document).unwrap_or_else(|error| {
-        // A node without the agent has no proposals.
         note!("warning: it is not known whether the file has the accepted fixes: {}", output::causes(&error));
         Vec::new()
     });

@@ -44,6 +44,7 @@ pub use waits::{cycle, cycle_with};
 /// Everything that is known, except for the documents that blobs hold.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 // `remote` makes the derived code inherent functions, which the impls below call. The stored formats name the type `Stored`.
+// The inherent `deserialize` leaves the tally empty, so other code must call the trait's.
 #[serde(remote = "Self", rename(deserialize = "Stored"))]
 pub struct State {
     pub(super) policies: BTreeMap<PolicyName, PolicyRecord>,

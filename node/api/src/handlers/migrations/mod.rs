@@ -160,7 +160,7 @@ pub fn named<'a>(state: &'a LedgerState, rights: &Rights, name: &str) -> Result<
     state.migration(find(state, rights, name)?).ok_or_else(|| none(name))
 }
 
-/// The same, among some migrations; an id names any.
+/// Like [`find`], among some migrations; an id names any.
 pub(crate) fn find_among(
     state: &LedgerState,
     rights: &Rights,
