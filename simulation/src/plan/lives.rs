@@ -165,6 +165,14 @@ fn add_owners(plan: &mut Plan, policy: usize, draw: &mut Draw) {
     if mixes {
         planned.recipe = Recipe { drop_duplicates: false, keep_one: false, ..planned.recipe.clone() };
         plan.ends_with_damage = false;
+        // Without those rules, an append asks about two files with the same rows.
+        for table in &mut planned.tables {
+            let mut earlier: Vec<u64> = Vec::new();
+            for file in &mut table.files {
+                file.retain(|value| !earlier.contains(value));
+                earlier.extend(file.iter());
+            }
+        }
     }
     let compaction = if mixes { ForeignCommit::Compact } else { ForeignCommit::CompactApart };
     plan.faults.retain(|one| !(mixes && matches!(one.fault, Fault::Rot { policy: of, .. } if of == policy)));

@@ -105,7 +105,7 @@ impl<'a> EarlierLoad<'a> {
         match self.rows.extent {
             DigestExtent::Complete => false,
             DigestExtent::Partial => !self.fingerprints.is_empty() && !plan.kind().is_round() && has_window(plan),
-            DigestExtent::Newest => !plan.source.files.is_empty(),
+            DigestExtent::Newest => !plan.kind().is_round() && !plan.source.files.is_empty(),
         }
     }
 

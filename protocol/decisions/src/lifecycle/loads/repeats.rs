@@ -33,7 +33,12 @@ pub fn check_repeats(plan: &Plan, rows: &LoadedRows, table: &Ownership) -> Resul
         add_published(plan, rows, &LoadedRows::recorded(plan.migration, table), &mut by_digest);
     }
     let is_append = plan.change_mode() == Some(ChangeMode::Append);
+    let published: BTreeSet<u64> = rows.staying.values().chain(rows.leaving.values()).flatten().copied().collect();
     for (digest, equal) in &by_digest {
+        // Files that are only read again add no row.
+        if equal.iter().all(|part| part.file.is_some_and(|file| published.contains(&file))) {
+            continue;
+        }
         let first = &equal[0];
         let is_other_file = |other: &LoadedPart| other.file.is_some() && other.file != first.file;
         let twin = equal.iter().find(|other| other.table != first.table || is_append && is_other_file(other));
@@ -56,17 +61,21 @@ fn add_published(
     by_digest: &mut BTreeMap<u64, Vec<LoadedPart>>,
 ) {
     let staying: BTreeSet<u64> = rows.staying.values().flatten().copied().collect();
+    let leaving: BTreeSet<u64> = rows.leaving.values().flatten().copied().collect();
     // A round that finds a file renamed or touched commits nothing, so a file without a record may have any recorded digest.
+    // If such a file leaves, it is probably the one that is renamed or touched again.
     let recorded: BTreeSet<u64> = published.parts.iter().filter_map(|part| part.file).collect();
+    let has_unrecorded = |tags: Option<&Vec<u64>>| tags.into_iter().flatten().any(|tag| !recorded.contains(tag));
     let mut beside_unrecorded = BTreeSet::new();
     for (partition, files) in plan.partitions() {
-        if rows.staying.get(&partition).is_some_and(|tags| tags.iter().any(|tag| !recorded.contains(tag))) {
+        if has_unrecorded(rows.staying.get(&partition)) && !has_unrecorded(rows.leaving.get(&partition)) {
             beside_unrecorded.extend(files.files.iter().copied().map(file_tag));
         }
     }
     for part in &published.parts {
         let Some(equal) = by_digest.get_mut(&part.digest) else { continue };
         let may_stay = match part.file {
+            Some(file) if leaving.contains(&file) => false,
             Some(file) => staying.contains(&file) || equal[0].file.is_some_and(|new| beside_unrecorded.contains(&new)),
             // A total may be of rows that have left since, so only a table that joins the merge is compared with it.
             None => equal.iter().any(|one| one.file.is_none()),

@@ -84,6 +84,8 @@ pub struct LoadedRows {
     pub(super) halves: BTreeSet<u64>,
     /// The tags of the published source files whose rows stay in the table, by partition. It is not stored.
     pub(super) staying: BTreeMap<Partition, Vec<u64>>,
+    /// Those of the files whose rows leave it, or are written again. It is not stored.
+    pub(super) leaving: BTreeMap<Partition, Vec<u64>>,
 }
 
 impl LoadedRows {
@@ -127,10 +129,13 @@ impl LoadedRows {
                 tables.remove(&table.dataset);
             }
             let replaced: BTreeSet<_> = round.replaced.iter().collect();
-            let kept = index.groups.loaded().iter().filter(|group| !replaced.contains(&group.id));
-            for source in kept.flat_map(|group| &group.sources) {
-                let tags = source.files.iter().copied().map(file_tag);
-                loaded.staying.entry(source.partition.clone()).or_default().extend(tags);
+            for group in index.groups.loaded() {
+                let tags = if replaced.contains(&group.id) { &mut loaded.leaving } else { &mut loaded.staying };
+                for source in &group.sources {
+                    tags.entry(source.partition.clone())
+                        .or_default()
+                        .extend(source.files.iter().copied().map(file_tag));
+                }
             }
         }
         for (table, rows) in tables {

@@ -271,6 +271,27 @@ fn a_copy_is_recognised_after_a_round_without_a_commit_has_found_its_original_re
 }
 
 #[test]
+fn a_touched_file_is_no_copy_of_itself_beside_a_file_without_a_record() {
+    let append = |path| with_files(plan(ChangeMode::Append, "/inbox"), &[path]);
+    let mut table = Ownership::default();
+    table.properties.extend(loaded(&append("jan"), &[1]).record(&append("jan"), &table));
+    for leaving in ["jan", "jan, touched once"] {
+        let mut round = append("jan, touched");
+        let replaced = vec![GroupId(Run(1), 0)];
+        rules::into_round(&mut round, PlannedRound { replaced, ..PlannedRound::empty(2, fixture::head()) });
+        let mut rows = loaded_on(&index_of_known_load(&append(leaving)), &round, &[1]);
+        rows.staying = rows.leaving.keys().map(|partition| (partition.clone(), vec![7])).collect();
+        assert_eq!(check_repeats(&round, &rows, &table), Ok(()), "{leaving}");
+    }
+}
+
+#[test]
+fn equal_files_that_are_published_may_be_read_again() {
+    let both = with_files(plan(ChangeMode::Append, "/inbox"), &["jan", "jan (1)"]);
+    assert_eq!(check_round((&both, &[1, 1]), (&both, &[1, 1]), true), Ok(()));
+}
+
+#[test]
 fn a_merge_compares_the_files_of_different_tables_only() {
     let merge = |paths: &[&str]| with_files(fixture::plan(None), paths);
     let first = merge(&["shop.a/1", "shop.a/2", "shop.b/1", "shop.b/2"]);
