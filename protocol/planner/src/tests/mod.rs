@@ -446,7 +446,7 @@ fn a_merge_asks_about_numbers_that_its_tables_may_spell_differently() {
     let problems = |spec: &str, scale: (u16, u16)| {
         let table = |name: &str, scale| {
             let mut reading = samples::reading();
-            reading.scales.insert("i".to_owned(), [scale].into());
+            reading.scales.insert("i".to_owned(), [scale, (0, scale.1)].into());
             Inspection { dataset: TableName::new("music", name), readings: vec![reading], ..inspection() }
         };
         merge::unite(&policy(spec), table("a", (1, 2)), vec![table("b", scale)]).problems.len()
