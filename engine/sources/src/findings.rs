@@ -86,7 +86,8 @@ impl Findings {
                 Code::SettingNeeded,
                 "The time zone of the files' writer is not known",
                 "Hive and Spark convert timestamps from their own time zone when they write them, and these files do not record that zone",
-                "Name the zone of their machines with --writer-time-zone (a connection's `writerTimeZone`), such as UTC or America/New_York",
+                "Name the zone of their machines with --writer-time-zone (a connection's `writerTimeZone`), such as UTC or America/New_York. \
+                 If the values are instants, as Spark's are, set schema.types.timestamp to timestamptz instead: local times repeat an hour each year",
             );
         }
     }

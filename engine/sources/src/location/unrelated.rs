@@ -131,6 +131,6 @@ fn text_columns(text: &str) -> Vec<String> {
         return objects.flatten().map(|(key, _)| key).collect();
     }
     let header = text.split(['\r', '\n']).find(|line| !line.is_empty() && !line.starts_with("sep="));
-    let names = header.unwrap_or_default().split([',', ';', '\t', '|']);
+    let names = header.into_iter().flat_map(|header| header.split([',', ';', '\t', '|']));
     names.map(|name| name.replace(|c: char| !c.is_ascii_alphanumeric(), "")).collect()
 }

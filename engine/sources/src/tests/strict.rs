@@ -48,6 +48,7 @@ fn a_first_row_of_strings_needs_an_answer_unless_it_shows_names() {
         "Anna,Berlin,\nBo,Paris,3\n",
         "x1,a@b.org\nBo,c@d.org\n",
         "al,rome\nCy,Graz\n",
+        "Ada,Paris,n/a\nBo,Rome,12\nCy,Oslo,13\n",
         "al_b,rome\ncy_2,Graz\n",
         "Al,Kansas City\nCy,Graz\n",
         "Al,7\nCy,8\n",

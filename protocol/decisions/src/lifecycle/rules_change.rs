@@ -65,7 +65,9 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
     } else if !new.merged.is_empty() && !replaced.is_empty() {
         Some(format!("columns of {} were changed, moved or removed", replaced.join(", ")))
     } else if !replaced.is_empty() || !source_columns::is_appended(&before.columns, &after.columns) {
-        Some("columns of the source were changed, moved or removed".to_owned())
+        let changed = before.columns.iter().find(|column| !after.columns.contains(column));
+        let example = changed.map(|column| format!(", such as {}", column.name)).unwrap_or_default();
+        Some(format!("columns of the source were changed, moved or removed{example}"))
     } else {
         (is_complete && has_other_format).then(|| "the source's files are read in another way now".to_owned())
     };

@@ -426,11 +426,15 @@ impl FileSurvey {
         Ok(())
     }
 
-    /// Whether a name stands above numbers or times. An empty field there may be a null.
+    /// Whether a name stands above numbers or times. An empty field or a word such as `n/a` there may be a missing value.
     pub fn has_evident_header(&self) -> bool {
+        const MISSING: [&str; 10] = ["-", "?", "\\N", "na", "n/a", "#n/a", "nan", "null", "none", "unknown"];
         let unnamed = column_names(&vec![String::new(); self.fields.values.len()]);
-        (0..unnamed.len())
-            .any(|index| self.fields.values[index].is_typed() && self.fields.names()[index] != unnamed[index])
+        let is_name = |index: usize| {
+            let name = &self.fields.names()[index];
+            *name != unnamed[index] && !MISSING.iter().any(|word| word.eq_ignore_ascii_case(name))
+        };
+        (0..unnamed.len()).any(|index| self.fields.values[index].is_typed() && is_name(index))
     }
 
     /// Names above numbers or times are a header. Above strings they may be data, and only the file's name speaks for a header.

@@ -440,7 +440,8 @@ fn refusal(path: &str, error: &SurveyError) -> Problem {
             Code::SettingNeeded,
             "The encoding of a file is not known",
             "Name it with --encoding (a policy's `source.read.encoding`, a description's `encoding`), such as windows-1252 or \
-             UTF-16LE. If other tables are in UTF-8, select this one with --include"
+             UTF-16LE. If other tables are in UTF-8, select this one with --include. If other files of this table are, convert \
+             this file to UTF-8 instead"
                 .to_owned(),
         ),
         SurveyError::Quotes { .. } | SurveyError::MixedQuotes => (
