@@ -81,8 +81,16 @@ pub struct RoundOutcome {
 
 impl RoundOutcome {
     /// Compares the batches' files with those that they replace. `index` is the one that the run was planned on.
+    /// `mode` is the policy's `ifExists`, which a plan lacks if its migration has created the table.
     #[must_use]
-    pub fn of(mut index: TableIndex, plan: &Plan, run: Run, results: Vec<BatchResult>) -> Self {
+    pub fn of(
+        mut index: TableIndex,
+        plan: &Plan,
+        mode: Option<ChangeMode>,
+        run: Run,
+        results: Vec<BatchResult>,
+    ) -> Self {
+        let mode = plan.change_mode().or(mode);
         let kind = plan.kind();
         let mut results = packing::joined(plan, results);
         let damage = results.iter().find_map(|result| result.damage.clone());
@@ -96,7 +104,7 @@ impl RoundOutcome {
             taken.extend(index.copied_files().map(|file| file.partition.clone()));
         }
         let ungrouped = index.change_undoably(&round.regrouped);
-        let loaded = LoadedRows::of(plan, &index, &results);
+        let loaded = LoadedRows::of(plan, mode, &index, &results);
         let mut displaced = Vec::new();
         let mut change = match kind {
             PlanKind::Rollback { restored, .. } => GroupChange { removed: Vec::new(), added: restored.to_vec() },
@@ -449,7 +457,7 @@ mod tests {
         let mut round = PlannedRound::empty(1, fixture::head());
         round.partitions.changed.push("region=eu".to_owned());
         rules::into_round(&mut plan, round);
-        RoundOutcome::of(index, &plan, Run(2), Vec::new()).undo.is_some()
+        RoundOutcome::of(index, &plan, None, Run(2), Vec::new()).undo.is_some()
     }
 
     #[test]

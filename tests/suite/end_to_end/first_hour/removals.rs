@@ -131,3 +131,22 @@ fn a_misspelt_mask_is_refused_and_another_unused_one_is_in_the_verdict() {
     let screen = copy(folder, &mask("ssn"), 0);
     assert!(screen.contains("1 row. The mask of ssn masked nothing"), "{screen}");
 }
+
+#[test]
+fn an_append_that_created_its_table_refuses_a_copied_file_and_takes_back_a_restored_one() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let append = "{target: {ifExists: append}}";
+    shell(folder, "mkdir t; printf 'id,name\\n1,a\\n' >t/jan.csv").ended_with(0);
+    copy(folder, append, 0);
+
+    shell(folder, "mv t/jan.csv .; printf 'id,name\\n2,b\\n' >t/feb.csv").ended_with(0);
+    assert!(copy(folder, append, 3).contains("put the files back"));
+    shell(folder, "cp jan.csv t; touch t/empty.csv").ended_with(0);
+    let screen = copy(folder, append, 0);
+    assert!(screen.contains("2 rows"), "{screen}");
+    assert!(!screen.contains("removed"), "{screen}");
+
+    shell(folder, "cp t/jan.csv 't/jan (1).csv'").ended_with(0);
+    assert!(copy(folder, append, 3).contains("same row count and checksum"));
+}

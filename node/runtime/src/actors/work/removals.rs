@@ -1,31 +1,40 @@
 //! Gathers the facts about runs that remove rows. `skein_decisions::lifecycle::removal` decides which need an approval.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use skein_decisions::lifecycle::removal::{DisplacedKeys, KeyCounts, RemovalVerdict};
 use skein_decisions::lifecycle::{RoundOutcome, RoundPlanner, RoundPlanning};
-use skein_ledger::Entry;
 use skein_ledger::entry::RulesApproval;
 use skein_ledger::migration::RunKind;
+use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Class, Failure};
-use skein_model::lifecycle::{PartitionScope, SourceListing, TargetFile};
+use skein_model::lifecycle::{Ownership, PartitionScope, SourceListing, TargetFile, TargetHead};
 use skein_model::plan::Plan;
 use skein_model::problem::Code;
+use skein_policy::Policy;
 
 use super::{WorkError, Worker, defect};
 
 impl Worker {
+    pub(super) fn policy_in_force(&self, migration: &Migration) -> Option<Arc<Policy>> {
+        self.core.ledger.read(|state| self.core.parsed_policy(state.policies().get(&migration.policy)?))
+    }
+
     /// The entry that makes a run wait, if it removes rows that need an approval. Only the finished batches tell that. The
     /// `outcome` gets the removal, and its table's new count of unapproved losses.
     pub(super) fn ask_about_removal(
         &self,
         plan: &Plan,
         outcome: &mut RoundOutcome,
+        base: Option<&TargetHead>,
     ) -> Result<Option<Entry>, WorkError> {
         let migration = self.migration()?;
-        let policy = self.core.ledger.read(|state| self.core.parsed_policy(state.policies().get(&migration.policy)?));
-        let policy = policy.ok_or_else(|| Failure::permanent(defect("its policy cannot be read")))?;
-        let Some(balance) = outcome.balance(plan, &policy) else { return Ok(None) };
+        let policy =
+            self.policy_in_force(&migration).ok_or_else(|| Failure::permanent(defect("its policy cannot be read")))?;
+        let of_new_table = Ownership::default();
+        let table = base.map_or(&of_new_table, |head| &head.ownership);
+        let Some(balance) = outcome.balance(plan, &policy, table) else { return Ok(None) };
         outcome.removal = (balance.removal.rows > 0).then_some(balance.removal);
         outcome.index.unapproved_loss = match balance.judge(policy.spec.approval.removal_limit()) {
             RemovalVerdict::Passes { unapproved_loss } => unapproved_loss,

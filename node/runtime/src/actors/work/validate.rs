@@ -105,7 +105,7 @@ impl Worker {
             Ok(outcome) => outcome,
             Err(entry) => return Ok(entry),
         };
-        if let Some(entry) = self.ask_about_removal(&plan, &mut outcome)? {
+        if let Some(entry) = self.ask_about_removal(&plan, &mut outcome, base.as_ref())? {
             return Ok(entry);
         }
         let removed_rows = outcome.removal.map_or(0, |removal| removal.rows);
@@ -245,8 +245,10 @@ impl Worker {
         };
         let results = self.load_last_results(plan).await?;
         let (plan, run) = (plan.clone(), self.context.fence.run);
-        let decide =
-            move || RoundOutcome::of(index.unwrap_or_else(|| TableIndex::before(&plan, run)), &plan, run, results);
+        let mode = self.policy_in_force(&self.migration()?).and_then(|policy| policy.spec.target.change_mode());
+        let decide = move || {
+            RoundOutcome::of(index.unwrap_or_else(|| TableIndex::before(&plan, run)), &plan, mode, run, results)
+        };
         Ok(self.core.compute(decide).await?)
     }
 

@@ -57,7 +57,7 @@ fn compacted(index: TableIndex) -> TableIndex {
     let plan = plan(&index, PlannedRound::empty(1, head()), chosen(&index, Cutover, ""));
     let PlanKind::Compaction { bins, .. } = plan.kind() else { panic!("the plan is not of a compaction") };
     let results = bins.iter().map(|bins| result_of(bins)).collect();
-    RoundOutcome::of(index, &plan, Run(2), results).index
+    RoundOutcome::of(index, &plan, None, Run(2), results).index
 }
 
 #[test]
@@ -127,5 +127,5 @@ fn a_partition_is_rolled_back_out_of_a_compacted_file_by_returning_the_files_of_
     let rollback = Rollback::of(&index, &GroupChange::default(), &[], &wanted).unwrap();
     assert_eq!(rollback.returning_files(Output::Target).len(), 8);
     let (plan, _) = rollback.plan(PlannedRound::empty(2, head()), Run(3), &FileReadings::new());
-    assert_eq!(RoundOutcome::of(index, &plan, Run(3), Vec::new()).index.groups, before.groups);
+    assert_eq!(RoundOutcome::of(index, &plan, None, Run(3), Vec::new()).index.groups, before.groups);
 }

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::Ownership;
-use skein_model::plan::change::ChangeMode;
 use skein_model::plan::loaded_from::DISJOINT;
 use skein_model::plan::{Plan, Rule};
 use skein_model::problem::Problem;
@@ -32,7 +31,6 @@ pub fn check_repeats(plan: &Plan, rows: &LoadedRows, table: &Ownership) -> Resul
     if plan.kind().is_round() && !by_digest.is_empty() {
         add_published(plan, rows, &LoadedRows::recorded(plan.migration, table), &mut by_digest);
     }
-    let is_append = plan.change_mode() == Some(ChangeMode::Append);
     let published: BTreeSet<u64> = rows.staying.values().chain(rows.leaving.values()).flatten().copied().collect();
     for (digest, equal) in &by_digest {
         // Files that are only read again add no row.
@@ -41,7 +39,7 @@ pub fn check_repeats(plan: &Plan, rows: &LoadedRows, table: &Ownership) -> Resul
         }
         let first = &equal[0];
         let is_other_file = |other: &LoadedPart| other.file.is_some() && other.file != first.file;
-        let twin = equal.iter().find(|other| other.table != first.table || is_append && is_other_file(other));
+        let twin = equal.iter().find(|other| other.table != first.table || rows.is_append && is_other_file(other));
         if twin.is_none() && !rows.halves.contains(digest) {
             continue;
         }

@@ -86,11 +86,18 @@ pub struct LoadedRows {
     pub(super) staying: BTreeMap<Partition, Vec<u64>>,
     /// Those of the files whose rows leave it, or are written again. It is not stored.
     pub(super) leaving: BTreeMap<Partition, Vec<u64>>,
+    /// Whether the commit belongs to an append. It is not stored.
+    pub(super) is_append: bool,
 }
 
 impl LoadedRows {
     /// The digests of a run that was planned on `index`.
-    pub(in crate::lifecycle) fn of(plan: &Plan, index: &TableIndex, results: &[BatchResult]) -> Self {
+    pub(in crate::lifecycle) fn of(
+        plan: &Plan,
+        mode: Option<ChangeMode>,
+        index: &TableIndex,
+        results: &[BatchResult],
+    ) -> Self {
         let copies = || results.iter().filter(|result| result.replaced.is_none());
         let is_load = matches!(plan.kind(), PlanKind::FirstCopy | PlanKind::Update(_));
         if !is_load || !copies().all(|result| result.evidence.summed) {
@@ -109,11 +116,11 @@ impl LoadedRows {
         let written: RowSum = copies().map(|result| result.evidence.found).sum();
         // The batches sum each file in the same way.
         let total = if plan.withholds_values() { written } else { copies().map(|one| one.evidence.source).sum() };
-        let mut loaded = Self::default();
+        let mut loaded = Self { is_append: mode == Some(ChangeMode::Append), ..Self::default() };
         if files.values().copied().sum::<RowSum>() == total {
             loaded.extent = DigestExtent::Complete;
         }
-        let is_traced = plan.change_mode() == Some(ChangeMode::Append) || !plan.merged.is_empty();
+        let is_traced = loaded.is_append || !plan.merged.is_empty();
         for (position, rows) in files {
             if is_traced && let Some((table, _)) = plan.table_of(position) {
                 let file = file_tag(plan.source.files.at(position as usize).id());
@@ -147,6 +154,24 @@ impl LoadedRows {
         loaded.add(written, None, None);
         loaded.add(total, None, None);
         loaded
+    }
+
+    /// Tells whether a published file leaves in this commit only to come back under another id, as after a move to the bin and back.
+    pub(in crate::lifecycle) fn returning(&self, plan: &Plan, table: &Ownership) -> impl Fn(FileId) -> bool + use<> {
+        let mut leaving: BTreeSet<u64> = self.leaving.values().flatten().copied().collect();
+        let mut new_digests = BTreeSet::new();
+        for part in &self.parts {
+            if part.file.is_some_and(|file| !leaving.remove(&file)) {
+                new_digests.insert(part.digest);
+            }
+        }
+        let mut returning = BTreeSet::new();
+        for part in Self::recorded(plan.migration, table).parts {
+            if part.file.is_some_and(|file| leaving.contains(&file)) && new_digests.remove(&part.digest) {
+                returning.extend(part.file);
+            }
+        }
+        move |file| returning.contains(&file_tag(file))
     }
 
     fn add(&mut self, rows: RowSum, table: Option<u64>, file: Option<u64>) {

@@ -128,7 +128,7 @@ fn loaded_on(index: &TableIndex, plan: &Plan, files: &[u128]) -> LoadedRows {
             result.evidence.sources.push(SourceEvidence { dataset, read, kept: read });
         }
     }
-    LoadedRows::of(plan, index, &[result])
+    LoadedRows::of(plan, plan.change_mode(), index, &[result])
 }
 
 fn loaded(plan: &Plan, files: &[u128]) -> LoadedRows {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_ledger::entry::RulesApproval;
 use skein_model::data_plane::FileDelta;
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::{FileGroup, FileId, GroupKind, GroupSource, Partition, TargetFile};
+use skein_model::lifecycle::{FileGroup, FileId, GroupKind, GroupSource, Ownership, Partition, TargetFile};
 use skein_model::note::{NoteKind, RoundNote};
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{Plan, PlanKind};
@@ -16,9 +16,10 @@ use super::{RowBalance, RowRemoval};
 use crate::lifecycle::RoundOutcome;
 
 impl RoundOutcome {
-    /// `None` for a run that copies nothing from the source, such as a rollback or a compaction.
+    /// `None` for a run that copies nothing from the source, such as a rollback or a compaction. `table` is the
+    /// state that the commit builds on.
     #[must_use]
-    pub fn balance(&self, plan: &Plan, policy: &Policy) -> Option<RowBalance> {
+    pub fn balance(&self, plan: &Plan, policy: &Policy, table: &Ownership) -> Option<RowBalance> {
         let round = match plan.kind() {
             PlanKind::FirstCopy => None,
             PlanKind::Update(round) => Some(round),
@@ -62,7 +63,8 @@ impl RoundOutcome {
         let removal = &mut balance.removal;
         removal.rows = lost_in_partitions(&self.target).max(lost_in_source).max(displaced);
         if mode == Some(ChangeMode::Append) && removed > 0 {
-            let vanished = vanished_rows(&self.removed_groups, self.added_groups(), &plan.source.files);
+            let is_returning = self.loaded.returning(plan, table);
+            let vanished = vanished_rows(&self.removed_groups, self.added_groups(), &plan.source.files, &is_returning);
             removal.is_upper_bound = vanished.is_upper_bound && vanished.rows > removal.rows;
             removal.rows = removal.rows.max(vanished.rows);
         }
@@ -110,15 +112,21 @@ pub(super) fn lost_in_partitions(delta: &FileDelta) -> u64 {
 
 /// The rows of the source files that a round no longer copies, because they are gone or have changed. A file that was only renamed
 /// or written again has the checksum of its earlier rows.
-pub(super) fn vanished_rows(removed: &[FileGroup], added: &[FileGroup], read: &SourceFiles) -> RowRemoval {
+pub(super) fn vanished_rows(
+    removed: &[FileGroup],
+    added: &[FileGroup],
+    read: &SourceFiles,
+    is_returning: &dyn Fn(FileId) -> bool,
+) -> RowRemoval {
     fn files(group: &FileGroup) -> impl Iterator<Item = &FileId> {
         group.sources.iter().flat_map(|source| &source.files)
     }
     let is_copied = |group: &&FileGroup| group.kind == GroupKind::Copied;
     let removed = removed.iter().filter(is_copied);
     let added = added.iter().filter(is_copied);
-    let staying: BTreeSet<&FileId> = added.clone().flat_map(files).collect();
     let known: BTreeSet<&FileId> = removed.clone().flat_map(files).collect();
+    let mut staying: BTreeSet<&FileId> = added.clone().flat_map(files).collect();
+    staying.extend(known.iter().copied().filter(|file| is_returning(**file)));
     let with_new_files = added.clone().filter(|group| files(group).any(|file| !known.contains(file)));
     let mut new_sums: Vec<_> = with_new_files.filter_map(|group| group.sum).collect();
     let mut incomplete = Vec::new();

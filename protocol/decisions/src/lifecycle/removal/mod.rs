@@ -85,8 +85,8 @@ impl RowBalance {
         let allows_all = limit.allows(1, 1);
         if !allows_all && self.mode == Some(ChangeMode::Append) && self.removal.rows > self.approved {
             return RemovalVerdict::Asks(format!(
-                "it would remove {removed} that it appended earlier, because the source no longer gives them. To keep them, \
-                 put their files back"
+                "it would remove {removed}, because files that it appended earlier are gone or have changed. To keep those \
+                 rows, put the files back as they were"
             ));
         }
         if !allows_all && self.displaced > 0 {

@@ -131,7 +131,7 @@ fn the_rows_of_a_vanished_file_count_although_a_new_file_has_as_many() {
             sources: vec![source("1", read(names).iter().map(|file| file.id()).collect())],
             ..FileGroup::new(GroupId(Run(1), 0), GroupKind::Copied, files(names))
         };
-        let vanished = vanished_rows(&[group(before)], &[group(after)], &read(after));
+        let vanished = vanished_rows(&[group(before)], &[group(after)], &read(after), &|_| false);
         (vanished.rows, vanished.is_upper_bound)
     };
     assert_eq!(vanished("mon", "mon tue", None), (0, false));
@@ -148,8 +148,9 @@ fn a_renamed_file_loses_no_row() {
         sum: Some(Sum128(sum)),
         ..FileGroup::new(GroupId(Run(1), 0), GroupKind::Copied, files("a1"))
     };
-    let vanished =
-        |before: &[FileGroup], after: &[FileGroup]| vanished_rows(before, after, &SourceFiles::default()).rows;
+    let vanished = |before: &[FileGroup], after: &[FileGroup]| {
+        vanished_rows(before, after, &SourceFiles::default(), &|_| false).rows
+    };
     assert_eq!(vanished(&[group(1, 7)], &[group(2, 7)]), 0);
     assert_eq!(vanished(&[group(1, 7)], &[group(2, 8)]), 10);
     assert_eq!(vanished(&[group(1, 7), group(2, 7)], &[group(3, 7)]), 10);
