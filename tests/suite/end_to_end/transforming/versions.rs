@@ -1,7 +1,7 @@
 //! A change to an approved policy waits for an approver, while the approved version stays in force.
 
 use serde_json::{Value, json};
-use skein_tests::{Cli, World, policy};
+use skein_tests::{Cli, World, policy, until};
 
 use super::rows;
 
@@ -91,7 +91,9 @@ fn a_load_stops_syncing_clear_values_once_its_table_has_a_mask() {
     cli.expect("crm.news", "quarantined", "RULE_INAPPLICABLE");
     assert_eq!(clear_rows(), 1);
 
-    cli.migrate(&load(MASK));
+    cli.apply(&load(MASK));
+    until("the stopped round is planned again", || (cli.phase("crm.news") == "approval").then_some(()));
+    cli.approve("crm.news");
     sync("news").ended_with(0);
     assert_eq!(rows(&world, TABLE).len(), 3);
     assert_eq!(clear_rows(), 0);
