@@ -25,6 +25,8 @@ struct Column<'a> {
     int96: bool,
     /// Whether the table has it as `timestamptz`.
     is_instant: bool,
+    /// Whether the table has it as a number, which Hive shows as it is stored.
+    is_number: bool,
     group: &'a Alike<'a>,
 }
 
@@ -146,6 +148,7 @@ fn column<'a>(name: &'a str, in_table: &DataType, group: &'a Alike<'a>) -> Optio
     Some(Column {
         name,
         is_instant,
+        is_number: in_table.is_number(),
         data_type: schema.fields[position].data_type(),
         int96: schema.has_int96[position],
         group,
@@ -185,7 +188,7 @@ fn zones(format: SelfDescribing, all: &[Column<'_>], reading: Reading<'_>, findi
     // Hive's `timestamp` shows an instant in the zone of its machines. Without Hive's types, only `fileTypes: false` makes
     // a local time of one, and that asks for UTC.
     let is_converted = |column: &Column<'_>| {
-        let is_local = reading.typing == Typing::Hive || column.int96 && !is_of_spark(column);
+        let is_local = reading.typing == Typing::Hive && !column.is_number || column.int96 && !is_of_spark(column);
         is_local && !column.is_instant && column.group.has_rows && lacks_zone(column)
     };
     if let (None, Some(columns)) = (reading.writer_zone, named(all, is_converted)) {

@@ -152,16 +152,18 @@ fn int96_needs_a_zone_only_if_its_writer_converted_it() {
 #[test]
 fn instants_need_a_zone_only_in_a_column_of_local_times() {
     let warehouse = Warehouse::new(Some(&format!(r#""t": {{{PARQUET}, "columns": {{"at": "timestamp"}}}}"#)));
+    let of_numbers = Warehouse::new(Some(&format!(r#""t": {{{PARQUET}, "columns": {{"at": "bigint"}}}}"#)));
     let undescribed = Warehouse::new(None);
     let times: ArrayRef = Arc::new(TimestampMicrosecondArray::from(vec![5]).with_timezone("+00:00"));
     let batch = RecordBatch::try_from_iter([("at", times)]).unwrap();
-    for path in [warehouse.path("t/a"), undescribed.path("t/a")] {
+    for path in [warehouse.path("t/a"), of_numbers.path("t/a"), undescribed.path("t/a")] {
         let mut writer = ArrowWriter::try_new(File::create(path).unwrap(), batch.schema(), None).unwrap();
         writer.write(&batch).unwrap();
         writer.close().unwrap();
     }
     assert_eq!(codes(&warehouse.inspect_with("t", &strict())), [Code::SettingNeeded]);
     assert_eq!(warehouse.inspect("t").problems, []);
+    assert_eq!(of_numbers.inspect_with("t", &strict()).problems, []);
     assert_eq!(warehouse.inspect_with("t", &ReadOptions { instants: true, ..strict() }).problems, []);
     for file_types in [true, false] {
         assert_eq!(undescribed.inspect_with("t", &ReadOptions { file_types, ..strict() }).problems, []);
