@@ -514,7 +514,7 @@ step('the death of a node is not noticed; without Skein the page says so and the
   await Promise.all(site.nodes.map(node => node.kill()));
   await vera.sees('What you see below is from before');
   await vera.inspect('away', () => vera.sees('Skein is not reachable'));
-  assert.deepEqual([await portal.entities('vera'), await portal.entities('olga')], [total, 8]);
+  assert.deepEqual([await portal.entities('vera'), await portal.entities('olga')], [total, 9]);
 });
 
 test('no page had a script error, a fault of axe or a secret', () => assert.deepEqual(Person.faults, []));
