@@ -384,6 +384,7 @@ step('the owner asks the agent for a change, reads it and accepts it', async () 
   await olga.choose('Policy', 'ratings');
   await olga.type('What should change?', 'upper-case the name');
   await olga.press('Ask');
+  await olga.sees('Sample rows of podcasts.sponsors');
   await olga.inspect('proposal', () => olga.sees('Sample rows of podcasts.sponsors'));
   await olga.press('Accept');
   await olga.page.getByRole('dialog').getByRole('button', { name: 'Accept' }).click();
