@@ -79,24 +79,18 @@ pub fn unite(policy: &Policy, first: Inspection, others: Vec<Inspection>) -> Ins
 }
 
 /// The columns and fields in which one number may be spelled in one way in the files of `one`, and in another in those of `other`.
-/// Only numbers that need at least `min_places` decimal places count.
-pub fn respelled<'a>(
-    one: &'a RecordedReading,
-    other: &'a RecordedReading,
-    min_places: u16,
-) -> impl Iterator<Item = &'a String> {
-    one.scales.keys().filter(move |path| {
-        let mut theirs = other.scales.get(*path).into_iter().flatten().filter(|their| their.0 >= min_places);
+pub fn respelled<'a>(one: &'a RecordedReading, other: &'a RecordedReading) -> impl Iterator<Item = &'a String> {
+    one.scales.keys().filter(|path| {
+        let mut theirs = other.scales.get(*path).into_iter().flatten();
         theirs.any(|their| one.scales[*path].iter().any(|own| own.0 == their.0 && own.1 != their.1))
     })
 }
 
 /// Asks about numbers such as `3.1` in one table and `3.10` in another. Each table's inspection has seen only its own.
-/// Whole numbers ask nothing, because one export writes `30` where another writes `45.00`.
 fn check_spellings(union: &mut Inspection, schema: &SchemaRules) {
     let mut paths = BTreeSet::new();
     for (position, reading) in union.readings.iter().enumerate() {
-        paths.extend(union.readings[..position].iter().flat_map(|earlier| respelled(reading, earlier, 1)));
+        paths.extend(union.readings[..position].iter().flat_map(|earlier| respelled(reading, earlier)));
     }
     for path in paths.into_iter().filter(|path| !is_ruled(schema, path)) {
         union.problems.push(Problem::new(

@@ -444,9 +444,9 @@ fn padding_is_trimmed_in_a_new_table_and_kept_in_one_that_was_published_with_it(
 #[test]
 fn a_merge_asks_about_numbers_that_its_tables_may_spell_differently() {
     let problems = |spec: &str, scale: (u16, u16)| {
-        let table = |name: &str, scale: (u16, u16)| {
+        let table = |name: &str, scale| {
             let mut reading = samples::reading();
-            reading.scales.insert("i".to_owned(), [scale, (0, scale.1)].into());
+            reading.scales.insert("i".to_owned(), [scale].into());
             Inspection { dataset: TableName::new("music", name), readings: vec![reading], ..inspection() }
         };
         merge::unite(&policy(spec), table("a", (1, 2)), vec![table("b", scale)]).problems.len()

@@ -60,7 +60,7 @@ pub fn reconfigured_tables(rules: &Plan, inspection: &Inspection) -> Vec<TableNa
 /// their numbers differently. Only an inspection of all partitions can tell whether they fit together.
 pub(super) fn shows_something_new(approved: &Plan, inspection: &Inspection) -> bool {
     for now in &inspection.readings {
-        if approved.readings.iter().any(|was| respelled(now, was, 0).next().is_some()) {
+        if approved.readings.iter().any(|was| respelled(now, was).next().is_some()) {
             return true;
         }
         let was = find(&approved.readings, &now.table);
