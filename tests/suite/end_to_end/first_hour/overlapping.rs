@@ -233,6 +233,18 @@ fn a_copy_of_a_masked_file_is_not_appended_by_a_later_round_or_load() {
 }
 
 #[test]
+fn the_origin_column_does_not_hide_a_masked_file_that_two_merged_tables_share() {
+    let world = World::empty();
+    let files = r"mkdir -p m.db/a m.db/b; printf 'id,email\n1,a@b.org\n' | tee m.db/a/x.csv > m.db/b/x.csv
+                  printf 'id,email\n2,c@b.org\n' > m.db/b/y.csv";
+    without_node(&world, files, 0);
+    let policy =
+        "{strategy: merge, target: {name: m.all, originColumn: src}, schema: {mask: [{column: email, with: redact}]}}";
+    let refusal = without_node(&world, &format!("skein copy m.db new --policy - <<<'{policy}'"), 3);
+    assert!(refusal.contains("TARGET_COLLISION"), "{refusal}");
+}
+
+#[test]
 fn tables_with_equal_rows_are_merged_only_after_a_person_has_allowed_it() {
     let world = World::with(&[("a.db/de/x", FEW), ("a.db/fr/x", OTHERS)]);
     let merge = |name: &str, properties: &str, code| {

@@ -7,7 +7,7 @@ use skein_engine_rows::extremes::Columns;
 use skein_engine_rows::types::source_schema;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
-use skein_model::plan::Plan;
+use skein_model::plan::{Origin, Plan};
 use skein_model::sums::RowSum;
 
 use super::layout::Layout;
@@ -22,7 +22,7 @@ const MAX_SUMMED_FILES: usize = 10_000;
 pub(crate) struct Expected {
     pub(crate) lossless: RowSum,
     pub(crate) rows: RowSum,
-    /// The share of each source file in `rows`, if the batch sums.
+    /// The share of each source file in `rows`, without the column that names a row's table, if the batch sums.
     pub(crate) by_file: BTreeMap<u32, RowSum>,
     pub(crate) columns: Columns,
 }
@@ -46,6 +46,8 @@ pub(crate) struct Expecting {
     all_target_is_lossless: bool,
     lossless: RowHasher,
     target: RowHasher,
+    /// Only for a plan that hides values and names each row's table. That name would make equal files differ.
+    without_origin: Option<RowHasher>,
     pub(crate) expected: Expected,
 }
 
@@ -55,8 +57,16 @@ impl Expecting {
         let source = source_schema(&plan.source.columns);
         let target = skein_engine_catalogs::iceberg::schema::writer_schema(&plan.target);
         let refused = |error| refused(work, error);
+        let mut values = layout.target.clone();
+        values.retain(|column| plan.target.columns[*column].origin != Origin::Table);
+        let without_origin = if plan.withholds_values() && values != layout.target {
+            Some(RowHasher::new(&target, &values).map_err(refused)?)
+        } else {
+            None
+        };
         Ok(Self {
             summed,
+            without_origin,
             all_source_is_lossless: layout.all_source_is_lossless(),
             all_target_is_lossless: layout.all_target_is_lossless(),
             lossless: RowHasher::new(&source, &layout.lossless_source).map_err(refused)?,
@@ -95,7 +105,11 @@ impl Expecting {
         } else {
             self.target.add(kept.target, &mut expected.rows).map_err(|error| refused(work, error))?;
         }
-        expected.by_file.entry(kept.file).or_default().merge(&expected.rows.without(rows_before));
+        let of_file = expected.by_file.entry(kept.file).or_default();
+        match &mut self.without_origin {
+            Some(hasher) => hasher.add(kept.target, of_file).map_err(|error| refused(work, error))?,
+            None => of_file.merge(&expected.rows.without(rows_before)),
+        }
         Ok(())
     }
 }

@@ -117,7 +117,7 @@ impl LoadedRows {
         // The batches sum each file in the same way.
         let total = if plan.withholds_values() { written } else { copies().map(|one| one.evidence.source).sum() };
         let mut loaded = Self { is_append: mode == Some(ChangeMode::Append), ..Self::default() };
-        if files.values().copied().sum::<RowSum>() == total {
+        if files.values().map(|file| file.rows).sum::<u64>() == total.rows {
             loaded.extent = DigestExtent::Complete;
         }
         let is_traced = loaded.is_append || !plan.merged.is_empty();
