@@ -117,6 +117,7 @@ pub fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
             filtered_rows_percent: None,
             witness: None,
             only_nulls: Vec::new(),
+            string_orders: Vec::new(),
             rows: Default::default(),
         },
         dialect: Dialect::default(),

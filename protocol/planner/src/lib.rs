@@ -150,6 +150,7 @@ fn draft(
     }
     let rules = rules::rules(policy, inspection, &columns);
     let mut checks = checks(policy, dataset, &columns);
+    checks.0.string_orders.clone_from(&rules.string_orders);
     let mut problems = masked_paths::inspection_problems(&policy.spec.schema_of(dataset), inspection);
     let existing = inspection.inputs.existing.as_deref().zip(policy.spec.target.change_mode());
     let change =
@@ -490,6 +491,7 @@ fn checks(policy: &Policy, dataset: &TableName, columns: &Columns) -> (PlannedCh
         tolerates_changed_keys: validate.tolerances.changed_keys,
         witness: None,
         only_nulls: columns.target.iter().filter(may_be_null).map(|column| column.name.clone()).collect(),
+        string_orders: Vec::new(),
     };
     (planned, problems)
 }

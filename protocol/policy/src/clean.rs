@@ -36,7 +36,7 @@ choice! {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct KeepOne {
-    /// The source columns that form the key. Nulls in a key are equal to each other.
+    /// The source columns that form the key. Rows that share a key with a null stop the table, or go to its rejects.
     #[schemars(length(min = 1))]
     pub key: Vec<String>,
     /// The first row in this order is kept. Ties are decided by the rows' checksums, and then by file and row number,

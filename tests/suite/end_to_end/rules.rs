@@ -77,6 +77,8 @@ fn exact_duplicates_go_and_one_row_of_each_key_stays() {
     let first = "filter: stars <> 0
 clean:
   - keepOne: { key: [usr, day], orderBy: [{ column: amount, direction: desc, nulls: first }, { column: id }, { column: country, direction: desc }] }
+schema: { cast: [{ column: amount, type: string }] }
+validate: { tolerances: { changedKeys: true } }
 target: { connection: lake, name: \"{database}.newest_{table}\" }";
     let keyed = policy("newest", "music.plays", first).replacen("  target: { connection: lake }\n", "", 1);
     node.cli.migrate(&keyed);

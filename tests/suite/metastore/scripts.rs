@@ -22,7 +22,8 @@ const CASES: [(&str, &str, &str); 17] = [
   clean:
     - dropDuplicates: exact
     - keepOne: { key: [country, flag], orderBy: [{ column: word, direction: desc, nulls: first }, { column: id }] }
-  validate: { checks: [{ name: \"it's whole\", sql: \"count(distinct id) <= count(*) and sum(fee) <> 0 and max(flag) > 'f'\" }] }",
+  schema: { cast: [{ column: word, type: string }] }
+  validate: { tolerances: { changedKeys: true }, checks: [{ name: \"it's whole\", sql: \"count(distinct id) <= count(*) and sum(fee) <> 0 and max(flag) > 'f'\" }] }",
     ),
     (
         "legacy",

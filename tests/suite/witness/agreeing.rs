@@ -31,6 +31,7 @@ fn the_witness_computes_the_same_whatever_the_rules_do() {
         let target = format!("target: {{ connection: lake, name: \"{}.{{table}}\" }}", name.replace('-', "_"));
         let witness = match name {
             "parted" => WITNESS.replace("hs2", "hs2, partitionsAtATime: 3"),
+            "one-of-each" => WITNESS.replace("validate: {", "validate: { tolerances: { changedKeys: true },"),
             _ => WITNESS.to_owned(),
         };
         let text =

@@ -35,6 +35,8 @@ pub(crate) struct Warehouse {
     pub(crate) counters: Counters,
     /// Rows of record batches: small, so that few rows make many.
     pub(crate) batch_rows: usize,
+    /// Whether the table is planned as a new one. If not, its rules have the meaning that they had before format 11.
+    pub(crate) is_strict: bool,
     /// Working memory of batches, bytes.
     pub(crate) memory_bytes: u64,
     /// More than one by default, because tests on whole nodes have small batches, which get one thread.
@@ -71,6 +73,7 @@ impl Warehouse {
             files,
             counters: Counters::default(),
             batch_rows: 16,
+            is_strict: false,
             memory_bytes: MEMORY,
             threads: 3,
         }
@@ -117,6 +120,7 @@ impl Warehouse {
         let source = HiveSource::new("legacy".into(), config, Files::new(Arc::default()));
         let rejects = TargetState { location: format!("{location}_rejects"), occupied_by: None };
         let mut inspection = source.inspect(&dataset, TargetState { location, occupied_by: None }).unwrap();
+        inspection.inputs.reading.is_strict = self.is_strict;
         inspection.inputs.rejects = policy.spec.rejects.is_some().then_some(rejects);
         skein_planner::plan(
             &policy,

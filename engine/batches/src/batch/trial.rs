@@ -89,15 +89,16 @@ pub(super) struct Tried {
     /// Which rows the filter keeps.
     kept: BooleanArray,
     pub(super) target: RecordBatch,
-    /// By position among the kept rows.
     broken: BrokenRows,
 }
 
 pub(super) fn apply(transform: &mut Transform, batch: &RecordBatch) -> Result<Tried, TransformError> {
-    let all = || Ok(BooleanArray::from(vec![true; batch.num_rows()]));
-    let kept = transform.filter().map_or_else(all, |(_, filter)| filter.mask(batch))?;
+    let all = || Ok((BooleanArray::from(vec![true; batch.num_rows()]), BrokenRows::new()));
+    let (kept, mut broken) = transform.filter().map_or_else(all, |(_, filter)| filter.sort_out(batch, usize::MAX))?;
     let rows = filter_record_batch(batch, &kept).map_err(|error| TransformError::Plan { why: error.to_string() })?;
-    let (target, broken) = transform.sort_out(&rows, usize::MAX)?;
+    let (target, among_kept) = transform.sort_out(&rows, usize::MAX)?;
+    let numbers: Vec<usize> = kept.values().set_indices().collect();
+    broken.extend(among_kept.into_iter().map(|(at, error)| (numbers[at], error.at(numbers[at]))));
     Ok(Tried { kept, target, broken })
 }
 
@@ -135,11 +136,10 @@ fn sample(work: &Work<'_>, transform: &mut Transform, scan: &Scan) -> Result<Tri
             let mut tried = apply(transform, batch).map_err(|error| placed(work, error, place, None))?;
             result.read += batch.num_rows() as u64;
             result.broken += tried.broken.len() as u64;
-            let (mut kept, mut written) = (0.., 0..);
+            let mut written = 0..;
             for (row, at) in (0..batch.num_rows()).zip(place.row..) {
-                let position = tried.kept.value(row).then(|| kept.next()).flatten();
-                let error = position.and_then(|position| tried.broken.get(&position));
-                let after = position.filter(|_| error.is_none()).and_then(|_| written.next());
+                let error = tried.broken.get(&row);
+                let after = if tried.kept.value(row) && error.is_none() { written.next() } else { None };
                 faults += usize::from(error.is_some());
                 let (is_first, is_wanted) = (number < needed && at < shown as u64, wanted.contains(&(at + 1)));
                 if is_first || is_wanted || error.is_some() && faults <= shown {
@@ -151,9 +151,8 @@ fn sample(work: &Work<'_>, transform: &mut Transform, scan: &Scan) -> Result<Tri
                 }
             }
             if let Some((_, error)) = tried.broken.pop_first().filter(|_| result.problem.is_none()) {
-                result.problem_form =
-                    placed(work, error.clone().with_form(), place, Some(tried.kept.values())).problem.why;
-                result.problem = Some(placed(work, error, place, Some(tried.kept.values())).problem);
+                result.problem_form = placed(work, error.clone().with_form(), place, None).problem.why;
+                result.problem = Some(placed(work, error, place, None).problem);
             }
             let has_room = result.broken < MAX_BROKEN && (result.read < scan.rows || scan.whole.as_ref() == Some(path));
             let goes_on = has_room || wanted.iter().any(|row| *row > place.row + batch.num_rows() as u64);

@@ -26,7 +26,7 @@ pub(super) fn result(call: &Call<'_>, lenient: bool) -> Result<Column, Why> {
         }
         DataType::Binary => binaries(rows, |row| Ok(value.text(row).map(|text| text.as_bytes().to_vec()))),
         DataType::Date | DataType::Timestamp | DataType::TimestampTz => {
-            wholes(rows, |row| time(value, row, (from, to), lenient))
+            wholes(rows, |row| Ok(time(value, row, from, to)))
         }
         DataType::Time | DataType::Uuid | DataType::Array(_) | DataType::Map(..) | DataType::Struct(_) => {
             Err(format!("nothing is cast to {to}"))
@@ -138,21 +138,19 @@ fn text(value: &Value, row: usize, from: &DataType) -> Option<String> {
     })
 }
 
-fn time(value: &Value, row: usize, (from, to): (&DataType, &DataType), lenient: bool) -> Result<Option<i64>, Why> {
-    let is_date = *to == DataType::Date;
-    if let Column::Text(_) = value.column {
-        let Some(text) = value.text(row) else { return Ok(None) };
-        let found = if is_date { times::date(text).map(|days| days.map(i64::from)) } else { times::timestamp(text) };
-        return match found {
-            Err(_) if lenient => Ok(None),
-            Err(doubt) => Err(format!("{doubt}; with try_cast(… as {to}) it is null")),
-            Ok(found) => Ok(found),
-        };
+fn time(value: &Value, row: usize, from: &DataType, to: &DataType) -> Option<i64> {
+    if let Some(text) = value.text(row) {
+        // Only `try_cast` keeps this null: with `cast`, a string in doubt fails its row.
+        return parsed_time(text, to).unwrap_or_default();
     }
-    let Some(found) = value.whole(row) else { return Ok(None) };
-    Ok(Some(match (from, is_date) {
+    let found = value.whole(row)?;
+    Some(match (from, *to == DataType::Date) {
         (DataType::Date, false) => found * times::DAY_MICROS,
         (DataType::Timestamp | DataType::TimestampTz, true) => found.div_euclid(times::DAY_MICROS),
         _ => found,
-    }))
+    })
+}
+
+pub(super) fn parsed_time(text: &str, to: &DataType) -> Result<Option<i64>, times::Doubt> {
+    if *to == DataType::Date { times::date(text).map(|days| days.map(i64::from)) } else { times::timestamp(text) }
 }

@@ -1,6 +1,6 @@
 //! From a typed expression to a column of values.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use arrow::array::ArrayRef;
@@ -13,6 +13,7 @@ use crate::types::data_type;
 
 use super::hashes::HashKeys;
 use super::matching::Matcher;
+use super::strict::{self, EvaluationError, Failures};
 use super::values::{Column, Value, Why, truths};
 use super::{building, casts, compare, hashes, json, nested, numbers, texts, times};
 
@@ -25,6 +26,9 @@ pub struct Evaluator {
     term: Term,
     patterns: Patterns,
     keys: HashKeys,
+    /// The names of the columns that it reads, by their positions, for messages.
+    names: BTreeMap<usize, String>,
+    is_strict: bool,
 }
 
 /// Regular expressions that were compiled, by their text.
@@ -49,7 +53,12 @@ impl Patterns {
 impl Evaluator {
     /// Prepares `term`.
     pub fn new(term: Term) -> Self {
-        Self { term, patterns: Patterns::default(), keys: HashKeys::new() }
+        Self { term, patterns: Patterns::default(), keys: HashKeys::new(), names: BTreeMap::new(), is_strict: false }
+    }
+
+    /// If `is_strict`, a conversion that fails or an overflow is an error, unless the expression guards that row.
+    pub(crate) fn strict(self, is_strict: bool) -> Self {
+        Self { is_strict, ..self }
     }
 
     /// The same with the keys of its keyed hashes.
@@ -67,7 +76,9 @@ impl Evaluator {
         let named = fields.iter().zip(&types);
         let columns: Vec<(&str, &DataType)> =
             named.map(|(field, known)| (field.name().as_str(), known.as_ref().unwrap_or(&DataType::Binary))).collect();
-        expression.typed(&columns).map(Self::new).map_err(|objection| format!("{objection}: {}", objection.next))
+        let term = expression.typed(&columns).map_err(|objection| format!("{objection}: {}", objection.next))?;
+        let names = strict::columns(&term).into_iter().map(|position| (position, fields[position].name().clone()));
+        Ok(Self { names: names.collect(), ..Self::new(term) })
     }
 
     /// The type of the values.
@@ -80,17 +91,33 @@ impl Evaluator {
     /// # Errors
     /// A value means different things to versions of Hive and Spark.
     pub fn evaluate(&self, columns: &[ArrayRef], rows: usize) -> Result<ArrayRef, Why> {
-        let run = Run { columns, rows, patterns: &self.patterns, keys: &self.keys };
-        let value = run.value(&self.term)?;
-        value.into_arrow(rows, &self.term.data_type)
+        self.values(columns, rows, None).map_err(|EvaluationError { why, value }| match value {
+            Some(value) => format!("{why}: {value:?}"),
+            None => why,
+        })
+    }
+
+    /// The same with a typed error. The caller of a condition may only ask whether it is `wanted`, as a filter does of true.
+    pub(crate) fn values(
+        &self,
+        columns: &[ArrayRef],
+        rows: usize,
+        wanted: Option<bool>,
+    ) -> Result<ArrayRef, EvaluationError> {
+        let run = Run { columns, rows, evaluator: self };
+        let (value, failures) = run.value(&self.term, wanted)?;
+        match failures.first(rows) {
+            Some((row, failed)) => Err(failed.error(&run, row, &self.names)?),
+            None => Ok(value.into_arrow(rows, &self.term.data_type)?),
+        }
     }
 }
 
-struct Run<'a> {
+/// One evaluation over a record batch.
+pub(super) struct Run<'a> {
     columns: &'a [ArrayRef],
-    rows: usize,
-    patterns: &'a Patterns,
-    keys: &'a HashKeys,
+    pub(super) rows: usize,
+    evaluator: &'a Evaluator,
 }
 
 /// An operation's arguments.
@@ -107,27 +134,46 @@ pub(super) struct Call<'a> {
 }
 
 impl Run<'_> {
-    fn value(&self, term: &Term) -> Result<Value, Why> {
-        match &term.form {
+    /// Every branch is computed for every row, so the rows that fail travel beside the values until a guard drops them.
+    pub(super) fn value<'t>(&self, term: &'t Term, wanted: Option<bool>) -> Result<(Value, Failures<'t>), Why> {
+        let (operation, terms) = match &term.form {
             Form::Column(place) => {
                 let column = self.columns.get(*place).ok_or("a column is missing")?;
-                Ok(Value { column: Column::of(column)?, once: false })
+                return Ok((Value { column: Column::of(column)?, once: false }, Failures::default()));
             }
-            Form::Constant(constant) => Value::constant(constant, &term.data_type),
-            Form::Call(operation, terms) => {
-                let arguments = terms.iter().map(|term| self.value(term)).collect::<Result<Vec<_>, _>>()?;
-                let once = arguments.iter().all(|value| value.once);
-                let call = Call {
-                    arguments: &arguments,
-                    from: terms.iter().map(|term| &term.data_type).collect(),
-                    to: &term.data_type,
-                    rows: if once { 1 } else { self.rows },
-                    patterns: self.patterns,
-                    keys: self.keys,
-                };
-                Ok(Value { column: call.result(operation)?, once })
-            }
+            Form::Constant(constant) => return Ok((Value::constant(constant, &term.data_type)?, Failures::default())),
+            Form::Call(operation, terms) => (operation, terms),
+        };
+        let mut arguments = Vec::new();
+        let mut failures = Vec::new();
+        for (place, argument) in terms.iter().enumerate() {
+            let wanted = match operation {
+                Operation::And | Operation::Or => wanted,
+                Operation::Not => wanted.map(|truth| !truth),
+                Operation::Case if place % 2 == 0 && place + 1 < terms.len() => Some(true),
+                _ => None,
+            };
+            let (value, failed) = self.value(argument, wanted)?;
+            arguments.push(value);
+            failures.push(failed);
         }
+        let Evaluator { patterns, keys, is_strict, .. } = self.evaluator;
+        if *is_strict {
+            strict::separate_integers(self, operation, terms, &mut arguments)?;
+        }
+        let once = arguments.iter().all(|value| value.once);
+        let call = Call {
+            arguments: &arguments,
+            from: terms.iter().map(|term| &term.data_type).collect(),
+            to: &term.data_type,
+            rows: if once { 1 } else { self.rows },
+            patterns,
+            keys,
+        };
+        let value = Value { column: call.result(operation)?, once };
+        let step = strict::Step { term, operation, terms, call: &call, failures: &failures, wanted };
+        let failures = step.failures(&value, *is_strict);
+        Ok((value, failures))
     }
 }
 

@@ -1,8 +1,6 @@
 //! Values of policies' expressions, as Hive and Spark compute them.
 //!
-//! In: a typed expression of the protocol, which has settled what is converted and what is refused; columns of a record batch.
-//! Out: its value for each row. Holds: [`Evaluator`]. Nothing here fails on an ordinary value: what has no result is null, as in
-//! Hive; only texts that Hive's versions read as different days are errors.
+//! A strict evaluation gives the same values, but fails a row where Hive would silently give null or a wrapped number (`strict`).
 
 mod building;
 mod casts;
@@ -14,6 +12,7 @@ mod json;
 mod matching;
 mod nested;
 mod numbers;
+mod strict;
 mod texts;
 mod times;
 mod values;
@@ -23,3 +22,4 @@ mod tests;
 
 pub use evaluate::Evaluator;
 pub(crate) use hashes::HashKeys;
+pub(crate) use strict::EvaluationError;

@@ -108,3 +108,67 @@ fn a_text_that_is_another_day_for_each_version_is_an_error() {
     assert!(evaluate("cast(day as date) is null").unwrap_err().contains("try_cast"));
     assert!(evaluate("try_cast(day as date) is null").unwrap().as_boolean().value(0));
 }
+
+/// The strict result, over one row in which `s` is `abc`, `big` is 30,000,000 and `none` is null.
+fn strict(sql: &str) -> Result<ArrayRef, String> {
+    let strings = |value: Option<&str>| Arc::new(StringArray::from(vec![value])) as ArrayRef;
+    let columns = [strings(Some("abc")), Arc::new(Int32Array::from(vec![30_000_000])), strings(None)];
+    let fields = fields(&[("s", ArrowType::Utf8), ("big", ArrowType::Int32), ("none", ArrowType::Utf8)]);
+    let evaluator = Evaluator::of(&Expression::parse(sql, Kind::Row).unwrap(), &fields).unwrap().strict(true);
+    evaluator.values(&columns, 1, Some(true)).map_err(|error| error.why)
+}
+
+#[test]
+fn a_strict_expression_fails_where_it_would_lose_a_value() {
+    for (sql, why) in [
+        ("cast(s as int) = 1", "a value of column s cannot be converted to int"),
+        ("s <> 0", "a value of column s cannot be converted to double"),
+        ("s + 1 > 0", "converted to double"),
+        ("s > date '2024-01-01'", "converted to date"),
+        ("cast(s as boolean)", "converted to boolean"),
+        ("year(to_date(s, 'dd/MM/yyyy')) = 1", "a value of column s does not match the format"),
+        ("make_date(2023, 2, big) = '2023-02-01'", "converted to date"),
+        ("big * 100 > 0", "the result for a value of column big overflows int"),
+        ("big * 100 is null", "overflows int"),
+        ("try_cast(big * 100 as bigint) > 0", "overflows int"),
+        ("-cast(-2147483647 - 1 as int) > 0", "overflows int"),
+        ("round(cast(127 as tinyint), -1) > 0", "overflows tinyint"),
+        ("floor(big * 1e30) > 0", "overflows bigint"),
+        ("big * 1e308 > 0", "overflows double"),
+        ("cast(big as smallint) > 0", "converted to smallint"),
+        ("cast(big * 1e3 as int) > 0", "converted to int"),
+        ("cast(big as decimal(5,2)) > 0", "converted to decimal(5,2)"),
+        ("99999999999999999999999999999999999999 + big > 0", "overflows decimal(38,0)"),
+        ("coalesce(cast(s as int), 0) = 0", "converted to int"),
+        ("coalesce(cast(s as int), big) = 0", "converted to int"),
+        ("if(s > 0, 1, 2) = 1", "converted to double"),
+        ("big > 0 and s > 0", "converted to double"),
+        ("not (none = 'a' and s > 0)", "converted to double"),
+        ("nullif(cast(s as int), 0) = 1", "converted to int"),
+    ] {
+        let found = strict(sql).err().unwrap_or_else(|| panic!("{sql} has a value"));
+        assert!(found.contains(why), "{sql}: {found}");
+    }
+}
+
+#[test]
+fn a_strict_expression_does_not_fail_on_a_row_that_it_guards() {
+    for sql in [
+        "try_cast(s as int) is null and nullif(s, 0) = 'abc' and cast(nullif(s, 'abc') as int) is null",
+        "cast(s as int) is null and try_cast(to_date(s, 'dd/MM/yyyy') as date) <=> null",
+        "if(s rlike '^[0-9]+$', cast(s as int), 0) = 0 and case when big > 0 then 1 when s > 0 then big * 100 end = 1",
+        "not (big < 0 and s > 0) and not (s > 0 and big < 0) and (s > 0 or big > 0)",
+        "if(none = 'a' and s > 0, 1, 2) = 2",
+        "coalesce(big, cast(s as int)) = big and coalesce(cast(to_date(s, 'dd/MM/yyyy') as string), s) = 'abc'",
+        "if(big > 0, 1, year(concat('2024-02-30', substr(s, 9)))) = 1",
+        "cast(none as int) <=> null and cast(' ' as int) <=> null and big / 0 <=> null and 1.5 / 0 <=> null",
+        "cast(big as bigint) * 100 = 3000000000 and floor(-1e-20) = -1 and cast(1.9e0 as int) = 1",
+        "cast('Infinity' as double) * 2 > 0 and cast('Yes' as boolean) and not cast('no' as boolean)",
+        "'9007199254740993' <> 9007199254740992 and 9007199254740992 < '9007199254740993' and '1e16' = 10000000000000000",
+        "9007199254740993 not in ('9007199254740992', '1') and 9007199254740993 in ('9007199254740993', '1')",
+    ] {
+        let value = strict(sql).unwrap_or_else(|why| panic!("{sql}: {why}"));
+        assert!(value.is_valid(0), "{sql}");
+        assert!(value.as_boolean().value(0), "{sql}");
+    }
+}

@@ -8,7 +8,7 @@ use arrow::datatypes::{DataType as ArrowType, Schema};
 use skein_model::expr::Expression;
 
 use crate::dictionaries;
-use crate::expression::{Evaluator, HashKeys};
+use crate::expression::{EvaluationError, Evaluator, HashKeys};
 
 /// An expression that is ready for batches.
 #[derive(Debug)]
@@ -21,17 +21,26 @@ pub(super) struct Computed {
 }
 
 impl Computed {
-    pub(super) fn new(expression: &Expression, source: &Schema, keys: HashKeys) -> Result<Self, String> {
+    pub(super) fn new(
+        expression: &Expression,
+        source: &Schema,
+        keys: HashKeys,
+        is_strict: bool,
+    ) -> Result<Self, String> {
         let only = match expression.columns().as_slice() {
             [column] => source.index_of(&column.name).ok(),
             _ => None,
         };
-        Ok(Self { evaluator: Evaluator::of(expression, source.fields())?.with_keys(keys), only, known: None })
+        Ok(Self {
+            evaluator: Evaluator::of(expression, source.fields())?.with_keys(keys).strict(is_strict),
+            only,
+            known: None,
+        })
     }
 
     /// The value of each row. Strings may keep a dictionary.
-    pub(super) fn values(&mut self, batch: &RecordBatch) -> Result<ArrayRef, String> {
-        self.by_dictionary(batch).map_or_else(|| self.evaluator.evaluate(batch.columns(), batch.num_rows()), Ok)
+    pub(super) fn values(&mut self, batch: &RecordBatch) -> Result<ArrayRef, EvaluationError> {
+        self.by_dictionary(batch).map_or_else(|| self.evaluator.values(batch.columns(), batch.num_rows(), None), Ok)
     }
 
     /// Computes each string of a dictionary once. A string that fails may be in no row, so only the rows can tell the error.

@@ -7,6 +7,7 @@ use skein_model::plan::trial::MASKED;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::shown::{FORM_LEGEND, form};
 
+use crate::expression::EvaluationError;
 use crate::types::sql_name;
 
 /// Characters of a value that an error shows; values can be whole documents.
@@ -30,7 +31,7 @@ pub enum TransformError {
         row: Option<usize>,
     },
     /// An expression failed.
-    #[error("{rule}: {why}")]
+    #[error("{rule}: {why}{}", after_colon(.value.as_deref()))]
     Expression {
         /// The rule or check.
         rule: String,
@@ -38,8 +39,18 @@ pub enum TransformError {
         column: Option<String>,
         /// Why it failed.
         why: String,
+        /// The value on which it failed, shortened. If it is known, `why` quotes no value.
+        value: Option<String>,
         /// The row, where it is known.
         row: Option<usize>,
+    },
+    /// A rule would remove the row for another one, although a null in their key does not show that they are the same.
+    #[error("the key column {column} is null, and another row has the same key")]
+    NullKey {
+        /// The column of the key.
+        column: String,
+        /// The row.
+        row: usize,
     },
     /// A row check is false.
     #[error("check {name} is false")]
@@ -76,12 +87,16 @@ pub enum TransformError {
 }
 
 impl TransformError {
+    pub(super) fn of_expression(rule: String, column: Option<String>, error: EvaluationError) -> Self {
+        Self::Expression { rule, column, why: error.why, value: error.value.as_deref().map(shown), row: None }
+    }
+
     /// The row that could not be transformed, where it is known.
     #[must_use]
     pub fn row(&self) -> Option<usize> {
         match self {
             Self::Cast { row, .. } | Self::Expression { row, .. } => *row,
-            Self::Check { row, .. } => Some(*row),
+            Self::Check { row, .. } | Self::NullKey { row, .. } => Some(*row),
             Self::NoCast { .. } | Self::Plan { .. } | Self::Key { .. } => None,
         }
     }
@@ -91,15 +106,16 @@ impl TransformError {
         match self {
             Self::Cast { column, .. } | Self::NoCast { column, .. } => Some(column),
             Self::Expression { column, .. } => column.as_deref(),
-            Self::Check { .. } | Self::Plan { .. } | Self::Key { .. } => None,
+            Self::Check { .. } | Self::NullKey { .. } | Self::Plan { .. } | Self::Key { .. } => None,
         }
     }
 
     /// The same error about another row.
-    pub(super) fn at(mut self, number: usize) -> Self {
+    #[must_use]
+    pub fn at(mut self, number: usize) -> Self {
         match &mut self {
             Self::Cast { row, .. } | Self::Expression { row, .. } => *row = Some(number),
-            Self::Check { row, .. } => *row = number,
+            Self::Check { row, .. } | Self::NullKey { row, .. } => *row = number,
             Self::NoCast { .. } | Self::Plan { .. } | Self::Key { .. } => {}
         }
         self
@@ -112,7 +128,10 @@ impl TransformError {
             Self::Cast { column, to, row, .. } => {
                 Self::Cast { column, value: MASKED.to_owned(), to, why: Some(why), row }
             }
-            Self::Expression { rule, column, row, .. } => Self::Expression { rule, column, why, row },
+            Self::Expression { rule, column, why, value: Some(_), row } => {
+                Self::Expression { rule, column, why, value: Some(MASKED.to_owned()), row }
+            }
+            Self::Expression { rule, column, row, .. } => Self::Expression { rule, column, why, value: None, row },
             other => other,
         }
     }
@@ -121,16 +140,15 @@ impl TransformError {
     pub fn with_form(self) -> Self {
         match self {
             Self::Cast { column, value, to, row, .. } if value != MASKED => {
-                let value =
-                    if value.starts_with('"') { format!("a value like {} {FORM_LEGEND}", form(&value)) } else { value };
-                Self::Cast { column, value, to, why: None, row }
+                Self::Cast { column, value: form_of(value), to, why: None, row }
             }
-            Self::Expression { rule, column, row: row @ Some(_), .. } => Self::Expression {
-                rule,
-                column,
-                why: "it fails on a value of the row, which is not shown".to_owned(),
-                row,
-            },
+            Self::Expression { rule, column, why, value: Some(value), row } => {
+                Self::Expression { rule, column, why, value: Some(form_of(value)), row }
+            }
+            Self::Expression { rule, column, row: row @ Some(_), .. } => {
+                let why = "it fails on a value of the row, which is not shown".to_owned();
+                Self::Expression { rule, column, why, value: None, row }
+            }
             other => other,
         }
     }
@@ -162,7 +180,14 @@ impl TransformError {
             Self::Expression { .. } => (
                 Code::ExpressionFailed,
                 "An expression of the policy",
-                "Correct the expression, or exclude such rows in it; then plan again",
+                "Convert such values in the expression, compute in a wider type, use try_cast if they mean null, or set such \
+                 rows aside with spec.rejects; then apply the policy again",
+            ),
+            Self::NullKey { .. } => (
+                Code::RuleInapplicable,
+                "Keeping one row of each key",
+                "Correct the key, filter out rows without one, or set them aside with spec.rejects. If rows with the same \
+                 nulls are versions of one row, set validate.tolerances.changedKeys",
             ),
             Self::Check { .. } => (
                 Code::CheckFailed,
@@ -183,9 +208,15 @@ impl TransformError {
         let problem = Problem::new(code, what, why, next).of(&plan.source.dataset);
         Failure::permanent(match self.column() {
             Some(column) => problem.with_kind(ProblemKind::ColumnFails { column: column.to_owned() }),
+            None if matches!(self, Self::NullKey { .. }) => problem.with_kind(ProblemKind::NullKeys),
             None => problem,
         })
     }
+}
+
+/// The form of a value that is [`shown`]. Anything else stands in for a value already.
+fn form_of(value: String) -> String {
+    if value.starts_with('"') { format!("a value like {} {FORM_LEGEND}", form(&value)) } else { value }
 }
 
 fn after_colon(why: Option<&str>) -> String {

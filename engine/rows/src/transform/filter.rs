@@ -9,6 +9,7 @@ use skein_model::expr::{Expression, Kind};
 use skein_model::types::DataType;
 
 use super::error::TransformError;
+use super::{BrokenRows, find_broken, without};
 use crate::expression::Evaluator;
 
 /// An expression that says which rows are kept.
@@ -21,14 +22,18 @@ pub struct RowFilter {
 }
 
 impl RowFilter {
-    /// Compiles `sql` over the columns of `schema`; `rule` names it in errors.
+    /// Compiles `sql` over the columns of `schema`; `rule` names it in errors. Failed conversions give null, as in Hive.
     ///
     /// # Errors
     /// It is no boolean expression over these columns.
     pub fn new(rule: &str, sql: &str, schema: &SchemaRef) -> Result<Self, TransformError> {
-        let refused = |why: String| TransformError::Expression { rule: rule.to_owned(), column: None, why, row: None };
+        Self::compile(rule, sql, schema, false)
+    }
+
+    pub(super) fn compile(rule: &str, sql: &str, schema: &SchemaRef, is_strict: bool) -> Result<Self, TransformError> {
+        let refused = |why: String| TransformError::of_expression(rule.to_owned(), None, why.into());
         let expression = Expression::of_plan(sql, Kind::Row).map_err(|errors| refused(errors.to_string()))?;
-        let condition = Evaluator::of(&expression, schema.fields()).map_err(refused)?;
+        let condition = Evaluator::of(&expression, schema.fields()).map_err(refused)?.strict(is_strict);
         match condition.data_type() {
             DataType::Boolean => Ok(Self { rule: rule.to_owned(), condition: Arc::new(condition), is_hidden: false }),
             other => Err(refused(format!("its value is {other}, not true or false"))),
@@ -38,18 +43,38 @@ impl RowFilter {
     /// Which rows of `batch` are kept: true where the expression is true, false where it is false or null.
     ///
     /// # Errors
-    /// The expression fails on a row (a text that Hive's versions read as different days); the error says on which.
+    /// The expression fails on a row; the error says on which.
     pub fn mask(&self, batch: &RecordBatch) -> Result<BooleanArray, TransformError> {
-        self.evaluate(batch).map_err(|why| {
-            // Only now one by one: it failed anyway.
-            let row = (0..batch.num_rows()).find(|row| self.evaluate(&batch.slice(*row, 1)).is_err());
-            let error = TransformError::Expression { rule: self.rule.clone(), column: None, why, row };
-            if self.is_hidden { error.hidden() } else { error }
-        })
+        let (mask, mut broken) = self.sort_out(batch, 1)?;
+        broken.pop_first().map_or(Ok(mask), |(_, error)| Err(error))
     }
 
-    fn evaluate(&self, batch: &RecordBatch) -> Result<BooleanArray, String> {
-        let values = self.condition.evaluate(batch.columns(), batch.num_rows())?;
+    /// The rows that are kept, and those on which the expression fails. The search may end once it has found `most` of these; no
+    /// row is then kept.
+    ///
+    /// # Errors
+    /// The expression fails on the batch as a whole.
+    pub fn sort_out(&self, batch: &RecordBatch, most: usize) -> Result<(BooleanArray, BrokenRows), TransformError> {
+        let mut found = BrokenRows::new();
+        if let Ok(mask) = self.evaluate(batch) {
+            return Ok((mask, found));
+        }
+        find_broken(batch, 0, most, &mut |rows: &RecordBatch| self.evaluate(rows), &mut found)?;
+        let mut mask = vec![false; batch.num_rows()];
+        if found.len() < most {
+            let sound = (0..batch.num_rows()).filter(|row| !found.contains_key(row));
+            for (row, is_kept) in sound.zip(self.evaluate(&without(batch, &found)?)?.values()) {
+                mask[row] = is_kept;
+            }
+        }
+        Ok((mask.into(), found))
+    }
+
+    fn evaluate(&self, batch: &RecordBatch) -> Result<BooleanArray, TransformError> {
+        let values = self.condition.values(batch.columns(), batch.num_rows(), Some(true)).map_err(|error| {
+            let error = TransformError::of_expression(self.rule.clone(), None, error);
+            if self.is_hidden { error.hidden() } else { error }
+        })?;
         let mask = values.as_boolean();
         Ok(if mask.null_count() == 0 { mask.clone() } else { prep_null_mask_filter(mask) })
     }

@@ -16,7 +16,7 @@ use skein_model::plan::{Conversion, Masking, Origin, Plan, Rule, SqlCheck, Targe
 use skein_model::types::DataType;
 
 use crate::dictionaries;
-use crate::expression::HashKeys;
+use crate::expression::{EvaluationError, HashKeys};
 use crate::types::{arrow_type, source_schema};
 use computed::Computed;
 
@@ -96,13 +96,15 @@ impl Transform {
                 if filter.is_some() {
                     return Err(TransformError::Plan { why: "it has two filters".to_owned() });
                 }
-                let mut compiled = RowFilter::new(&rule.id, sql, &source)?;
+                let mut compiled = RowFilter::compile(&rule.id, sql, &source, plan.is_strict())?;
                 compiled.is_hidden = reads_hidden(sql);
                 filter = Some((rule.id.clone(), compiled));
             }
         }
         let checks = plan.checks.rows.iter().map(|SqlCheck { name, sql }| {
-            Ok((name.clone(), RowFilter::new(&format!("check {name}"), &format!("NOT ({sql})"), &target)?))
+            let breaks =
+                RowFilter::compile(&format!("check {name}"), &format!("NOT ({sql})"), &target, plan.is_strict())?;
+            Ok((name.clone(), breaks))
         });
         let checks = checks.collect::<Result<_, TransformError>>()?;
         let table_columns = (0..).zip(&plan.target.columns).filter(|(_, column)| column.origin == Origin::Table);
@@ -314,7 +316,8 @@ impl ColumnTransform {
             Origin::Computed { sql, .. } => {
                 let expression =
                     Expression::of_plan(sql, Kind::Row).map_err(|errors| failed(&field, errors.to_string()))?;
-                let computed = Computed::new(&expression, source, keys.clone()).map_err(|why| failed(&field, why))?;
+                let computed = Computed::new(&expression, source, keys.clone(), plan.is_strict())
+                    .map_err(|why| failed(&field, why))?;
                 return Ok(Self::Compute(Box::new(computed)));
             }
             Origin::Source { column } => column,
@@ -335,9 +338,9 @@ impl ColumnTransform {
     }
 }
 
-fn failed(field: &Field, why: String) -> TransformError {
+fn failed(field: &Field, error: impl Into<EvaluationError>) -> TransformError {
     let column = field.name();
-    TransformError::Expression { rule: format!("column {column}"), column: Some(column.clone()), why, row: None }
+    TransformError::of_expression(format!("column {column}"), Some(column.clone()), error.into())
 }
 
 fn broken(error: ArrowError) -> TransformError {

@@ -192,34 +192,6 @@ fn a_table_whose_files_are_read_with_and_without_quoting_gets_a_question() {
 }
 
 #[test]
-fn numbers_and_times_that_stay_strings_order_duplicates_only_with_a_cast() {
-    for (values, expected) in [
-        ("9|10|NA", 1),
-        ("9|10|1x", 1),
-        ("v9|v10", 1),
-        ("31/12/2023|02/01/2024", 1),
-        ("2024-01-01 9:05:00|2024-01-01 10:05:00", 1),
-        ("2024-10-27 02:30:00 +02:00|2024-10-27 02:10:00 +01:00", 1),
-        ("2024-10-27 02:30:00 UTC|2024-10-28 12:10:00.123 UTC", 0),
-        ("007|010|123", 0),
-        ("3f2a-99c0|a1b2-c3d4", 0),
-        ("new|cancelled", 0),
-    ] {
-        let warehouse = Warehouse::new(None);
-        let lines = |line: fn(&str) -> String| values.split('|').map(line).collect::<String>();
-        warehouse.text("t/a.csv", &format!("id,version\n{}", lines(|value| format!("1,{value}\n"))));
-        warehouse.text("j/a.json", &lines(|value| format!("{}\n", json!({"id": 1, "version": value}))));
-        for (casts, questions) in [(Vec::new(), expected), (vec![("version".to_owned(), DataType::String)], 0)] {
-            let rules = RuleInputs { order: vec!["version".to_owned()], casts, ..RuleInputs::default() };
-            let options = ReadOptions { rules, ..ReadOptions::default() };
-            for table in ["t", "j"] {
-                assert_eq!(warehouse.inspect_with(table, &options).problems.len(), questions, "{table}: {values}");
-            }
-        }
-    }
-}
-
-#[test]
 fn a_rejected_line_with_a_repeated_key_decides_no_type() {
     let warehouse = Warehouse::new(None);
     warehouse.text("t/a.json", "{\"v\":9}\n{\"v\":\"x\",\"v\":3}\n{\"v\":1,\"w\":1,\"w\":2}\n");
@@ -237,16 +209,6 @@ fn a_compared_column_of_json_with_and_without_quotes_is_noted() {
         let found = warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() });
         assert_eq!(found.notes.iter().any(|note| note.to_string().contains("equals the number 1")), expected);
     }
-}
-
-#[test]
-fn the_files_that_lack_a_key_are_known() {
-    let warehouse = Warehouse::new(None);
-    warehouse.text("t/a.csv", "id,v,s\n1,1,a\n");
-    warehouse.text("t/b.csv", "v,s\n1,b\n2,c\n");
-    let rules = RuleInputs { keys: vec!["ID".to_owned()], ..RuleInputs::default() };
-    let found = warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() });
-    assert_eq!(Vec::from_iter(found.absent_columns["id"].iter()), [1]);
 }
 
 #[test]

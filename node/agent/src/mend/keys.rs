@@ -64,6 +64,19 @@ pub(super) fn examine(policy: &Policy, sample: &Sample, removed: RemovedRows, to
     cure
 }
 
+/// The cure for a table that stopped because `keepOne` would remove rows with a null key.
+pub(super) fn keep_null_keys(policy: &Policy, sample: &Sample) -> Option<Cure> {
+    policy.spec.clean.iter().find_map(|rule| match rule {
+        CleanRule::KeepOne(rule) => null_keys(rule, sample, &key_positions(rule, sample)?, None, &mut Vec::new()),
+        CleanRule::DropDuplicates(_) => None,
+    })
+}
+
+fn key_positions(rule: &KeepOne, sample: &Sample) -> Option<Vec<usize>> {
+    let columns = &sample.plan.source.columns;
+    rule.key.iter().map(|name| columns.iter().position(|column| same_name(&column.name, name))).collect()
+}
+
 fn is_named_as_key(column: &SourceColumn) -> bool {
     words(&column.name).iter().any(|word| is_among(KEY_WORDS, word))
 }
@@ -95,8 +108,14 @@ fn longer_key(rule: &KeepOne, sample: &Sample, key: &[usize], more: &[usize]) ->
 }
 
 /// `keepOne` treats nulls in a key as equal, although such rows are rarely versions of one row. If they are all that it removes,
-/// returns a cure that keeps them. If it removes others too, adds a doubt to `tolerate`.
-fn null_keys(rule: &KeepOne, sample: &Sample, key: &[usize], removed: RemovedRows, tolerate: &mut Fix) -> Option<Cure> {
+/// returns a cure that keeps them. If it removes others too, adds to the `doubts`.
+fn null_keys(
+    rule: &KeepOne,
+    sample: &Sample,
+    key: &[usize],
+    removed: Option<u64>,
+    doubts: &mut Vec<String>,
+) -> Option<Cure> {
     let columns = &sample.plan.source.columns;
     let is_masked = |at: &usize| sample.plan.masking.hides(&columns[*at].name);
     let has_null_key = |row: &&TrialRow| {
@@ -115,12 +134,12 @@ fn null_keys(rule: &KeepOne, sample: &Sample, key: &[usize], removed: RemovedRow
     let key_name = rule.key.join(", ");
     let sampled = if has_all_rows(sample) { "" } else { "sampled " };
     let are_all = if key.iter().any(is_masked) {
-        repeated as u64 == removed.count
+        Some(repeated as u64) == removed
     } else {
         repeated == rows.0.len() - rows.distinct(key)
     };
     if !are_all {
-        tolerate.doubts.push(format!(
+        doubts.push(format!(
             "{} {sampled}rows have null in the key {key_name} and count as duplicates of each other, although they differ. To keep them, dismiss this and add a column to the key",
             nulls.0.len()
         ));
@@ -152,8 +171,8 @@ fn examine_rule(rule: &KeepOne, sample: &Sample, removed: RemovedRows, mut toler
     let columns = &sample.plan.source.columns;
     let position = |name: &String| columns.iter().position(|column| same_name(&column.name, name));
     let names = |some: &[usize]| some.iter().map(|at| columns[*at].name.clone()).collect::<Vec<_>>();
-    let Some(key) = rule.key.iter().map(position).collect::<Option<Vec<usize>>>() else { return tolerate.into() };
-    if let Some(cure) = null_keys(rule, sample, &key, removed, &mut tolerate) {
+    let Some(key) = key_positions(rule, sample) else { return tolerate.into() };
+    if let Some(cure) = null_keys(rule, sample, &key, Some(removed.count), &mut tolerate.doubts) {
         return cure;
     }
     let key_name = rule.key.join(", ");

@@ -196,6 +196,9 @@ impl<'a> Evidence<'a> {
             Some(ProblemKind::OnlyNulls { column, has_other_separator: false }) => {
                 return Ok(target(&column).and_then(|column| column.origin.source_column()).map(allow_nulls));
             }
+            Some(ProblemKind::NullKeys) => {
+                return Ok(keys::keep_null_keys(self.policy, &sample.widened(self.bench).await?));
+            }
             Some(ProblemKind::ToleranceExceeded { tolerance, column, percent, count }) => {
                 (tolerance, column.as_deref().and_then(target), percent, count)
             }

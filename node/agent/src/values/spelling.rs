@@ -31,7 +31,8 @@ pub(crate) fn strict_cast(column: &SourceColumn, to: &DataType, format: &str, va
     };
     let text = string_of(column);
     let pattern = quote_text(&time_pattern(format, values)?);
-    let condition = format!("date_format(to_timestamp({text}, {pattern}), {pattern}) = {text}");
+    // The cast lets a string that does not match reach the refusal.
+    let condition = format!("date_format(try_cast(to_timestamp({text}, {pattern}) as timestamp), {pattern}) = {text}");
     let value = format!("cast({parse}({text}, {pattern}) as string)");
     let sql = format!("if({condition}, {value}, concat('{REFUSAL}', {text}))");
     Some(PolicyEdit::Compute { column: column.name.clone(), sql, data_type: to.to_string() })

@@ -2,7 +2,7 @@
 
 use super::Expression;
 use super::replacement::keeps_digits;
-use super::tree::{Node, Operator, Test};
+use super::tree::Node;
 
 /// Functions that tidy or parse their first argument.
 const PARSERS: &[&str] = &[
@@ -29,31 +29,6 @@ impl Expression {
     #[must_use]
     pub fn only_parses(&self, column: &str) -> bool {
         self.columns().iter().all(|read| read.name == column) && parses(&self.tree)
-    }
-
-    /// Whether, as a filter, it certainly keeps no row in which `column` is null.
-    #[must_use]
-    pub fn excludes_nulls_of(&self, column: &str) -> bool {
-        excludes_nulls(&self.tree, column)
-    }
-}
-
-fn excludes_nulls(condition: &Node, column: &str) -> bool {
-    let is_column =
-        |node: &Node| matches!(node, Node::Column(found) if found.name.to_lowercase() == column.to_lowercase());
-    match condition {
-        Node::Binary(left, Operator::And, right) => excludes_nulls(left, column) || excludes_nulls(right, column),
-        Node::Binary(left, Operator::Or, right) => excludes_nulls(left, column) && excludes_nulls(right, column),
-        Node::Binary(_, Operator::Distinct | Operator::NotDistinct, _) => false,
-        Node::Binary(left, _, right) => is_column(left) || is_column(right),
-        Node::Not(inner) => {
-            matches!(&**inner, Node::Is { value, what: Test::Null, negated: false } if is_column(value))
-        }
-        Node::Is { value, what: Test::Null, negated: true }
-        | Node::Like { value, .. }
-        | Node::In { value, .. }
-        | Node::Between { value, .. } => is_column(value),
-        _ => false,
     }
 }
 

@@ -163,6 +163,7 @@ impl Plan {
     #[must_use]
     pub fn of_target(&self, id: BatchId, inputs: Vec<BatchInput>, wanted: impl Fn(&str) -> bool) -> Option<Self> {
         let mut source = self.change.as_ref()?.table.clone()?;
+        source.reading.is_strict = self.is_strict();
         let SourceFormat::Iceberg(format) = &mut source.format else { return None };
         let columns = std::mem::take(&mut source.columns).into_iter().zip(std::mem::take(&mut format.fields));
         (source.columns, format.fields) = columns.filter(|(column, _)| wanted(&column.name)).unzip();

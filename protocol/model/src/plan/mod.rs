@@ -390,6 +390,9 @@ pub struct PlannedChecks {
     /// Columns of the target that may have only nulls although the source's files have values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub only_nulls: Vec<String>,
+    /// Columns of strings that order duplicates, and must not choose another row than their numbers or times would.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub string_orders: Vec<String>,
 }
 
 /// An SQL expression that must be true of the target.
@@ -515,6 +518,12 @@ impl Plan {
             || !self.checks.sql.is_empty()
             || !self.checks.rows.is_empty()
             || self.rules.iter().any(|rule| matches!(rule.rule, Rule::Filter { .. }))
+    }
+
+    /// Whether a row fails where a rule would change or remove its values silently. Tables from before format 11 keep their meaning.
+    #[must_use]
+    pub fn is_strict(&self) -> bool {
+        self.source.reading.is_strict && self.merged.iter().all(|table| table.reading.is_strict)
     }
 
     /// Why it must not be executed, if its expressions were approved with the meaning of release 0.1.

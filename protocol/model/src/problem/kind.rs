@@ -68,6 +68,8 @@ pub enum ProblemKind {
     PoolFull,
     /// The table waits for the answers to these `questions`, one for each kind of loss.
     Losses { questions: Vec<LossQuestion> },
+    /// `keepOne` or an upsert would remove a row whose key has a null.
+    NullKeys,
 }
 
 impl ProblemKind {
@@ -99,6 +101,7 @@ impl ProblemKind {
             | Self::CommandFailed { .. }
             | Self::TokenUnusable
             | Self::PoolFull
+            | Self::NullKeys
             | Self::Losses { .. } => None,
         }
     }

@@ -18,6 +18,8 @@ use super::columns::{Columns, find, same_name, term, unread};
 #[derive(Debug, Default)]
 pub(super) struct Rules {
     pub(super) rules: Vec<PlannedRule>,
+    /// The columns whose order the batches check.
+    pub(super) string_orders: Vec<String>,
     pub(super) notes: Notes,
     pub(super) problems: Vec<Problem>,
 }
@@ -116,9 +118,9 @@ impl Rules {
     fn upsert(&mut self, upsert: &Upsert, policy: &Policy, inspection: &Inspection, columns: &Columns) {
         for order in &upsert.order_by {
             let target = columns.target.iter().find(|column| same_name(&column.name, &order.column));
-            let strings = target.filter(|column| column.data_type == DataType::String);
-            if let Some(source) = strings.and_then(|column| column.origin.source_column()) {
-                self.check_order_of_strings(source, policy, inspection, columns);
+            if let Some(strings) = target.filter(|column| column.data_type == DataType::String) {
+                let source = strings.origin.source_column().unwrap_or(&strings.name);
+                self.order_by_strings(&strings.name, source, policy, inspection);
             }
         }
         let mut exact = |name: &String| {
@@ -141,24 +143,20 @@ impl Rules {
         self.rules.push(PlannedRule { id: "upsert".to_owned(), rule: Rule::Upsert { key, order } });
     }
 
-    /// Asks or warns if the source column `name`, which orders duplicates without being parsed, has strings.
-    fn check_order_of_strings(&mut self, name: &str, policy: &Policy, inspection: &Inspection, columns: &Columns) {
+    /// Has the batches check the order of the column `name`, whose strings come from the column `source`.
+    fn order_by_strings(&mut self, name: &str, source: &str, policy: &Policy, inspection: &Inspection) {
         let schema = policy.spec.schema_of(&inspection.dataset);
         // A cast to a string says that this order is meant.
-        let is_meant = schema.cast.iter().any(|cast| same_name(&cast.column, name) && cast.data_type.is_text());
-        let has_strings = find(&inspection.columns, name).is_some_and(|column| column.data_type.is_text());
-        if is_meant || !has_strings {
+        if schema.cast.iter().any(|cast| same_name(&cast.column, source) && cast.data_type.is_text()) {
             return;
         }
-        let is_computed = schema.compute.iter().any(|rule| same_name(&rule.name, name));
-        let target = columns.target.iter().find(|column| column.origin.source_column() == Some(name));
-        let question = match target {
-            Some(target) if is_computed => duplicates::computed_without_parsing(name, &target.data_type, inspection),
-            _ => duplicates::numbers_in_folder_names(name, inspection),
-        };
-        match question {
-            Some(question) => self.problems.push(question),
-            None => self.notes.push(Warning::OrderedByStrings { column: name.to_owned() }),
+        let inputs = &inspection.inputs;
+        let is_strict = inputs.reading.is_strict && inputs.merged.iter().all(|table| table.reading.is_strict);
+        // A table from before format 11 may have been published in such an order, unless the strings are folder names.
+        if is_strict || find(&inspection.columns, source).is_some_and(|column| column.partition) {
+            self.string_orders.push(name.to_owned());
+        } else {
+            self.notes.push(Warning::OrderedByStrings { column: name.to_owned() });
         }
     }
 
@@ -218,14 +216,6 @@ impl Rules {
             }
         }
         let key: Vec<String> = keep.key.iter().map(exact).collect();
-        // The filter runs first, and may remove the rows without a key.
-        let mut stored_key = inspection.columns.iter().filter(|column| !column.partition && key.contains(&column.name));
-        let filter = policy.spec.filter.as_ref();
-        let is_key_filtered =
-            filter.is_some_and(|filter| stored_key.any(|column| filter.excludes_nulls_of(&column.name)));
-        if !policy.spec.validate.tolerances.changed_keys && !is_key_filtered {
-            self.problems.extend(duplicates::file_without_key(&key, inspection));
-        }
         let mut order = Vec::new();
         for wanted in &keep.order_by {
             let mut term = term(wanted, &exact(&wanted.column));
@@ -237,7 +227,10 @@ impl Rules {
                     self.notes.push(Warning::OrderedAsStrings { column: term.column.clone(), cast_to });
                 }
                 Some(_) => term.is_cast = true,
-                None => self.check_order_of_strings(&term.column, policy, inspection, columns),
+                None if source.is_some_and(|column| column.data_type.is_text()) => {
+                    self.order_by_strings(&term.column, &term.column, policy, inspection);
+                }
+                None => {}
             }
             order.push(term);
         }

@@ -93,6 +93,11 @@ pub(super) fn select(script: &mut Script, plan: &Plan, from: &str) -> String {
         }
         return query;
     };
+    if plan.is_strict() && plan.has_expressions() {
+        script.difference(
+            "a conversion that fails within an expression gives null, and an overflow wraps; Skein rejects the row",
+        );
+    }
     if plan.strategy.spark.is_none() {
         let table = &rejects.target.name;
         script.difference(&format!("it leaves out the rows that break a rule, and does not write them to {table}"));

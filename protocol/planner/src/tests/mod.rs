@@ -3,7 +3,7 @@ mod masks;
 mod padding;
 mod pages;
 
-use skein_model::note::{StringReason, TextNote};
+use skein_model::note::TextNote;
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::{Rule, StageKind};
 use skein_model::source::SourceColumn;
@@ -344,47 +344,28 @@ fn keep_one_orders_by_a_computed_column_only_if_its_expression_just_parses_the_s
         let mut table = inspection();
         for is_round in [false, true] {
             table.inputs.is_round = is_round;
-            match planned(&spec, &table) {
-                Planned::Ready(plan) => assert!(is_cast && plan.keep_one_order().all(|term| term.is_cast), "{sql}"),
-                Planned::Refused(refusal) => assert!(!is_cast, "{sql}: {:?}", refusal.problems),
-            }
+            let Planned::Ready(plan) = planned(&spec, &table) else { panic!("{sql} was refused") };
+            assert_eq!(plan.keep_one_order().all(|term| term.is_cast), is_cast, "{sql}");
         }
     }
 }
 
 #[test]
-fn keep_one_asks_about_an_expression_that_gives_strings_if_a_text_file_seems_to_have_dates() {
-    let spec = "  schema: { compute: [{ name: c, sql: trim(c) }] }\n  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
-    let mut table = inspection();
-    assert!(matches!(planned(spec, &table), Planned::Ready(_)));
-    let why = StringReason::UnclearForm { form: "99/99/9999".to_owned() };
-    table.notes.push(TextNote::StaysString { column: "c".to_owned(), why });
-    assert!(matches!(planned(spec, &table), Planned::Refused(_)));
-}
-
-#[test]
-fn an_order_of_strings_gets_a_warning_unless_a_cast_says_that_it_is_meant() {
-    let rule = "  clean: [{ keepOne: { key: [i], orderBy: [{ column: c }] } }]\n";
-    for (schema, warns) in [("", true), ("  schema: { cast: [{ column: c, type: string }] }\n", false)] {
-        let Planned::Ready(plan) = planned(&format!("{schema}{rule}"), &inspection()) else { panic!("it was refused") };
-        assert_eq!(plan.notes.iter().any(|note| note.to_string().contains("10 comes before 9")), warns);
-    }
-}
-
-#[test]
-fn keep_one_asks_about_a_file_that_lacks_its_whole_key() {
-    let mut table = inspection();
-    table.absent_columns.insert("i".to_owned(), [0].into_iter().collect());
-    for (filter, key, asks) in [
-        ("", "i", true),
-        ("", "i, c", false),
-        ("  filter: i IS NOT NULL\n", "i", false),
-        ("  filter: c <> 'x' AND (i > 0 OR i IN (-1, -2))\n", "i", false),
-        ("  filter: i IS NULL OR i > 0\n", "i", true),
-        ("  filter: dt >= '2024'\n", "dt, i", true),
+fn an_order_of_strings_is_checked_unless_it_is_meant_or_may_be_published() {
+    let as_string = "  schema: { cast: [{ column: c, type: string }] }\n";
+    for (column, schema, is_strict, is_checked, warns) in [
+        ("c", "", true, true, false),
+        ("c", as_string, true, false, false),
+        ("ts", "", true, false, false),
+        ("c", "", false, false, true),
+        ("dt", "", false, true, false),
     ] {
-        let spec = format!("{filter}  clean: [{{ keepOne: {{ key: [{key}], orderBy: [] }} }}]\n");
-        assert_eq!(matches!(planned(&spec, &table), Planned::Refused(_)), asks, "{filter}{key}");
+        let mut table = inspection();
+        table.inputs.reading.is_strict = is_strict;
+        let spec = format!("{schema}  clean: [{{ keepOne: {{ key: [i], orderBy: [{{ column: {column} }}] }} }}]\n");
+        let Planned::Ready(plan) = planned(&spec, &table) else { panic!("{spec} was refused") };
+        assert_eq!(plan.checks.string_orders == [column], is_checked, "{spec}");
+        assert_eq!(plan.notes.iter().any(|note| note.to_string().contains("10 comes before 9")), warns, "{spec}");
     }
 }
 

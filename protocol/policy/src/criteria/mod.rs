@@ -165,7 +165,8 @@ pub struct Tolerances {
     /// The share of a column's values that may contain invalid bytes, which become U+FFFD. Setting it accepts that loss.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invalid_utf8_percent: Option<Percent>,
-    /// Whether `clean` and an upsert may compare values that reading has changed, such as timestamps that lost their nanoseconds.
+    /// Whether `clean` and an upsert may compare values that reading has changed, such as timestamps that lost their nanoseconds,
+    /// and may treat nulls in a key as equal.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub changed_keys: bool,
 }

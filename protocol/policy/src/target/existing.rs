@@ -24,7 +24,7 @@ choice! {
 }
 
 keys! {
-    /// Of the source's and the table's rows with one key, the first in the order stays. Nulls in a key equal each other.
+    /// Of the source's and the table's rows with one key, the first in the order stays. A key with a null must not repeat.
     Upsert {
         required {
             /// Columns of the target. An upsert needs the same scratch space as `keepOne`. If the source has more than

@@ -144,7 +144,11 @@ fn invalid_and_wrong_replies_go_back_to_the_model_without_any_value_and_only_a_v
     assert!(body["diff"].as_str().unwrap().contains("upper(town)"));
 
     let strict = edits(json!({ "op": "cast", "column": "town", "type": "int", "format": "" }));
-    model.script([strict, compute("town", "to_date(town, 'yyyy')"), says(r#"{"edits": [], "cannot": "too loud"}"#)]);
+    model.script([
+        strict,
+        compute("town", "try_cast(to_date(town, 'yyyy') as date)"),
+        says(r#"{"edits": [], "cannot": "too loud"}"#),
+    ]);
     let (body, outcomes) = wish(&node, "");
     assert_outcomes(&outcomes, &["do not fit", "null in every sampled row", "too loud"]);
     let recorded: Vec<&str> =

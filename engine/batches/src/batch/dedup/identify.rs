@@ -16,10 +16,10 @@ use skein_model::evidence::{BatchEvidence, RuleCheck};
 use super::identity::KeyColumns;
 use super::identity_files::IdentityFiles;
 use super::order::OrderEncoder;
-use crate::batch::failures::{placed, refused};
+use crate::batch::failures::refused;
 use crate::batch::input::{Place, Sources};
 use crate::batch::work::Work;
-use crate::batch::write::transformed;
+use crate::batch::write::{filtered, transformed};
 
 /// Runs an identifying batch.
 pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Failure> {
@@ -33,8 +33,8 @@ pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Fail
     let mut sources = Sources::new(work, texts)?;
     let split = |error: ArrowError| internal("filtering rows", error.to_string());
     while let Some((mut batch, place)) = sources.next()? {
-        let mask = transform.filter().map(|(_, filter)| filter.mask(&batch)).transpose();
-        let mask = mask.map_err(|error| placed(work, error, place, None))?;
+        let outcome = transform.filter().map(|(_, filter)| filtered(work, filter, &batch, place));
+        let mask = outcome.transpose()?.map(|(mask, _)| mask);
         let mut rows: Vec<usize> =
             mask.as_ref().map_or_else(|| (0..batch.num_rows()).collect(), |mask| mask.values().set_indices().collect());
         if let Some(mask) = &mask {

@@ -8,7 +8,7 @@ mod distinct;
 pub(crate) mod duplicate_rows;
 pub(crate) mod exact;
 pub(crate) mod identify;
-mod identity;
+pub(crate) mod identity;
 mod identity_files;
 pub(crate) mod matching;
 pub(crate) mod order;

@@ -13,6 +13,7 @@ use arrow::datatypes::{
 };
 use skein_engine_rows::dictionaries::unpack;
 use skein_engine_rows::transform::Transform;
+use skein_engine_rows::types::arrow_type;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
 use skein_model::plan::{OrderBy, Origin, Plan, TargetColumn};
@@ -44,7 +45,7 @@ struct Term {
     /// The position of the target column whose values are compared in place of the strings.
     cast: Option<usize>,
     rounding: Option<Rounding>,
-    /// Whether a string that its expression turns into null stops the batch.
+    /// Whether a string that its expression turns into null stops the batch. A strict expression gives only nulls that are meant.
     needs_value: bool,
 }
 
@@ -120,7 +121,8 @@ impl OrderEncoder {
                 null: if term.nulls_first { NULL_FIRST } else { NULL_LAST },
                 cast: cast.map(|(position, _)| position),
                 rounding: cast.and_then(|(_, target)| Rounding::of(target)),
-                needs_value: !plan.checks.tolerates_changed_keys
+                needs_value: !plan.is_strict()
+                    && !plan.checks.tolerates_changed_keys
                     && cast.is_some_and(|(_, target)| matches!(target.origin, Origin::Computed { .. })),
             })
         });
@@ -196,6 +198,49 @@ impl OrderEncoder {
         }
         arrays.append(&mut strings);
         Ok(arrays)
+    }
+}
+
+/// The place of one compared column in the code of an order.
+pub(crate) struct CodePart {
+    /// The bytes of a value, unless it is a string or binary.
+    width: Option<usize>,
+    pub(crate) descending: bool,
+}
+
+impl CodePart {
+    /// The parts of a `term` over a column of this type, as [`OrderEncoder::compared`] has them before the next term.
+    pub(crate) fn of(plan: &Plan, term: &OrderBy, stored: &ArrowType) -> Vec<Self> {
+        let cast = if term.is_cast { plan.parsed_column(&term.column).map(|(_, target)| target) } else { None };
+        let width = match cast.map_or_else(|| stored.clone(), |target| arrow_type(&target.data_type)) {
+            ArrowType::Utf8 | ArrowType::Binary | ArrowType::FixedSizeBinary(_) => None,
+            ArrowType::Boolean => Some(1),
+            ArrowType::Decimal128(..) => Some(size_of::<i128>()),
+            _ => Some(size_of::<i64>()),
+        };
+        let details = cast.and_then(Rounding::of).map(|_| Self { width: None, descending: term.descending });
+        std::iter::once(Self { width, descending: term.descending }).chain(details).collect()
+    }
+
+    fn plain(&self, byte: u8) -> u8 {
+        if self.descending { !byte } else { byte }
+    }
+
+    /// Takes the part off the start of a `code`. `None` if that is too short.
+    pub(crate) fn take<'a>(&self, code: &mut &'a [u8]) -> Option<&'a [u8]> {
+        let end = END.map(|byte| self.plain(byte));
+        let length = match (code.split_first()?, self.width) {
+            ((&VALUE, _), Some(width)) => width,
+            ((&VALUE, text), None) => text.windows(END.len()).position(|pair| pair == end)? + END.len(),
+            _ => 0,
+        };
+        code.split_off(..=length)
+    }
+
+    /// The string in a `part` that was taken, unless it is null. Zero bytes stay escaped.
+    pub(crate) fn string(&self, part: &[u8]) -> Option<String> {
+        let bytes = part.get(1..part.len().checked_sub(END.len())?)?;
+        String::from_utf8(bytes.iter().map(|byte| self.plain(*byte)).collect()).ok()
     }
 }
 

@@ -8,5 +8,6 @@ mod order;
 mod packing;
 mod partitions;
 mod rules;
+mod strict;
 mod values;
 mod witness;

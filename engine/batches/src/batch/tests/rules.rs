@@ -5,7 +5,6 @@ use arrow::array::{
 };
 use arrow::compute::concat_batches;
 use arrow::datatypes::Int64Type;
-use skein_model::plan::Planned;
 use skein_model::problem::Code;
 
 use crate::batch::fixture::{Warehouse, hashes, rows_of, staged, table};
@@ -267,8 +266,8 @@ fn keep_one_orders_folder_names_as_the_numbers_that_the_policy_makes_of_them() {
         warehouse.add(&format!("edition={edition}/a"), &rows);
     }
     let rule = "  clean: [{ keepOne: { key: [key], orderBy: [{ column: edition, direction: desc }] } }]";
-    let Planned::Refused(refusal) = warehouse.planned(rule) else { panic!("it was planned") };
-    assert_eq!(refusal.problems[0].why, "as strings, 10 comes before 9");
+    let failure = warehouse.try_run(&Arc::new(warehouse.plan(rule))).err().unwrap();
+    assert!(failure.problem.why.starts_with("as strings, 10 comes before 9"), "{failure}");
     for schema in
         ["cast: [{ column: edition, type: bigint }]", "compute: [{ name: edition, sql: cast(edition as bigint) }]"]
     {
@@ -292,8 +291,8 @@ fn keep_one_asks_about_folder_names_with_numbers_in_them() {
             let rows = table(vec![("key", Arc::new(Int64Array::from(vec![1])) as ArrayRef)]);
             warehouse.add(&format!("edition={edition}/a"), &rows);
         }
-        let planned = warehouse.planned("  clean: [{ keepOne: { key: [key], orderBy: [{ column: edition }] } }]");
-        assert_eq!(matches!(planned, Planned::Refused(_)), asks, "{editions}");
+        let plan = warehouse.plan("  clean: [{ keepOne: { key: [key], orderBy: [{ column: edition }] } }]");
+        assert_eq!(warehouse.try_run(&Arc::new(plan)).is_err(), asks, "{editions}");
     }
 }
 

@@ -7,6 +7,7 @@ mod changed_keys;
 pub(super) mod codecs;
 pub(super) mod expected;
 pub(super) mod layout;
+mod null_keys;
 pub(super) mod profile;
 pub(super) mod proof;
 pub(super) mod read_back;
@@ -33,8 +34,8 @@ use expected::{Expected, Expecting};
 use layout::Layout;
 use proof::is_summed;
 pub(super) use proof::{evidence_of_files, prove};
-pub(super) use rows::transformed;
 use rows::{RowPass, RowPassTotals};
+pub(super) use rows::{filtered, transformed};
 pub(super) use sink::{FileNumbers, Sink, is_uniform};
 pub(super) use sorter::Sorter;
 

@@ -13,7 +13,7 @@ use arrow::compute::{filter_record_batch, not};
 use arrow::error::ArrowError;
 use skein_engine_rows::checksum::{RowComparer, RowHasher, SparkHasher};
 use skein_engine_rows::dictionaries::TextForm;
-use skein_engine_rows::transform::{BrokenRows, Transform, unbroken};
+use skein_engine_rows::transform::{BrokenRows, RowFilter, Transform, unbroken};
 use skein_engine_sources::BadLine;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::threads::pipeline;
@@ -27,6 +27,7 @@ use skein_model::sums::{REJECTS, RowCounts, RowSum};
 use skein_model::types::DataType;
 
 use super::changed_keys::ChangedKeys;
+use super::null_keys::null_keys;
 use super::removal::{Removal, RemovedRow};
 use super::witness::WitnessRows;
 use crate::batch::failures::{placed, refused};
@@ -215,8 +216,8 @@ impl<'a> RowPass<'a> {
         let mut sources = Sources::of(&uncounted, inputs.cloned().collect(), texts);
         let decode = |send: &mut dyn FnMut((RecordBatch, Option<BooleanArray>)) -> Result<(), Failure>| {
             while let Some((batch, place)) = sources.next()? {
-                let mask = self.transform.filter().map(|(_, filter)| filter.mask(&batch)).transpose();
-                send((batch, mask.map_err(|error| placed(work, error, place, None))?))?;
+                let outcome = self.transform.filter().map(|(_, filter)| filtered(work, filter, &batch, place));
+                send((batch, outcome.transpose()?.map(|(mask, _)| mask)))?;
             }
             Ok(())
         };
@@ -246,8 +247,12 @@ impl<'a> RowPass<'a> {
         if let Some(witness) = self.witness.as_mut().filter(|witness| witness.is_of_all_rows()) {
             witness.add_of_file(self.work, batch, place.file)?;
         }
-        let mut keep = self.filter(batch, place)?;
-        self.remove(batch, place, &mut keep)?;
+        let mut refused_rows = BrokenRows::new();
+        let mut keep = self.filter(batch, place, &mut refused_rows)?;
+        self.remove(batch, place, &mut keep, &mut refused_rows)?;
+        if !refused_rows.is_empty() {
+            self.reject_broken(batch, &refused_rows, place, &Vec::from_iter(0..rows), reject)?;
+        }
         let compacted;
         let kept = match &keep {
             None => batch,
@@ -274,7 +279,12 @@ impl<'a> RowPass<'a> {
         if !broken.is_empty() {
             let numbers: Vec<usize> =
                 keep.as_ref().map_or_else(|| (0..rows).collect(), |keep| keep.set_indices().collect());
-            unbroken_rows = self.reject_broken(kept, &broken, place, &numbers, reject)?;
+            let mask = self.reject_broken(kept, &broken, place, &numbers, reject)?;
+            if !self.hashes.is_empty() {
+                retain(&mut self.hashes, mask.values());
+            }
+            unbroken_rows =
+                filter_record_batch(kept, &mask).map_err(|error| internal("rejecting rows", error.to_string()))?;
             kept = &unbroken_rows;
         }
         add(&mut self.kept, &self.hashes, kept.num_rows());
@@ -287,7 +297,7 @@ impl<'a> RowPass<'a> {
         take(&Kept { source: kept, hashes: &self.hashes, target: &target, file: place.file })
     }
 
-    /// Gives the `broken` rows of `kept` to `reject`, and returns the others. `numbers` has the position of each row of `kept` in the
+    /// Gives the `broken` rows of `kept` to `reject`, and returns the mask of the others. `numbers` has the position of each row of `kept` in the
     /// record batch at `place`.
     fn reject_broken(
         &mut self,
@@ -296,7 +306,7 @@ impl<'a> RowPass<'a> {
         place: Place,
         numbers: &[usize],
         reject: &mut impl FnMut(&Rejected) -> Result<(), Failure>,
-    ) -> Result<RecordBatch, Failure> {
+    ) -> Result<BooleanArray, Failure> {
         let mask = unbroken(kept.num_rows(), broken);
         let split = |error: ArrowError| internal("rejecting rows", error.to_string());
         let reasons =
@@ -304,20 +314,25 @@ impl<'a> RowPass<'a> {
         let source = not(&mask).and_then(|others| filter_record_batch(kept, &others)).map_err(split)?;
         reject(&Rejected { source: Some(source), rows: reasons.collect(), file: place.file })?;
         broken.keys().for_each(|row| self.rejected.add(self.hashes.get(*row).copied().unwrap_or(0)));
-        if !self.hashes.is_empty() {
-            retain(&mut self.hashes, mask.values());
-        }
-        filter_record_batch(kept, &mask).map_err(split)
+        Ok(mask)
     }
 
-    /// Which rows the filter keeps; nothing if it keeps all. Looks at those that it removes once more.
-    fn filter(&mut self, batch: &RecordBatch, place: Place) -> Result<Option<BooleanBuffer>, Failure> {
+    /// Which rows the filter keeps; nothing if it keeps all. Looks at those that it removes once more. The rows on which it fails
+    /// are put into `broken`.
+    fn filter(
+        &mut self,
+        batch: &RecordBatch,
+        place: Place,
+        broken: &mut BrokenRows,
+    ) -> Result<Option<BooleanBuffer>, Failure> {
         let Some((_, filter)) = self.transform.filter() else { return Ok(None) };
-        let mask = filter.mask(batch).map_err(|error| placed(self.work, error, place, None))?;
+        let mask;
+        (mask, *broken) = filtered(self.work, filter, batch, place)?;
         if mask.true_count() == mask.len() {
             return Ok(None);
         }
-        let others = not(&mask).and_then(|others| filter_record_batch(batch, &others));
+        let is_removed = BooleanArray::new(&!mask.values() & unbroken(mask.len(), broken).values(), None);
+        let others = filter_record_batch(batch, &is_removed);
         let others = others.map_err(|error| internal("filtering rows", error.to_string()))?;
         let again = filter.mask(&others).map_err(|error| placed(self.work, error, place, None))?;
         self.filter_check.removed_passing += again.true_count() as u64;
@@ -327,21 +342,28 @@ impl<'a> RowPass<'a> {
             .and_then(|rule| self.removed.get_mut(rule))
             .ok_or_else(|| internal("filtering rows", "the plan has no filter"))?;
         removed.rows += others.num_rows() as u64;
-        for (hash, keep) in self.hashes.iter().zip(keep.iter()) {
-            removed.sum.0 = removed.sum.0.wrapping_add(if keep { 0 } else { *hash });
+        for (hash, is_removed) in self.hashes.iter().zip(is_removed.values()) {
+            removed.sum.0 = removed.sum.0.wrapping_add(if is_removed { *hash } else { 0 });
         }
         Ok(Some(keep))
     }
 
-    /// Takes rows that repeat others, or were found to be duplicates, out of `keep`.
-    fn remove(&mut self, batch: &RecordBatch, place: Place, keep: &mut Option<BooleanBuffer>) -> Result<(), Failure> {
+    /// Takes rows that repeat others, or were found to be duplicates, out of `keep`. Those with a null key are added to `broken`.
+    fn remove(
+        &mut self,
+        batch: &RecordBatch,
+        place: Place,
+        keep: &mut Option<BooleanBuffer>,
+        broken: &mut BrokenRows,
+    ) -> Result<(), Failure> {
         let rows = batch.num_rows();
         let gone = self.removal.find(self.work, place, rows, &self.hashes, keep.as_ref())?;
         if gone.is_empty() {
             return Ok(());
         }
         self.changed_keys.add_removed(batch, &gone);
-        for RemovedRow { row, rule } in &gone {
+        broken.append(&mut null_keys(self.work, &mut self.transform, batch, place, &gone)?);
+        for RemovedRow { row, rule } in gone.iter().filter(|removed| !broken.contains_key(&removed.row)) {
             let removed = self
                 .removed
                 .get_mut(*rule)
@@ -409,6 +431,20 @@ impl<'a> RowPass<'a> {
             counts: sources.counts.into_iter().map(|(partition, counts)| (partition.clone(), counts)).collect(),
         })
     }
+}
+
+/// The rows of the record batch at `place` that the filter keeps, and those that are rejected because it fails on them.
+pub(crate) fn filtered(
+    work: &Work<'_>,
+    filter: &RowFilter,
+    batch: &RecordBatch,
+    place: Place,
+) -> Result<(BooleanArray, BrokenRows), Failure> {
+    let outcome = match work.plan().rejects {
+        Some(_) => filter.sort_out(batch, usize::MAX),
+        None => filter.mask(batch).map(|mask| (mask, BrokenRows::new())),
+    };
+    outcome.map_err(|error| placed(work, error, place, None))
 }
 
 /// The target's rows of `batch`, and the rows that are rejected. `keep` says which rows of the record batch at `place` it has.

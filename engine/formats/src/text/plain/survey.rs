@@ -284,7 +284,6 @@ impl FileSurvey {
                 self.fields.add_object(members).map_err(malformed)?;
                 if has_rules {
                     self.fields.add_member_spellings(rules, members);
-                    self.fields.add_member_layouts(rules, members);
                 }
                 if self.fields.names().len() > MAX_COLUMNS {
                     return Err(invalid(line, format!("the objects have more than {MAX_COLUMNS} different keys")));
@@ -388,7 +387,6 @@ impl FileSurvey {
                 has_padding |= oddities.has_padding;
             }
             self.fields.add_spellings(&settings.rules, |position| rows.column(position), mark);
-            self.fields.add_layouts(&settings.rules, |position| rows.column(position));
             self.signs.add_block(rows);
             // A writer that quotes with `'` does so in most rows, so one row of each block is enough.
             let is_in_apostrophes = |text: &str| text.len() > 1 && text.starts_with('\'') && text.ends_with('\'');

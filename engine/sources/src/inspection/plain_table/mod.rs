@@ -18,10 +18,10 @@ use skein_model::note::{ListingNote, NameList, StringReason, TextNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{
-    FilePositions, InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, RuleInputs, SourceColumn, SourceFile,
-    SourceFiles, SourceFormat, even_borders,
+    InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, RuleInputs, SourceColumn, SourceFile, SourceFiles,
+    SourceFormat, even_borders,
 };
-use skein_model::types::{DataType, StructField, is_same_name};
+use skein_model::types::{DataType, StructField};
 
 use super::large_text::surveys::{KnownSurvey, KnownSurveys, SurveySettings, unless_unreadable};
 use super::text_table::Columns;
@@ -64,8 +64,6 @@ struct TableSurvey {
     bad_lines: Option<TextNote>,
     /// For each file, the partition keys that it has as columns too.
     stored_keys: Vec<Vec<SourceColumn>>,
-    /// For each column by which the rules find duplicates, the files that lack it.
-    absent_keys: BTreeMap<String, FilePositions>,
 }
 
 impl Inspector<'_> {
@@ -151,11 +149,6 @@ impl Inspector<'_> {
         });
         seen.other_formats = formats.collect();
         seen.files = survey.files;
-        for (key, files) in survey.absent_keys {
-            if let Some((name, _)) = columns.iter().find(|(name, _)| is_same_name(name, &key)) {
-                seen.absent_columns.insert(name.clone(), files);
-            }
-        }
         let stored = |file: usize, key: &str| {
             survey.stored_keys[file].iter().find(|column| column.name.eq_ignore_ascii_case(key)).cloned()
         };
@@ -316,10 +309,6 @@ impl Inspector<'_> {
                 escapes.add(&file.path, &mut survey);
                 table.stored_keys.push(stored_keys(&survey.fields, &listing.keys));
                 let is_whole = survey.rows < most_rows;
-                // A header names every column, but any row of JSON can have a further key.
-                if survey.rows > 0 && survey.format.csv.as_ref().map_or(is_whole, |dialect| dialect.header) {
-                    table.add_absent_keys(&settings.rules, &survey.fields);
-                }
                 let rows = (is_whole && !survey.has_doubtful_blanks).then_some(survey.rows);
                 table.add(SourceFile { rows, ..file }, survey);
                 table.fields.merge(values);
@@ -382,17 +371,6 @@ impl TableSurvey {
             None => self.formats.push((survey.format, vec![position])),
         }
         self.files.push(file);
-    }
-
-    /// Records the keys that are not among the `fields` of the file that is added next.
-    fn add_absent_keys(&mut self, rules: &RuleInputs, fields: &SeenFields) {
-        let position = u32::try_from(self.files.len()).expect("a listing has fewer files");
-        for key in rules.keys.iter().filter(|key| !fields.has(key)) {
-            let files = self.absent_keys.entry(key.to_lowercase()).or_default();
-            if !files.contains(position) {
-                files.push(position);
-            }
-        }
     }
 
     fn note_features(&mut self, path: &str, renamed: &[String], is_beyond_lines: bool, bad_lines: u64) {

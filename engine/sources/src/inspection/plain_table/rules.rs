@@ -24,15 +24,6 @@ pub(super) fn type_for_rules(
     findings: &mut Findings,
 ) -> Result<DataType, Problem> {
     let is_published = published.is_some();
-    let is_new_string = *inferred == DataType::String && published != Some(&DataType::String);
-    if is_new_string && rules.orders_by(name) && rules.cast_of(name).is_none() && fields.has_misleading_order(name) {
-        return Err(Problem::new(
-            Code::SchemaConflict,
-            format!("Column {name:?} orders duplicates, and its numbers or times would be read as strings"),
-            "as strings, 10 comes before 9, and 02/01/2024 before 31/12/2023",
-            "Cast the column to a number or a time in the policy, or to a string if that order is right. If a text such as NA means null, add --null-text (a description's `null_text`)",
-        ));
-    }
     let is_compared = rules.compares(name);
     if is_compared && fields.has_mixed_quoting(name) {
         findings.note(TextNote::QuotesNotCompared { column: name.to_owned() });

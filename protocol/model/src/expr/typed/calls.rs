@@ -76,6 +76,8 @@ pub(super) fn call(name: &str, mut arguments: Vec<Term>) -> Typed {
         }
         ("nullif", Some(other)) => {
             let equal = compare(first.clone(), Operation::Equal, other)?;
+            // A value that cannot be converted for the comparison is not equal, and is returned as it is.
+            let equal = Term::truth(Operation::TryCast, vec![equal]);
             case(vec![equal], vec![Term::null(DataType::Boolean), first])
         }
         ("greatest" | "least", last) => {

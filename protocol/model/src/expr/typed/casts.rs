@@ -5,6 +5,9 @@ use super::term::{Constant, Form, Operation, Term};
 use super::{Objection, Typed, numbers, times};
 use crate::types::DataType;
 
+/// From here on, a double stands for several integers. Such constants keep their digits, so that comparisons can be exact.
+const INEXACT: u64 = 1 << f64::MANTISSA_DIGITS;
+
 /// The value in another type; both have been found to fit.
 pub(super) fn cast(value: Term, to: DataType) -> Term {
     if value.data_type == to {
@@ -13,8 +16,9 @@ pub(super) fn cast(value: Term, to: DataType) -> Term {
     if value.is_null() {
         return Term::null(to);
     }
-    if let (Form::Constant(Constant::Whole(whole)), DataType::Double) = (&value.form, &to) {
-        #[allow(clippy::cast_precision_loss, reason = "the nearest double is what Hive takes")]
+    if let (Form::Constant(Constant::Whole(whole)), DataType::Double) = (&value.form, &to)
+        && whole.unsigned_abs() < INEXACT
+    {
         return Term::constant(to, Constant::Real(*whole as f64));
     }
     Term::call(to, Operation::Cast, vec![value])
@@ -37,6 +41,7 @@ pub(super) fn folded(value: Term, to: &DataType) -> Typed {
         _ => return Ok(cast(value, to.clone())),
     };
     match found {
+        Ok(Some(Constant::Real(real))) if real.abs() >= INEXACT as f64 => Ok(cast(value, to.clone())),
         Ok(Some(constant)) => Ok(Term::constant(to.clone(), constant)),
         Ok(None) => {
             let noun = if matches!(to, DataType::Float | DataType::Double) { "number" } else { "date or timestamp" };

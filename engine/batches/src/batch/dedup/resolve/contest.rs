@@ -188,6 +188,17 @@ impl Contest {
         }
     }
 
+    pub(super) fn has_losers(&self) -> bool {
+        self.by_key.all.len() < self.rows.len()
+    }
+
+    /// The order of the best row of a key. Rows without an order may be waiting, and have none to compare.
+    pub(super) fn best_order(&self, key: u128) -> &[u8] {
+        let Leaders { all, table, orders, .. } = &self.by_key;
+        let leader = table.find(hash(key), |leader| all[*leader as usize].key == key);
+        leader.map_or(&[], |leader| &orders[all[*leader as usize].order()])
+    }
+
     pub(super) fn finish(mut self) -> (Keys, FoundDuplicates) {
         self.enter_waiting();
         let Self { mut rows, by_key, mut keys, .. } = self;

@@ -38,6 +38,7 @@ impl Best {
 /// Finds the duplicate rows of `part`.
 pub(super) fn resolve(range: &Range<'_>, part: Part, outcome: &mut Outcome) -> Result<(), Failure> {
     let (best, rows) = best(range, part)?;
+    range.check_winners(part, |key| best[&key].order.as_slice())?;
     let mut found = Keys { keys: best.len() as u64, rows, ..Keys::default() };
     let mut winners = Vec::new();
     let mut losing = FoundDuplicates::default();

@@ -17,10 +17,13 @@ use super::matching::{KEY_BYTES, KeySet};
 use crate::batch::work::Work;
 use contest::Contest;
 use files::{DuplicatesFile, FoundDuplicates, RangeInput};
+use string_order::StringOrder;
 
 mod contest;
 mod files;
 mod heavy;
+mod spelled;
+mod string_order;
 
 /// Most parts of a range that are looked at one after the other. Whatever does not fit then has few keys with many rows.
 pub(crate) const MOST_PARTS: u32 = 1 << 12;
@@ -38,7 +41,8 @@ pub(crate) fn resolve(work: &Work<'_>) -> Result<BatchResult, Failure> {
     // The set of an upsert's keys is made before any halving, so its parts must be small enough at once.
     let rows = if is_shuffled && !matches_keys { input.rows().min(MAX_EVEN_ROWS) } else { input.rows() };
     let row_bytes = Contest::row_bytes(&question) + if matches_keys { KEY_BYTES as usize } else { 0 };
-    let mut range = Range { work, question, input, source_keys: None };
+    let string_order = StringOrder::of(work, &question)?;
+    let mut range = Range { work, question, input, string_order, source_keys: None };
     let mut outcome = Outcome { keys: Keys::default(), duplicates: DuplicatesFile::new(work)? };
     for part in Part::all_of(rows, row_bytes, work.memory()) {
         if matches_keys {
@@ -65,6 +69,7 @@ pub(crate) struct Range<'a> {
     pub(crate) work: &'a Work<'a>,
     pub(crate) question: KeyColumns<'a>,
     input: RangeInput<'a>,
+    string_order: Option<StringOrder<'a>>,
     /// If present, rows with other keys are passed over: they are of an upsert's target, and stay as they are.
     source_keys: Option<KeySet>,
 }
@@ -111,6 +116,9 @@ impl Range<'_> {
             self.work.cancel.check()?;
             match self.gather(part)? {
                 Some(contest) => {
+                    if contest.has_losers() {
+                        self.check_winners(part, |key| contest.best_order(key))?;
+                    }
                     let (keys, losing) = contest.finish();
                     outcome.keys.add(&keys);
                     outcome.duplicates.write(self.work, losing)?;
@@ -120,6 +128,14 @@ impl Range<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Fails if a row of `part` loses only because strings are compared as strings. `best` gives the order of a key's winner.
+    ///
+    /// Each row meets the final winner, so the outcome does not depend on the order in which the rows arrive.
+    fn check_winners<'b>(&self, part: Part, best: impl Fn(u128) -> &'b [u8]) -> Result<(), Failure> {
+        let Some(strings) = &self.string_order else { return Ok(()) };
+        self.each(part, |identity| strings.check(best(identity.key), identity.order))
     }
 
     /// Narrows the range to the keys that an upsert's source has in `part`.

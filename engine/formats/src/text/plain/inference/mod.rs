@@ -2,7 +2,6 @@
 
 mod columns;
 mod known;
-mod order;
 mod spellings;
 mod stored;
 

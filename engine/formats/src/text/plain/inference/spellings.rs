@@ -30,9 +30,6 @@ pub(super) struct Spellings {
     /// The same for integers with a fraction of zeros or an exponent, and for `-0`.
     #[serde(default)]
     other_integers: u64,
-    /// The layouts of the values of a column that orders duplicates, all in one class.
-    #[serde(default)]
-    layouts: Shapes,
     /// The kinds of JSON values whose text some strings have, as "1" and "true" do.
     #[serde(default)]
     quoted_kinds: u16,
@@ -112,16 +109,7 @@ impl Spellings {
         (self.classes.may_differ || self.plain_integers & self.other_integers != 0) && self.numbers.may_differ
     }
 
-    pub(super) fn add_layout(&mut self, layout: u64) {
-        self.layouts.add(0, layout, 1);
-    }
-
-    pub(super) fn has_several_layouts(&self) -> bool {
-        self.layouts.may_differ
-    }
-
     pub(super) fn merge(&mut self, other: Self) {
-        self.layouts.merge(other.layouts, 1);
         self.quoted_kinds |= other.quoted_kinds;
         self.bare_kinds |= other.bare_kinds;
         self.scales.extend(other.scales);

@@ -1,0 +1,61 @@
+//! Compares a string with an integer by all their digits. Hive converts both to doubles, in which 9007199254740993 equals its
+//! predecessor.
+
+use skein_model::expr::typed::{Form, Operation, Term, numbers};
+use skein_model::types::DataType;
+
+use crate::expression::evaluate::Run;
+use crate::expression::values::{Value, Why, reals};
+
+/// From here on, a double stands for several integers.
+const INEXACT: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+
+/// The string or integer that a term converts to a double.
+fn converted(term: &Term) -> Option<&Term> {
+    let (Form::Call(Operation::Cast, terms), DataType::Double) = (&term.form, &term.data_type) else { return None };
+    terms.first().filter(|from| {
+        matches!(from.data_type, DataType::String | DataType::BigInt | DataType::Decimal { scale: 0, .. })
+    })
+}
+
+fn digits(value: &Value, row: usize) -> Option<i128> {
+    value.whole(row).map(i128::from).or(value.decimal(row)).or_else(|| numbers::decimal(value.text(row)?, 0))
+}
+
+/// Where an argument of a comparison equals the first only as a double, moves it to the next double on the right side.
+pub(in crate::expression) fn separate_integers(
+    run: &Run<'_>,
+    operation: &Operation,
+    terms: &[Term],
+    arguments: &mut [Value],
+) -> Result<(), Why> {
+    let compares = matches!(
+        operation,
+        Operation::Equal | Operation::Less | Operation::LessOrEqual | Operation::Same | Operation::In
+    );
+    if !compares || !terms.iter().filter_map(converted).any(|term| term.data_type == DataType::String) {
+        return Ok(());
+    }
+    for place in 1..terms.len() {
+        let (Some(first), Some(other)) = (converted(&terms[0]), converted(&terms[place])) else { continue };
+        let is_tie = |row: usize| {
+            arguments[0].real(row).is_some_and(|real| real.abs() >= INEXACT && arguments[place].real(row) == Some(real))
+        };
+        if !(0..run.rows).any(is_tie) {
+            continue;
+        }
+        let (first, _) = run.value(first, None)?;
+        let (other, _) = run.value(other, None)?;
+        let column = reals(run.rows, |row| {
+            let real = arguments[place].real(row);
+            let exact = if is_tie(row) { digits(&first, row).zip(digits(&other, row)) } else { None };
+            Ok(match exact {
+                Some((first, other)) if other > first => real.map(f64::next_up),
+                Some((first, other)) if other < first => real.map(f64::next_down),
+                _ => real,
+            })
+        })?;
+        arguments[place] = Value { column, once: false };
+    }
+    Ok(())
+}
