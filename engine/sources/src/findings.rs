@@ -55,6 +55,13 @@ pub(crate) struct Findings {
 }
 
 impl Findings {
+    /// Appends `advice` to the first problem that has one of these codes.
+    pub(crate) fn add_advice(&mut self, codes: &[Code], advice: &str) {
+        if let Some(problem) = self.problems.iter_mut().find(|problem| codes.contains(&problem.code)) {
+            problem.next = format!("{}. {advice}", problem.next);
+        }
+    }
+
     /// Puts `reason` before the reasons of the problems with this code.
     pub(crate) fn add_reason(&mut self, code: Code, reason: &str) {
         for problem in self.problems.iter_mut().filter(|problem| problem.code == code) {

@@ -23,10 +23,10 @@ use skein_model::source::{DescribedBy, InspectionPurpose, ReadOptions};
 use skein_model::time::zone::Zone;
 
 use super::description::metastore::{self, AskedPartitions, GlueTables, MetastoreTables};
-use super::description::{self, Description, TableDescription, declared_format, table_reading};
-use super::listing::Subfolders;
+use super::description::{self, DescribedColumn, Description, TableDescription, declared_format, table_reading};
 use super::listing::beside::BesideTables;
-use super::location::layout::FolderLayout;
+use super::listing::{Subfolders, described_partitions};
+use super::location::layout::{FolderLayout, FolderReader};
 use super::location::recent::RecentDatabases;
 use super::location::{self, Located, Roots, unreadable};
 
@@ -112,7 +112,9 @@ impl HiveSource {
             // A description may be of a whole warehouse, of which this folder is a part.
             names.clear();
         }
-        names.extend(layout.tables(&self.places, warehouse, &config.table_paths).map_err(failed)?);
+        names.extend(
+            layout.tables(&self.folder_reader(config, &self.places), warehouse, &config.table_paths).map_err(failed)?,
+        );
         Ok(names.into_iter().collect())
     }
 
@@ -149,7 +151,8 @@ impl HiveSource {
         match &self.origin {
             Origin::Files { config, cached } => {
                 let description = description_file(&self.places, config, cached)?;
-                let has = description.as_ref().is_some_and(|description| description.tables.contains_key(dataset));
+                let table = description.as_ref().and_then(|description| description.tables.get(dataset));
+                let has = table.is_some_and(|table| !table.leaves_files_open);
                 Ok((description, if has { DescribedBy::Description } else { DescribedBy::Footers }))
             }
             Origin::Metastore(metastore) => {
@@ -191,7 +194,16 @@ impl HiveSource {
                 && !matches!(declared_format::described(table), None | Some(Format::SelfDescribing(_)))
         });
         let is_compared = reading.known.as_ref().is_some_and(|known| known.purpose == InspectionPurpose::Comparison);
+        let mut excluded = reading.exclude_files.clone();
+        if let Origin::Files { config, .. } = &self.origin {
+            excluded.extend(config.exclude_files.iter().cloned());
+        }
+        // A transactional table without one of its files would show rows that were deleted.
+        if described.is_some_and(|table| table.acid.is_some()) {
+            excluded.clear();
+        }
         Subfolders {
+            excluded,
             may_be_migrated: is_compared && described.is_some(),
             may_be_export: self.free_layout().is_some()
                 || (matches!(self.origin, Origin::Files { .. }) && !is_hives_text),
@@ -204,6 +216,22 @@ impl HiveSource {
                 .flat_map(|table| &table.columns.columns)
                 .map(|column| column.name.clone())
                 .collect(),
+        }
+    }
+
+    /// The partition columns of a described table. The folders add those that a description file without Hive's classes leaves out.
+    pub(super) fn partition_keys(
+        &self,
+        table: &TableDescription,
+        located: &Located,
+        places: &Places,
+        reading: &ReadOptions,
+    ) -> Vec<DescribedColumn> {
+        match &self.origin {
+            Origin::Files { config, .. } if reading.is_strict && declared_format::described(table).is_none() => {
+                described_partitions::completed_keys(table, located, places, &config.folder_columns)
+            }
+            _ => described_partitions::ordered_keys(table, located, places),
         }
     }
 
@@ -245,6 +273,10 @@ impl HiveSource {
         }
     }
 
+    pub(super) fn folder_reader<'a>(&self, config: &'a HiveFiles, places: &'a Places) -> FolderReader<'a> {
+        FolderReader { places, excluded: &config.exclude_files, csv: self.with_csv(&PlainSettings::default()) }
+    }
+
     pub(super) fn layout(&self, config: &HiveFiles) -> std::io::Result<&FolderLayout> {
         if !config.has_free_layout() {
             return Ok(&FolderLayout::Hive);
@@ -253,11 +285,13 @@ impl HiveSource {
             return Ok(known);
         }
         // Every caller has read the description before, and has reported its faults.
-        let is_described = |table: &TableName| {
-            config.csv_header == Some(false)
-                || matches!(self.told(table, false, &PartitionScope::All), Ok((_, DescribedBy::Description)))
-        };
-        let found = FolderLayout::detect(&self.places, Path::new(&config.warehouse), config.layout, is_described)?;
+        let is_described = |table: &TableName| matches!(self.told(table, false, &PartitionScope::All), Ok((Some(all), _)) if all.tables.contains_key(table));
+        let found = FolderLayout::detect(
+            &self.folder_reader(config, &self.places),
+            Path::new(&config.warehouse),
+            config.layout,
+            is_described,
+        )?;
         Ok(self.layout.get_or_init(|| found))
     }
 
@@ -273,7 +307,9 @@ impl HiveSource {
         }
         let mut known = lock(&self.beside);
         if known.is_none() {
-            let tables = layout.table_paths(&self.places, root, &config.table_paths).map_err(failed)?;
+            let tables = layout
+                .table_paths(&self.folder_reader(config, &self.places), root, &config.table_paths)
+                .map_err(failed)?;
             let description = config.description.as_deref().map(Path::new);
             *known = Some(BesideTables::find(&self.places, root, tables, description).map_err(failed)?);
         }
@@ -327,7 +363,13 @@ impl HiveSource {
         };
         let warehouse = Path::new(&config.warehouse);
         let folder = self.layout(config).and_then(|layout| {
-            layout.folder_of(roots.places(), warehouse, &config.table_paths, dataset, &self.databases)
+            layout.folder_of(
+                &self.folder_reader(config, roots.places()),
+                warehouse,
+                &config.table_paths,
+                dataset,
+                &self.databases,
+            )
         });
         match folder.map_err(|error| unreadable(warehouse, &error))? {
             Some(folder) => {

@@ -93,8 +93,8 @@ impl DatabaseScope {
     }
 }
 
-/// Linear in practice: after a mismatch only the last `*` takes one character more.
-fn wildcard(pattern: &[char], name: &str) -> bool {
+/// Whether `name` matches a `pattern` in lower case. After a mismatch, only the last `*` takes one character more.
+pub fn wildcard(pattern: &[char], name: &str) -> bool {
     let name: Vec<char> = name.chars().flat_map(char::to_lowercase).collect();
     let (mut p, mut n) = (0, 0);
     let mut retry: Option<(usize, usize)> = None;

@@ -95,6 +95,9 @@ keys! {
         optional {
             /// Whether to read the files in subfolders that are not partitions.
             "subfolders" as "Read subfolders" => subfolders: bool,
+            /// Patterns of files and folders to leave out, such as `*.log`. They are listed as omissions. A pattern with `/` is
+            /// matched against the path within the table. Delta and transactional tables ignore it.
+            "excludeFiles" as "Files to leave out" => exclude_files: Vec<String>,
             /// The encoding of text files, such as `windows-1252`. It overrides the metastore and the table
             /// description.
             "encoding" as "Encoding" => encoding: String,
@@ -130,6 +133,7 @@ impl Source {
         let defaults = ReadOptions::of_new_table();
         ReadOptions {
             subfolders: rules().find_map(|rule| rule.subfolders).unwrap_or_default(),
+            exclude_files: rules().find_map(|rule| rule.exclude_files.clone()).unwrap_or_default(),
             encoding: rules().find_map(|rule| rule.encoding.clone()),
             names: names.map(|name| (name.from.clone(), name.to.clone())).collect(),
             window: self.window().map(str::to_owned),

@@ -61,6 +61,9 @@ pub(crate) struct SourceArgs {
     /// Read the files in folders that are no partitions with the table around them.
     #[arg(long, conflicts_with = "folder_columns")]
     pub(crate) subfolders: bool,
+    /// Leave out the files and folders that match, such as '*.log'; may be repeated. Later copies keep the patterns.
+    #[arg(long, value_name = "PATTERN")]
+    pub(crate) exclude_files: Vec<String>,
     /// A further folder in which tables or partitions may be stored; may be repeated.
     #[arg(long, value_name = "FOLDER")]
     pub(crate) root: Vec<String>,
@@ -87,7 +90,10 @@ impl SourceArgs {
 
     /// Whether a flag is given that only a source of folders takes.
     pub(crate) fn describes_folders(&self) -> bool {
-        self.description.is_some() || self.layout.is_some() || !self.folder_columns.is_empty()
+        self.description.is_some()
+            || self.layout.is_some()
+            || !self.folder_columns.is_empty()
+            || !self.exclude_files.is_empty()
     }
 }
 

@@ -18,7 +18,7 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
             problem.code
         ),
         Code::PartitionLayout => "If the folders' rows belong to the table, add --subfolders, or --folder-columns NAME to keep their \
-            names as a column. If each folder and file is a table, add --layout database. Otherwise move it away, or correct the --description"
+            names as a column. If each folder and file is a table, add --layout database. Otherwise leave it out with --exclude-files NAME, or correct the --description"
             .to_owned(),
         Code::LocationForbidden if problem.kind() == Some(ProblemKind::OutsideRoots) => "Add --root FOLDER if the data there may be copied".to_owned(),
         Code::ToleranceExceeded if matches!(problem.kind(), Some(ProblemKind::OnlyNulls { has_other_separator: false, .. })) => {

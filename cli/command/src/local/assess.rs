@@ -105,6 +105,7 @@ fn path_options(reading: &SourceArgs) -> Vec<String> {
         option("--description", &reading.description),
         option("--layout", &reading.layout),
         option("--folder-columns", &reading.folder_columns),
+        option("--exclude-files", &reading.exclude_files),
         option("--header", reading.header),
         option("--separator", reading.separator),
         option("--quote", &reading.quote),

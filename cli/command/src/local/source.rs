@@ -99,7 +99,7 @@ impl NamedSource<'_> {
     fn at_address(&self, address: &CatalogAddress) -> Result<Value> {
         if self.arguments.describes_folders() || self.arguments.describes_csv() {
             bail!(
-                "--layout, --folder-columns, --description or a flag for CSV is for folders, and a metastore or catalog describes its tables itself\nnext: leave it out"
+                "--layout, --folder-columns, --exclude-files, --description or a flag for CSV is for folders, and a metastore or catalog describes its tables itself\nnext: leave it out"
             );
         }
         let mut iceberg = address.iceberg_connection();
@@ -177,6 +177,9 @@ impl NamedSource<'_> {
         if !arguments.folder_columns.is_empty() {
             connection["folderColumns"] = json!(arguments.folder_columns);
             connection["layout"] = json!("table");
+        }
+        if !arguments.exclude_files.is_empty() {
+            connection["excludeFiles"] = json!(arguments.exclude_files);
         }
         if let Some(layout) = &arguments.layout {
             connection["layout"] = json!(layout);

@@ -20,6 +20,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use skein_engine_formats::kind::Format;
 use skein_engine_formats::text::plain::PlainSettings;
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
@@ -109,6 +110,8 @@ pub(crate) struct TableDescription {
     pub(super) spark_reader: Option<Result<LineReader, String>>,
     /// Present for CSV or JSON lines that are read without Hive's rules.
     pub(super) plain: Option<PlainSettings>,
+    /// Whether a description file says nothing about the contents of its files, so that their format and columns are inferred.
+    pub(super) leaves_files_open: bool,
 }
 
 impl TableDescription {
@@ -256,6 +259,12 @@ fn table_of(raw: RawTable) -> Result<TableDescription, String> {
         ..TableDescription::default()
     };
     spark_source::apply(&mut table, &of_serde);
+    let has_settings =
+        table.properties.keys().any(|name| known::properties::is_read(name) || name.starts_with("avro."));
+    table.leaves_files_open = table.columns.columns.is_empty()
+        && table.plain.is_none()
+        && !has_settings
+        && matches!(declared_format::described(&table), None | Some(Format::SelfDescribing(_)));
     Ok(table)
 }
 

@@ -117,7 +117,8 @@ impl<'a> TableLocator<'a> {
     fn folder_in_warehouse(&self, config: &HiveFiles, name: &TableName) -> Result<Option<PathBuf>, Problem> {
         let warehouse = Path::new(&config.warehouse);
         let found = self.source.layout(config).and_then(|layout| {
-            layout.folder_of(self.roots.places(), warehouse, &config.table_paths, name, &self.source.databases)
+            let reader = self.source.folder_reader(config, self.roots.places());
+            layout.folder_of(&reader, warehouse, &config.table_paths, name, &self.source.databases)
         });
         // A database whose name has a dot is listed as one table.
         let dotted = || {

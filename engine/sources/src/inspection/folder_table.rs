@@ -13,7 +13,7 @@ use super::stored_types::{self, ChosenTypes, StoredTypes};
 use super::{Inspector, known_columns, with_partitions};
 use crate::columns;
 use crate::findings::{Findings, unsupported};
-use crate::listing::{self, Partitions};
+use crate::listing::{self, Listing, Partitions};
 use crate::location::unrelated;
 use crate::seen::Seen;
 use crate::seen_files::{Tails, first_magic};
@@ -35,28 +35,52 @@ impl Inspector<'_> {
             findings,
         );
         listing.files.thin_out(self.reading.sampled_files);
-        if listing.keys.is_empty()
-            && self.source.free_layout().is_some_and(|config| config.layout != Some(FolderKind::Table))
-        {
-            let files: Vec<_> = listing.files.places(1).collect();
-            let files: Vec<_> = files.iter().map(|path| path.as_path()).collect();
-            let compares_files = self.source.free_layout().is_some_and(|config| config.layout.is_some());
-            if compares_files
-                && self.source.csv_header() != Some(false)
-                && let Some(problem) = unrelated::refusal(self.roots.places(), &located.path, &files)
-            {
-                return findings.add(problem);
-            }
-            if let Some(note) = unrelated::doubt(&files) {
-                findings.first_note(note);
-            }
+        match self.compare_files(&listing, findings) {
+            Ok(()) => self.infer(&mut listing, &[], seen, findings),
+            Err(problem) => findings.add(problem),
         }
-        let format = match first_magic(self.roots.places(), &listing, findings) {
+        check_side_files(&listing, seen, findings);
+    }
+
+    /// Refuses files that belong to different tables, and notes those whose names suggest it.
+    fn compare_files(&self, listing: &Listing, findings: &mut Findings) -> Result<(), Problem> {
+        let Some(config) = self.source.free_layout() else { return Ok(()) };
+        if !listing.keys.is_empty() || config.layout == Some(FolderKind::Table) {
+            return Ok(());
+        }
+        let files: Vec<_> = listing.files.places(1).collect();
+        let files: Vec<_> = files.iter().map(|path| path.as_path()).collect();
+        let csv = self.source.with_csv(&PlainSettings::default());
+        // Earlier releases have published files without a header as one table, whatever their names.
+        if config.layout.is_some()
+            && (self.reading.is_strict || csv.header != Some(false))
+            && let Some(problem) = unrelated::refusal(self.roots.places(), &listing.files.root, &files, &csv)
+        {
+            return Err(problem);
+        }
+        if let Some(note) = unrelated::doubt(&files) {
+            findings.first_note(note);
+        }
+        Ok(())
+    }
+
+    /// Takes the format and the columns from the files. A description may have `stated` the types of some partition columns.
+    pub(super) fn infer(
+        &self,
+        listing: &mut Listing,
+        stated: &[(String, DataType)],
+        seen: &mut Seen,
+        findings: &mut Findings,
+    ) {
+        let with_stated_type =
+            |key: (String, DataType)| stated.iter().find(|(name, _)| *name == key.0).cloned().unwrap_or(key);
+        let format = match first_magic(self.roots.places(), listing, findings) {
             Some(Magic::SelfDescribing(format)) => format,
             Some(Magic::Other(name)) => return unsupported(name, "its files' first bytes say so", findings),
             Some(Magic::Packed(_) | Magic::Unknown) => {
-                if let Some(columns) = self.plain(&PlainSettings::default(), Vec::new(), &listing, seen, findings) {
-                    let keys = listing.keys.iter().map(|key| (key.clone(), DataType::String)).collect();
+                if let Some(columns) = self.plain(&PlainSettings::default(), Vec::new(), listing, seen, findings) {
+                    let keys =
+                        listing.keys.iter().map(|key| with_stated_type((key.clone(), DataType::String))).collect();
                     seen.columns = with_partitions(columns, keys);
                 }
                 return;
@@ -77,7 +101,7 @@ impl Inspector<'_> {
                 );
             }
         };
-        let mut tails = Tails::read(self.roots.places(), format, &mut listing, findings);
+        let mut tails = Tails::read(self.roots.places(), format, listing, findings);
         columns::parquet_types::read_long_times_as_durations(&mut tails.known);
         let by_position = format == SelfDescribing::Parquet && tails.rename(&self.reading.names, &listing.keys);
         let typing = match format {
@@ -107,7 +131,7 @@ impl Inspector<'_> {
             let published = self.reading.known.as_ref().map_or(&[][..], |known| &known.columns[..]);
             stored_types::keep_avro_times(&mut stored, &tails, published);
         }
-        let files = StoredTypes { inspector: self, format, listing: &listing, tails: &tails, by_position };
+        let files = StoredTypes { inspector: self, format, listing, tails: &tails, by_position };
         let ChosenTypes { mut columns, are_converted } = files.choose(stored, findings);
         stored_types::forget_kept_times(&columns, &mut tails);
         stored_types::check_avro_time_units(&tails, &self.reading.dropped, findings);
@@ -144,7 +168,7 @@ impl Inspector<'_> {
         seen.format.iter_mut().for_each(|format| format.set_exact_types(are_converted));
         seen.files = listing.files.planned();
         self.compare_with_folders(
-            &listing,
+            listing,
             seen,
             |file, key| columns::parquet_types::in_file(tails.of_file(file)?, key),
             findings,
@@ -154,6 +178,7 @@ impl Inspector<'_> {
         if let Some(known) = self.reading.known.as_deref().filter(|_| typing == Typing::FileTypes) {
             known_columns::keep_partition_types(&mut keys, known, &seen.files);
         }
+        let keys: Vec<_> = keys.into_iter().map(with_stated_type).collect();
         if let Some(text) = self.coverage.window.filter(|_| typing == Typing::FileTypes)
             && let Err(problem) = window::check_types(text, &keys, seen.files.partitions(), &listing.outside_window)
         {
@@ -162,7 +187,38 @@ impl Inspector<'_> {
         seen.absent_columns = tails.absent(columns.iter().map(|(name, _)| name.as_str()));
         seen.misread =
             columns::adoption::misread(seen.format.as_ref(), (&columns, &listing.keys), &seen.files, tails.by_file());
-        self.check_file_dates(&listing, seen, &columns, findings);
+        self.check_file_dates(listing, seen, &columns, findings);
         seen.columns = with_partitions(columns, keys);
+    }
+}
+
+/// Compares the files with the row counts of a manifest. If the table is refused, adds how to leave out files that may be the cause.
+pub(super) fn check_side_files(listing: &Listing, seen: &Seen, findings: &mut Findings) {
+    if findings.prevented() {
+        let patterns = unrelated::side_file_patterns(&listing.files.list);
+        let flags: Vec<String> = patterns.iter().map(|pattern| format!("--exclude-files '{pattern}'")).collect();
+        if !flags.is_empty() {
+            let advice = format!(
+                "To leave out side files that hold no rows of the table, add {} (a policy's `source.read.excludeFiles`)",
+                flags.join(" ")
+            );
+            let codes = [
+                Code::LayoutUnsupported,
+                Code::SchemaConflict,
+                Code::FormatUnsupported,
+                Code::FileDamaged,
+                Code::SettingNeeded,
+                Code::NoSchema,
+            ];
+            findings.add_advice(&codes, &advice);
+        }
+        return;
+    }
+    for (path, stated) in &listing.leftovers.stated_rows {
+        let rows = seen.files.position_of(path).and_then(|position| seen.files.at(position).rows);
+        if let Some(rows) = rows.filter(|rows| rows != stated) {
+            let why = format!("its manifest counts {stated} rows in {path:?}, and that file has {rows}");
+            findings.problem(Code::SourceUnreadable, "The export is not complete", why, "Restore that file");
+        }
     }
 }

@@ -33,7 +33,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::source::{AvroFormat, DescribedBy, ParquetFormat, ReadOptions, SourceColumn, SourceFormat};
 use skein_model::time::zone::Zone;
 use skein_model::transactional::AcidState;
-use skein_model::types::DataType;
+use skein_model::types::{DataType, is_same_name};
 
 use super::columns::{self, TypeSet};
 use super::delta::DeltaTable;
@@ -76,8 +76,8 @@ impl Inspector<'_> {
             (Ok(None), Some(table)) => self.at_described(table, &mut seen, findings),
             (Ok(None), None) => self.at_folder(&mut seen, findings),
         }
-        let is_renamed =
-            described.is_none() && matches!(&seen.format, Some(SourceFormat::Parquet(format)) if format.by_position);
+        let is_renamed = described.is_none_or(|table| table.leaves_files_open)
+            && matches!(&seen.format, Some(SourceFormat::Parquet(format)) if format.by_position);
         if !self.reading.names.is_empty() && !is_renamed {
             let why = "it needs a table without a description whose Parquet files all have the same columns, the named ones among them";
             findings.problem(
@@ -147,12 +147,12 @@ impl Inspector<'_> {
             Some((_, schema)) => avro_table::columns(schema, dropped, findings),
             None => columns::typed(&table.columns.columns, types, dropped, findings),
         };
-        let keys = described_partitions::ordered_keys(table, &located, self.roots.places());
+        let keys = self.source.partition_keys(table, &located, self.roots.places(), self.reading);
         let partition_columns = columns::typed(&keys, TypeSet::Hive, dropped, findings);
         if findings.prevented() || !has_folder(table, &located, self.reading.is_strict, findings) {
             return;
         }
-        if file_columns.is_empty() && table.plain.is_none() {
+        if file_columns.is_empty() && table.plain.is_none() && !table.leaves_files_open {
             return findings.problem(
                 Code::NoSchema,
                 "The table has no columns",
@@ -187,7 +187,13 @@ impl Inspector<'_> {
             if let Some(columns) = self.plain(settings, file_columns, &listing, seen, findings) {
                 seen.columns = with_partitions(columns, partition_columns);
             }
-            return;
+            return folder_table::check_side_files(&listing, seen, findings);
+        }
+        if table.leaves_files_open {
+            let mut stated = partition_columns;
+            stated.retain(|(name, _)| table.partition_columns.columns.iter().any(|one| is_same_name(&one.name, name)));
+            self.infer(&mut listing, &stated, seen, findings);
+            return folder_table::check_side_files(&listing, seen, findings);
         }
         let others = other_formats::split_off(&mut listing);
         if acid.is_some_and(|state| !state.insert_only) && !others.is_empty() {

@@ -75,7 +75,7 @@ impl HiveSource {
         let (mut problems, notes) = findings.finish();
         let readings = vec![look.recorded(described, &seen, &notes, notations)];
         // A followed source may drop files that its manifest lists. Only tables with inferred columns are told that they are published.
-        let is_unpublished = described.is_none_or(|table| table.plain.is_some())
+        let is_unpublished = described.is_none_or(|table| table.plain.is_some() || table.leaves_files_open)
             && reading.known.as_deref().is_none_or(|known| known.purpose == InspectionPurpose::Comparison);
         if is_unpublished {
             problems.extend(notes.kinds().filter_map(incomplete_export).map(|problem| problem.of(dataset)));
@@ -144,7 +144,7 @@ fn incomplete_export(note: &NoteKind) -> Option<Problem> {
     Some(Problem::new(
         Code::SourceUnreadable,
         "The export is not complete",
-        format!("the table's folder lacks {files} of the files in Redshift's manifest ({first_file:?})"),
+        format!("the table's folder lacks {files} of the files in its manifest ({first_file:?})"),
         "Restore those files. To copy only the files that are there, move the manifest away",
     ))
 }

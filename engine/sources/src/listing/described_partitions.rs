@@ -12,7 +12,7 @@ use skein_model::note::ListingNote;
 use skein_model::problem::Code;
 use skein_model::types::DataType;
 
-use super::Partitions;
+use super::{MAX_PARTITION_COLUMNS, Partitions};
 use crate::description::known::classes;
 use crate::description::{DescribedColumn, TableDescription, projection};
 use crate::findings::Findings;
@@ -84,13 +84,40 @@ pub(crate) fn ordered_keys(table: &TableDescription, located: &Located, places: 
     if in_order.len() == columns.len() && keys.len() == columns.len() { in_order } else { columns.clone() }
 }
 
+/// The described partition columns, and a string column for each further key of the folders. `folder_columns` are the keys of
+/// folders that have none in their names.
+pub(crate) fn completed_keys(
+    table: &TableDescription,
+    located: &Located,
+    places: &Places,
+    folder_columns: &[String],
+) -> Vec<DescribedColumn> {
+    let described = ordered_keys(table, located, places);
+    if table.partitions.is_some() || projection::is_enabled(table) {
+        return described;
+    }
+    let mut keys = keys_of_folders(places, &located.path, MAX_PARTITION_COLUMNS);
+    if keys.is_empty() {
+        keys = folder_columns.to_vec();
+    }
+    let find = |columns: &[DescribedColumn], key: &str| {
+        columns.iter().find(|column| column.name.eq_ignore_ascii_case(key)).cloned()
+    };
+    let as_string = |key: &str| DescribedColumn { name: key.to_lowercase(), type_text: "string".to_owned() };
+    // A folder that is named after one of the files' columns is no partition.
+    let keys = keys.iter().take_while(|key| find(&table.columns.columns, key).is_none());
+    let completed: Vec<_> = keys.map(|key| find(&described, key).unwrap_or_else(|| as_string(key))).collect();
+    let adds_columns = completed.len() > described.len() && described.iter().all(|column| completed.contains(column));
+    if adds_columns { completed } else { described }
+}
+
 fn keys_of_folders(places: &Places, folder: &Path, most: usize) -> Vec<String> {
     let mut keys = Vec::new();
     let mut folder = folder.to_owned();
     while keys.len() < most {
         let Ok(entries) = places.entries(&folder) else { return keys };
         let next = entries.into_iter().filter(|entry| entry.folder).find_map(|entry| {
-            let key_value = partitions::key_value(entry.name.to_str()?)?.ok()?;
+            let key_value = partitions::key_value(entry.name.to_str().filter(|name| !name.starts_with('.'))?)?.ok()?;
             Some((key_value.key, entry.path))
         });
         let Some((key, path)) = next else { return keys };

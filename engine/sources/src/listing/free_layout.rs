@@ -1,7 +1,7 @@
 //! The parts of a walk for tables that no Hive has laid out: a single file, documents, partition folders without a key, and the
 //! side files and special folders of exports.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use skein_model::source::SourceFiles;
 
 use super::{MAX_PARTITION_COLUMNS, Partitions, Walk, path_below};
 use crate::location::names::{is_document, is_firehose_failures, is_value};
-use crate::location::side_files::SideFile;
+use crate::location::side_files::{ListedFile, SideFile};
 use crate::location::tree::{FOLDER_MARK, Kind};
 use crate::location::unreadable;
 
@@ -91,10 +91,10 @@ impl Walk<'_> {
         let Some(side_file) = found else { return Ok(false) };
         self.omit_unread(&path_below(relative, name), side_file.detail());
         self.findings.note(ListingNote::ReadAsExport);
+        self.unloads.without_rows.insert(path_below(relative, name));
         match side_file {
-            SideFile::RedshiftManifest(addresses) => {
-                self.unloads.manifests.push((path_below(relative, ""), addresses));
-            }
+            SideFile::RedshiftManifest(files) => self.unloads.manifests.push((path_below(relative, ""), files)),
+            SideFile::Manifest(files) => self.unloads.add_outermost(path_below(relative, ""), files),
             SideFile::RdsReport(_) => self.refuse_databases(folder)?,
             SideFile::AthenaManifest | SideFile::AthenaMetadata => {}
         }
@@ -199,15 +199,17 @@ fn unnamed_key(depth: usize) -> String {
     format!("dir{depth}")
 }
 
-/// The manifests of Redshift that a walk has met.
+/// The manifests of exports that a walk has met.
 #[derive(Default)]
 pub(super) struct UnloadManifests {
-    /// The relative path of each one's folder, which is empty or ends with `/`, and the addresses that it lists.
-    manifests: Vec<(String, Vec<String>)>,
-    /// A manifest also lists the parts without a byte, which are no data files.
-    pub(super) empty_files: BTreeSet<String>,
-    /// The relative paths of the folders outside the window, whose files are not missed.
-    pub(super) unread_folders: BTreeSet<String>,
+    /// The relative path of each one's folder, which is empty or ends with `/`, and the files that it lists.
+    manifests: Vec<(String, Vec<ListedFile>)>,
+    /// The folder of the last manifest that speaks for all folders below it.
+    outermost: Option<String>,
+    /// A manifest also lists other manifests and the parts without a byte, which are no data files.
+    pub(super) without_rows: BTreeSet<String>,
+    /// The relative paths of the entries that a window or a pattern leaves out, whose files are not missed.
+    pub(super) unread: BTreeSet<String>,
 }
 
 /// How a table's files differ from its manifests.
@@ -216,11 +218,29 @@ pub(super) struct ManifestDifferences {
     pub(super) unlisted: BTreeSet<String>,
     /// The listed addresses that no file has.
     pub(super) missing: Vec<String>,
+    pub(super) stated_rows: BTreeMap<String, u64>,
 }
 
 impl UnloadManifests {
+    /// A report that is delivered again has a manifest in the folder of each version, and the current one above those. So a
+    /// manifest below another does not count.
+    fn add_outermost(&mut self, folder: String, files: Vec<ListedFile>) {
+        if self.outermost.as_ref().is_none_or(|outer| *outer == folder || !folder.starts_with(outer)) {
+            self.outermost = Some(folder.clone());
+            self.manifests.push((folder, files));
+        }
+    }
+
+    /// The reason for leaving out a file that no manifest lists. Published tables have recorded the one for Redshift.
+    pub(super) fn why_unlisted(&self) -> &'static str {
+        match self.outermost {
+            Some(_) => "the export's manifest does not list them, so they may be older versions of the same rows",
+            None => "Redshift's manifest does not list them",
+        }
+    }
+
     fn is_unread(&self, path: &str) -> bool {
-        path.match_indices('/').any(|(slash, _)| self.unread_folders.contains(&path[..slash]))
+        self.unread.contains(path) || path.match_indices('/').any(|(slash, _)| self.unread.contains(&path[..slash]))
     }
 
     /// Compares the sorted `files` with the manifests, if there are any.
@@ -230,23 +250,29 @@ impl UnloadManifests {
         }
         let mut listed = BTreeSet::new();
         let mut missing = Vec::new();
-        for (folder, addresses) in &self.manifests {
-            for address in addresses {
+        let mut stated_rows = BTreeMap::new();
+        for (folder, entries) in &self.manifests {
+            for ListedFile { address, rows } in entries {
                 // The export may have been moved, so only the end of an address tells where its file is.
                 let mut paths =
                     address.match_indices('/').map(|(slash, _)| format!("{folder}{}", &address[slash + 1..]));
                 if paths.clone().any(|path| self.is_unread(&path)) {
                     continue;
                 }
-                match paths.find(|path| files.position_of(path).is_some() || self.empty_files.contains(path)) {
-                    Some(path) => _ = listed.insert(path),
-                    None => missing.push(address.clone()),
+                let found = paths.find(|path| files.position_of(path).is_some() || self.without_rows.contains(path));
+                // A file without a byte has lost the rows that the manifest counts.
+                match found {
+                    Some(path) if rows.unwrap_or(0) == 0 || files.position_of(&path).is_some() => {
+                        stated_rows.extend(rows.map(|rows| (path.clone(), rows)));
+                        listed.insert(path);
+                    }
+                    _ => missing.push(address.clone()),
                 }
             }
         }
         let folders: BTreeSet<&Path> = self.manifests.iter().map(|(folder, _)| Path::new(folder)).collect();
         let has_manifest = |path: &str| Path::new(path).ancestors().any(|folder| folders.contains(folder));
         let unlisted = files.iter().map(|file| file.path).filter(|path| !listed.contains(path) && has_manifest(path));
-        Some(ManifestDifferences { unlisted: unlisted.collect(), missing })
+        Some(ManifestDifferences { unlisted: unlisted.collect(), missing, stated_rows })
     }
 }

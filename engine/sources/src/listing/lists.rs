@@ -132,7 +132,9 @@ impl Walk<'_> {
                 "Write the lists again",
             );
         }
-        self.file(path, relative, identity, values);
+        if !self.excludes(&path, &relative) {
+            self.file(path, relative, identity, values);
+        }
     }
 }
 

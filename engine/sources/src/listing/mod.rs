@@ -90,11 +90,13 @@ pub(super) enum Partitions<'a> {
     },
 }
 
-/// Which folders hold data although they are no partitions.
+/// Which files and folders of a table hold data, apart from its partitions.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Subfolders {
     /// All of them, at any depth.
     pub(crate) all: bool,
+    /// Patterns of the files and folders that are left out.
+    pub(crate) excluded: Vec<String>,
     /// The table's columns: a skewed table has a folder `column=value` for each frequent value.
     pub(crate) columns: Vec<String>,
     /// Present where the layout need not be Hive's: the columns of partition folders without a key, by depth.
@@ -219,7 +221,8 @@ pub(super) fn list(
     walk.finish()
 }
 
-const MOVE_IT_OUT: &str = "Move it out of the table's folder, or correct the table description";
+const MOVE_IT_OUT: &str =
+    "Move it out of the table's folder, name it in source.read.excludeFiles, or correct the table description";
 
 fn misplaced(relative: &str, why: &str, next: &str) -> Problem {
     Problem::new(Code::PartitionLayout, format!("{relative:?} does not fit the table's layout"), why, next)
@@ -273,7 +276,7 @@ struct Walk<'a> {
 impl Walk<'_> {
     fn folder(&mut self, folder: &Path, relative: &str, values: &mut Vec<Option<String>>) {
         if self.is_outside_window(values) {
-            self.unloads.unread_folders.insert(relative.to_owned());
+            self.unloads.unread.insert(relative.to_owned());
             return;
         }
         let names = match self.tree.open(self.roots.places(), folder).and_then(|()| self.tree.names(folder)) {
@@ -316,14 +319,17 @@ impl Walk<'_> {
                 );
                 continue;
             };
-            if (relative.is_empty() && self.take_export_folder(name)) || self.skips(folder, name, values) {
+            let path = folder.join(name);
+            let below = path_below(relative, name);
+            if self.excludes(&path, &below)
+                || (relative.is_empty() && self.take_export_folder(name))
+                || self.skips(folder, name, values)
+            {
                 continue;
             }
-            let path = folder.join(name);
             self.note_sign(&path, name, values);
             // A partition's key may begin with `_`; nothing else that does is data.
             let key = name.starts_with('_') && name.contains('=') && self.tree.is_folder(&path);
-            let below = path_below(relative, name);
             if name.starts_with('.') || (name.starts_with('_') && !key) {
                 self.omit_hidden(&path, name, &below);
                 continue;
@@ -470,7 +476,7 @@ impl Walk<'_> {
                 signs.finished.insert(values.to_vec());
             }
             if self.subfolders.may_be_export {
-                self.unloads.empty_files.insert(relative.clone());
+                self.unloads.without_rows.insert(relative.clone());
             }
             return self.empty_file(relative);
         }

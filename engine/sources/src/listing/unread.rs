@@ -8,7 +8,7 @@ use skein_model::omission::{Omission, OmissionKind, is_known_marker};
 use super::leftovers::streaming::is_log_file;
 use super::writers::{TEMPORARY_FOLDER, is_staging};
 use super::{SINK_LOG, Walk};
-use crate::location::names::{data_stem, is_hidden_data};
+use crate::location::names::{data_stem, is_excluded, is_hidden_data};
 use crate::location::tree::{FOLDER_MARK, Tree};
 
 /// A folder that has folders below this depth is taken to hold files, because a link may lead in a circle.
@@ -55,6 +55,17 @@ impl Walk<'_> {
     /// Lists a file or folder that is not read for the reason `why`.
     pub(super) fn omit_unread(&mut self, relative: &str, why: &str) {
         self.findings.omit(Omission::file(OmissionKind::UnreadFiles, relative).with_detail(why));
+    }
+
+    /// Lists the entry if a pattern leaves it out. Returns whether one does.
+    pub(super) fn excludes(&mut self, path: &Path, relative: &str) -> bool {
+        if !is_excluded(&self.subfolders.excluded, relative) {
+            return false;
+        }
+        let shown = if self.tree.is_folder(path) { format!("{relative}/") } else { relative.to_owned() };
+        self.omit_unread(&shown, "they match --exclude-files or `excludeFiles`");
+        self.unloads.unread.insert(relative.to_owned());
+        true
     }
 
     pub(super) fn omit_upload(&mut self, relative: &str) {

@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use skein_engine_formats::text::plain::PlainSettings;
 use skein_engine_storage::places::{Entry, Places};
 use skein_model::connection::FolderKind;
 use skein_model::ids::TableName;
 use skein_model::problem::Code;
 
-use super::names::{data_stem, is_document, is_firehose_failures, is_value, plain};
+use super::names::{data_stem, is_document, is_excluded, is_firehose_failures, is_value, plain};
 use super::recent::RecentDatabases;
 use super::side_files::SideFile;
 use super::tables::{self, DATABASE_ENDING, DEFAULT_DATABASE};
@@ -18,6 +19,14 @@ use super::{unreadable, unrelated};
 
 /// Tables that keep their names, with the paths of their files or folders: a connection's `tablePaths`.
 pub(crate) type TablePaths = BTreeMap<TableName, String>;
+
+/// The settings of a connection that decide what its folders hold.
+pub(crate) struct FolderReader<'a> {
+    pub(crate) places: &'a Places,
+    /// Patterns of the entries that are neither tables nor their files.
+    pub(crate) excluded: &'a [String],
+    pub(crate) csv: PlainSettings,
+}
 
 /// The contents of a connection's path.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,7 +53,7 @@ pub(crate) enum FileTables {
 impl FolderLayout {
     /// If nothing is `told`, only folders are tables. Published tables have their names by that rule, so it never changes.
     pub(crate) fn detect(
-        places: &Places,
+        reader: &FolderReader<'_>,
         root: &Path,
         told: Option<FolderKind>,
         is_described: impl Fn(&TableName) -> bool,
@@ -52,7 +61,7 @@ impl FolderLayout {
         let name = name_of(root);
         let parent = root.parent().filter(|parent| is_database(parent)).map(database_name);
         let table = |name: &str| TableName::new(parent.as_deref().unwrap_or(DEFAULT_DATABASE), plain(name));
-        if places.single_file(root).is_some() {
+        if reader.places.single_file(root).is_some() {
             return Ok(Self::Table(table(data_stem(&name).unwrap_or(&name))));
         }
         match told {
@@ -60,25 +69,27 @@ impl FolderLayout {
             Some(FolderKind::Warehouse) => return Ok(Self::Warehouse),
             Some(FolderKind::Database | FolderKind::Auto) | None => {}
         }
-        let contents = FolderContents::of(places, root)?;
-        let FolderContents { folders, files, side_files, is_managed, is_rds_export } = &contents;
+        let contents = FolderContents::of(reader, root)?;
+        let FolderContents { folders, files, side_files, is_managed, is_rds_export, has_manifest } = &contents;
         let database = |files| Self::Database { name: database_name(root), files };
         let has_databases = folders.iter().any(|folder| is_database(folder));
         // A file that may be data makes the folder a table, so that it is copied or refused. JSON may be a description.
         let may_be_data = |file: &PathBuf| !name_of(file).ends_with(".json");
         let has_data = files.iter().any(may_be_data) || (told.is_none() && side_files.iter().any(may_be_data));
         let has_keys = folders.iter().any(|folder| name_of(folder).contains('='));
-        let is_table = *is_managed || has_data || has_keys || parent.is_some() || folders.is_empty();
+        let is_table = *is_managed || *has_manifest || has_data || has_keys || parent.is_some() || folders.is_empty();
         let has_several_tables = || {
             let files: Vec<&Path> = files.iter().map(PathBuf::as_path).collect();
-            !contents.has_partitions() && !is_described(&table(&name)) && unrelated::pair(places, &files).is_some()
+            !contents.has_partitions()
+                && !is_described(&table(&name))
+                && unrelated::pair(reader.places, &files, &reader.csv).is_some()
         };
         Ok(match told {
             Some(FolderKind::Database) => database(FileTables::All),
             None if has_databases => Self::Hive,
             None if is_database(root) => database(FileTables::None),
             None if is_table => Self::Table(table(&name)),
-            None if folders.iter().any(|folder| tables::holds_tables(places, folder)) => Self::Hive,
+            None if folders.iter().any(|folder| tables::holds_tables(reader.places, folder)) => Self::Hive,
             None => database(FileTables::None),
             _ if *is_managed => Self::Table(table(&name)),
             _ if has_databases || (*is_rds_export && !contents.has_partitions() && !folders.is_empty()) => {
@@ -87,28 +98,33 @@ impl FolderLayout {
             _ if is_database(root) && !folders.is_empty() => database(FileTables::NamedAsData),
             _ if is_database(root) || has_several_tables() => database(FileTables::All),
             _ if is_table || contents.has_partitions() => Self::Table(table(&name)),
-            _ if folders.iter().any(|folder| holds_tables(places, folder)) => Self::Warehouse,
+            _ if folders.iter().any(|folder| holds_tables(reader, folder)) => Self::Warehouse,
             _ => database(FileTables::NamedAsData),
         })
     }
 
-    pub(crate) fn tables(&self, places: &Places, root: &Path, kept: &TablePaths) -> io::Result<BTreeSet<TableName>> {
+    pub(crate) fn tables(
+        &self,
+        reader: &FolderReader<'_>,
+        root: &Path,
+        kept: &TablePaths,
+    ) -> io::Result<BTreeSet<TableName>> {
         match self {
-            Self::Hive => tables::found(places, root),
-            _ => Ok(self.paths(places, root, kept, None)?.into_keys().collect()),
+            Self::Hive => tables::found(reader.places, root),
+            _ => Ok(self.paths(reader, root, kept, None)?.into_keys().collect()),
         }
     }
 
     /// The path of every table.
     pub(crate) fn table_paths(
         &self,
-        places: &Places,
+        reader: &FolderReader<'_>,
         root: &Path,
         kept: &TablePaths,
     ) -> io::Result<BTreeMap<TableName, PathBuf>> {
-        let mut paths = self.paths(places, root, kept, None)?;
+        let mut paths = self.paths(reader, root, kept, None)?;
         if *self == Self::Hive {
-            paths.retain(|_, path| places.is_folder(path));
+            paths.retain(|_, path| reader.places.is_folder(path));
         }
         Ok(paths)
     }
@@ -116,7 +132,7 @@ impl FolderLayout {
     /// The folder of `table`, or its only file.
     pub(crate) fn folder_of(
         &self,
-        places: &Places,
+        reader: &FolderReader<'_>,
         root: &Path,
         kept: &TablePaths,
         table: &TableName,
@@ -124,13 +140,13 @@ impl FolderLayout {
     ) -> io::Result<Option<PathBuf>> {
         if let Some(path) = kept.get(table).map(Path::new)
             && self.may_keep(root, path)
-            && (places.is_folder(path) || places.single_file(path).is_some())
+            && (reader.places.is_folder(path) || reader.places.single_file(path).is_some())
         {
             return Ok(Some(path.to_owned()));
         }
         // The usual spellings are tried before thousands of names are listed.
         let databases = match self {
-            Self::Hive => return tables::folder_of(places, root, table, recent),
+            Self::Hive => return tables::folder_of(reader.places, root, table, recent),
             Self::Warehouse => {
                 vec![root.join(format!("{}{DATABASE_ENDING}", table.database)), root.join(&table.database)]
             }
@@ -142,18 +158,18 @@ impl FolderLayout {
             None => kept.values().all(|path| Path::new(path) != usual.as_path()),
         };
         let mut usual = databases.iter().map(|database| database.join(&table.table));
-        if let Some(usual) = usual.find(|usual| has_this_name(usual) && places.is_folder(usual)) {
+        if let Some(usual) = usual.find(|usual| has_this_name(usual) && reader.places.is_folder(usual)) {
             return Ok(Some(usual));
         }
         let list = || {
-            let found = self.paths(places, root, kept, Some(table))?.into_iter();
+            let found = self.paths(reader, root, kept, Some(table))?.into_iter();
             // The loose folders of a warehouse are named only as far as they may be the wanted table.
             let is_partial = *self == Self::Warehouse && table.database == DEFAULT_DATABASE;
             let named =
                 found.filter(|(name, _)| if is_partial { name == table } else { name.database == table.database });
             Ok(named.map(|(name, path)| (name.table, path)).collect())
         };
-        recent.find(table, |path| places.is_folder(path) || places.single_file(path).is_some(), list)
+        recent.find(table, |path| reader.places.is_folder(path) || reader.places.single_file(path).is_some(), list)
     }
 
     /// Whether `path` can be a table of its own. A root that is one table contains no other, and a root with tables is not one.
@@ -168,7 +184,7 @@ impl FolderLayout {
     /// The path of each table. Those that cannot be the `wanted` one may be missing.
     fn paths(
         &self,
-        places: &Places,
+        reader: &FolderReader<'_>,
         root: &Path,
         kept: &TablePaths,
         wanted: Option<&TableName>,
@@ -176,9 +192,9 @@ impl FolderLayout {
         let mut found = BTreeMap::new();
         match self {
             Self::Table(name) => _ = found.insert(name.clone(), root.to_owned()),
-            Self::Database { name, files } => add_database(&mut found, name, FolderContents::of(places, root)?, *files),
+            Self::Database { name, files } => add_database(&mut found, name, FolderContents::of(reader, root)?, *files),
             Self::Hive | Self::Warehouse => {
-                let mut folders = FolderContents::of(places, root)?.folders;
+                let mut folders = FolderContents::of(reader, root)?.folders;
                 folders.sort_by_key(|folder| !is_database(folder));
                 let mut loose = Vec::new();
                 for folder in folders {
@@ -186,7 +202,7 @@ impl FolderLayout {
                     if wanted.is_some_and(|table| table.database != database && !table.table.starts_with(&database)) {
                         continue;
                     }
-                    match FolderContents::of(places, &folder) {
+                    match FolderContents::of(reader, &folder) {
                         Ok(contents) if contents.is_table() && !is_database(&folder) => loose.push(folder),
                         Ok(contents) => add_database(&mut found, &database, contents, FileTables::NamedAsData),
                         Err(error) => {
@@ -263,7 +279,7 @@ fn add(found: &mut BTreeMap<TableName, PathBuf>, database: &str, name: &str, pat
     found.insert(table, path);
 }
 
-/// The entries of a folder, without hidden ones and documents.
+/// The entries of a folder, without hidden ones, excluded ones and documents.
 #[derive(Default)]
 struct FolderContents {
     folders: Vec<PathBuf>,
@@ -273,21 +289,26 @@ struct FolderContents {
     /// Folder markers and the side files of exports, which are not among the `files`.
     side_files: Vec<PathBuf>,
     is_rds_export: bool,
+    /// Whether a manifest lists files below it, so that it is the export of one table.
+    has_manifest: bool,
 }
 
 impl FolderContents {
-    fn of(places: &Places, folder: &Path) -> io::Result<Self> {
+    fn of(reader: &FolderReader<'_>, folder: &Path) -> io::Result<Self> {
         let mut contents = Self::default();
-        for Entry { name, path, folder, .. } in places.entries(folder)? {
+        for Entry { name, path, folder, .. } in reader.places.entries(folder)? {
             let name = name.to_string_lossy();
             if name.starts_with(['.', '_']) {
                 contents.is_managed |= name == "_delta_log" || name == ".hoodie";
+            } else if is_excluded(reader.excluded, &name) {
+                continue;
             } else if folder {
                 contents.folders.push(path);
             } else if name.ends_with(FOLDER_MARK) {
                 contents.side_files.push(path);
-            } else if let Some(side_file) = readable_side_file(places, &path)? {
+            } else if let Some(side_file) = readable_side_file(reader.places, &path)? {
                 contents.is_rds_export |= matches!(side_file, SideFile::RdsReport(_));
+                contents.has_manifest |= matches!(side_file, SideFile::Manifest(_));
                 contents.side_files.push(path);
             } else if !is_document(&name) {
                 contents.files.push(path);
@@ -303,7 +324,7 @@ impl FolderContents {
 
     fn is_table(&self) -> bool {
         // An export within the source counts as one table, whose walk refuses it by name.
-        self.is_managed || self.is_rds_export || !self.files.is_empty() || self.has_partitions()
+        self.is_managed || self.is_rds_export || self.has_manifest || !self.files.is_empty() || self.has_partitions()
     }
 }
 
@@ -316,9 +337,9 @@ pub(crate) fn readable_side_file(places: &Places, path: &Path) -> io::Result<Opt
 }
 
 /// Whether the folder is no table, and has a folder that is one.
-fn holds_tables(places: &Places, folder: &Path) -> bool {
-    let is_table = |folder: &PathBuf| FolderContents::of(places, folder).is_ok_and(|contents| contents.is_table());
-    FolderContents::of(places, folder)
+fn holds_tables(reader: &FolderReader<'_>, folder: &Path) -> bool {
+    let is_table = |folder: &PathBuf| FolderContents::of(reader, folder).is_ok_and(|contents| contents.is_table());
+    FolderContents::of(reader, folder)
         .is_ok_and(|contents| !contents.is_table() && contents.folders.iter().any(is_table))
 }
 
@@ -358,21 +379,22 @@ mod tests {
             std::fs::write(root.join(path), format!("{line}\n")).unwrap();
         }
         let places = Places::local();
-        let layout = FolderLayout::detect(&places, &root, told, |_| false).unwrap();
+        let reader = FolderReader { places: &places, excluded: &[], csv: PlainSettings::default() };
+        let layout = FolderLayout::detect(&reader, &root, told, |_| false).unwrap();
         let kept: TablePaths = kept
             .iter()
             .map(|(name, path)| (TableName::new("shop", *name), root.join(path).display().to_string()))
             .collect();
-        let paths = layout.paths(&places, &root, &kept, None).unwrap();
+        let paths = layout.paths(&reader, &root, &kept, None).unwrap();
         for (table, path) in paths.iter().filter(|_| layout != FolderLayout::Hive) {
             assert_eq!(
-                layout.folder_of(&places, &root, &kept, table, &Default::default()).unwrap().as_ref(),
+                layout.folder_of(&reader, &root, &kept, table, &Default::default()).unwrap().as_ref(),
                 Some(path)
             );
         }
         let file_name = |path: &PathBuf| path.file_name().unwrap().to_string_lossy().into_owned();
         let with_path = |table: &TableName| (table.to_string(), paths.get(table).map(file_name).unwrap_or_default());
-        layout.tables(&places, &root, &kept).unwrap().iter().map(with_path).collect()
+        layout.tables(&reader, &root, &kept).unwrap().iter().map(with_path).collect()
     }
 
     #[test]
@@ -399,12 +421,13 @@ mod tests {
             std::fs::create_dir_all(table).unwrap();
         }
         let places = Places::local();
-        let layout = FolderLayout::detect(&places, &root, Some(FolderKind::Auto), |_| false).unwrap();
+        let reader = FolderReader { places: &places, excluded: &[], csv: PlainSettings::default() };
+        let layout = FolderLayout::detect(&reader, &root, Some(FolderKind::Auto), |_| false).unwrap();
         let orders = TableName::new("shop", "orders");
         let kept = TablePaths::from([(orders.clone(), elsewhere.display().to_string())]);
-        let listed = layout.table_paths(&places, &root, &kept).unwrap();
+        let listed = layout.table_paths(&reader, &root, &kept).unwrap();
         assert_eq!(listed, BTreeMap::from([(TableName::new("shop", "orders_2"), root.join("orders"))]));
-        let find = || layout.folder_of(&places, &root, &kept, &orders, &Default::default()).unwrap();
+        let find = || layout.folder_of(&reader, &root, &kept, &orders, &Default::default()).unwrap();
         assert_eq!(find().as_ref(), Some(&elsewhere));
         std::fs::remove_dir(&elsewhere).unwrap();
         assert_eq!(find(), None);

@@ -1,13 +1,17 @@
 //! The meaning of the names of files and folders that no Hive has laid out.
 
+use skein_model::glob::wildcard;
+
 /// The folder in which a Delta table keeps its log.
 pub(crate) const LOG_FOLDER: &str = "_delta_log";
 
 const COMPRESSIONS: [&str; 8] = ["gz", "gzip", "bz2", "zst", "zstd", "snappy", "lz4", "deflate"];
 const FORMATS: [&str; 10] = ["parquet", "parq", "pq", "orc", "avro", "csv", "tsv", "json", "jsonl", "ndjson"];
-const DOCUMENTS: [&str; 28] = [
+const MONTHS: &str = "january february march april may june july august september october november december";
+const DOCUMENTS: [&str; 32] = [
     "md", "rst", "pdf", "html", "htm", "doc", "docx", "png", "jpg", "jpeg", "gif", "svg", "yaml", "yml", "toml", "sql",
-    "hql", "py", "ipynb", "sh", "r", "rmd", "qmd", "jl", "js", "java", "scala", "sas",
+    "hql", "py", "ipynb", "sh", "r", "rmd", "qmd", "jl", "js", "java", "scala", "sas", "md5", "sha1", "sha256",
+    "checksum",
 ];
 
 /// The name as every catalog takes it.
@@ -25,13 +29,14 @@ pub(crate) fn without_compression(name: &str) -> &str {
     without_ending(name, &COMPRESSIONS).unwrap_or(name)
 }
 
-/// A data file's name without the endings of its format and compression. None if it has no format's ending.
+/// A data file's name without the endings of its format and compression. None if it has no format's ending. Published tables
+/// have their names by this rule, so the list of formats must not grow.
 pub(crate) fn data_stem(name: &str) -> Option<&str> {
     let stem = without_ending(without_compression(name), &FORMATS)?;
     Some(without_compression(stem))
 }
 
-/// Whether a file is documentation or code.
+/// Whether a file is documentation, code or a checksum.
 pub(crate) fn is_document(name: &str) -> bool {
     let stem = without_ending(name, &["txt"]).unwrap_or(name).to_lowercase();
     ["readme", "license", "licence", "notice"].contains(&stem.as_str()) || without_ending(name, &DOCUMENTS).is_some()
@@ -52,26 +57,75 @@ pub(crate) fn is_firehose_failures(name: &str) -> bool {
     ["processing-failed", "format-conversion-failed", "decompression-failed"].contains(&name)
 }
 
-/// The letters that the files of one series share. None for a name that a job has generated.
-pub(super) fn series(stem: &str) -> Option<String> {
+/// Whether one of the `patterns` leaves out the entry at this `path` within a table. A pattern with `/` is matched against the path
+/// and its folders, and any other against each name in it.
+pub(crate) fn is_excluded(patterns: &[String], path: &str) -> bool {
+    patterns.iter().any(|pattern| {
+        let pattern: Vec<char> =
+            pattern.trim_start_matches("./").trim_end_matches('/').to_lowercase().chars().collect();
+        if pattern.contains(&'/') {
+            let folders = path.match_indices('/').map(|(slash, _)| &path[..slash]);
+            folders.chain([path]).any(|part| wildcard(&pattern, part))
+        } else {
+            path.split('/').any(|name| !name.is_empty() && wildcard(&pattern, name))
+        }
+    })
+}
+
+/// The stem of any file's name, and its ending apart from that of a compression. The ending may be empty.
+pub(crate) fn stem_and_ending(name: &str) -> (&str, &str) {
+    let name = without_compression(name);
+    let is_ending = |ending: &str| ending.starts_with(char::is_alphabetic) && ending.chars().all(char::is_alphanumeric);
+    match name.rsplit_once('.') {
+        Some((stem, ending)) if is_ending(ending) => (without_compression(stem), ending),
+        _ => (name, ""),
+    }
+}
+
+/// The stem of a `name` in lower case, with the name of each month replaced by a word that is made from its number.
+fn with_months_as(name: &str, word: impl Fn(usize) -> String) -> String {
+    let characters: Vec<char> = stem_and_ending(name).0.to_lowercase().chars().collect();
+    let mut replaced = String::new();
+    for run in characters.chunk_by(|one, next| one.is_alphabetic() == next.is_alphabetic()) {
+        let run: String = run.iter().collect();
+        match MONTHS.split(' ').position(|month| month == run || month[..3] == run) {
+            Some(index) => replaced += &word(index + 1),
+            None => replaced += &run,
+        }
+    }
+    replaced
+}
+
+/// Whether a job has named the file, as in `part-0`, Trino's `20240131_101500_00001_abcde_…`, or a long random word.
+fn is_generated(name: &str) -> bool {
+    let (stem, _) = stem_and_ending(name);
+    let words = || stem.split(|c: char| !c.is_alphanumeric());
+    let is_part = stem.split(|c: char| !c.is_alphabetic()).next() == Some("part") && stem != "part";
+    let is_of_query = stem.starts_with(|c: char| c.is_ascii_digit()) && words().take(4).map(str::len).eq([8, 6, 5, 5]);
+    let numbers = |word: &str| word.split(char::is_alphabetic).filter(|digits| !digits.is_empty()).count();
+    is_part || is_of_query || words().any(|word| word.len() >= 24 && numbers(word) >= 2)
+}
+
+/// The letters that the files of one series share, such as `sales_1.csv` and `sales_2.txt`, or `jan.csv` and `feb.csv`. None for
+/// a name that a job has generated.
+pub(crate) fn series(name: &str) -> Option<String> {
+    let stem = with_months_as(name, |_| "month".to_owned());
     let is_id = |word: &&str| word.len() >= 4 && word.chars().all(|c| c.is_ascii_hexdigit());
     let words = stem.split(|c: char| !c.is_alphanumeric()).filter(|word| !is_id(word));
     let letters: String = words.flat_map(str::chars).filter(|c| c.is_alphabetic()).collect();
-    let is_part = stem.split(|c: char| !c.is_alphabetic()).next() == Some("part") && stem != "part";
-    (!letters.is_empty() && !is_part).then(|| letters.to_lowercase())
+    (!letters.is_empty() && !is_generated(name)).then_some(letters)
 }
 
-/// The date in a data file's name, as the digits of its year and of up to two further parts. None for a name that a job has
+/// The date in a file's name, as the digits of its year and of up to two further parts. None for a name that a job has
 /// generated: its numbers count parts, or tell when it was written.
 pub(crate) fn date(name: &str) -> Option<String> {
-    let stem = data_stem(name)?;
     let is_id = |word: &str| {
         word.len() >= 8 && word.chars().all(|c| c.is_ascii_hexdigit()) && word.contains(char::is_alphabetic)
     };
-    let is_part = stem.split(|c: char| !c.is_alphabetic()).next() == Some("part");
-    if is_part || stem.split(|c: char| !c.is_alphanumeric()).any(is_id) {
+    if is_generated(name) || name.split(|c: char| !c.is_alphanumeric()).any(is_id) {
         return None;
     }
+    let stem = with_months_as(name, |number| format!("-{number:02}-"));
     let is_date = |digits: &&str| {
         let part = |range: std::ops::Range<usize>| digits.get(range).and_then(|part| part.parse::<u32>().ok());
         matches!(digits.len(), 4 | 6 | 8)
@@ -93,7 +147,40 @@ pub(crate) fn date(name: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use skein_model::random::Random;
+
     use super::*;
+
+    #[test]
+    fn a_pattern_matches_a_name_at_any_depth_or_a_path_from_the_table() {
+        for (pattern, path, expected) in [
+            ("*.log", "dt=1/Run.LOG", true),
+            ("*.log", "dt=1/a.log.csv", false),
+            ("old/", "dt=1/old/a.csv", true),
+            ("old", "older/a.csv", false),
+            ("dt=1/*.json", "dt=1/a.json", true),
+            ("./dt=1/old", "dt=1/old/a.json", true),
+            ("dt=1/old", "x/dt=1/old/a.json", false),
+            ("", "/absolute/a.csv", false),
+        ] {
+            assert_eq!(is_excluded(&[pattern.to_owned()], path), expected, "{pattern} {path}");
+        }
+    }
+
+    #[test]
+    fn a_drawn_name_means_the_same_with_every_ending() {
+        let words = ["sales", "jan", "May", "é", "2024", "01", "part", "_", "-", "5b1c77aa"];
+        let mut random = Random(112);
+        for _ in 0..5_000 {
+            let stem: String = (0..=random.below(5)).map(|_| random.pick(&words)).collect();
+            let as_csv = format!("{stem}.csv");
+            for ending in ["", ".txt", ".tbl.gz", ".snappy.parquet", ".dat.zst"] {
+                let name = format!("{stem}{ending}");
+                assert_eq!((series(&name), date(&name)), (series(&as_csv), date(&as_csv)), "{name}");
+                assert!(is_excluded(&[format!("{stem}*")], &name), "{name}");
+            }
+        }
+    }
 
     #[test]
     fn a_date_is_told_from_the_numbers_of_a_job() {
@@ -102,6 +189,10 @@ mod tests {
             ("sales_2024-03_0001.parquet", Some("2024-03")),
             ("31.01.2024.csv.gz", Some("01-31-2024")),
             ("trips20240131.json", Some("20240131")),
+            ("year2023.txt", Some("2023")),
+            ("access.log.2024-01-31.gz", Some("2024-01-31")),
+            ("sales_Jan2024.psv", Some("01-2024")),
+            ("000000_0", None),
             ("part-2023-c000.csv", None),
             ("000000002024.json", None),
             ("5b1c77aa-2024-4c1d.parquet", None),

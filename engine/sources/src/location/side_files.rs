@@ -6,25 +6,38 @@ use std::path::Path;
 
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
+use serde_json::Value;
 use skein_engine_storage::places::{Places, object};
+
+use super::names::data_stem;
 
 /// A longer file is taken as data.
 const MAX_BYTES: u64 = 64 << 20;
 /// Athena's metadata shows its form within so many bytes.
 const METADATA_HEAD_BYTES: u64 = 256;
 const ATHENA_MANIFEST: &str = "-manifest.csv";
+/// The keys under which the manifests of DynamoDB and of Azure's cost exports count the rows of a file.
+const ROW_COUNTS: [&str; 2] = ["itemCount", "dataRowCount"];
 /// The beginning of the names of Databricks' commit markers.
 pub(crate) const COMMITTED: &str = "_committed_";
 
 /// A file of an export that holds no rows.
 #[derive(Debug)]
 pub(crate) enum SideFile {
-    /// With the addresses of the files that `UNLOAD` wrote.
-    RedshiftManifest(Vec<String>),
+    /// With the files that `UNLOAD` wrote.
+    RedshiftManifest(Vec<ListedFile>),
+    /// Any other JSON manifest, with the data files that it lists below its own folder.
+    Manifest(Vec<ListedFile>),
     AthenaManifest,
     AthenaMetadata,
     /// With the parts of the export that it does not call complete.
     RdsReport(Vec<UnfinishedExport>),
+}
+
+#[derive(Debug)]
+pub(crate) struct ListedFile {
+    pub(crate) address: String,
+    pub(crate) rows: Option<u64>,
 }
 
 /// An RDS snapshot export, or one of its tables, that may lack rows.
@@ -37,7 +50,7 @@ pub(crate) struct UnfinishedExport {
 
 #[derive(Clone, Copy)]
 enum SideFileName {
-    RedshiftManifest,
+    Manifest,
     AthenaManifest,
     AthenaMetadata,
     RdsTask,
@@ -49,7 +62,8 @@ impl SideFileName {
         match name.strip_suffix(".json") {
             Some(stem) if stem.starts_with("export_info_") => Some(Self::RdsTask),
             Some(stem) if stem.starts_with("export_tables_info_") => Some(Self::RdsTables),
-            stem if stem.unwrap_or(name).ends_with("manifest") => Some(Self::RedshiftManifest),
+            Some(stem) if stem.to_lowercase().contains("manifest") => Some(Self::Manifest),
+            _ if name.ends_with("manifest") => Some(Self::Manifest),
             _ if name.ends_with(ATHENA_MANIFEST) => Some(Self::AthenaManifest),
             _ if name.ends_with(".metadata") => Some(Self::AthenaMetadata),
             _ => None,
@@ -115,11 +129,7 @@ impl SideFile {
         }
         let stream = BufReader::new(file.from(0));
         Ok(match named {
-            SideFileName::RedshiftManifest => document::<UnloadManifest>(stream)?.and_then(|manifest| {
-                let addresses: Vec<String> = manifest.entries.into_iter().map(|entry| entry.url).collect();
-                let are_in_s3 = addresses.iter().all(|address| address.starts_with("s3://"));
-                are_in_s3.then_some(Self::RedshiftManifest(addresses))
-            }),
+            SideFileName::Manifest => manifest(stream, |address| leads_below(places, path, address))?,
             SideFileName::AthenaManifest => {
                 // A table can be a list of addresses too, so the list must belong to a query or to its folder.
                 let id = name.trim_end_matches(ATHENA_MANIFEST);
@@ -144,11 +154,71 @@ impl SideFile {
     pub(crate) fn detail(&self) -> &'static str {
         match self {
             Self::RedshiftManifest(_) => "manifests of Redshift's UNLOAD, which hold no rows",
+            Self::Manifest(_) => "manifests of an export, which hold no rows",
             Self::AthenaManifest | Self::AthenaMetadata => {
                 "metadata or manifests of Athena's queries, which hold no rows"
             }
             Self::RdsReport(_) => "reports of an RDS snapshot export, which hold no rows",
         }
+    }
+}
+
+/// `None` unless the stream is JSON that lists data files: in Redshift's form, or by addresses of which the first `is_own`.
+fn manifest(stream: impl Read, is_own: impl Fn(&str) -> bool) -> io::Result<Option<SideFile>> {
+    let mut files = Vec::new();
+    let mut documents = serde_json::Deserializer::from_reader(stream).into_iter::<Value>().enumerate().peekable();
+    while let Some((number, parsed)) = documents.next() {
+        let value = match parsed {
+            Ok(value) => value,
+            Err(error) if error.is_io() => return Err(error.into()),
+            Err(_) => return Ok(None),
+        };
+        if let Ok(UnloadManifest { entries, .. }) = UnloadManifest::deserialize(&value)
+            && entries.iter().all(|entry| entry.url.starts_with("s3://"))
+            && number == 0
+            && documents.peek().is_none()
+        {
+            let files = entries.into_iter().map(|entry| ListedFile { address: entry.url, rows: None });
+            return Ok(Some(SideFile::RedshiftManifest(files.collect())));
+        }
+        add_listed(&value, None, &mut files);
+        // Manifests begin with their files, so a table of such a name is not read to its end.
+        if number == 0 && !files.first().is_some_and(|file| is_own(&file.address)) {
+            return Ok(None);
+        }
+    }
+    Ok((!files.is_empty()).then_some(SideFile::Manifest(files)))
+}
+
+/// Whether an `address` leads through the folder of the manifest at `path`. If the export was moved, its file must be there.
+fn leads_below(places: &Places, path: &Path, address: &str) -> bool {
+    let folder = path.parent().unwrap_or(path);
+    let is_there = |below: &str| {
+        !below.starts_with('/') && !below.contains("..") && places.single_file(&folder.join(below)).is_some()
+    };
+    address.rsplit('/').skip(1).any(|name| folder.file_name() == Some(name.as_ref()))
+        || address.match_indices('/').any(|(slash, _)| is_there(&address[slash + 1..]))
+}
+
+/// Adds the strings in `value` that are addresses of data files. `rows` is the count that stands beside it.
+fn add_listed(value: &Value, rows: Option<u64>, files: &mut Vec<ListedFile>) {
+    match value {
+        Value::String(address) => {
+            if let Some((_, name)) = address.rsplit_once('/')
+                && data_stem(name).is_some()
+                && !address.starts_with("http")
+            {
+                // The count beside another manifest is that of the whole export.
+                let rows = rows.filter(|_| !SideFile::may_be_named(name));
+                files.push(ListedFile { address: address.clone(), rows });
+            }
+        }
+        Value::Array(items) => items.iter().for_each(|item| add_listed(item, None, files)),
+        Value::Object(members) => {
+            let rows = ROW_COUNTS.iter().find_map(|key| members.get(*key)?.as_u64());
+            members.values().for_each(|member| add_listed(member, rows, files));
+        }
+        _ => {}
     }
 }
 

@@ -1,72 +1,116 @@
 //! Tells the files of several tables from those of one table whose columns have changed.
 
-use std::collections::BTreeSet;
-use std::io::Read;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use skein_engine_formats::magic::{Magic, Packing, magic_of};
+use skein_engine_formats::magic::{Magic, magic_of};
 use skein_engine_formats::tails::tails;
+use skein_engine_formats::text::plain::{PlainSettings, TextFile};
 use skein_engine_storage::places::Places;
 use skein_engine_storage::progress::ReadProgress;
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
+use skein_model::source::SourceFiles;
 
 use super::names;
 
 const SAMPLED_FILES: usize = 32;
-const SAMPLED_BYTES: u64 = 64 << 10;
+const SAMPLED_ROWS: u64 = 500;
+/// More kinds of names than this are not side files.
+const MAX_PATTERNS: usize = 5;
 
-struct SampledFile<'a> {
+struct NamedFile<'a> {
+    path: &'a Path,
     name: &'a str,
     series: String,
-    columns: BTreeSet<String>,
+}
+
+struct SampledColumns {
+    names: BTreeSet<String>,
     /// The number of fields in the first row of CSV.
     width: Option<usize>,
 }
 
-impl SampledFile<'_> {
-    fn is_unrelated_to(&self, other: &Self) -> bool {
-        if self.series == other.series {
-            // Rows of one width may be data without a header.
-            let may_be_parts = self.width.is_some() && self.width == other.width;
-            return !may_be_parts && self.columns.is_disjoint(&other.columns);
+impl SampledColumns {
+    /// `None` for a file that says nothing about the layout: it is blank, is only lines of text, or cannot be read. The inspection
+    /// reports the last two.
+    fn of(places: &Places, file: &NamedFile<'_>, csv: &PlainSettings) -> Option<Self> {
+        if let Magic::SelfDescribing(format) = magic_of(places, file.path).ok()? {
+            let tail = tails(places, format, &[file.path], &[], &ReadProgress::default()).pop()?.ok()?;
+            let names = tail.schema.fields.iter().map(|field| comparable(field.name())).collect();
+            return Some(Self { names, width: None });
         }
-        !self.columns.is_subset(&other.columns) && !other.columns.is_subset(&self.columns)
+        // The layout must not change when a person answers a question about the header, the encoding or bad lines. So the first
+        // row counts as names, in an encoding that takes any bytes.
+        let mut settings =
+            PlainSettings { header: Some(true), encoding: Some("windows-1252".to_owned()), ..csv.clone() };
+        settings.rules.rejects_lines = true;
+        let opened = places.open(file.path).ok()?;
+        let text = TextFile { file: &opened, name: file.name, settings: &settings, piece_bytes: u64::MAX, threads: 1 };
+        let survey = text.survey_unsplit(SAMPLED_ROWS).ok()?;
+        let names = survey.fields.names();
+        let width = survey.format.csv.as_ref().map(|_| names.len());
+        if names.is_empty() || width == Some(1) && !survey.shows_header(file.name) {
+            return None;
+        }
+        Some(Self { names: names.iter().map(|name| comparable(name)).collect(), width })
+    }
+
+    fn is_unrelated_to(&self, other: &Self, is_same_series: bool, csv: &PlainSettings) -> bool {
+        if !is_same_series {
+            return !self.names.is_subset(&other.names) && !other.names.is_subset(&self.names);
+        }
+        // The first rows of a series may be data.
+        let may_be_parts =
+            self.width.zip(other.width).is_some_and(|(one, other)| one == other || csv.header == Some(false));
+        !may_be_parts && self.names.is_disjoint(&other.names)
     }
 }
 
+/// A column's name without the characters that depend on a file's encoding.
+fn comparable(name: &str) -> String {
+    name.replace(|c: char| !c.is_ascii_alphanumeric(), "").to_lowercase()
+}
+
+/// The files whose names a person may have chosen. `split` names its parts `xaa`, `xab` and so on.
+fn named<'a>(files: &[&'a Path]) -> Vec<NamedFile<'a>> {
+    let mut named = Vec::new();
+    for &path in files {
+        let Some(name) = path.file_name().and_then(|name| name.to_str()) else { continue };
+        named.extend(names::series(name).map(|series| NamedFile { path, name, series }));
+    }
+    let prefix = named.first().and_then(|first| first.series.strip_suffix("aa"));
+    let is_part =
+        |file: &NamedFile<'_>| prefix.and_then(|prefix| file.series.strip_prefix(prefix)).map(str::len) == Some(2);
+    if named.iter().all(is_part) { Vec::new() } else { named }
+}
+
 /// The names of two files that belong to different tables. The output of a job is one table, and is not opened.
-pub(super) fn pair<'a>(places: &Places, files: &[&'a Path]) -> Option<[&'a str; 2]> {
-    if files.len() < 2 {
+pub(super) fn pair<'a>(places: &Places, files: &[&'a Path], csv: &PlainSettings) -> Option<[&'a str; 2]> {
+    let mut named = named(files);
+    if named.len() < files.len().max(2) {
         return None;
     }
-    let mut named = Vec::new();
-    for path in files {
-        let name = path.file_name()?.to_str()?;
-        named.push((names::series(names::data_stem(name)?)?, name, path));
-    }
     if named.len() > SAMPLED_FILES {
-        named.dedup_by(|one, other| one.0 == other.0);
+        named.dedup_by(|one, other| one.series == other.series);
         named.truncate(SAMPLED_FILES);
     }
-    let mut sampled: Vec<SampledFile<'_>> = Vec::new();
-    for (series, name, path) in named {
-        // The inspection reports a file that cannot be read.
-        let Some(columns) = columns(places, path).filter(|columns| !columns.is_empty()) else { continue };
-        let is_csv = [".csv", ".tsv"].iter().any(|ending| name.to_lowercase().contains(ending));
-        let width = is_csv.then_some(columns.len());
-        let file = SampledFile { name, series, columns: columns.into_iter().collect(), width };
-        if let Some(other) = sampled.iter().find(|other| other.is_unrelated_to(&file)) {
-            return Some([other.name, name]);
+    let mut sampled: Vec<(&NamedFile<'a>, SampledColumns)> = Vec::new();
+    for file in &named {
+        let Some(columns) = SampledColumns::of(places, file, csv) else { continue };
+        for (earlier, its_columns) in &sampled {
+            if its_columns.is_unrelated_to(&columns, earlier.series == file.series, csv) {
+                return Some([earlier.name, file.name]);
+            }
         }
-        sampled.push(file);
+        sampled.push((file, columns));
     }
     None
 }
 
 /// The refusal of a table whose `files` belong to different tables.
-pub(crate) fn refusal(places: &Places, folder: &Path, files: &[&Path]) -> Option<Problem> {
-    let [one, other] = pair(places, files)?;
+pub(crate) fn refusal(places: &Places, folder: &Path, files: &[&Path], csv: &PlainSettings) -> Option<Problem> {
+    let [one, other] = pair(places, files, csv)?;
     Some(Problem::new(
         Code::LayoutUnsupported,
         format!("{} seems to hold several tables", folder.display()),
@@ -77,11 +121,10 @@ pub(crate) fn refusal(places: &Places, folder: &Path, files: &[&Path]) -> Option
 
 /// The note on files whose columns fit one table, and whose names do not suggest one.
 pub(crate) fn doubt(files: &[&Path]) -> Option<ListingNote> {
-    let file_names = files.iter().filter_map(|path| path.file_name()?.to_str());
-    let mut named = file_names.filter_map(|name| Some((names::series(names::data_stem(name)?)?, name)));
-    let (first_series, one) = named.next()?;
-    let (_, other) = named.find(|(series, _)| *series != first_series)?;
-    Some(ListingNote::UnlikeFileNames { one: one.to_owned(), other: other.to_owned() })
+    let named = named(files);
+    let first = named.first()?;
+    let other = named.iter().find(|file| file.series != first.series)?;
+    Some(ListingNote::UnlikeFileNames { one: first.name.to_owned(), other: other.name.to_owned() })
 }
 
 /// Two files of one folder whose names have different dates. The `paths` are sorted.
@@ -90,8 +133,12 @@ pub(crate) fn with_other_dates(paths: impl Iterator<Item = String>) -> Option<[S
     let mut earlier: Option<(String, String)> = None;
     for path in paths {
         let (folder, name) = path.rsplit_once('/').unwrap_or(("", &path));
-        // Parts that are counted from 1 reach 2024 too, so each name must have a date.
-        let date = names::date(name)?;
+        let date = match names::date(name) {
+            Some(date) => date,
+            // Parts that are counted from 1 reach 2024 too, so each name with a number must have a date.
+            None if names::stem_and_ending(name).0.contains(|c: char| c.is_ascii_digit()) => return None,
+            None => continue,
+        };
         if let Some((other, other_date)) = earlier.take().filter(|_| found.is_none())
             && other_date != date
             && other.rsplit_once('/').map_or("", |(folder, _)| folder) == folder
@@ -103,34 +150,40 @@ pub(crate) fn with_other_dates(paths: impl Iterator<Item = String>) -> Option<[S
     found
 }
 
-fn columns(places: &Places, path: &Path) -> Option<Vec<String>> {
-    let magic = magic_of(places, path).ok()?;
-    if let Magic::SelfDescribing(format) = magic {
-        let tail = tails(places, format, &[path], &[], &ReadProgress::default()).pop()?.ok()?;
-        return Some(tail.schema.fields.iter().map(|field| field.name().to_lowercase()).collect());
-    }
-    let file = places.open(path).ok()?;
-    let reader: Box<dyn Read> = match magic {
-        Magic::Unknown => Box::new(file.from(0)),
-        Magic::Packed(Packing::Gzip) => Box::new(flate2::read::MultiGzDecoder::new(file.from(0))),
-        _ => return None,
-    };
-    let mut first = Vec::new();
-    reader.take(SAMPLED_BYTES).read_to_end(&mut first).ok()?;
-    Some(text_columns(&String::from_utf8_lossy(&first).to_lowercase()))
+/// The files of a table whose names have one ending and one series.
+#[derive(Default)]
+struct NameGroup {
+    files: usize,
+    bytes: u64,
+    first_name: String,
 }
 
-/// The keys of JSON lines, or the names in a header. It is exact enough to compare files, whatever their encodings.
-fn text_columns(text: &str) -> Vec<String> {
-    let text = text.trim_start_matches('\u{feff}').trim_start();
-    if text.starts_with(['{', '[']) {
-        let objects = text.lines().flat_map(|line| {
-            let parser = serde_json::Deserializer::from_str(line);
-            parser.into_iter::<serde_json::Map<String, serde_json::Value>>().map_while(Result::ok)
-        });
-        return objects.flatten().map(|(key, _)| key).collect();
+/// Patterns that match the files whose names stand out from those of a table's data files, and no data file.
+///
+/// Beside `part-0.csv` to `part-9.csv`, the file `summary.csv` gives that name. Files such as `run_1.log` and `run_2.log` give
+/// `run_*.log`.
+pub(crate) fn side_file_patterns(files: &SourceFiles) -> Vec<String> {
+    let name_of = |path: &str| path.rsplit('/').next().unwrap_or(path).to_owned();
+    let key_of = |name: &str| (names::stem_and_ending(name).1.to_lowercase(), names::series(name));
+    let mut groups: BTreeMap<_, NameGroup> = BTreeMap::new();
+    for file in files {
+        let name = name_of(&file.path);
+        let group = groups.entry(key_of(&name)).or_insert_with(|| NameGroup { first_name: name, ..Default::default() });
+        group.files += 1;
+        group.bytes += file.bytes;
     }
-    let header = text.split(['\r', '\n']).find(|line| !line.is_empty() && !line.starts_with("sep="));
-    let names = header.into_iter().flat_map(|header| header.split([',', ';', '\t', '|']));
-    names.map(|name| name.replace(|c: char| !c.is_ascii_alphanumeric(), "")).collect()
+    let largest = groups.iter().max_by_key(|((_, series), group)| (group.files, series.is_none(), group.bytes));
+    let Some(((data_ending, data_series), data)) = largest else { return Vec::new() };
+    let is_series = data.files > 1 || data_series.is_none();
+    let mut patterns = Vec::new();
+    for ((ending, series), group) in &groups {
+        if ending != data_ending || is_series && series != data_series {
+            let mut pattern: Vec<char> = group.first_name.replace(|c: char| c.is_ascii_digit(), "*").chars().collect();
+            pattern.dedup_by(|one, other| *one == '*' && *other == '*');
+            let pattern: String = pattern.into_iter().collect();
+            let is_too_wide = names::is_excluded(std::slice::from_ref(&pattern), &data.first_name);
+            patterns.push(if group.files == 1 || is_too_wide { group.first_name.clone() } else { pattern });
+        }
+    }
+    if patterns.len() > MAX_PATTERNS { Vec::new() } else { patterns }
 }

@@ -35,8 +35,8 @@ impl Source {
         let Self::Hive(source) = self else { return Ok(BTreeMap::new()) };
         let Some(config) = source.free_layout() else { return Ok(BTreeMap::new()) };
         let root = Path::new(&config.warehouse);
-        let paths =
-            source.layout(config).and_then(|layout| layout.table_paths(&source.places, root, &config.table_paths));
+        let reader = source.folder_reader(config, &source.places);
+        let paths = source.layout(config).and_then(|layout| layout.table_paths(&reader, root, &config.table_paths));
         paths.map_err(|error| failure(unreadable(root, &error)))
     }
 

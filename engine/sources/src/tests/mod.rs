@@ -6,6 +6,7 @@ mod dialects;
 mod drift;
 mod exports;
 mod large;
+mod layout;
 mod legacy;
 mod metastore;
 mod omissions;

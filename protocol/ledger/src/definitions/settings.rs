@@ -159,6 +159,7 @@ impl SharedSettings {
             csv_header,
             csv,
             table_paths,
+            exclude_files,
         } = files;
         self.set("warehouse", location(warehouse));
         self.set_some("description", description.as_deref().map(location));
@@ -167,6 +168,7 @@ impl SharedSettings {
         self.set_flag("detectLayout", *detect_layout);
         self.set_some("layout", layout.map(|kind| serde_json::json!(kind)));
         self.set("folderColumns", ordered(folder_columns));
+        self.set_fingerprint("excludeFiles", &unordered(exclude_files));
         self.set_some("csvHeader", *csv_header);
         self.set_some("csv", (!csv.is_empty()).then(|| serde_json::json!(csv)));
         let paths = table_paths.iter().map(|(table, path)| format!("{table} at {}", location(path)));

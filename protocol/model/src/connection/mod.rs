@@ -120,6 +120,9 @@ pub struct HiveFiles {
     /// `layout` or `detectLayout`.
     #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
     pub table_paths: std::collections::BTreeMap<crate::ids::TableName, String>,
+    /// Patterns of files and folders to leave out, such as `*.log`. Unlike those of a policy, they also apply to layout detection.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exclude_files: Vec<String>,
 }
 
 /// The dialect of CSV files.

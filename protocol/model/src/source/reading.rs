@@ -56,6 +56,9 @@ pub struct ReadOptions {
     #[serde(default, skip_serializing_if = "RuleInputs::is_empty")]
     #[schemars(skip)]
     pub rules: RuleInputs,
+    /// Patterns of the files and folders that are not read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exclude_files: Vec<String>,
 }
 
 /// The ways in which a policy's rules use a table's values. Inferred types must not hide from a rule what the files hold.

@@ -255,6 +255,7 @@ fn options(plan: &Plan) -> Parts {
     let all = [
         ("window of partitions", reading.window.clone()),
         ("subfolders", reading.subfolders.then(|| "files in subfolders are read".to_owned())),
+        ("excludeFiles", (!reading.exclude_files.is_empty()).then(|| reading.exclude_files.join(", "))),
         ("fileTypes", reading.file_types.then(|| "the files' own types are kept".to_owned())),
         ("encoding", reading.encoding.clone()),
         ("ifExists", plan.change_mode().map(|mode| mode.as_str().to_owned())),

@@ -73,7 +73,9 @@ fn obstacle(plan: &Plan) -> Option<String> {
     let breaks_ties = plan.rules.iter().any(|one| matches!(one.rule, Rule::KeepOne { .. } | Rule::Upsert { .. }));
     let source_types = plan.source.columns.iter().map(|column| &column.data_type);
     let mut types = source_types.chain(plan.target.columns.iter().map(|column| &column.data_type));
-    let reads_otherwise = |table: &PlanSource| table.reading.subfolders || table.reading.encoding.is_some();
+    let reads_otherwise = |table: &PlanSource| {
+        table.reading.subfolders || table.reading.encoding.is_some() || !table.reading.exclude_files.is_empty()
+    };
     let reasons = [
         (plan.strategy.kind == StrategyKind::Adopt, "its files are adopted, and need no writing"),
         (!plan.masking.keys.is_empty(), "a keyed hash needs its key, which no statement may contain"),

@@ -5,6 +5,8 @@ use std::fs;
 use serde_json::json;
 use skein_tests::{Options, World, policy, until};
 
+use super::shell;
+
 const TABLES: [&str; 5] = ["shop.athena", "shop.firehose", "shop.public_orders", "shop.redshift", "shop.snowflake"];
 
 /// Adds two rows to each table.
@@ -63,4 +65,50 @@ fn exports_are_followed_verified_cut_over_and_retired() {
         assert_eq!(table["withheld"], json!([]), "{table:#}");
         assert_ne!(table["commands"], json!([]), "{table:#}");
     }
+}
+
+#[test]
+fn a_file_that_a_policy_excludes_is_never_read_and_blocks_the_removal_of_its_source() {
+    let world = World::empty();
+    let folder = world.warehouse().join("shop.db/orders");
+    fs::create_dir_all(&folder).unwrap();
+    let write = |name: &str, id: u32| fs::write(folder.join(name), format!("id,note\n{id},a\n")).unwrap();
+    write("part-1.csv", 1);
+    write("part-1.bak", 10);
+    let node = world.start();
+    let cli = &node.cli;
+    let rules =
+        "approval: { required: false }\nfollow: { every: 7d, settle: 1s }\ncutover: { quiet: 1s, probation: 1s }";
+    let read = "read: [{ datasets: ['*.*'], excludeFiles: ['*.bak'] }], include";
+    cli.apply(&policy("orders", "shop.*", rules).replace("include", read));
+
+    write("part-2.csv", 2);
+    write("part-2.bak", 20);
+    cli.run(&["sync", "--policy", "orders", "--wait"]).ended_with(0);
+    cli.run(&["verify", "--policy", "orders"]).ended_with(0);
+    assert_eq!(world.outside(&["rows"])["shop.orders"].as_array().unwrap().len(), 2);
+
+    cli.run(&["cutover", "--policy", "orders", "--yes"]).ended_with(3);
+    cli.run(&["cutover", "--policy", "orders", "--yes", "--confirm"]).ended_with(0);
+    let advice = until("the probation ends", || {
+        let said = cli.run(&["retire", "--policy", "orders", "--yes"]);
+        let said = format!("{}{}", said.stdout, said.stderr);
+        said.contains("never migrated").then_some(said)
+    });
+    assert!(advice.contains("part-2.bak"), "{advice}");
+    assert!(!advice.contains("rm -r"), "{advice}");
+}
+
+#[test]
+fn a_later_copy_keeps_the_excluded_files_until_the_patterns_are_removed() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |script: &str| shell(folder.path(), script).ended_with(0).stdout;
+    run(r"mkdir t; for n in 1 2; do printf 'id,n\n%s,5\n' $n > t/s_$n.csv; done");
+    let said = run("skein copy t lake --exclude-files '*_2.csv'");
+    assert!(said.contains("equals its source: 1 row"), "{said}");
+    assert!(said.contains("s_2.csv"), "{said}");
+    let said = run("echo done > t/job.log; skein copy t lake --exclude-files '*.log' --verify");
+    assert!(!said.contains("2 rows"), "{said}");
+    let said = run("skein copy t lake --exclude-files '' --verify");
+    assert!(said.contains("2 rows"), "{said}");
 }

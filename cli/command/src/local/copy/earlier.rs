@@ -1,10 +1,10 @@
 //! Holds a later `copy` to the way in which an earlier one read the source.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
-use serde_json::Value;
+use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_model::ids::TableName;
 use skein_model::pages::Page;
@@ -20,13 +20,26 @@ use crate::local::state::{LedgerFolder, are_nested, is_within};
 use crate::local::{advice, plan_afresh_with};
 use crate::output;
 
-/// Keeps the detection by folders for a target that began with it, because its tables have their names from it.
+/// Keeps the detection by folders for a target that began with it, because its tables have their names from it. Also keeps the
+/// excluded files, so that a forgotten flag does not add their rows.
 pub(in crate::local) fn keep_layout(ledger: &LedgerFolder, connection: &mut Value, is_told: bool) -> Result<()> {
-    if connection["kind"] == "hive-files" && ledger.connections()?["legacy"]["detectLayout"] == true {
+    if connection["kind"] != "hive-files" {
+        return Ok(());
+    }
+    let earlier = &ledger.connections()?["legacy"];
+    if earlier["detectLayout"] == true {
         connection["detectLayout"] = Value::Bool(true);
         if !is_told {
             connection["layout"] = Value::Null;
         }
+    }
+    let given = connection.get("excludeFiles").and_then(Value::as_array).cloned().unwrap_or_default();
+    // An empty pattern ends those before it.
+    let all: Vec<&str> =
+        earlier["excludeFiles"].as_array().into_iter().flatten().chain(&given).filter_map(Value::as_str).collect();
+    let patterns: BTreeSet<&str> = all.iter().copied().rev().take_while(|pattern| !pattern.is_empty()).collect();
+    if !all.is_empty() {
+        connection["excludeFiles"] = json!(patterns);
     }
     Ok(())
 }
@@ -77,7 +90,7 @@ pub(super) fn check_reading(
     Ok(())
 }
 
-/// The `published` tables whose text files would be read in another way now.
+/// The `published` tables whose text files would be read in another way now, or whose policy no longer excludes some files.
 pub(in crate::local) fn read_otherwise(
     client: &Client,
     published: &[MigrationRow],
@@ -87,18 +100,20 @@ pub(in crate::local) fn read_otherwise(
 ) -> Result<Vec<String>> {
     let has_flags = ["description", "csvHeader", "csv"].iter().any(|key| !connections["legacy"][key].is_null());
     let mut before = BTreeMap::new();
+    let mut changed = Vec::new();
     for row in published {
         for source in published_sources(client, row)? {
-            let has_encoding = policy.spec.source.reading_of(&source.dataset).encoding.is_some();
-            if is_text(&source.format) && (has_flags || has_encoding || had_settings(&source)) {
+            let reading = policy.spec.source.reading_of(&source.dataset);
+            if source.reading.exclude_files.iter().any(|pattern| !reading.exclude_files.contains(pattern)) {
+                changed.push(source.dataset.to_string());
+            } else if is_text(&source.format) && (has_flags || reading.encoding.is_some() || had_settings(&source)) {
                 before.insert(source.dataset.clone(), with_files(client, source)?);
             }
         }
     }
     if before.is_empty() {
-        return Ok(Vec::new());
+        return Ok(changed);
     }
-    let mut changed = Vec::new();
     for now in plan_afresh_with(connections, document, &[("pages", "true")])?.iter().flat_map(sources) {
         if before.get(&now.dataset).is_some_and(|before| is_read_otherwise(before, &now)) {
             changed.push(now.dataset.to_string());

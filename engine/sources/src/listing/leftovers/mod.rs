@@ -19,10 +19,12 @@ use crate::location::tree::Tree;
 /// The leftovers that a poll must notice. A streaming sink's are not among them: each running batch has some.
 #[derive(Debug, Default)]
 pub(crate) struct Leftovers {
-    /// Whether the walk has met a manifest of Redshift.
+    /// Whether the walk has met the manifest of an export.
     pub(crate) has_manifest: bool,
     /// The paths of the files that such a manifest does not list.
     pub(crate) unlisted: BTreeSet<String>,
+    /// The rows of files by their paths, as far as such a manifest counts them.
+    pub(crate) stated_rows: BTreeMap<String, u64>,
     /// The paths of the compressed copies in each partition.
     pub(crate) twins: BTreeMap<Partition, Vec<String>>,
 }
@@ -53,7 +55,8 @@ impl Walk<'_> {
             missing = differences.missing;
             leftovers.has_manifest = true;
             leftovers.unlisted = differences.unlisted;
-            omit(files, "Redshift's manifest does not list them", &|file| leftovers.unlisted.contains(&file.path));
+            leftovers.stated_rows = differences.stated_rows;
+            omit(files, self.unloads.why_unlisted(), &|file| leftovers.unlisted.contains(&file.path));
         }
         leftovers.twins = compressed_twins(files);
         if !leftovers.twins.is_empty() {

@@ -37,7 +37,7 @@ sentences! {
         ),
         ReadAsExport => ("The files are read as the export of a cloud service (`skein docs exports`)."),
         MissingUnloadedFiles { files: usize, first_file: String } => (
-            "The export may be INCOMPLETE: Redshift's manifest lists {} that the table's folder lacks \
+            "The export may be INCOMPLETE: its manifest lists {} that the table's folder lacks \
              ({first_file:?}). Those rows are not migrated.",
             shown::counted(*files as u64, "file"),
         ),

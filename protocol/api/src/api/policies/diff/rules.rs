@@ -44,6 +44,9 @@ fn reading(plan: &Plan) -> Vec<DiffLine> {
     if reading.subfolders {
         lines.push(DiffLine::new(DiffSign::Added, DiffKind::Table, "subfolders", "files in subfolders are read too"));
     }
+    for pattern in &reading.exclude_files {
+        lines.push(DiffLine::new(DiffSign::Removed, DiffKind::Table, pattern, "matching files are not read"));
+    }
     lines.extend(reading.encoding.iter().map(|encoding| of_table("encoding", format!("text is read as {encoding}"))));
     for (from, to) in &reading.names {
         lines.push(DiffLine::new(
