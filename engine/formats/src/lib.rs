@@ -11,6 +11,7 @@ pub mod magic;
 pub mod orc;
 pub mod parquet;
 pub mod records;
+pub mod repeated_names;
 pub mod schema;
 pub mod tail;
 pub mod tails;

@@ -8,16 +8,19 @@ use std::sync::Arc;
 
 use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::magic::{self, Magic};
+use skein_engine_formats::repeated_names::TableNames;
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::schema::reading::Reading;
 use skein_engine_formats::tail::Tail;
 use skein_engine_formats::tails::{IcebergTails, read_each, tails};
 use skein_engine_storage::files::Archived;
 use skein_engine_storage::places::Places;
+use skein_model::note::{NameList, TextNote};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::FilePositions;
-use skein_model::source::SourceFile;
+use skein_model::source::{SourceColumn, SourceFile};
 
+use crate::columns::parquet_types::MAX_NOTED;
 use crate::findings::Findings;
 use crate::listing::{Found, Listing};
 use crate::location::unreadable;
@@ -84,6 +87,30 @@ impl Tails {
             self.find(&renamed, |_| Reading { positional_levels: 1, ..Reading::default() });
         }
         fits
+    }
+
+    /// Gives a suffix to each name that a file repeats. The `known` columns keep the names that they have.
+    pub(crate) fn add_suffixes(&mut self, known: &[SourceColumn], findings: &mut Findings) {
+        let mut names = TableNames::of_columns(known.iter().map(|column| (column.name.as_str(), &column.data_type)));
+        for (tail, file) in self.known.iter().zip(&self.first_paths) {
+            let added = names.add(&tail.schema.fields);
+            if !added.is_empty() {
+                findings
+                    .note(TextNote::RepeatedNames { file: file.clone(), columns: NameList::first(MAX_NOTED, &added) });
+            }
+        }
+        self.use_suffixes(&names);
+    }
+
+    /// Gives repeated names the suffixes that a table has for them.
+    pub(crate) fn use_suffixes(&mut self, names: &TableNames) {
+        for tail in &mut self.known {
+            let fields = names.with_suffixes(&tail.schema.fields);
+            if fields != tail.schema.fields {
+                tail.schema = Arc::new(tail.schema.with_fields(fields));
+                tail.unadoptable = Some("a file has names that differ only in case");
+            }
+        }
     }
 
     /// For each of these columns that some files lack, their positions.

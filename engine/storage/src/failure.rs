@@ -106,6 +106,10 @@ pub fn io_error_in<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a io::Error
     None
 }
 
+/// The advice for a file that cannot be decoded in the memory of a worker. `skein copy` has no `batchMemory`.
+pub const NEEDS_LESS_MEMORY: &str = "Restore the file if it is damaged. Otherwise rewrite it with smaller row groups, stripes or \
+                                     values, or migrate it on a node with a larger node.batchMemory";
+
 fn io_code(error: &io::Error) -> Code {
     match error.kind() {
         io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Code::DiskFull,

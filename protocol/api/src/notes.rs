@@ -45,6 +45,9 @@ fn reworded(kind: &NoteKind) -> Option<String> {
         NoteKind::Text(TextNote::StaysString { column, why: StringReason::StringsAmongOthers { form } }) => {
             format!("Column {column:?} stays a string: among its numbers, times or booleans is {}.", value_like(form))
         }
+        NoteKind::Text(TextNote::RepeatedNames { file, columns }) => {
+            format!("{file:?} repeats names, so these have a suffix: {columns}. schema.rename gives them other names.")
+        }
         NoteKind::Target(TargetNote::RoundsChangeExistingTable { may_displace }) => {
             let displaced = if *may_displace { "; a row that it replaced returns only with a rollback" } else { "" };
             format!("later rounds keep these rows in sync, and delete a row that is deleted from the source{displaced}")

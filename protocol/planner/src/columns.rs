@@ -9,7 +9,7 @@ use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::{Conversion, IdentifierField, Masking, OrderBy, Origin, SqlCheck, TargetColumn};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::SourceColumn;
-use skein_model::types::DataType;
+use skein_model::types::{DataType, NameIndex, without_suffix};
 use skein_policy::rules::projection::{Absent, ColumnValue, NotLowered, Projected, Projection};
 use skein_policy::{CharRule, IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules, Strategy};
 
@@ -83,6 +83,9 @@ impl Columns {
         all.sort_by_key(|column| column.rank.unwrap_or(usize::MAX));
         for column in &all {
             columns.lower(schema, column, &projection, is_strict);
+        }
+        if is_strict {
+            columns.check_namesakes(&all);
         }
         columns.notes.append(&mut projection.notes);
         columns.identifier_fields = identifiers::kept(policy, inspection, &all, &mut columns.notes);
@@ -214,9 +217,32 @@ impl Columns {
         }
     }
 
+    /// A rule's name knows no case, so a mask or drop of `email` may also mean the files' `Email`, which is read as `Email_2`.
+    fn check_namesakes(&mut self, columns: &[Projected]) {
+        let is_withheld = |column: &&Projected| column.is_hidden || column.is_dropped;
+        let withheld: Vec<&str> = columns.iter().filter(is_withheld).filter_map(|one| one.source.as_deref()).collect();
+        let names = NameIndex::of(&withheld);
+        for column in columns.iter().filter(|column| !is_withheld(column)) {
+            self.check_namesakes(&column.fields);
+            if let Some(spelling) = without_suffix(&column.name)
+                && let Some(other) = names.position(spelling).map(|position| withheld[position])
+                && other != spelling
+                && column.source.as_ref() == Some(&column.name)
+            {
+                self.problems.push(Problem::new(
+                    Code::ColumnAmbiguous,
+                    format!("column {}", column.path),
+                    format!("the policy masks or drops {other}, which does not reach the files' {spelling}"),
+                    "mask or drop this column too, or rename it to publish its values",
+                ));
+            }
+        }
+    }
+
     fn check_unique(&mut self) {
+        let names = NameIndex::of(self.target.iter().map(|column| &column.name));
         for (position, column) in self.target.iter().enumerate() {
-            if self.target[..position].iter().any(|earlier| same_name(&earlier.name, &column.name)) {
+            if names.position(&column.name) != Some(position) {
                 self.problems.push(duplicate_column(&column.name));
             }
         }

@@ -204,6 +204,7 @@ impl Warehouse {
             counters,
             progress,
             batch_rows,
+            first_file: 0,
             threads: self.threads,
             codecs: &Default::default(),
             legacy_engine: None,

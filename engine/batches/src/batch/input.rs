@@ -16,6 +16,7 @@ use skein_model::omission::Omissions;
 use skein_model::plan::{BatchInput, PlanSource};
 use skein_model::source::{SourceFile, SourceFiles, SourceFormat};
 use skein_model::sums::RowCounts;
+use skein_model::types::NameIndex;
 
 use super::spark::ExportReader;
 use super::work::{Counters, Work};
@@ -245,12 +246,11 @@ impl<'a> Sources<'a> {
                 reader.into_readings()
             }
         };
+        let plan = self.work.plan();
+        let names = NameIndex::of(plan.source.columns.iter().map(|column| &column.name));
         for (column, reading) in readings {
-            let plan = self.work.plan();
-            let united = plan.merged.first().and_then(|_| {
-                plan.source.columns.iter().find(|one| skein_engine_rows::types::is_same_name(&one.name, &column))
-            });
-            let column = united.map_or(column, |one| one.name.clone());
+            // A merged table may spell a name in another case.
+            let column = names.position(&column).map_or(column, |position| plan.source.columns[position].name.clone());
             if plan.checks.invalid_utf8_percent.is_some() {
                 for target in plan.target.columns.iter().filter(|one| one.origin.source_column() == Some(&column)) {
                     self.counts_of(place.file).add_strings(&target.name, reading.replaced, reading.values());

@@ -36,11 +36,19 @@ pub(super) fn estimate(work: &Work<'_>, transform: &mut Transform) -> Result<u64
         let mut sources = Sources::of(work, vec![input], TextForm::Plain);
         transform.begin_file(plan, input.file);
         for _ in 0..SAMPLES / count {
-            let Some((rows, place)) = sources.next()? else { break };
-            rows_read += rows.num_rows() as u64;
-            let rows = apply(transform, &rows).map_err(|error| placed(work, error, place, None))?.target;
-            for part in partitioner.split(&rows)?.into_iter().filter(|part| !part.rows.is_empty()) {
-                seen.entry(Value::from(part.partition.clone()).to_string()).or_insert((part.partition, 0)).1 += 1;
+            let enough = rows_read + SAMPLE_ROWS as u64;
+            let mut in_sample = BTreeMap::new();
+            while rows_read < enough
+                && let Some((rows, place)) = sources.next()?
+            {
+                rows_read += rows.num_rows() as u64;
+                let rows = apply(transform, &rows).map_err(|error| placed(work, error, place, None))?.target;
+                for part in partitioner.split(&rows)?.into_iter().filter(|part| !part.rows.is_empty()) {
+                    in_sample.insert(Value::from(part.partition.clone()).to_string(), part.partition);
+                }
+            }
+            for (key, partition) in in_sample {
+                seen.entry(key).or_insert((partition, 0)).1 += 1;
             }
         }
     }

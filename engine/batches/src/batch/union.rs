@@ -8,11 +8,12 @@ use arrow::datatypes::{DataType as ArrowType, Fields};
 use arrow::error::ArrowError;
 use skein_engine_formats::schema::adapter::exact_cast;
 use skein_engine_rows::dictionaries::{self, fitted, fitted_all};
-use skein_engine_rows::types::{is_same_name, source_schema};
+use skein_engine_rows::types::source_schema;
 use skein_engine_storage::failure::of_error;
 use skein_model::data_plane::Failure;
 use skein_model::plan::Plan;
 use skein_model::problem::Code;
+use skein_model::types::NameIndex;
 
 pub(super) fn united(batch: &RecordBatch, plan: &Plan) -> Result<RecordBatch, Failure> {
     let schema = source_schema(&plan.source.columns);
@@ -29,10 +30,8 @@ pub(super) fn united(batch: &RecordBatch, plan: &Plan) -> Result<RecordBatch, Fa
 }
 
 fn by_name(fields: &Fields, columns: &[ArrayRef], wanted: &Fields, rows: usize) -> Result<Vec<ArrayRef>, ArrowError> {
-    let one = |field: &Arc<arrow::datatypes::Field>| match fields
-        .iter()
-        .position(|own| is_same_name(own.name(), field.name()))
-    {
+    let names = NameIndex::of(fields.iter().map(|field| field.name()));
+    let one = |field: &Arc<arrow::datatypes::Field>| match names.position(field.name()) {
         Some(position) => widened(&columns[position], field.data_type()),
         None => Ok(new_null_array(field.data_type(), rows)),
     };

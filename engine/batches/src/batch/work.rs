@@ -130,6 +130,8 @@ pub struct Work<'a> {
     pub progress: &'a ReadProgress,
     /// Rows of a record batch.
     pub batch_rows: usize,
+    /// The number of its first file. Lower ones may be taken by a worker that ran out of memory in the same hand-out.
+    pub first_file: u32,
     /// The threads that may share its work, and its memory. See [`threads_for`].
     pub threads: usize,
     /// The engine that is the plan's witness, where that is known.
@@ -217,7 +219,13 @@ impl<'a> Work<'a> {
     /// The same in the table at `location`.
     pub(super) fn path_in(&self, location: &str, number: u32) -> Result<String, Failure> {
         let BatchRequest { run, epoch, batch, attempt, .. } = *self.request;
-        staged_path(location, self.plan().migration, run, Handout { epoch, batch, attempt }, number)
+        staged_path(
+            location,
+            self.plan().migration,
+            run,
+            Handout { epoch, batch, attempt },
+            self.first_file.wrapping_add(number),
+        )
     }
 
     fn absent(&self) -> Failure {

@@ -3,19 +3,20 @@
 //! In: a file, described columns, the table's own schema. Out: record batches of the described types.
 //! Not here: partition columns and checks for changed files (`read`).
 
-use std::io::BufReader;
+use std::io::{self, BufReader};
 use std::sync::Arc;
 
 use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
 use arrow::datatypes::{Field, Fields, Schema, SchemaRef};
 use arrow::error::ArrowError;
 use roaring::RoaringTreemap;
+use skein_engine_rows::batch_size::{BatchSizer, MAX_INPUT_BYTES};
 use skein_engine_rows::types::arrow_type;
 use skein_engine_storage::files;
 use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{AvroFormat, IcebergFormat, SourceColumn};
-use skein_model::types::{StructField, is_same_name};
+use skein_model::types::StructField;
 
 use super::blocks::{Block, Blocks, rows};
 use super::header::Header;
@@ -27,6 +28,7 @@ use super::types::Meaning;
 use crate::kind::SelfDescribing;
 use crate::live_rows::LiveRows;
 use crate::parquet::by_id;
+use crate::repeated_names::TableNames;
 use crate::schema::adapted::{Adapted, plain};
 use crate::schema::avro_schema::{Kind, SchemaError, Type};
 use crate::schema::decoding::DecodeFailure;
@@ -36,13 +38,13 @@ use crate::schema::reading::Reading;
 use crate::tail::{MAX_SHARED_SCHEMAS, Tail};
 use crate::watched::Watched;
 
-/// A batch is closed when it was made of this many plain bytes, whatever its rows: it bounds memory, and keeps offsets within 32 bits.
-const MAX_BATCH_BYTES: usize = 32 << 20;
-
 impl From<ArrowError> for DecodeFailure {
     fn from(error: ArrowError) -> Self {
-        // What the system refused is remembered by the watched file.
-        Self::Damaged(plain(error))
+        match error {
+            ArrowError::MemoryError(why) => Self::Io(io::Error::new(io::ErrorKind::OutOfMemory, why)),
+            // What the system refused is remembered by the watched file.
+            other => Self::Damaged(plain(other)),
+        }
     }
 }
 
@@ -90,22 +92,27 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
     look().map_err(|failure| watched.cause_of(failure))
 }
 
-/// Decodes the file's fields that are among the `columns` in the file's own types. Adapters then convert them.
-fn as_stored(own: &Type, columns: &[SourceColumn]) -> Result<(DecodeOp, Vec<StructField>), DecodeFailure> {
+/// Decodes the file's fields that are among the `columns` in the file's own types. Adapters then convert them from
+/// the returned Arrow fields.
+fn as_stored(own: &Type, columns: &[SourceColumn]) -> Result<(DecodeOp, Vec<StructField>, Fields), DecodeFailure> {
+    let names = TableNames::of_columns(columns.iter().map(|column| (column.name.as_str(), &column.data_type)));
+    let file = in_file(own);
+    let file = file.with_fields(names.with_suffixes(&file.fields));
     let mut made = Vec::new();
+    let mut fields = Vec::new();
     for column in columns {
-        let Some(field) = own.fields().iter().find(|field| is_same_name(&field.name, &column.name)) else { continue };
-        if field.of.kind == Kind::Null {
+        let Some(&position) = file.positions(&column.name).first() else { continue };
+        let stored = &own.fields()[position].of;
+        if stored.kind == Kind::Null {
             continue;
         }
         let unsupported = |name| DecodeFailure::Conflict(format!("column {:?} has the type {name}", column.name));
-        made.push(StructField {
-            name: column.name.clone(),
-            data_type: field.of.described(Meaning::File).map_err(unsupported)?,
-        });
+        let data_type = stored.described(Meaning::Decoded).map_err(unsupported)?;
+        made.push(StructField { name: column.name.clone(), data_type });
+        fields.push(Field::clone(&file.fields[position]).with_name(&column.name));
     }
     let table = TableSchema::of_columns(made.iter().map(|field| (field.name.as_str(), &field.data_type)), false);
-    Ok((table.resolve(own).map_err(DecodeFailure::Conflict)?.step, made))
+    Ok((table.resolve(own).map_err(DecodeFailure::Conflict)?.step, made, fields.into()))
 }
 
 /// Reads batches of an Avro file.
@@ -125,7 +132,7 @@ pub struct AvroReader {
     at: usize,
     /// How many items its lists and maps may still have.
     items: u64,
-    batch_rows: usize,
+    sizer: BatchSizer,
 }
 
 impl AvroReader {
@@ -173,8 +180,8 @@ impl AvroReader {
         let header = Header::read(BufReader::new(watched.from(0)))?;
         let own = Type::parse(&header.schema)?;
         if format.exact_types {
-            let (step, made) = as_stored(&own, columns)?;
-            let schema = FileSchema::in_writer_zone(arrow_fields(&made));
+            let (step, made, fields) = as_stored(&own, columns)?;
+            let schema = FileSchema::in_writer_zone(fields);
             let (adapted, _) = Adapted::find(columns, &schema, &header.calendar, Reading::of_avro(format))?;
             return Self::of(watched, &header, step, &made, adapted, counted_rows, batch_rows);
         }
@@ -182,7 +189,7 @@ impl AvroReader {
         let table = TableSchema::of_plan(format, described)?;
         let resolved = table.resolve(&own).map_err(DecodeFailure::Conflict)?;
         let made: Vec<StructField> = (0..columns.len())
-            .filter(|column| !resolved.missing.contains(column))
+            .filter(|column| resolved.missing.binary_search(column).is_err())
             .map(|column| StructField {
                 name: columns[column].name.clone(),
                 data_type: columns[column].data_type.clone(),
@@ -232,7 +239,7 @@ impl AvroReader {
             block: Block { rows: 0, data: Vec::new() },
             at: 0,
             items: 0,
-            batch_rows,
+            sizer: BatchSizer::new(batch_rows),
         })
     }
 
@@ -267,7 +274,7 @@ impl AvroReader {
 
     fn read_on(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
         let (mut rows, mut bytes) = (0, 0);
-        while rows < self.batch_rows && bytes < MAX_BATCH_BYTES {
+        while rows < self.sizer.rows() && bytes < MAX_INPUT_BYTES {
             if self.block.rows == 0 {
                 if self.at < self.block.data.len() {
                     return Err(DecodeFailure::Damaged("a block has bytes behind its last row".to_owned()));
@@ -294,6 +301,7 @@ impl AvroReader {
         let arrays: Vec<ArrayRef> = self.row.parts().iter_mut().map(Sink::finish).collect::<Result<_, _>>()?;
         let options = RecordBatchOptions::new().with_row_count(Some(rows));
         let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options)?;
+        self.sizer.measure(&batch);
         self.adapted.apply(&batch).map(Some)
     }
 }

@@ -10,7 +10,8 @@ use serde_json::Value;
 
 use super::defaults::constant;
 use super::steps::{Constant, DecodeOp};
-use crate::schema::avro_schema::{Field, Kind, Record, Type};
+use crate::repeated_names::TableNames;
+use crate::schema::avro_schema::{Kind, Record, Type};
 
 /// A file's rows as a table's, and differences that do no harm. Fields within columns are named by their paths.
 #[derive(Debug, Clone, Default)]
@@ -196,9 +197,20 @@ impl Resolver {
         mut missing: Option<&mut Vec<usize>>,
     ) -> Result<DecodeOp, String> {
         let mut sources: Vec<Option<usize>> = vec![None; table.fields.len()];
+        let mut names = TableNames::default();
+        for field in &table.fields {
+            names.push(&field.name);
+        }
+        let stored: Vec<&str> = file.fields.iter().map(|field| self.aliases.current(&file.name, &field.name)).collect();
+        let columns = names.columns_of(&stored);
         for (position, field) in file.fields.iter().enumerate() {
-            let name = self.aliases.current(&file.name, &field.name);
-            let Some(part) = self.part(name, &table.fields) else {
+            let name = stored[position];
+            let part = if self.rules.case_sensitive {
+                names.exactly(name)
+            } else {
+                columns[position].or(names.position(name))
+            };
+            let Some(part) = part else {
                 self.found.extra.push(inner(path, &field.name));
                 continue;
             };
@@ -233,16 +245,6 @@ impl Resolver {
             part += 1;
         }
         Ok(DecodeOp::Record { fields, absent })
-    }
-
-    /// The number of the field called `name`.
-    fn part(&self, name: &str, fields: &[Field]) -> Option<usize> {
-        let exactly = fields.iter().position(|field| field.name == name);
-        if self.rules.case_sensitive {
-            return exactly;
-        }
-        let lower = name.to_lowercase();
-        exactly.or_else(|| fields.iter().position(|field| field.name.to_lowercase() == lower))
     }
 }
 

@@ -76,6 +76,10 @@ fn arrow_of(of: &Type) -> ArrowType {
     if let Ok(described) = of.described(Meaning::File) {
         return arrow_type(&described);
     }
+    let of = of.only_branch().unwrap_or(of);
+    if let Some((precision, scale)) = of.wide_decimal() {
+        return ArrowType::Decimal256(precision, scale);
+    }
     let inner = |name: &str, of: &Type| -> FieldRef { Arc::new(Field::new(name, arrow_of(of), true)) };
     match &of.kind {
         Kind::Array(items) => ArrowType::List(inner("element", items)),

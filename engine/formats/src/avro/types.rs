@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use skein_model::omission::Omission;
-use skein_model::types::{DataType, StructField, union_member};
+use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, StructField, union_member};
 
 use crate::schema::avro_schema::{Field, Kind, Logical, Record, Type};
 
@@ -21,6 +21,8 @@ pub(super) enum Meaning {
     File,
     /// The same, and times of day are times of day.
     FileWithTimes,
+    /// The file's own, with the bytes of decimals that have too many digits. An adapter converts those.
+    Decoded,
 }
 
 impl Type {
@@ -39,6 +41,7 @@ impl Type {
             Kind::Long => DataType::BigInt,
             Kind::Float => DataType::Float,
             Kind::Double => DataType::Double,
+            _ if meaning == Meaning::Decoded && self.wide_decimal().is_some() => DataType::Binary,
             Kind::Bytes if self.decimal().is_some() => self.decimal_type()?,
             Kind::Fixed { .. } if meaning != Meaning::Hive && self.decimal().is_some() => self.decimal_type()?,
             Kind::Bytes | Kind::Fixed { .. } => DataType::Binary,
@@ -158,6 +161,14 @@ impl Type {
     pub(super) fn decimal(&self) -> Option<u64> {
         let logical = self.logical.as_ref().filter(|logical| logical.name.eq_ignore_ascii_case("decimal"))?;
         Some(logical.scale.unwrap_or(0))
+    }
+
+    /// The precision and scale of a decimal with more digits than a column can have.
+    pub(super) fn wide_decimal(&self) -> Option<(u8, i8)> {
+        let precision = u8::try_from(self.logical.as_ref()?.precision?).ok()?;
+        let scale = i8::try_from(self.decimal()?).ok()?;
+        let is_wide = matches!(self.kind, Kind::Bytes | Kind::Fixed { .. }) && precision > MAX_DECIMAL_PRECISION;
+        is_wide.then_some((precision, scale))
     }
 
     fn decimal_type(&self) -> Result<DataType, String> {

@@ -11,6 +11,7 @@ use arrow::datatypes::{Field, FieldRef, Fields, Schema, SchemaRef};
 use orc_rust::projection::ProjectionMask;
 use orc_rust::schema::DataType as OrcType;
 use roaring::RoaringTreemap;
+use skein_engine_rows::batch_size::BatchSizer;
 use skein_engine_rows::dictionaries::{self, TextForm};
 use skein_engine_storage::files::Opened;
 use skein_model::connection::HiveVersion;
@@ -43,7 +44,8 @@ pub struct OrcReader {
     /// The high bits of strings, once one was not UTF-8; `batches` has the low bits from then on.
     high_bits: Option<OrcBatches<Chunks>>,
     selection: OrcSelection,
-    /// Batches that were decoded so far.
+    sizer: BatchSizer,
+    /// Rows that were decoded so far.
     done: usize,
     /// The zone of writers that do not name theirs.
     writer_zone: Option<Zone>,
@@ -161,11 +163,12 @@ impl OrcReader {
                 .file()
                 .will_read(metadata.stripe_metadatas().iter().take(stripes.end).skip(stripes.start).map(ranges));
         }
-        let selection = OrcSelection { metadata, mask, fields: as_decoded, keyed, stripes, batch_rows };
+        let selection = OrcSelection { metadata, mask, fields: as_decoded, keyed, stripes };
         Ok(Self {
             batches: OrcBatches::new(opened.chunks.clone(), selection.clone()),
             high_bits: None,
             selection,
+            sizer: BatchSizer::new(batch_rows),
             done: 0,
             chunks: opened.chunks,
             writer_zone: format.writer_time_zone.clone(),
@@ -200,15 +203,15 @@ impl OrcReader {
 
     /// The next batch; `None` at the end.
     pub fn next_batch(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
-        let batch = match self.decode() {
+        let batch = match self.decode(usize::MAX) {
             Err(failure) if failure.is_of_stray_bytes() && self.high_bits.is_none() => {
                 self.turn_to_bits()?;
-                self.decode()?
+                self.decode(usize::MAX)?
             }
             other => other?,
         };
         let Some(batch) = batch else { return self.shown.iter().try_for_each(ShownRows::finish).map(|()| None) };
-        self.done += 1;
+        self.done += batch.num_rows();
         let batch = match (&mut self.shown, &mut self.live) {
             (Some(shown), _) => shown.take(batch, self.of_row.as_deref())?,
             (None, Some(live)) => live.filter(&batch)?,
@@ -243,27 +246,35 @@ impl OrcReader {
         Ok(Some(batch))
     }
 
-    fn decode(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
+    fn decode(&mut self, most: usize) -> Result<Option<RecordBatch>, DecodeFailure> {
+        let rows = self.sizer.rows().min(most);
         let next = guarded(|| {
-            let low = self.batches.next_batch().transpose();
-            let high = self.high_bits.as_mut().and_then(|high| high.next_batch().transpose());
+            let low = self.batches.next_batch(rows).transpose();
+            let high = self.high_bits.as_mut().and_then(|high| high.next_batch(rows).transpose());
             let batch = match (low, high) {
                 (Some(low), Some(high)) => Some(low.and_then(|low| stray_strings::joined(&low, &high?))),
                 (all, _) => all,
             };
             batch.transpose()
         });
-        next.map_err(|failure| self.watched.cause_of(failure))
+        let batch = next.map_err(|failure| self.watched.cause_of(failure))?;
+        Ok(batch.inspect(|batch| self.sizer.measure(batch)))
     }
 
-    /// Goes on from the current batch with two decoders (see `stray_strings`).
+    /// Goes on from the current row with two decoders (see `stray_strings`).
     fn turn_to_bits(&mut self) -> Result<(), DecodeFailure> {
         self.selection.keyed.clear();
         self.chunks = open(self.watched.clone(), StringBits::Low)?.chunks;
         self.batches = OrcBatches::new(self.chunks.clone(), self.selection.clone());
         let high = open(self.watched.clone(), StringBits::High)?.chunks;
         self.high_bits = Some(OrcBatches::new(high, self.selection.clone()));
-        (0..self.done).try_for_each(|_| self.decode().map(drop))
+        let mut left = self.done;
+        while left > 0
+            && let Some(batch) = self.decode(left)?
+        {
+            left -= batch.num_rows();
+        }
+        Ok(())
     }
 }
 

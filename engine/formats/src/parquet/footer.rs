@@ -15,7 +15,7 @@ use skein_engine_storage::files::Opened;
 
 use super::declared::Declared;
 use super::schema::{has_unwrapped_maps, with_wrapped_maps};
-use super::{intact, joined, long_times, portable};
+use super::{intact, joined, long_times, old_schema, portable};
 use crate::schema::calendar::{REFORM_DAY, WriterCalendar};
 use crate::schema::decoding::{DecodeFailure, guarded};
 use crate::schema::file_schema::FileSchema;
@@ -92,7 +92,7 @@ fn julian_days(
         return Ok(None);
     }
     // Only here are the statistics needed.
-    let footer = ParquetMetaDataReader::new().parse_and_finish(file)?;
+    let footer = parse(file, ParquetMetaDataOptions::new())?;
     let mut dates = footer
         .row_groups()
         .iter()
@@ -102,13 +102,24 @@ fn julian_days(
     Ok(is_old.then_some("a file counts days before 1582 in the Julian calendar"))
 }
 
-/// A file's metadata, without statistics. The encodings of its pages tell which columns can keep their dictionary.
+/// A file's footer, also if it is that of an older writer.
+pub(super) fn parse(file: &Opened, options: ParquetMetaDataOptions) -> Result<ParquetMetaData, ParquetError> {
+    let read = |options| ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file);
+    match read(options.clone()) {
+        Err(error) if !matches!(error, ParquetError::External(_)) => {
+            let schema = intact::footer(file).and_then(|footer| old_schema::repaired(&footer));
+            read(options.with_schema(schema.ok_or(error)?))
+        }
+        outcome => outcome,
+    }
+}
+
+/// A file's metadata, without the bounds of its values. The encodings of its pages tell which columns can keep their dictionary.
 pub(super) fn load(file: &Opened) -> Result<Arc<ParquetMetaData>, ParquetError> {
     let options = ParquetMetaDataOptions::new()
         .with_column_stats_policy(ParquetStatisticsPolicy::SkipAll)
-        .with_size_stats_policy(ParquetStatisticsPolicy::SkipAll)
         .with_encoding_stats_policy(ParquetStatisticsPolicy::KeepAll);
-    let metadata = match ParquetMetaDataReader::new().with_metadata_options(Some(options)).parse_and_finish(file) {
+    let metadata = match parse(file, options) {
         Err(error) if !matches!(error, ParquetError::External(_)) && intact::has_whole_footer(file) => {
             return Err(ParquetError::NYI(format!(
                 "its footer is complete, but has a value that Skein does not know, from an unusual writer or a changed byte ({error})"

@@ -20,7 +20,7 @@ pub(super) fn has_whole_footer(file: &Opened) -> bool {
 }
 
 /// `None` if it cannot be read, which the caller's own error reports.
-fn footer(file: &Opened) -> Option<Vec<u8>> {
+pub(super) fn footer(file: &Opened) -> Option<Vec<u8>> {
     let end = file.length().checked_sub(TRAILER_BYTES)?;
     let mut trailer = [0; TRAILER_BYTES as usize];
     file.from(end).read_exact(&mut trailer).ok()?;

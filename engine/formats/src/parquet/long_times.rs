@@ -2,7 +2,7 @@
 
 use parquet::basic::{ConvertedType, LogicalType, TimeUnit};
 use parquet::errors::ParquetError;
-use parquet::file::metadata::{ParquetMetaData, ParquetMetaDataReader};
+use parquet::file::metadata::{ParquetMetaData, ParquetMetaDataOptions};
 use parquet::file::statistics::Statistics;
 use parquet::schema::types::ColumnDescriptor;
 use skein_engine_storage::files::Opened;
@@ -15,7 +15,7 @@ pub(super) fn columns(file: &Opened, metadata: &ParquetMetaData) -> Result<Vec<S
         return Ok(Vec::new());
     }
     // `metadata` was read without statistics.
-    let footer = ParquetMetaDataReader::new().parse_and_finish(file)?;
+    let footer = super::footer::parse(file, ParquetMetaDataOptions::new())?;
     let mut found = Vec::new();
     for chunk in footer.row_groups().iter().flat_map(|group| group.columns()) {
         let Some(day) = day_length(chunk.column_descr()) else { continue };

@@ -12,6 +12,7 @@ mod int96;
 mod intact;
 mod joined;
 mod long_times;
+mod old_schema;
 mod portable;
 mod reader;
 mod schema;

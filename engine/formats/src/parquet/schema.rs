@@ -24,8 +24,10 @@ impl FileSchema {
             has_int96.push(found);
             field
         });
-        let fields = fields.collect();
-        Ok(Self { fields, has_int96, integer_decimals: integer_decimals(descriptor) })
+        let mut schema = Self::new(fields.collect());
+        schema.has_int96 = has_int96;
+        schema.integer_decimals = integer_decimals(descriptor);
+        Ok(schema)
     }
 
     /// The same with its UUIDs and INT96 timestamps marked. That is for inspections: a reader takes no metadata that the file lacks.
@@ -41,7 +43,7 @@ impl FileSchema {
             field
         };
         let fields = self.fields.iter().map(|field| map_leaves(field, &mut mark)).collect();
-        Self { fields, ..self }
+        self.with_fields(fields)
     }
 }
 
@@ -171,9 +173,10 @@ mod tests {
 
     #[test]
     fn what_has_no_counterpart_is_named() {
-        for (message, name) in
-            [("optional int64 t (TIME(MICROS,false));", "Time64"), ("optional int64 u (INTEGER(64,false));", "UInt64")]
-        {
+        for (message, name) in [
+            ("optional int64 t (TIME(MICROS,false));", "time"),
+            ("optional int64 u (INTEGER(64,false));", "unsigned bigint"),
+        ] {
             let schema = schema(&format!("message m {{ {message} }}"));
             assert!(type_in_file(schema.fields[0].data_type()).unwrap_err().contains(name));
         }

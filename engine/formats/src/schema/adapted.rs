@@ -21,6 +21,7 @@ use super::file_schema::FileSchema;
 use super::odd_days::OddDays;
 use super::partitions::constant;
 use super::reading::Reading;
+use crate::repeated_names::TableNames;
 
 /// How one described column is made.
 struct Column {
@@ -35,6 +36,8 @@ struct Column {
 pub struct Adapted {
     schema: SchemaRef,
     columns: Vec<Column>,
+    /// For each column that is read, the described columns that are made of it.
+    uses: Vec<Vec<usize>>,
     /// Values that are not shown as the file has them, column by column.
     unparsable: Vec<ColumnReading>,
     odd_days: OddDays,
@@ -50,16 +53,18 @@ impl Adapted {
         calendar: &WriterCalendar,
         reading: Reading<'_>,
     ) -> Result<(Self, Vec<usize>), DecodeFailure> {
+        let names = TableNames::of_columns(columns.iter().map(|column| (column.name.as_str(), &column.data_type)));
+        let file = &file.with_fields(names.with_suffixes(&file.fields));
         let mut found = Vec::with_capacity(columns.len());
         for column in columns {
             let position = match file.positions(&column.name).as_slice() {
                 [] => None,
                 [position] => Some(*position),
-                _ => {
-                    return Err(DecodeFailure::Conflict(format!(
-                        "column {:?} is there twice when case does not count",
-                        column.name
-                    )));
+                // The other spellings belong to columns that this reader leaves out.
+                several => {
+                    let exact = several.iter().copied().find(|position| *file.fields[*position].name() == column.name);
+                    let why = || format!("column {:?} is there twice when case does not count", column.name);
+                    Some(exact.ok_or_else(|| DecodeFailure::Conflict(why()))?)
                 }
             };
             found.push(position);
@@ -78,11 +83,18 @@ impl Adapted {
             });
             Ok(Column { name: column.name.clone(), found: adapted.transpose()?, absent: None })
         });
-        let columns_found = adapted.collect::<Result<_, DecodeFailure>>()?;
+        let columns_found = adapted.collect::<Result<Vec<_>, DecodeFailure>>()?;
+        let mut uses = vec![Vec::new(); positions.len()];
+        for (number, column) in columns_found.iter().enumerate() {
+            if let Some((index, _)) = &column.found {
+                uses[*index].push(number);
+            }
+        }
         let unparsable = vec![ColumnReading::default(); columns.len()];
         let adapted = Self {
             schema: source_schema(columns),
             columns: columns_found,
+            uses,
             unparsable,
             odd_days: reading.odd_days,
             is_as_stored: None,
@@ -126,13 +138,13 @@ impl Adapted {
 
     /// The described column that is made of the one at `index` of those that are read.
     pub(crate) fn column_of(&self, index: usize) -> Option<usize> {
-        self.columns.iter().position(|column| column.found.as_ref().is_some_and(|(at, _)| *at == index))
+        self.uses.get(index)?.first().copied()
     }
 
     /// Whether all strings in the column at `index` of those that are read are passed on as they are.
     pub(crate) fn keeps_strings(&self, index: usize) -> bool {
-        let mut found = self.columns.iter().filter_map(|column| column.found.as_ref());
-        found.all(|(at, adapter)| *at != index || adapter.keeps_strings())
+        let mut found = self.uses[index].iter().filter_map(|column| self.columns[*column].found.as_ref());
+        found.all(|(_, adapter)| adapter.keeps_strings())
     }
 
     /// The described columns of `batch`, which has the file's columns at the positions that were asked for.

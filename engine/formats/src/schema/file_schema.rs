@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, Fields, TimeUnit};
 use skein_model::source::SourceColumn;
-use skein_model::types::{DataType, StructField};
+use skein_model::types::{DataType, NameIndex, StructField};
 
 use super::reading::Reading;
 
@@ -72,12 +72,19 @@ pub struct FileSchema {
     pub has_int96: Vec<bool>,
     /// The types of decimals that a Parquet file stores as `int32` or `int64`, at any depth.
     pub integer_decimals: Vec<ArrowType>,
+    names: NameIndex,
 }
 
 impl FileSchema {
     /// The columns of a file whose timestamps are wall clocks.
     pub(crate) fn new(fields: Fields) -> Self {
-        Self { has_int96: vec![false; fields.len()], fields, integer_decimals: Vec::new() }
+        let names = NameIndex::of(fields.iter().map(|field| field.name()));
+        Self { has_int96: vec![false; fields.len()], fields, integer_decimals: Vec::new(), names }
+    }
+
+    /// The same columns with other names or types.
+    pub fn with_fields(&self, fields: Fields) -> Self {
+        Self { has_int96: self.has_int96.clone(), integer_decimals: self.integer_decimals.clone(), ..Self::new(fields) }
     }
 
     /// The columns of a file whose writer turned all timestamps to UTC from its own zone.
@@ -107,20 +114,24 @@ impl FileSchema {
         if !by_position && !reading.case_sensitive {
             return self.clone();
         }
+        let index = NameIndex::of(names);
         let renamed = self.fields.iter().enumerate().map(|(position, field)| {
             let known = |name: &&&str| reading.is_called(field.name(), name);
-            let name = if by_position { names.get(position) } else { names.iter().find(known) };
+            let name = if by_position {
+                names.get(position)
+            } else {
+                index.position(field.name()).map(|at| &names[at]).filter(known)
+            };
             let name = name.filter(|name| !name.starts_with(UNREAD));
             let name = name.map_or_else(|| format!("{NOT_FOUND}{}", field.name()), |name| (*name).to_owned());
             Arc::new(Field::clone(field).with_name(name))
         });
-        Self { fields: renamed.collect(), ..self.clone() }
+        self.with_fields(renamed.collect())
     }
 
     /// Positions of the columns called `name` when case does not count.
     pub fn positions(&self, name: &str) -> Vec<usize> {
-        let equal = |field: &FieldRef| skein_engine_rows::types::is_same_name(field.name(), name);
-        (0..self.fields.len()).filter(|position| equal(&self.fields[*position])).collect()
+        self.names.positions(name).to_vec()
     }
 }
 
@@ -159,6 +170,11 @@ pub fn type_in_file(arrow: &ArrowType) -> Result<DataType, String> {
             };
             DataType::Struct(fields.iter().map(field).collect::<Result<_, String>>()?)
         }
-        other => return Err(other.to_string()),
+        ArrowType::Decimal256(precision, scale) => return Err(format!("decimal({precision},{scale})")),
+        ArrowType::Time32(_) | ArrowType::Time64(_) => return Err("time".to_owned()),
+        ArrowType::UInt64 => return Err("unsigned bigint".to_owned()),
+        ArrowType::Union(..) => return Err("union".to_owned()),
+        ArrowType::Interval(_) => return Err("interval".to_owned()),
+        other => return Err(other.to_string().to_lowercase()),
     })
 }

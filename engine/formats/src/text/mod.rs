@@ -21,6 +21,7 @@ mod serdes;
 use std::io::{self, ErrorKind, Read};
 
 use arrow::array::RecordBatch;
+pub(super) use skein_engine_rows::batch_size::MAX_INPUT_BYTES as MAX_BATCH_BYTES;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{
     JsonLinesFormat, LineReader, LinesFormat, OpenCsvFormat, SourceColumn, TextEncoding, TextFormat,
@@ -40,10 +41,6 @@ pub(super) use packed::unpacking;
 pub use pieces::{TextPiece, is_seekable};
 use rows::Rows;
 pub use serdes::LinePattern;
-
-/// A batch is closed when it was made of this many bytes of text, whatever its rows: it bounds memory, and
-/// keeps offsets within 32 bits.
-pub(super) const MAX_BATCH_BYTES: usize = 32 << 20;
 
 /// The memory that a bad line takes beside its text.
 const BAD_LINE_BYTES: usize = 1024;

@@ -94,6 +94,7 @@ impl BatchRunner for Engine {
             files = files.keeping_small_uploads(request.memory_bytes / 32);
         }
         let (counters, batch_rows) = (Arc::clone(&counted), self.settings.batch_rows);
+        let first_file = self.first_file;
         let target = self.target(&request.plan.target.connection)?;
         let codecs = Arc::clone(&self.codecs);
         let threads = batch::threads_for(&request, self.settings.slots);
@@ -113,6 +114,7 @@ impl BatchRunner for Engine {
                 counters,
                 progress,
                 batch_rows,
+                first_file,
                 threads,
                 codecs: &codecs,
                 legacy_engine,
@@ -197,6 +199,7 @@ impl BatchRunner for Engine {
                     counters,
                     progress,
                     batch_rows,
+                    first_file: 0,
                     threads: 1,
                     codecs: &IdleCodecs::default(),
                     legacy_engine: None,

@@ -75,6 +75,8 @@ pub struct Engine {
     progress: ReadProgress,
     /// Processes that decode foreign files; none: this one does.
     workers: Option<Arc<Workers>>,
+    /// The number of the first file that a batch writes. It is 0 unless this is the worker of a retry.
+    first_file: u32,
 }
 
 /// A target connection.
@@ -150,6 +152,7 @@ impl Engine {
             progress,
             codecs: Arc::default(),
             workers: None,
+            first_file: 0,
         }
     }
 

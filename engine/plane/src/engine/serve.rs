@@ -143,6 +143,13 @@ impl Worker {
                 self.meter = Some(Arc::new(TrafficMeter::new(places.into_owned())));
                 Ok(())
             }
+            Order::Retry(retry) => {
+                let engine =
+                    self.engine.as_mut().ok_or_else(|| io::Error::other("a retry came before the connections"))?;
+                engine.first_file = retry.first_file;
+                skein_engine_rows::batch_size::limit_rows(retry.rows);
+                Ok(())
+            }
             Order::Credentials { location, vended } => match &self.engine {
                 Some(engine) => engine.take_credentials(&location, vended),
                 None => Err(io::Error::other("credentials were told before the connections")),
@@ -209,9 +216,12 @@ impl Worker {
                 let plan = self.plan.clone().ok_or_else(|| untold("the plan to try"))?;
                 engine.try_plan(plan, trial, order.memory_bytes).await.map(|result| Answer::Trial(Box::new(result)))
             }
-            Order::Begin { .. } | Order::Plan(_) | Order::Prior(_) | Order::Meter(_) | Order::Credentials { .. } => {
-                Err(untold("what to do"))
-            }
+            Order::Begin { .. }
+            | Order::Plan(_)
+            | Order::Prior(_)
+            | Order::Meter(_)
+            | Order::Retry(_)
+            | Order::Credentials { .. } => Err(untold("what to do")),
         }
     }
 }

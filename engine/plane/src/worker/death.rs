@@ -2,13 +2,14 @@
 //!
 //! In: how it ended, its last words, the files that it read. Out: a [`Failure`].
 //!
-//! A worker that ended itself (a stack that overflowed, memory beyond its limit, an abort) was brought to it by what it
-//! read, and would be again: that is for good. One that was ended from outside is worth another try.
+//! A worker that ended itself (a stack that overflowed, an abort) was brought to it by what it read, and would be again:
+//! that is for good. One that was ended from outside is worth another try, and so is one that ran out of memory, with fewer rows.
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 
 use rustix::process::Signal;
+use skein_engine_storage::failure::NEEDS_LESS_MEMORY;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
@@ -78,8 +79,7 @@ impl Death {
                 self.limit_bytes,
                 last.unwrap_or_default()
             );
-            let next = "Check whether the file is damaged; if it is not, raise node.batchMemory; then retry";
-            return (Code::MemoryExceeded, true, why, next);
+            return (Code::MemoryExceeded, false, why, NEEDS_LESS_MEMORY);
         }
         (Code::WorkerDied, true, self.told(format!("decoding ended it with {name}")), restore)
     }
@@ -126,7 +126,7 @@ mod tests {
     #[test]
     fn a_worker_that_wanted_more_memory_than_it_may_have_says_so() {
         let failure = failure(6, "memory allocation of 62672162783232 bytes failed\n", &["a", "b"]);
-        assert_eq!((failure.code(), failure.class), (Code::MemoryExceeded, Class::Permanent));
+        assert_eq!((failure.code(), failure.class), (Code::MemoryExceeded, Class::Transient));
         assert!(failure.problem.why.contains("62672162783232") && failure.problem.why.contains("1073741824"));
         assert!(failure.problem.what.contains("one of [\"a\", \"b\"]"), "{failure}");
     }

@@ -34,6 +34,8 @@ pub(crate) enum Order<'a> {
     Credentials { location: String, vended: Vended },
     /// Count the traffic of the next order that is answered.
     Meter(Cow<'a, TrafficPlaces>),
+    /// The next order has exhausted the memory of another worker. This one gets no order after it.
+    Retry(SmallerRetry),
     /// Look at a table. Answered.
     Inspect {
         connection: ConnectionName,
@@ -52,6 +54,15 @@ pub(crate) enum Order<'a> {
     Check { order: BatchOrder, task: CheckTask, has_tables: bool },
     /// Try the rules of the plan that was told before. Answered.
     Try(BatchOrder, skein_model::plan::trial::Trial),
+}
+
+/// How an order is tried again with less memory.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct SmallerRetry {
+    /// The most rows of a record batch.
+    pub(crate) rows: usize,
+    /// The number of its first file. Files are never overwritten, and the earlier worker may have left some.
+    pub(crate) first_file: u32,
 }
 
 /// A batch of the plan that was told before.

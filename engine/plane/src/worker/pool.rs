@@ -16,16 +16,17 @@ use skein_engine_storage::files::Vended;
 use skein_engine_storage::threads::lock;
 use skein_model::connection::Connections;
 use skein_model::data_plane::activity::Activity;
-use skein_model::data_plane::{BatchRequest, BatchResult, CheckResult, CheckTask, Failure};
+use skein_model::data_plane::{BatchRequest, BatchResult, CheckResult, CheckTask, Class, Failure};
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::plan::Plan;
 use skein_model::plan::trial::{Trial, TrialResult};
+use skein_model::problem::Code;
 use tokio::time::Instant;
 
 use super::frame;
 use super::limits::LIMIT_OF_INSPECTION;
-use super::message::{Answer, BatchOrder, Done, Order};
+use super::message::{Answer, BatchOrder, Done, Order, SmallerRetry};
 use super::process::WorkerProcess;
 use super::program::WorkerProgram;
 use crate::settings::EngineSettings;
@@ -34,6 +35,12 @@ use crate::settings::EngineSettings;
 const IDLE: Duration = Duration::from_secs(30);
 /// A worker that holds more than this after its work is let go: memory in pieces would count against its next order's limit.
 const MAX_HELD_BYTES: u64 = 768 << 20;
+/// The tries that follow when an order runs out of memory.
+const RETRIES: [SmallerRetry; 3] = [
+    SmallerRetry { rows: 256, first_file: 100_000_000 },
+    SmallerRetry { rows: 16, first_file: 200_000_000 },
+    SmallerRetry { rows: 1, first_file: 300_000_000 },
+];
 
 /// The pool.
 pub(crate) struct Workers {
@@ -128,6 +135,7 @@ impl Workers {
         }
     }
 
+    /// Has a worker do an order. While that runs out of memory, other workers try it with fewer rows at once.
     async fn work(
         self: &Arc<Self>,
         dataset: &TableName,
@@ -135,8 +143,31 @@ impl Workers {
         batch: Option<(&BatchRequest, Vec<(String, Vended)>)>,
         limit_bytes: u64,
     ) -> (Result<Answer, Failure>, EngineMetrics) {
+        let lacks_memory =
+            |failure: &Failure| failure.code() == Code::MemoryExceeded && failure.class == Class::Transient;
+        let mut retries = RETRIES.into_iter();
+        let mut retry = None;
+        loop {
+            match self.work_once(dataset, order, batch.as_ref(), limit_bytes, retry).await {
+                (Err(failure), moved) if lacks_memory(&failure) => match retries.next() {
+                    Some(next) => retry = Some(next),
+                    None => return (Err(Failure::permanent(failure.problem)), moved),
+                },
+                outcome => return outcome,
+            }
+        }
+    }
+
+    async fn work_once(
+        self: &Arc<Self>,
+        dataset: &TableName,
+        order: &Order<'_>,
+        batch: Option<&(&BatchRequest, Vec<(String, Vended)>)>,
+        limit_bytes: u64,
+        retry: Option<SmallerRetry>,
+    ) -> (Result<Answer, Failure>, EngineMetrics) {
         let starting = Activity::Cpu.begin();
-        let mut worker = match self.take(batch.as_ref().map(|(batch, _)| &batch.plan)).await {
+        let mut worker = match self.take(batch.map(|(batch, _)| &batch.plan)).await {
             Ok(worker) => worker,
             Err(error) => {
                 let place = self.program.path.display().to_string();
@@ -147,16 +178,19 @@ impl Workers {
         let followed = async {
             if let Some((batch, vended)) = batch {
                 worker.learn(&batch.plan, &batch.prior).await?;
-                for (location, vended) in &vended {
+                for (location, vended) in vended {
                     worker.entrust(location, vended).await?;
                 }
+            }
+            if let Some(retry) = retry {
+                worker.send(&Order::Retry(retry)).await?;
             }
             drop(starting);
             worker.follow(order).await
         };
         match followed.await {
             Ok(Done { outcome, moved, held_bytes }) => {
-                if held_bytes <= MAX_HELD_BYTES {
+                if held_bytes <= MAX_HELD_BYTES && retry.is_none() {
                     self.give_back(worker);
                 }
                 (outcome, moved)

@@ -141,7 +141,8 @@ impl WorkerProcess {
         }
     }
 
-    async fn send(&mut self, order: &Order<'_>) -> io::Result<()> {
+    /// Gives it an order that is not answered.
+    pub(super) async fn send(&mut self, order: &Order<'_>) -> io::Result<()> {
         let frame = frame::encode(order)?;
         self.orders.write_all(&frame).await
     }

@@ -146,7 +146,7 @@ async fn a_worker_that_dies_fails_its_call_with_its_file_and_its_last_words_and_
     let scripts = Scripts::new();
     // Somebody goes on reading the orders, so that none fails before the report is read.
     let workers = scripts.workers(
-        "if [ -e died ]; then cat done; exec cat > orders; fi; : > died; cat reading; exec 3<&0; cat <&3 >/dev/null 2>&1 & \
+        "if [ -e cured ]; then cat done; exec cat > orders; fi; echo >> died; cat reading; exec 3<&0; cat <&3 >/dev/null 2>&1 & \
          echo 'memory allocation of 62672162783232 bytes failed' >&2; kill -ABRT $$",
     );
     let failure = failure(&workers, &scripts.request).await;
@@ -154,7 +154,20 @@ async fn a_worker_that_dies_fails_its_call_with_its_file_and_its_last_words_and_
     assert!(failure.problem.what.contains("dt=1/part-0") && failure.problem.why.contains("62672162783232"));
     assert_eq!(failure.problem.dataset.as_deref(), Some("db.t"));
     assert_eq!(workers.idle_workers(), 0);
+    assert_eq!(std::fs::read_to_string(scripts.folder().join("died")).unwrap().lines().count(), 4);
+    std::fs::write(scripts.folder().join("cured"), "").unwrap();
     workers.run_batch(&scripts.request, Vec::new(), false).await.0.unwrap();
+}
+
+#[tokio::test]
+async fn a_batch_that_runs_out_of_memory_is_retried_by_a_worker_that_is_not_kept() {
+    let scripts = Scripts::new();
+    let workers = scripts.workers(
+        "if [ -e died ]; then cat done; exec cat > orders; fi; : > died; \
+         echo 'memory allocation of 2147483648 bytes failed' >&2; kill -ABRT $$",
+    );
+    workers.run_batch(&scripts.request, Vec::new(), false).await.0.unwrap();
+    assert_eq!(workers.idle_workers(), 0);
 }
 
 #[tokio::test]

@@ -4,18 +4,15 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, ListArray, MapArray, StringArray, StructArray};
 use arrow::datatypes::{DataType as ArrowType, Field, TimestampMicrosecondType};
-use skein_model::types::{DataType, StructField};
+use skein_model::types::{DataType, NameIndex, StructField};
 
 use super::{TransformError, broken, cast};
 use crate::dictionaries::{self, fitted, fitted_all};
-use crate::types::{arrow_type, is_same_name};
+use crate::types::arrow_type;
 
 /// The position of the `wanted` name among `names`, in any case.
-pub fn position(names: &[&str], wanted: &str) -> Result<usize, TransformError> {
-    names
-        .iter()
-        .position(|name| is_same_name(name, wanted))
-        .ok_or_else(|| TransformError::Plan { why: format!("one side lacks {wanted}") })
+pub fn position(names: &NameIndex, wanted: &str) -> Result<usize, TransformError> {
+    names.position(wanted).ok_or_else(|| TransformError::Plan { why: format!("one side lacks {wanted}") })
 }
 
 /// `values` in the type `to`, where `char(n)` stands for strings without their padding.
@@ -43,7 +40,7 @@ pub fn conform(column: &str, values: &ArrayRef, to: &DataType) -> Result<ArrayRe
         }
         (DataType::Struct(wanted), ArrowType::Struct(fields)) => {
             let found = values.as_struct();
-            let names = found.column_names();
+            let names = NameIndex::of(found.column_names());
             let one =
                 |field: &StructField| conform(column, found.column(position(&names, &field.name)?), &field.data_type);
             let all = wanted.iter().map(one).collect::<Result<Vec<_>, _>>()?;

@@ -13,7 +13,7 @@ use arrow::error::ArrowError;
 use ring::hmac;
 use skein_model::expr::{Expression, Kind};
 use skein_model::plan::{Conversion, Masking, Origin, Plan, Rule, SqlCheck, TargetColumn};
-use skein_model::types::DataType;
+use skein_model::types::{DataType, NameIndex};
 
 use crate::dictionaries;
 use crate::expression::{EvaluationError, HashKeys};
@@ -85,9 +85,10 @@ impl Transform {
                 |expression: Expression| expression.columns().iter().any(|column| plan.masking.hides(&column.name));
             !plan.masking.hidden.is_empty() && Expression::of_plan(sql, Kind::Row).map_or(true, reads)
         };
+        let names = NameIndex::of(plan.source.columns.iter().map(|column| &column.name));
         let steps = plan.target.columns.iter().map(|column| {
             let is_hidden = matches!(&column.origin, Origin::Computed { sql, .. } if reads_hidden(sql));
-            Ok((ColumnTransform::new(column, plan, &source, &keys)?, is_hidden))
+            Ok((ColumnTransform::new(column, plan, &source, &names, &keys)?, is_hidden))
         });
         let steps = steps.collect::<Result<_, TransformError>>()?;
         let mut filter = None;
@@ -302,7 +303,13 @@ impl ColumnTransform {
         }
     }
 
-    fn new(column: &TargetColumn, plan: &Plan, source: &Schema, keys: &HashKeys) -> Result<Self, TransformError> {
+    fn new(
+        column: &TargetColumn,
+        plan: &Plan,
+        source: &Schema,
+        names: &NameIndex,
+        keys: &HashKeys,
+    ) -> Result<Self, TransformError> {
         let to = arrow_type(&column.data_type);
         let field = Field::new(&column.name, to.clone(), true);
         let name = match &column.origin {
@@ -322,9 +329,9 @@ impl ColumnTransform {
             }
             Origin::Source { column } => column,
         };
-        let index = source
-            .index_of(name)
-            .map_err(|_| TransformError::Plan { why: format!("the source has no column {name}") })?;
+        let index = names
+            .position(name)
+            .ok_or_else(|| TransformError::Plan { why: format!("the source has no column {name}") })?;
         let from = source.field(index).data_type();
         let no_cast = || TransformError::NoCast { column: column.name.clone(), from: from.clone(), to: to.clone() };
         match &column.conversion {

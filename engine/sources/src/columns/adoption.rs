@@ -9,7 +9,7 @@ use skein_engine_formats::schema::file_schema::FileSchema;
 use skein_engine_formats::tail::Tail;
 use skein_model::lifecycle::Partition;
 use skein_model::source::{ParquetFormat, SourceFiles, SourceFormat};
-use skein_model::types::DataType;
+use skein_model::types::{DataType, NameIndex};
 
 /// The partitions that Iceberg's readers would misread, by the reason. Values are compared too, when a file is adopted.
 pub(crate) fn misread<'a>(
@@ -55,8 +55,8 @@ fn difference(file: &FileSchema, columns: &[(String, DataType)], keys: &[String]
         return Some(format!("a file has a column named like the partition column {key}"));
     }
     // pyiceberg fails on a column that the name mapping lacks.
-    let is_known = |field: &Field| columns.iter().any(|(name, _)| name.eq_ignore_ascii_case(field.name()));
-    if let Some(field) = file.fields.iter().find(|field| !is_known(field)) {
+    let known = NameIndex::of(columns.iter().map(|(name, _)| name));
+    if let Some(field) = file.fields.iter().find(|field| !known.contains(field.name())) {
         return Some(format!("a file has the column {}, which the table lacks", field.name()));
     }
     columns.iter().find_map(|(name, wanted)| match file.positions(name).as_slice() {

@@ -6,6 +6,7 @@
 pub(super) mod parquet_types;
 pub(crate) mod uniting;
 pub(crate) mod unread;
+pub(crate) mod wide_decimals;
 mod writers;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +25,7 @@ use skein_model::note::{ColumnNote, FilesLike};
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::SourceColumn;
-use skein_model::types::{DataType, MAX_TYPE_DEPTH};
+use skein_model::types::{DataType, MAX_TYPE_DEPTH, NameIndex};
 
 use crate::description::DescribedColumn;
 use crate::findings::{self, Findings};
@@ -222,9 +223,12 @@ pub(crate) fn check(
 pub(crate) fn need_exact_types(columns: &[(String, DataType)], tails: &[Tail]) -> bool {
     alike(tails).iter().any(|group| {
         columns.iter().any(|(name, to)| {
-            let fields = group.schema().positions(name).into_iter().map(|position| &group.schema().fields[position]);
-            let mut stored = fields.filter_map(|field| type_in_file(field.data_type()).ok());
-            stored.any(|stored| needs_exact_types(&stored, to))
+            let mut fields =
+                group.schema().positions(name).into_iter().map(|position| &group.schema().fields[position]);
+            fields.any(|field| match type_in_file(field.data_type()) {
+                Ok(stored) => needs_exact_types(&stored, to),
+                Err(_) => wide_decimals::are_within(field),
+            })
         })
     })
 }
@@ -353,6 +357,7 @@ pub(crate) fn stored(
 ) -> Vec<StoredColumn> {
     let groups = alike(tails);
     let mut columns: Vec<StoredColumn> = Vec::new();
+    let mut names = NameIndex::default();
     for group in &groups {
         let first = paths[group.kinds[0]];
         for (position, field) in group.schema().fields.iter().enumerate() {
@@ -380,7 +385,14 @@ pub(crate) fn stored(
                     let why = format!("{FIELD_NAMES}, nested at most {MAX_TYPE_DEPTH} deep");
                     findings.add(UnsupportedField::new(field.name(), what, why).problem);
                 }
-                Ok(data_type) => uniting::add(&mut columns, field.name(), data_type, &group.kinds, first),
+                Ok(data_type) => {
+                    let column = names.position(field.name()).unwrap_or(columns.len());
+                    if column == columns.len() {
+                        names.push(field.name());
+                        columns.push(StoredColumn { name: field.name().clone(), types: Vec::new() });
+                    }
+                    uniting::add(&mut columns[column].types, data_type, &group.kinds, first);
+                }
                 Err(name) => findings.problem(
                     Code::TypeUnsupported,
                     format!("Column {:?} of {first:?} has the type {name}", field.name()),
@@ -465,9 +477,10 @@ impl Differences {
             }
             (ArrowType::Struct(fields), DataType::Struct(inner)) => {
                 let mut known = BTreeSet::new();
+                let names = NameIndex::of(fields.iter().map(|field| field.name()));
                 for (number, field) in inner.iter().enumerate() {
                     let path = format!("{path}.{}", field.name);
-                    match found(fields, &field.name, number, reading).first() {
+                    match found(fields, &names, &field.name, number, reading).first() {
                         Some(position) => {
                             known.insert(*position);
                             self.inside(&path, fields[*position].data_type(), &field.data_type, within, seen);
@@ -495,8 +508,11 @@ impl Differences {
     }
 
     fn note(self, format: SelfDescribing, all: usize, findings: &mut Findings) {
+        let extra: Vec<&String> = self.extra.keys().collect();
+        let extra_names = NameIndex::of(&extra);
         for (name, seen) in &self.missing {
-            let other = self.extra.keys().find(|extra| *extra != name && extra.to_lowercase() == name.to_lowercase());
+            let other =
+                extra_names.positions(name).iter().map(|position| extra[*position]).find(|extra| *extra != name);
             match (other, format) {
                 (Some(other), SelfDescribing::Orc) => findings.note(ColumnNote::OtherCaseInOrc {
                     column: name.clone(),
@@ -534,8 +550,13 @@ pub(super) mod adoption;
 fn ambiguous_column(file: &str, column: &str) -> Problem {
     let what = format!("{file:?} has several columns called {column:?}");
     let why = "they differ only in case, which Hive ignores";
-    Problem::new(Code::ColumnAmbiguous, what, why, "Rewrite the file with one of them renamed")
-        .with_kind(ProblemKind::AmbiguousColumn { column: column.to_owned() })
+    Problem::new(
+        Code::ColumnAmbiguous,
+        what,
+        why,
+        "Describe the second one with a suffix and its exact spelling, as Id_2 for Id, or rewrite the file",
+    )
+    .with_kind(ProblemKind::AmbiguousColumn { column: column.to_owned() })
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, TimeUnit};
-use skein_engine_formats::schema::file_schema::{FileSchema, INT96_MARK, UUID_MARK, leaves, map_leaves, type_in_file};
+use skein_engine_formats::schema::file_schema::{INT96_MARK, UUID_MARK, leaves, map_leaves, type_in_file};
 use skein_engine_formats::schema::partitions::is_valid;
 use skein_engine_formats::schema::reading::Typing;
 use skein_engine_formats::tail::Tail;
@@ -19,7 +19,7 @@ use super::{Alike, alike};
 use crate::findings::Findings;
 
 /// Most columns that a note names.
-const MAX_NOTED: usize = 20;
+pub(crate) const MAX_NOTED: usize = 20;
 
 /// The type of the column at `position` in the files of `group`; an error names a type that Iceberg lacks.
 pub(super) fn of_column(
@@ -302,7 +302,7 @@ pub(crate) fn read_long_times_as_durations(tails: &mut [Tail]) {
                 _ => leaf,
             });
         }
-        tail.schema = Arc::new(FileSchema { fields: fields.into(), ..FileSchema::clone(&tail.schema) });
+        tail.schema = Arc::new(tail.schema.with_fields(fields.into()));
     }
 }
 

@@ -23,12 +23,7 @@ pub(crate) struct StoredType {
     pub(crate) first_file: String,
 }
 
-pub(super) fn add(columns: &mut Vec<StoredColumn>, name: &str, data_type: DataType, kinds: &[usize], file: &str) {
-    let position = columns.iter().position(|column| is_same_name(&column.name, name)).unwrap_or_else(|| {
-        columns.push(StoredColumn { name: name.to_owned(), types: Vec::new() });
-        columns.len() - 1
-    });
-    let types = &mut columns[position].types;
+pub(super) fn add(types: &mut Vec<StoredType>, data_type: DataType, kinds: &[usize], file: &str) {
     match types.iter_mut().find(|known| known.data_type == data_type) {
         Some(known) => {
             known.kinds.extend(kinds);

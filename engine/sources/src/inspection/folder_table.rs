@@ -104,6 +104,7 @@ impl Inspector<'_> {
         let mut tails = Tails::read(self.roots.places(), format, listing, findings);
         columns::parquet_types::read_long_times_as_durations(&mut tails.known);
         let by_position = format == SelfDescribing::Parquet && tails.rename(&self.reading.names, &listing.keys);
+        tails.add_suffixes(self.reading.known.as_ref().map_or(&[][..], |known| &known.columns[..]), findings);
         let typing = match format {
             SelfDescribing::Parquet if self.reading.file_types => Typing::FileTypes,
             SelfDescribing::Parquet => Typing::Footers,
@@ -126,6 +127,7 @@ impl Inspector<'_> {
             reading,
             findings,
         ));
+        let are_narrowed = columns::wide_decimals::narrow(&mut tails.known, self.reading);
         let mut stored = columns::stored(format, &unread, &tails.known, &tails.paths(), reading, findings);
         if format == SelfDescribing::Avro && self.reading.file_types {
             let published = self.reading.known.as_ref().map_or(&[][..], |known| &known.columns[..]);
@@ -165,7 +167,7 @@ impl Inspector<'_> {
                 SourceFormat::Avro(AvroFormat { writer_time_zone, keeps_instants, ..Default::default() })
             }
         });
-        seen.format.iter_mut().for_each(|format| format.set_exact_types(are_converted));
+        seen.format.iter_mut().for_each(|format| format.set_exact_types(are_converted || are_narrowed));
         seen.files = listing.files.planned();
         self.compare_with_folders(
             listing,

@@ -4,7 +4,7 @@ use skein_engine_formats::schema::partitions::is_valid;
 use skein_engine_rows::types::is_same_name;
 use skein_model::note::ColumnNote;
 use skein_model::source::{InspectionPurpose, KnownColumns, SourceColumn, SourceFiles};
-use skein_model::types::DataType;
+use skein_model::types::{DataType, NameIndex};
 
 use super::text_table::Columns;
 use crate::findings::Findings;
@@ -24,23 +24,19 @@ pub(super) fn note_absent(names: &[&str], findings: &mut Findings) {
 }
 
 /// Puts the columns that were `found` in footers into the known order, and adds the known columns that no file has.
-pub(super) fn complete(
-    mut found: Columns,
-    known: &KnownColumns,
-    unread: &[String],
-    findings: &mut Findings,
-) -> Columns {
+pub(super) fn complete(found: Columns, known: &KnownColumns, unread: &[String], findings: &mut Findings) -> Columns {
     let stored = stored(known, unread);
-    let position = |found: &Columns, name: &str| found.iter().position(|(other, _)| is_same_name(other, name));
+    let names = NameIndex::of(found.iter().map(|(name, _)| name));
     // Files that have none of the columns are another table, and a person must approve that.
-    if stored.iter().all(|column| position(&found, &column.name).is_none()) {
+    if stored.iter().all(|column| !names.contains(&column.name)) {
         return found;
     }
     let mut columns = Vec::new();
     let mut absent = Vec::new();
+    let mut further: Vec<_> = found.into_iter().map(Some).collect();
     for column in stored {
-        match position(&found, &column.name) {
-            Some(position) => columns.push((column.name.clone(), found.remove(position).1)),
+        match names.position(&column.name).and_then(|position| further[position].take()) {
+            Some((_, data_type)) => columns.push((column.name.clone(), data_type)),
             None if known.purpose == InspectionPurpose::Comparison => {}
             None => {
                 absent.push(column.name.as_str());
@@ -49,7 +45,7 @@ pub(super) fn complete(
         }
     }
     note_absent(&absent, findings);
-    columns.append(&mut found);
+    columns.extend(further.into_iter().flatten());
     columns
 }
 

@@ -20,10 +20,13 @@ mod table;
 mod text_table;
 pub(crate) mod transactional;
 
+use std::collections::HashSet;
+
 use arrow::datatypes::DataType as ArrowType;
 use skein_engine_formats::avro::TableSchema;
 use skein_engine_formats::kind::{Format, RecordSerde, Records, SelfDescribing};
 use skein_engine_formats::magic::Magic;
+use skein_engine_formats::repeated_names::TableNames;
 use skein_engine_formats::schema::file_schema::hidden_if_unread;
 use skein_engine_formats::schema::reading::Reading;
 use skein_model::connection::HiveVersion;
@@ -333,8 +336,9 @@ impl Inspector<'_> {
                 // The description has the partition's own columns if there are any, and `columns` are the table's.
                 let types = if self.is_hives(table) { TypeSet::Hive } else { TypeSet::Files };
                 let own = columns::typed(&table.columns.columns, types, &self.reading.dropped, findings);
+                let of_table: HashSet<&(String, DataType)> = columns.iter().collect();
                 SourceFormat::Parquet(ParquetFormat {
-                    partition_types: own.into_iter().filter(|own| !columns.contains(own)).collect(),
+                    partition_types: own.into_iter().filter(|own| !of_table.contains(own)).collect(),
                     keeps_instants: self.keeps_instants(&columns, &tails),
                     ..table_reading::of_parquet(table, version, zone)
                 })
@@ -365,6 +369,7 @@ impl Inspector<'_> {
         }
         let names: Vec<&str> = columns.iter().map(|(name, _)| name.as_str()).collect();
         tails.find(&names, |tail| if format == SelfDescribing::Orc { reading.of_file(&tail.schema) } else { reading });
+        tails.use_suffixes(&TableNames::of_columns(columns.iter().map(|(name, data_type)| (name.as_str(), data_type))));
         let is_exact = !self.is_hives(table) && columns::need_exact_types(&columns, &tails.known);
         let reading = Reading { is_exact, ..reading };
         let unreadable = columns::check(format, &columns, keys, &tails.known, &tails.paths(), reading, findings);

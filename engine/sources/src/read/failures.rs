@@ -6,7 +6,7 @@ use std::io;
 use std::path::Path;
 
 use skein_engine_formats::schema::decoding::DecodeFailure;
-use skein_engine_storage::failure::is_outage;
+use skein_engine_storage::failure::{NEEDS_LESS_MEMORY, is_outage};
 use skein_engine_storage::files::{Archived, Opened};
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::kerberos::KerberosError;
@@ -84,6 +84,9 @@ pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) ->
                 "Plan again, and approve the new plan",
             )
             .of(dataset),
+        ),
+        io::ErrorKind::OutOfMemory => Failure::transient(
+            Problem::new(Code::MemoryExceeded, what, error.to_string(), NEEDS_LESS_MEMORY).of(dataset),
         ),
         _ if Archived::caused(error) => {
             let problem = Problem::new(Code::SourceUnreadable, what, Archived.to_string(), RESTORE);

@@ -29,6 +29,7 @@ use skein_engine_formats::schema::file_schema::with_unread_hidden;
 use skein_engine_formats::schema::partitions::constant;
 use skein_engine_formats::text::plain::{self, PlainReader};
 use skein_engine_formats::text::{self, BadLine, Record, TextAccount, TextError, TextReader};
+use skein_engine_rows::batch_size::BatchSizer;
 use skein_engine_rows::dictionaries::{self, TextForm};
 use skein_engine_rows::types::source_schema;
 use skein_engine_storage::failure::internal;
@@ -61,7 +62,8 @@ pub struct InputReader {
     places: Places,
     dataset: TableName,
     texts: TextForm,
-    batch_rows: usize,
+    /// For the formats whose decoders do not size their own batches.
+    sizer: BatchSizer,
     columns: usize,
     rows_read: u64,
     done: bool,
@@ -97,7 +99,7 @@ pub(super) trait Decode: Send {
     }
 }
 
-/// Readers of files that name their columns and count their rows: batches are as large as they were told on opening.
+/// Readers of files that name their columns and count their rows: they size their own batches.
 macro_rules! decode {
     ($reader:ty $(, $more:item)?) => {
         impl Decode for $reader {
@@ -368,7 +370,7 @@ pub fn read_input_as(
         places,
         dataset: dataset.clone(),
         texts,
-        batch_rows,
+        sizer: BatchSizer::new(batch_rows),
         columns: columns.len(),
         rows_read: 0,
         done: false,
@@ -432,7 +434,7 @@ impl InputReader {
     }
 
     fn read(&mut self) -> Result<Option<RecordBatch>, Failure> {
-        let batch = guarded(|| self.decoder.next_batch(self.batch_rows)).map_err(|why| self.failure(why))?;
+        let batch = guarded(|| self.decoder.next_batch(self.sizer.rows())).map_err(|why| self.failure(why))?;
         let Some(batch) = batch else {
             verify_after_reading(&self.places, &self.path, &self.file, &self.dataset)?;
             if let Some(stated) = self.decoder.rows().filter(|stated| *stated != self.rows_read) {
@@ -444,6 +446,7 @@ impl InputReader {
             }
             return Ok(None);
         };
+        self.sizer.measure(&batch);
         self.rows_read += batch.num_rows() as u64;
         self.with_partitions(&batch).map(Some)
     }

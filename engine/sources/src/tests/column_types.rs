@@ -221,3 +221,43 @@ fn a_saved_description_gives_the_same_table_and_is_saved_again_unchanged() {
         assert_eq!(described.omissions, inferred.omissions, "{description}");
     }
 }
+
+#[test]
+fn names_that_differ_in_case_keep_their_values_in_every_file_and_at_any_depth() {
+    let point = |names: [&str; 2], values: [i32; 2]| -> ArrayRef {
+        Arc::new(
+            arrow::array::StructArray::try_from(vec![(names[0], int(values[0])), (names[1], int(values[1]))]).unwrap(),
+        )
+    };
+    let warehouse = Warehouse::new(None);
+    write(&warehouse, "t/a", vec![("id", int(1)), ("Id", int(2)), ("p", point(["X", "x"], [3, 4]))]);
+    write(&warehouse, "t/b", vec![("Id", int(6)), ("id", int(5)), ("p", point(["x", "X"], [8, 7]))]);
+    write(&warehouse, "t/c", vec![("Id", int(9))]);
+    let found = warehouse.inspect("t");
+    assert_eq!(columns(&found), ["id int", "Id_2 int", "p struct<X:int,x_2:int>"]);
+    assert_eq!(rows(&found), ["1|2|{X: 3, x_2: 4}", "5|6|{X: 7, x_2: 8}", "null|9|null"]);
+
+    warehouse.orc("orc/a", ["n", "N"]);
+    assert_eq!(columns(&warehouse.inspect("orc")), ["n int", "N_2 int"]);
+    warehouse.text("csv/a.csv", "id,Id\n1,2\n3,4\n");
+    warehouse.text("json/a.jsonl", r#"{"id": 1, "Id": 2}"#);
+    warehouse.text("json/b.jsonl", r#"{"Id": 4, "id": 3}"#);
+    for table in ["csv", "json"] {
+        assert_eq!(rows(&warehouse.inspect(table)), ["1|2", "3|4"], "{table}");
+    }
+}
+
+#[test]
+fn decimals_of_more_than_38_digits_are_read_if_their_values_fit() {
+    let value = arrow::datatypes::i256::from_string(&format!("125{}", "0".repeat(37))).unwrap();
+    let amounts = arrow::array::Decimal256Array::from(vec![value]).with_precision_and_scale(76, 38).unwrap();
+    let warehouse = Warehouse::new(None);
+    write(&warehouse, "t/a", vec![("amount", Arc::new(amounts))]);
+    let found = warehouse.inspect("t");
+    assert_eq!(columns(&found), ["amount decimal(38,18)"]);
+    assert_eq!(rows(&found), ["12.500000000000000000"]);
+
+    let mut reading = ReadOptions::default();
+    reading.rules.casts.push(("amount".to_owned(), "decimal(3,1)".parse().unwrap()));
+    assert_eq!(rows(&warehouse.inspect_with("t", &reading)), ["12.5"]);
+}

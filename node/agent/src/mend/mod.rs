@@ -61,8 +61,7 @@ impl Stuck {
 /// Whether a change of the policy can help with a problem of this code.
 #[must_use]
 pub fn is_mendable(code: Code) -> bool {
-    is_about_rules(code)
-        || matches!(code, Code::CheckFailed | Code::ToleranceExceeded | Code::PartitionLayout | Code::ColumnAmbiguous)
+    is_about_rules(code) || matches!(code, Code::CheckFailed | Code::ToleranceExceeded | Code::PartitionLayout)
 }
 
 /// Whether the edits that a model may make can help.

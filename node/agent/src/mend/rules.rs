@@ -129,7 +129,6 @@ impl<'a> Evidence<'a> {
                 Fix::new(PolicyEdit::Subfolders {}, "it has folders that are no partitions")
                     .unless("the files in these folders are taken for rows of the table; Hive on Tez shows them, and other engines do not"),
             ),
-            (Code::ColumnAmbiguous, _) => ambiguous(problem, columns, &self.rules()),
             _ => None,
         };
         Ok(fix.map(Cure::from))
@@ -282,16 +281,4 @@ fn rejects(sample: &Sample) -> Option<Fix> {
     let (percent, result) = (sample.broken_percent(), &sample.result);
     let finding = format!("{} of {} rows break a rule", number(result.broken), number(result.read));
     (percent <= FEW_PERCENT).then(|| Fix::tolerate(Tolerance::Rejected, percent, finding))
-}
-
-fn ambiguous(problem: &Problem, columns: &[SourceColumn], rules: &SchemaRules) -> Option<Fix> {
-    let ProblemKind::AmbiguousColumn { column } = problem.kind()? else { return None };
-    let (to, finding) = (
-        free_name(columns, &column.to_lowercase()),
-        format!("its files have {column} and a column that differs from it only in case"),
-    );
-    let mut withheld = rules.mask.iter().map(|rule| &rule.column).chain(rules.drop.iter().map(|rule| &rule.column));
-    let is_withheld = withheld.any(|path| same_name(path.split('.').next().unwrap_or(path), &column));
-    let doubt = is_withheld.then(|| format!("the policy masks or drops {column}, and that does not reach {to}"));
-    Some(Fix { doubts: Vec::from_iter(doubt), ..Fix::new(PolicyEdit::RenameInFiles { column, to }, finding) })
 }

@@ -15,6 +15,7 @@ use skein_model::ids::BatchId;
 use skein_model::plan::{Plan, PlannedChecks, Rule, SparkRole, StageKind};
 use skein_model::problem::{Code, Problem, ProblemKind, Tolerance};
 use skein_model::sums::{REJECTS, RowCounts, RowSum};
+use skein_model::types::NameIndex;
 use skein_model::witness;
 
 /// The first difference in a batch's evidence, if there is one.
@@ -411,8 +412,9 @@ pub(crate) fn merge_removed(all: &mut Vec<Removed>, batch: &[Removed]) {
 /// Adds counts up. Least and greatest values are texts here and have no common order: they are compared batch by
 /// batch, and the table's are left out.
 pub(crate) fn merge_columns(all: &mut Vec<ColumnEvidence>, batch: &[ColumnEvidence]) {
+    let known = NameIndex::of(all.iter().map(|one| &one.column));
     for column in batch {
-        match all.iter_mut().find(|one| one.column == column.column) {
+        match known.position(&column.column).map(|position| &mut all[position]) {
             Some(one) => {
                 one.nulls_expected += column.nulls_expected;
                 one.nulls_found += column.nulls_found;

@@ -87,11 +87,14 @@ pub(crate) fn next(difference: &Difference, separator: Option<&str>, plan: &Plan
 }
 
 fn is_lost(plan: &Plan, column: &ColumnEvidence, rows: u64) -> bool {
+    if column.reading.nulled == 0 {
+        return column.reading.lost_field().is_some();
+    }
     let is_plain = target(plan, &column.column)
         .is_none_or(|column| column.data_type.is_primitive() && !matches!(column.origin, Origin::Computed { .. }));
     // Only what was read tells where the target's nulls do not: for nested and computed values, and where no row is left.
     let is_null = if !is_plain || rows == 0 { column.reading.fitting == 0 } else { column.nulls_expected == rows };
-    (is_null && column.reading.nulled > 0) || column.reading.lost_field().is_some()
+    is_null || column.reading.lost_field().is_some()
 }
 
 fn target<'a>(plan: &'a Plan, name: &str) -> Option<&'a TargetColumn> {

@@ -16,6 +16,7 @@ use skein_model::plan::{Plan, PlanSource, PlanTarget, TargetColumn};
 use skein_model::source::{
     DescribedBy, IcebergFormat, OtherFormat, SourceColumn, SourceFile, SourceFiles, SourceFormat,
 };
+use skein_model::types::NameIndex;
 use skein_planner::coupling::Coupling;
 use skein_policy::{Policy, Revision};
 
@@ -205,7 +206,9 @@ pub(super) fn keep_column_order(published: &[SourceColumn], inspection: &mut Ins
     };
     if is_by_name && inspection.inputs.merged.is_empty() {
         let stored = inspection.columns.iter().take_while(|column| !column.partition).count();
-        let position = |column: &SourceColumn| published.iter().position(|known| known.name == column.name);
+        let names = NameIndex::of(published.iter().map(|column| &column.name));
+        let position =
+            |column: &SourceColumn| names.position(&column.name).filter(|at| published[*at].name == column.name);
         inspection.columns[..stored].sort_by_cached_key(|column| position(column).unwrap_or(usize::MAX));
     }
 }
@@ -219,11 +222,13 @@ pub(super) fn evolve_ids(
     is_rewritten: bool,
 ) -> Vec<FieldIds> {
     let known: Vec<(&TargetColumn, FieldIds)> = approved.columns.iter().zip(approved.field_ids()).collect();
+    let names = NameIndex::of(approved.columns.iter().map(|column| &column.name));
     let mut next = last_field_id + 1;
     let mut existing = new.existing.iter().flat_map(TableDefinition::column_ids);
     let ids = new.columns.iter().map(|column| {
         let existing = existing.next().map(|id| FieldIds { id, first_nested: 0, is_added: true });
-        let same = known.iter().find(|(old, _)| (&old.name, &old.data_type) == (&column.name, &column.data_type));
+        let same = names.position(&column.name).and_then(|position| known.get(position));
+        let same = same.filter(|(old, _)| (&old.name, &old.data_type) == (&column.name, &column.data_type));
         let ids = same.map(|(_, ids)| *ids).or(existing).unwrap_or_else(|| {
             let id = next;
             next += 1 + nested_fields(&column.data_type);

@@ -140,8 +140,8 @@ fn makes_other_rows(approved: &Plan, new: &Plan, added: &[String]) -> bool {
     let is_of_added =
         |column: &&TargetColumn| matches!(&column.origin, Origin::Source { column } if added.contains(column));
     let is_of_owners = |column: &&TargetColumn| {
-        let is_known = approved.target.columns.iter().any(|known| known.name == column.name);
-        approved.change.is_some() && !is_known && column.origin == Origin::Constant { value: None }
+        let is_known = || approved.target.columns.iter().any(|known| known.name == column.name);
+        approved.change.is_some() && column.origin == (Origin::Constant { value: None }) && !is_known()
     };
     let other_columns = new.target.columns.iter().filter(|column| !is_of_added(column) && !is_of_owners(column));
     // Any row may break a new check, and any rejected row may pass without an old one.

@@ -4,7 +4,7 @@ use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::plan::{Plan, PlanSource};
 use skein_model::source::{DescribedBy, IcebergField, SourceColumn, SourceFormat};
-use skein_model::types::DataType;
+use skein_model::types::{DataType, NameIndex};
 
 /// How the columns of one source table have changed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,9 +21,11 @@ impl ColumnChange {
     pub(super) fn of(before: &PlanSource, after: &PlanSource) -> Self {
         if before.described_by == DescribedBy::Footers && after.described_by == DescribedBy::Footers {
             // Inferred columns come and go with their files. Only a string keeps the spelling of a value, as in `1.50`.
+            let names = NameIndex::of(before.columns.iter().map(|column| &column.name));
             let is_respelled = |column: &SourceColumn| {
                 let was_typed = |old: &SourceColumn| old.name == column.name && old.data_type != DataType::String;
-                column.data_type == DataType::String && before.columns.iter().any(was_typed)
+                column.data_type == DataType::String
+                    && names.position(&column.name).is_some_and(|at| was_typed(&before.columns[at]))
             };
             return if after.columns.iter().any(is_respelled) { Self::Replaced } else { Self::Unchanged };
         }

@@ -3,10 +3,13 @@
 //! In: type texts (`decimal(18,4)`, `map<string,array<int>>`). Out: [`DataType`], its text, its Iceberg form.
 //! Not here: Arrow types (the engine's), the mapping of whole schemas (`planner`).
 
+mod names;
 mod united;
 
 use std::fmt;
 use std::str::FromStr;
+
+pub use names::{NameIndex, is_same_name, without_suffix};
 
 /// Deepest nesting that a type may have; Hive's own limit on nested levels in text is 8 to 24.
 pub const MAX_TYPE_DEPTH: usize = 24;
@@ -186,16 +189,6 @@ impl DataType {
             Self::Time | Self::Uuid => self.to_string(),
             _ => return None,
         })
-    }
-}
-
-/// Whether two names differ at most in case. A wide table compares each pair of its names, so ASCII ones are not copied.
-#[must_use]
-pub fn is_same_name(one: &str, other: &str) -> bool {
-    if one.is_ascii() && other.is_ascii() {
-        one.eq_ignore_ascii_case(other)
-    } else {
-        one.to_lowercase() == other.to_lowercase()
     }
 }
 

@@ -7,7 +7,7 @@ use skein_model::note::{ComparisonNote, Notes};
 use skein_model::plan::comparison::ComparedColumn;
 use skein_model::plan::{Origin, Plan, TargetColumn};
 use skein_model::source::{DescribedBy, SourceColumn};
-use skein_model::types::{DataType, StructField};
+use skein_model::types::{DataType, NameIndex, StructField};
 
 use crate::columns::same_name;
 use crate::conversion;
@@ -21,14 +21,16 @@ pub(super) struct MatchedColumns {
 
 pub(super) fn matched(plan: &Plan, table: &[SourceColumn]) -> MatchedColumns {
     let mut matched = MatchedColumns::default();
+    let in_table = NameIndex::of(table.iter().map(|column| &column.name));
+    let in_source = NameIndex::of(plan.source.columns.iter().map(|column| &column.name));
     for column in &plan.target.columns {
         let TargetColumn { name, data_type: expected, .. } = column;
-        let Some(theirs) = table.iter().find(|theirs| same_name(&theirs.name, name)) else {
+        let Some(theirs) = in_table.position(name).map(|position| &table[position]) else {
             matched.differences.push(format!("the table lacks the column {name}"));
             continue;
         };
         let found = &theirs.data_type;
-        let Some(data_type) = compared_type(plan, column, found) else {
+        let Some(data_type) = compared_type(plan, &in_source, column, found) else {
             let both = format!("the column {name} is {expected} in the source and {found} in the table");
             matched.differences.push(format!("{both}, so its values are not compared"));
             continue;
@@ -50,16 +52,16 @@ pub(super) fn matched(plan: &Plan, table: &[SourceColumn]) -> MatchedColumns {
         }
         matched.columns.push(ComparedColumn { name: name.clone(), in_table: theirs.name.clone(), data_type });
     }
-    let is_expected = |name: &str| plan.target.columns.iter().any(|column| same_name(&column.name, name));
-    let further = table.iter().filter(|theirs| !is_expected(&theirs.name));
+    let expected = NameIndex::of(plan.target.columns.iter().map(|column| &column.name));
+    let further = table.iter().filter(|theirs| !expected.contains(&theirs.name));
     matched.differences.extend(further.map(|theirs| format!("only the table has the column {}", theirs.name)));
     matched
 }
 
-fn compared_type(plan: &Plan, column: &TargetColumn, found: &DataType) -> Option<DataType> {
+fn compared_type(plan: &Plan, in_source: &NameIndex, column: &TargetColumn, found: &DataType) -> Option<DataType> {
     let unchanged = match &column.origin {
         Origin::Source { column: name } if column.conversion.keeps_sum() => {
-            plan.source.columns.iter().find(|one| one.name == *name)
+            in_source.position(name).map(|position| &plan.source.columns[position])
         }
         _ => None,
     };

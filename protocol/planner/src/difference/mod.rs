@@ -10,6 +10,7 @@ use skein_model::hash::Hash256;
 use skein_model::lifecycle::{PartitionChanges, partition_name};
 use skein_model::partitioning::PartitionField;
 use skein_model::plan::{Conversion, OrderBy, Origin, Plan, Rule, TargetColumn};
+use skein_model::types::NameIndex;
 use skein_policy::diff::{self, ChangeTag};
 
 /// Equal lines that are shown before and after changed ones.
@@ -277,7 +278,8 @@ fn options(plan: &Plan) -> Parts {
 
 /// The order of a plan's target columns, those left out that the other plan does not have: they are told one by one.
 fn order_of_columns(plan: &Plan, other: &Plan) -> Parts {
-    let both = |name: &&str| other.target.columns.iter().any(|column| column.name == **name);
+    let others = NameIndex::of(other.target.columns.iter().map(|column| &column.name));
+    let both = |name: &&str| others.position(name).is_some_and(|position| other.target.columns[position].name == *name);
     let names: Vec<&str> = plan.target.columns.iter().map(|column| column.name.as_str()).filter(both).collect();
     vec![("order of columns".to_owned(), names.join(", "))]
 }

@@ -4,7 +4,8 @@ use skein_model::expr::{Expression, Kind, quote_identifier as name, quote_text};
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{Conversion, OrderBy, Origin, Plan, PlanTarget, Rule, TargetColumn};
-use skein_model::types::DataType;
+use skein_model::source::SourceColumn;
+use skein_model::types::{DataType, NameIndex};
 
 use super::spark_sql::{Script, lines, order_term, properties, table_name, type_name};
 use super::{ORIGIN, first_of_each, keys, note_functions};
@@ -74,8 +75,10 @@ fn create(script: &mut Script, target: &PlanTarget, table: &str) {
 /// The target's columns of the rows of `from` that are not rejected.
 pub(super) fn select(script: &mut Script, plan: &Plan, from: &str) -> String {
     let (mut values, mut fits) = (Vec::new(), Vec::new());
+    let source_names = NameIndex::of(plan.source.columns.iter().map(|column| &column.name));
     for column in &plan.target.columns {
-        let (original, value) = value(script, plan, column);
+        let position = column.origin.source_column().and_then(|name| source_names.position(name));
+        let (original, value) = converted(script, plan, column, position.map(|at| &plan.source.columns[at]));
         if matches!(column.conversion, Conversion::Cast { .. }) {
             fits.push(format!(
                 "(({original}) IS NULL OR try_cast({original} AS {}) IS NOT NULL)",
@@ -191,17 +194,26 @@ fn trimmed(value: &str, data_type: &DataType) -> String {
 
 /// A column's value before and after its conversion.
 pub(super) fn value(script: &mut Script, plan: &Plan, column: &TargetColumn) -> (String, String) {
+    let source = column.origin.source_column().and_then(|name| crate::columns::find(&plan.source.columns, name));
+    converted(script, plan, column, source)
+}
+
+/// The same, given the `source` column whose place it has.
+fn converted(
+    script: &mut Script,
+    plan: &Plan,
+    column: &TargetColumn,
+    source: Option<&SourceColumn>,
+) -> (String, String) {
     let to = iceberg_type(&column.data_type);
-    let columns: Vec<_> = plan.source.columns.iter().map(|source| (source.name.as_str(), &source.data_type)).collect();
     let (value, from) = match &column.origin {
         Origin::Constant { value: None } => ("NULL".to_owned(), None),
         Origin::Constant { value: Some(value) } => (quote_text(value), Some(DataType::String)),
         Origin::Table => (ORIGIN.to_owned(), Some(DataType::String)),
-        Origin::Source { column } => {
-            (name(column), columns.iter().find(|(name, _)| name == column).map(|(_, from)| (*from).clone()))
-        }
+        Origin::Source { column } => (name(column), source.map(|source| source.data_type.clone())),
         Origin::Computed { sql, .. } => {
             note_functions(script, sql, Kind::Row);
+            let columns: Vec<_> = plan.source.columns.iter().map(|one| (one.name.as_str(), &one.data_type)).collect();
             let expression = Expression::of_plan(sql, Kind::Row).expect("the planner has parsed it");
             (expression.for_spark(&keys::hash), expression.typed(&columns).ok().map(|term| term.data_type))
         }

@@ -38,6 +38,17 @@ fn without_rules_every_column_is_carried_over_and_the_partitioning_kept() {
 }
 
 #[test]
+fn a_drop_does_not_leave_the_other_spelling_of_its_column_published() {
+    let mut table = inspection();
+    table.inputs.reading.is_strict = true;
+    table.columns.insert(1, SourceColumn { name: "I_2".to_owned(), data_type: DataType::Int, partition: false });
+    let is_ready = |schema: &str| matches!(planned(&format!("  schema: {schema}\n"), &table), Planned::Ready(_));
+    assert!(!is_ready("{ drop: [i] }"));
+    assert!(is_ready("{ drop: [i, I_2] }"));
+    assert!(is_ready("{ drop: [i], rename: [{ from: I_2, to: other }] }"));
+}
+
+#[test]
 fn schema_rules_change_columns_and_are_named_in_the_notes() {
     let plan = ready(
         "  schema:\n    add: [{ name: description, type: string, default: \"\" }]\n    rename: [{ from: I, to: id }]\n    drop: [c]\n    cast: [{ column: ti, type: bigint }, { column: ts, type: date }]\n    types: { timestamp: timestamptz }\n",

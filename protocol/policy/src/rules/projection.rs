@@ -6,15 +6,15 @@ use skein_model::inspection::Inspection;
 use skein_model::note::Notes;
 use skein_model::problem::Problem;
 use skein_model::source::SourceColumn;
-use skein_model::types::DataType;
+use skein_model::types::{DataType, NameIndex};
 
 pub use skein_model::types::is_same_name as same_name;
 
 /// The position of the longest of `names` that `path` begins with, and the rest of the path. A name may contain dots.
-fn first_step<'p, 'n>(path: &'p str, names: impl Iterator<Item = &'n str> + Clone) -> Option<(usize, Option<&'p str>)> {
+fn first_step<'p>(path: &'p str, names: &NameIndex) -> Option<(usize, Option<&'p str>)> {
     let prefixes = path.rmatch_indices('.').map(|(dot, _)| (&path[..dot], Some(&path[dot + 1..])));
     let mut steps = std::iter::once((path, None)).chain(prefixes);
-    steps.find_map(|(first, rest)| Some((names.clone().position(|name| same_name(name, first))?, rest)))
+    steps.find_map(|(first, rest)| Some((names.position(first)?, rest)))
 }
 
 /// Why a rule does not fit a table.
@@ -156,7 +156,7 @@ impl Projected {
             }
             _ => return Err(NotLowered::Missing(Absent::Other(format!("column {} has no fields", self.path)))),
         };
-        let Some((position, rest)) = first_step(path, fields.iter().map(|field| field.name.as_str())) else {
+        let Some((position, rest)) = first_step(path, &NameIndex::of(fields.iter().map(|field| &field.name))) else {
             let name = path.split('.').next().unwrap_or(path);
             return Err(NotLowered::Missing(Absent::Other(format!("column {} has no field {name}", self.path))));
         };
@@ -182,6 +182,7 @@ impl Projected {
 #[derive(Debug)]
 pub struct Projection<'a> {
     source: &'a [SourceColumn],
+    source_names: NameIndex,
     /// The source's columns in their order, and then the added ones.
     pub columns: Vec<Projected>,
     /// Notes about no column of the target.
@@ -199,18 +200,23 @@ impl<'a> Projection<'a> {
                 ColumnValue::Source(quote_identifier(&column.name)),
             )
         });
-        Self { source: &inspection.columns, columns: columns.collect(), notes: Notes::default() }
+        let source_names = NameIndex::of(inspection.columns.iter().map(|column| &column.name));
+        Self { source: &inspection.columns, source_names, columns: columns.collect(), notes: Notes::default() }
     }
 
     /// The column that a rule names.
     pub fn column(&mut self, name: &str) -> Result<&mut Projected, NotLowered> {
-        let found = self.columns.iter_mut().find(|column| same_name(&column.path, name));
+        let first = self.source_names.position(name).unwrap_or(0);
+        let found = self.columns[first..].iter_mut().find(|column| same_name(&column.path, name));
         found.ok_or(NotLowered::Missing(Absent::Column))
     }
 
     /// The column that a rule names, or else the field of a struct.
     pub fn field(&mut self, path: &str) -> Result<&mut Projected, NotLowered> {
-        match first_step(path, self.columns.iter().map(|column| column.path.as_str())) {
+        if self.column(path).is_ok() {
+            return self.column(path);
+        }
+        match first_step(path, &NameIndex::of(self.columns.iter().map(|column| &column.path))) {
             Some((position, Some(rest))) => self.columns[position].field(rest),
             _ => self.column(path),
         }

@@ -9,6 +9,7 @@ use skein_engine_rows::transform::TransformError;
 use skein_engine_rows::transform::conform::{conform, position};
 use skein_engine_rows::types::arrow_type;
 use skein_model::plan::comparison::ComparedColumn;
+use skein_model::types::NameIndex;
 
 /// The compared columns of one side.
 pub(super) struct Conformer<'a> {
@@ -22,7 +23,8 @@ impl<'a> Conformer<'a> {
     pub(super) fn new(columns: &'a [ComparedColumn], names: &[&str]) -> Result<Self, TransformError> {
         let fields: Vec<Field> =
             columns.iter().map(|one| Field::new(&one.name, arrow_type(&one.data_type), true)).collect();
-        let positions = columns.iter().map(|column| position(names, &column.name)).collect::<Result<_, _>>()?;
+        let names = NameIndex::of(names);
+        let positions = columns.iter().map(|column| position(&names, &column.name)).collect::<Result<_, _>>()?;
         Ok(Self { schema: Arc::new(Schema::new(fields)), columns, positions })
     }
 

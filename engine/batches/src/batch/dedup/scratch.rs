@@ -217,7 +217,8 @@ pub(crate) fn read_groups(
         &parquet::arrow::ProjectionMask::all(),
     );
     file.hash_while_reading();
-    let reader = builder.with_row_groups(groups).with_batch_size(READ_ROWS).build();
+    let batch_rows = skein_engine_rows::batch_size::rows_at_once(builder.metadata(), READ_ROWS);
+    let reader = builder.with_row_groups(groups).with_batch_size(batch_rows).build();
     let reader = reader.map_err(|error| lost(&error.to_string()))?;
     for batch in reader {
         work.cancel.check()?;

@@ -6,6 +6,7 @@
 use arrow::array::{Array, RecordBatch};
 use skein_model::evidence::{ChangedKey, RuleCheck};
 use skein_model::plan::{Plan, Rule};
+use skein_model::types::NameIndex;
 
 use super::removal::RemovedRow;
 use crate::batch::input::Readings;
@@ -41,8 +42,9 @@ impl<'a> ChangedKeys<'a> {
                     targets.filter_map(|column| column.origin.source_column()).collect()
                 }
             };
+            let names = NameIndex::of(names);
             for (position, column) in plan.source.columns.iter().enumerate() {
-                if names.contains(&column.name.as_str()) {
+                if names.contains(&column.name) {
                     let name = &column.name;
                     let is_won_by_null = plan.keep_one_order().any(|term| term.nulls_first && term.column == *name);
                     compared.push(Compared {

@@ -2,7 +2,10 @@
 //!
 //! In: a plan. Out: [`Layout`]. Not here: the sums (`rows`, `write`, `read_back`).
 
+use std::collections::BTreeSet;
+
 use skein_model::plan::{Origin, Plan};
+use skein_model::types::NameIndex;
 
 /// Columns of sums, as indexes into the source's and the target's columns.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,9 +23,10 @@ pub(crate) struct Layout {
 impl Layout {
     pub(crate) fn of(plan: &Plan) -> Self {
         let (mut lossless_source, mut lossless_target) = (Vec::new(), Vec::new());
+        let names = NameIndex::of(plan.source.columns.iter().map(|column| &column.name));
         for (position, column) in plan.target.columns.iter().enumerate() {
             let Origin::Source { column: name } = &column.origin else { continue };
-            let from = plan.source.columns.iter().position(|source| source.name == *name);
+            let from = names.position(name);
             if let (true, Some(from)) = (column.conversion.keeps_sum(), from) {
                 lossless_source.push(from);
                 lossless_target.push(position);
@@ -53,6 +57,7 @@ impl Layout {
 
     /// Whether equal target rows come from equal source rows: every column of the source is a lossless one of the target.
     pub(crate) fn target_tells_source_apart(&self) -> bool {
-        self.source.iter().all(|column| self.lossless_source.contains(column))
+        let lossless: BTreeSet<&usize> = self.lossless_source.iter().collect();
+        self.source.iter().all(|column| lossless.contains(column))
     }
 }

@@ -14,6 +14,7 @@ use skein_model::evidence::RuleCheck;
 use skein_model::lifecycle::{FileShare, Partition};
 use skein_model::plan::PlanTarget;
 use skein_model::sums::{REJECTS, RowSum};
+use skein_model::types::NameIndex;
 
 use super::read_back::Reading;
 use super::rows::Rejected;
@@ -78,10 +79,12 @@ impl<'a> RejectsWriter<'a> {
                 columns.push(Arc::new(StructArray::new_null(fields.clone(), rejected.rows.len())));
                 return RecordBatch::try_new(self.schema.clone(), columns);
             };
+            let names = NameIndex::of(source.schema_ref().fields().iter().map(|field| field.name()));
+            let stored = NameIndex::of(plan.source.columns.iter().filter(|one| !one.partition).map(|one| &one.name));
             let value = |field: &Arc<Field>| {
-                let values = source.column(source.schema_ref().index_of(field.name())?);
-                let values = cast(values, field.data_type())?;
-                let is_of_line = plan.source.columns.iter().any(|one| !one.partition && one.name == *field.name());
+                let lacking = || ArrowError::SchemaError(format!("the source has no column {}", field.name()));
+                let values = cast(source.column(names.position(field.name()).ok_or_else(lacking)?), field.data_type())?;
+                let is_of_line = stored.contains(field.name());
                 Ok::<_, ArrowError>(if is_of_line && plan.can_shift_masked_values() { forms(&values) } else { values })
             };
             columns.push(Arc::new(StructArray::try_new(

@@ -7,6 +7,7 @@ use iceberg::spec::{Schema, TableMetadata};
 use serde_json::{Value, json};
 use skein_model::data_plane::StageRoundRequest;
 use skein_model::plan::{PlanTarget, TargetColumn};
+use skein_model::types::NameIndex;
 
 use crate::iceberg::manifest::schema_value;
 
@@ -44,9 +45,12 @@ pub(super) fn schema_updates(request: &StageRoundRequest, metadata: &TableMetada
 }
 
 fn keep_comments(schema: &mut Value, planned: &PlanTarget, last: &PlanTarget, present: &Value) {
+    let last_names = NameIndex::of(last.columns.iter().map(|column| &column.name));
+    let present = fields_by_name(present);
     for (field, column) in fields_mut(schema).zip(&planned.columns) {
-        let Some(written) = predecessor(last, column) else { continue };
-        let Some(present) = field_named(present, &written.name) else { continue };
+        let same = last_names.position(&column.name).map(|position| &last.columns[position]);
+        let Some(written) = same.or_else(|| predecessor(last, column)) else { continue };
+        let Some(present) = present.get(written.name.as_str()) else { continue };
         if present["doc"].as_str() != written.doc.as_deref() {
             copy_comment(field, present);
         }
@@ -56,10 +60,8 @@ fn keep_comments(schema: &mut Value, planned: &PlanTarget, last: &PlanTarget, pr
 
 /// A column that gets another type or name also gets another id, so ids do not tell.
 fn predecessor<'a>(last: &'a PlanTarget, column: &TargetColumn) -> Option<&'a TargetColumn> {
-    last.columns.iter().find(|old| old.name == column.name).or_else(|| {
-        let source = column.origin.source_column()?;
-        last.columns.iter().find(|old| old.origin.source_column() == Some(source))
-    })
+    let source = column.origin.source_column()?;
+    last.columns.iter().find(|old| old.origin.source_column() == Some(source))
 }
 
 /// Skein writes no comments within a type, so all of them are the owners'.
@@ -69,8 +71,9 @@ fn keep_nested_comments(kind: &mut Value, present: &Value) {
             keep_nested_comments(inner, &present[part]);
         }
     }
+    let present = fields_by_name(present);
     for field in fields_mut(kind) {
-        if let Some(present) = field["name"].as_str().and_then(|name| field_named(present, name)) {
+        if let Some(present) = field["name"].as_str().and_then(|name| present.get(name)) {
             copy_comment(field, present);
             keep_nested_comments(&mut field["type"], &present["type"]);
         }
@@ -89,6 +92,7 @@ fn fields_mut(kind: &mut Value) -> impl Iterator<Item = &mut Value> {
     kind.get_mut("fields").and_then(Value::as_array_mut).into_iter().flatten()
 }
 
-fn field_named<'a>(kind: &'a Value, name: &str) -> Option<&'a Value> {
-    kind["fields"].as_array()?.iter().find(|field| field["name"] == name)
+fn fields_by_name(kind: &Value) -> BTreeMap<&str, &Value> {
+    let fields = kind["fields"].as_array().into_iter().flatten();
+    fields.filter_map(|field| Some((field["name"].as_str()?, field))).collect()
 }

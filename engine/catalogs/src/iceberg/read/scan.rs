@@ -5,6 +5,7 @@
 //! Columns are found by their field ids, as Iceberg demands, whatever they are called in the files; those of
 //! adopted files by the name mapping. Reading blocks.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::vec::IntoIter;
 
@@ -20,6 +21,7 @@ use skein_engine_storage::failure;
 use skein_engine_storage::files::{Files, WantedFile};
 use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
+use skein_model::types::NameIndex;
 
 use super::super::adopted::NameMapping;
 use super::super::schema::plan_type;
@@ -75,12 +77,13 @@ impl Scan {
         columns: Option<&[&str]>,
     ) -> Result<Self, Failure> {
         let all = metadata.current_schema().as_struct().fields();
+        let index = NameIndex::of(all.iter().map(|field| &field.name));
         let chosen: Vec<&NestedFieldRef> = match columns {
             None => all.iter().collect(),
             Some(names) => names
                 .iter()
                 .map(|name| {
-                    let field = all.iter().find(|field| field.name == *name);
+                    let field = index.positions(name).iter().map(|at| &all[*at]).find(|field| field.name == *name);
                     field.ok_or_else(|| {
                         failure::internal("reading a table", format!("{} has no column {name}", metadata.location()))
                     })
@@ -200,11 +203,11 @@ fn stating(from: &Files, files: &[String]) -> Files {
 /// For each field id the top-level column of a file that has it.
 fn roots(file: &SchemaDescriptor, ids: &[i32]) -> Vec<Option<usize>> {
     let columns = file.root_schema().get_fields();
-    ids.iter()
-        .map(|id| {
-            columns.iter().position(|column| column.get_basic_info().has_id() && column.get_basic_info().id() == *id)
-        })
-        .collect()
+    let mut positions = HashMap::new();
+    for (position, column) in columns.iter().enumerate().filter(|(_, column)| column.get_basic_info().has_id()) {
+        positions.entry(column.get_basic_info().id()).or_insert(position);
+    }
+    ids.iter().map(|id| positions.get(id).copied()).collect()
 }
 
 /// A batch over the scan's columns; a column that the file does not have is its constant.

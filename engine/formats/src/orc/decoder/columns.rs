@@ -158,13 +158,19 @@ pub(super) fn rescale(values: &mut [i128], scales: &[i64], wanted: i64) -> Optio
     Some(())
 }
 
+/// A batch of fewer rows may succeed.
+pub(super) fn too_many_bytes() -> ArrowError {
+    ArrowError::MemoryError("the strings of one batch have more than 2 GiB".to_owned())
+}
+
 fn strings(lengths: Vec<i64>, source: &mut Decompressor, nulls: Option<NullBuffer>) -> Result<ArrayRef, ArrowError> {
     let lengths = spread(lengths, nulls.as_ref());
     let mut offsets = vec![0_i32; lengths.len() + 1];
     let mut end = 0_i32;
     for (offset, length) in offsets[1..].iter_mut().zip(lengths) {
-        let next = u32::try_from(length).ok().and_then(|length| end.checked_add_unsigned(length));
-        end = next.ok_or_else(|| damaged("the strings of one batch have more than 2 GiB"))?;
+        let length = i32::try_from(length).ok().filter(|length| *length >= 0);
+        let length = length.ok_or_else(|| damaged("a string has more than 2 GiB"))?;
+        end = end.checked_add(length).ok_or_else(too_many_bytes)?;
         *offset = end;
     }
     let mut bytes = vec![0_u8; end.cast_unsigned() as usize];

@@ -16,6 +16,7 @@ use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
 use arrow::datatypes::{Field, Fields, Schema};
 use arrow::error::ArrowError;
 use orc_rust::array_decoder::{ArrayBatchDecoder, array_decoder_factory};
+use orc_rust::error::OrcError;
 use orc_rust::projection::ProjectionMask;
 use orc_rust::reader::ChunkReader;
 use orc_rust::reader::metadata::FileMetadata;
@@ -31,10 +32,9 @@ pub(super) struct OrcSelection {
     pub(super) mask: ProjectionMask,
     /// The columns of `mask`.
     pub(super) fields: Fields,
-    /// The positions in `fields` of the columns that may keep their dictionaries.
+    /// The positions in `fields` of the columns that may keep their dictionaries, ascending.
     pub(super) keyed: Vec<usize>,
     pub(super) stripes: Range<usize>,
-    pub(super) batch_rows: usize,
 }
 
 enum ColumnDecoder {
@@ -56,14 +56,15 @@ impl<R: ChunkReader> OrcBatches<R> {
         Self { file, selection, columns: Vec::new(), rows_left_in_stripe: 0 }
     }
 
-    pub(super) fn next_batch(&mut self) -> Result<Option<RecordBatch>, ArrowError> {
+    /// The next batch of at most `most` rows.
+    pub(super) fn next_batch(&mut self, most: usize) -> Result<Option<RecordBatch>, ArrowError> {
         while self.rows_left_in_stripe == 0 {
             // The streams of two stripes need not be in memory at once.
             self.columns.clear();
             let Some(number) = self.selection.stripes.next() else { return Ok(None) };
             self.begin_stripe(number)?;
         }
-        let rows = self.rows_left_in_stripe.min(self.selection.batch_rows);
+        let rows = self.rows_left_in_stripe.min(most);
         self.rows_left_in_stripe -= rows;
 
         let mut fields = Vec::with_capacity(self.columns.len());
@@ -71,7 +72,10 @@ impl<R: ChunkReader> OrcBatches<R> {
         for (column, field) in self.columns.iter_mut().zip(&self.selection.fields) {
             let array = match column {
                 ColumnDecoder::Own(column) => column.next_array(rows)?,
-                ColumnDecoder::Library(column) => column.next_batch(rows, None)?,
+                ColumnDecoder::Library(column) => column.next_batch(rows, None).map_err(|error| match error {
+                    OrcError::OffsetOverflow { .. } => columns::too_many_bytes(),
+                    other => other.into(),
+                })?,
             };
             fields.push(Field::new(field.name(), array.data_type().clone(), true));
             arrays.push(array);
@@ -85,7 +89,7 @@ impl<R: ChunkReader> OrcBatches<R> {
         let projected = metadata.root_data_type().project(mask);
         let stripe = Stripe::new(&mut self.file, metadata, &projected, &metadata.stripe_metadatas()[number])?;
         for (position, (column, field)) in stripe.columns().iter().zip(fields).enumerate() {
-            let texts = if keyed.contains(&position) { TextForm::Dictionary } else { TextForm::Plain };
+            let texts = if keyed.binary_search(&position).is_ok() { TextForm::Dictionary } else { TextForm::Plain };
             self.columns.push(match FlatColumn::of(&stripe, position, field.data_type(), texts)? {
                 Some(own) => ColumnDecoder::Own(Box::new(own)),
                 None => {

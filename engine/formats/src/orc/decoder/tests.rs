@@ -22,16 +22,15 @@ fn decoded_alike(file: &Bytes, batch_rows: usize) -> Vec<RecordBatch> {
         keyed: (0..fields.len()).collect(),
         fields,
         stripes: 0..library.file_metadata().stripe_metadatas().len(),
-        batch_rows,
     };
     let mut own = OrcBatches::new(file.clone(), selection);
     let mut batches = Vec::new();
     for expected in library.build() {
-        let batch = own.next_batch().unwrap().unwrap();
+        let batch = own.next_batch(batch_rows).unwrap().unwrap();
         assert_eq!(dictionaries::unpack_batch(&batch).unwrap().columns(), expected.unwrap().columns());
         batches.push(batch);
     }
-    assert!(own.next_batch().unwrap().is_none());
+    assert!(own.next_batch(batch_rows).unwrap().is_none());
     batches
 }
 

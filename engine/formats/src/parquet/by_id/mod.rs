@@ -11,9 +11,8 @@ use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef, Fields, TimeUnit};
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
-use skein_engine_rows::types::is_same_name;
 use skein_model::source::{DeltaFormat, IcebergField, IcebergFormat, SourceColumn};
-use skein_model::types::DataType;
+use skein_model::types::{DataType, NameIndex};
 
 use crate::kind::SelfDescribing;
 use crate::schema::adapted::Adapted;
@@ -127,7 +126,7 @@ pub fn matched_except(
     let described: Vec<_> = stored.map(|(field, column)| (field, column.name.as_str(), &column.data_type)).collect();
     let mut finding = Finding { by, stored_as, missing: Vec::new() };
     let renamed = finding.children(&file.fields, &described)?;
-    let schema = FileSchema { fields: renamed, ..file.clone() };
+    let schema = file.with_fields(renamed);
     Ok(Matched { schema, missing: finding.missing })
 }
 
@@ -142,7 +141,7 @@ pub fn of_delta(
     // Spark rebases old days only in files that say that Spark wrote them so.
     let calendar = if writer.is_spark { writer } else { &calendar() };
     let reading = Reading { is_delta: true, ..Reading::default() };
-    Adapted::find(columns, &FileSchema { fields, ..file.clone() }, calendar, reading)
+    Adapted::find(columns, &file.with_fields(fields), calendar, reading)
 }
 
 /// The fields of a Delta table's file, position by position, with the table's names.
@@ -189,17 +188,20 @@ impl Finding {
     fn children(&mut self, fields: &Fields, described: &[(&IcebergField, &str, &DataType)]) -> Result<Fields, String> {
         let mut known: HashMap<i32, &str> = HashMap::new();
         let mut renamed = Vec::with_capacity(fields.len());
+        let by_id: HashMap<i32, _> = described.iter().map(|one| (one.0.id, one)).collect();
+        let spellings: Vec<_> =
+            described.iter().flat_map(|one| one.0.names.iter().map(move |name| (name, one))).collect();
+        let names = NameIndex::of(spellings.iter().map(|(name, _)| name));
         for (position, field) in fields.iter().enumerate() {
+            let mut named = names.positions(field.name()).iter().map(|at| spellings[*at]);
             let found = match self.by {
                 By::Ids => {
                     let id = id_of(field).ok_or_else(|| format!("field {:?} has no id, others do", field.name()))?;
-                    described.iter().find(|(known, _, _)| known.id == id)
+                    by_id.get(&id).copied()
                 }
-                By::DeltaIds => described.iter().find(|(known, _, _)| Some(known.id) == id_of(field)),
-                By::DeltaNames => described
-                    .iter()
-                    .find(|(known, _, _)| known.names.iter().any(|name| is_same_name(name, field.name()))),
-                By::Names => described.iter().find(|(known, _, _)| known.names.contains(field.name())),
+                By::DeltaIds => id_of(field).and_then(|id| by_id.get(&id).copied()),
+                By::DeltaNames => named.next().map(|(_, one)| one),
+                By::Names => named.find(|(name, _)| *name == field.name()).map(|(_, one)| one),
             };
             renamed.push(match found {
                 Some((one, name, data_type)) => {

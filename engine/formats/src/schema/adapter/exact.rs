@@ -7,7 +7,7 @@ use arrow::datatypes::{DataType as ArrowType, Float32Type, Float64Type, TimeUnit
 use arrow::error::ArrowError;
 use skein_engine_rows::types::arrow_type;
 use skein_model::evidence::ColumnReading;
-use skein_model::types::{DataType, is_same_name};
+use skein_model::types::{DataType, NameIndex};
 
 use super::{Adapter, RowsContext, STRICT, widens};
 use crate::schema::conversion::Conversion;
@@ -19,6 +19,7 @@ const CHANGES: &str =
 pub(super) fn adapter(from: &ArrowType, to: &DataType, context: &RowsContext<'_>) -> Option<Adapter> {
     let target = arrow_type(to);
     Some(match (from, to) {
+        (ArrowType::Decimal256(..), _) => return None,
         _ if *from == target || widens(from, to) => return None,
         (ArrowType::Float32, DataType::Double) => Adapter::Cast(target),
         _ if from.is_numeric() && to.is_number() => Adapter::ExactCast(target),
@@ -83,10 +84,12 @@ pub fn needs_exact_types(stored: &DataType, to: &DataType) -> bool {
         (T::Map(key, value), T::Map(to_key, to_value)) => {
             needs_exact_types(key, to_key) || needs_exact_types(value, to_value)
         }
-        (T::Struct(stored), T::Struct(to)) => stored.iter().any(|field| {
-            let mut same = to.iter().filter(|other| is_same_name(&other.name, &field.name));
-            same.any(|other| needs_exact_types(&field.data_type, &other.data_type))
-        }),
+        (T::Struct(stored), T::Struct(to)) => {
+            let names = NameIndex::of(to.iter().map(|field| &field.name));
+            stored.iter().any(|field| {
+                names.positions(&field.name).iter().any(|at| needs_exact_types(&field.data_type, &to[*at].data_type))
+            })
+        }
         _ if stored == to => false,
         (_, T::Float | T::Double) => true,
         _ if stored.is_number() && to.is_number() => stored.united(to).as_ref() != Some(to),

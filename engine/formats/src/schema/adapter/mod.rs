@@ -16,7 +16,7 @@ use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
 use skein_model::note::{ColumnNote, FilesLike};
 use skein_model::time::zone::{Classes, Zone};
-use skein_model::types::DataType;
+use skein_model::types::{DataType, NameIndex};
 
 use super::adapted::values;
 use super::calendar::{Calendar, REFORM_DAY, WriterCalendar, day_from_julian, instant_of, micros_from_julian};
@@ -43,6 +43,8 @@ pub enum Adapter {
     Convert(Conversion),
     /// Another type of number, which must hold each value exactly.
     ExactCast(ArrowType),
+    /// Decimals of this scale in 256 bits, as a string or as a decimal that must hold each value.
+    WideDecimal(i8, DataType),
     /// A conversion that must not change a value.
     Lossless(Conversion),
     /// Bytes as the strings that they encode.
@@ -204,6 +206,9 @@ impl Adapter {
         }
         let conflict = || Err(format!("the stored type is {}, which Hive does not read as {to}", shown(from)));
         Ok(match (from, to) {
+            (ArrowType::Decimal256(_, scale), DataType::Decimal { .. } | DataType::String) => {
+                Self::WideDecimal(*scale, to.clone())
+            }
             (ArrowType::Utf8, _) if target == ArrowType::Utf8 => Self::to_length(to, context.reading.surplus),
             (ArrowType::Binary, _) if target == ArrowType::Utf8 && rules.converter != Converter::Orc => {
                 Self::Decode.then(Self::to_length(to, &[]))
@@ -247,9 +252,10 @@ impl Adapter {
             }
             (ArrowType::Struct(fields), DataType::Struct(inner)) => {
                 let mut children = Vec::with_capacity(inner.len());
+                let names = NameIndex::of(fields.iter().map(|field| field.name()));
                 for (number, field) in inner.iter().enumerate() {
                     let within = context.within(number, &field.name);
-                    let found = found(fields, &field.name, number, context.reading);
+                    let found = found(fields, &names, &field.name, number, context.reading);
                     children.push(match found.as_slice() {
                         [] => None,
                         [position] => {
@@ -359,6 +365,7 @@ impl Adapter {
             }
             Self::Convert(conversion) => conversion.apply(array, lost)?,
             Self::ExactCast(target) => exact_cast(array, target)?,
+            Self::WideDecimal(scale, to) => wide_decimals::convert(array, *scale, to)?,
             Self::Lossless(conversion) => exact::lossless(conversion, array)?,
             Self::Decode => match cast_with_options(array, &ArrowType::Utf8, &STRICT) {
                 Ok(text) => text,
@@ -450,12 +457,12 @@ fn count_fields(array: &ArrayRef, reading: &mut ColumnReading) {
     }
 }
 
-/// Positions of the field called `name`, or of the one that has its place.
-pub fn found(fields: &Fields, name: &str, number: usize, reading: Reading<'_>) -> Vec<usize> {
+/// Positions of the field called `name`, or of the one that has its place. `names` is the index of the `fields`.
+pub fn found(fields: &Fields, names: &NameIndex, name: &str, number: usize, reading: Reading<'_>) -> Vec<usize> {
     if reading.positional_levels > 0 {
         return (number < fields.len()).then_some(number).into_iter().collect();
     }
-    (0..fields.len()).filter(|position| reading.is_called(fields[*position].name(), name)).collect()
+    names.positions(name).iter().copied().filter(|position| reading.is_called(fields[*position].name(), name)).collect()
 }
 
 /// The adapter where a Delta table is read otherwise than a table of Hive.
@@ -547,3 +554,4 @@ mod lengths;
 #[cfg(test)]
 mod tests;
 mod times;
+mod wide_decimals;

@@ -1,13 +1,14 @@
 //! Cuts text into the rows and fields of CSV.
 
-use hashbrown::HashSet;
 use skein_model::source::CsvDialect;
+use skein_model::types::NameIndex;
 
 use super::block::{BlockLimits, CsvBlock, CsvField, Scanned, is_blank};
 use super::decoded::{DecodedText, line_breaks};
 use super::fields::{ParsedRow, lines_of_malformed_row, parse_row};
 use super::invalid;
 use super::values::MisfitRow;
+use crate::repeated_names::suffixed;
 use crate::text::lines::MAX_FIELDS;
 use crate::text::{TextAccount, TextError};
 
@@ -63,17 +64,12 @@ pub(super) fn column_names(header: &[String]) -> Vec<String> {
         name => name.to_owned(),
     };
     let mut names: Vec<String> = header.iter().zip(1..).map(name).collect();
-    let written: HashSet<String> = names.iter().map(|name| name.to_lowercase()).collect();
-    let mut last_suffixes = hashbrown::HashMap::new();
-    for name in &mut names {
-        let lower = name.to_lowercase();
-        let suffix = last_suffixes.entry(lower.clone()).or_insert(0_usize);
-        *suffix += 1;
-        if *suffix > 1 {
-            while written.contains(&format!("{lower}_{suffix}")) {
-                *suffix += 1;
-            }
-            *name = format!("{name}_{suffix}");
+    let mut taken = NameIndex::of(&names);
+    for (position, name) in names.iter_mut().enumerate() {
+        let earlier = taken.positions(name).partition_point(|other| *other < position);
+        if earlier > 0 {
+            *name = suffixed(name, earlier + 1, |other| taken.contains(other));
+            taken.push(name);
         }
     }
     names

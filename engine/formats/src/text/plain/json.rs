@@ -3,20 +3,20 @@
 use hashbrown::{HashMap, HashSet};
 use skein_model::evidence::ColumnReading;
 use skein_model::shown::form;
-use skein_model::types::DataType;
+use skein_model::types::{DataType, without_suffix};
 
 use super::values;
 use crate::text::columns::{TextColumn, Values};
 use crate::text::json::tree::{Json, Members};
 
 pub(super) fn repeated_key(key: &str) -> String {
-    format!("an object has a key such as {key:?} twice, or in both upper and lower case")
+    format!("an object has a key such as {key:?} twice, in the same spelling or in two that share a column")
 }
 
 /// Refuses an object that repeats one of its own keys.
 pub(super) fn check_keys_differ(members: &Members<'_>) -> Result<(), String> {
     let mut earlier = HashSet::new();
-    match members.iter().find(|(key, _)| !earlier.insert(key.to_lowercase())) {
+    match members.iter().find(|(key, _)| !earlier.insert(key)) {
         Some((key, _)) => Err(repeated_key(key)),
         None => Ok(()),
     }
@@ -28,6 +28,8 @@ pub(super) struct KeyPositions {
     names: Vec<String>,
     /// By names as they are, and in lower case.
     by_name: HashMap<String, usize>,
+    /// By the spellings that got a suffix, because objects have them beside another.
+    suffixed: HashMap<String, usize>,
     /// For each field, its member in the current object.
     found: Vec<Option<usize>>,
     nested: Vec<Self>,
@@ -41,6 +43,13 @@ impl KeyPositions {
             keys.by_name.extend([(name.clone(), index), (name.to_lowercase(), index)]);
             keys.found.push(None);
             keys.nested.push(Self::within(data_type));
+        }
+        for (index, name) in keys.names.iter().enumerate() {
+            if let Some(spelling) = without_suffix(name)
+                && keys.by_name.get(&spelling.to_lowercase()).is_some_and(|other| keys.names[*other] != spelling)
+            {
+                keys.suffixed.entry(spelling.to_owned()).or_insert(index);
+            }
         }
         keys
     }
@@ -60,7 +69,8 @@ impl KeyPositions {
             let field = if self.names.get(position).is_some_and(|name| name == key) {
                 Some(position)
             } else {
-                self.by_name.get(&**key).or_else(|| self.by_name.get(&key.to_lowercase())).copied()
+                let exactly = self.suffixed.get(&**key).or_else(|| self.by_name.get(&**key));
+                exactly.or_else(|| self.by_name.get(&key.to_lowercase())).copied()
             };
             if field.is_some_and(|field| self.found[field].replace(position).is_some()) {
                 return Err(repeated_key(key));

@@ -22,6 +22,7 @@ use arrow::array::RecordBatch;
 use skein_engine_storage::files::Opened;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{PlainFormat, SourceColumn};
+use skein_model::types::NameIndex;
 
 use super::json::tree::Members;
 use super::{BAD_LINE_BYTES, BatchBuilder, MAX_BATCH_BYTES, TextAccount, TextError, TextPiece};
@@ -77,9 +78,8 @@ impl PlainReader {
                 let mut rows = CsvRows::new(dialect);
                 let positions = if dialect.header {
                     let names = csv::column_names(&rows.next_row(&mut text, &mut account)?.unwrap_or_default());
-                    let names: Vec<String> = names.iter().map(|name| name.to_lowercase()).collect();
-                    let wanted = columns.iter().map(|column| column.name.to_lowercase());
-                    wanted.map(|wanted| names.iter().position(|name| *name == wanted)).collect()
+                    let names = NameIndex::of(names);
+                    columns.iter().map(|column| names.position(&column.name)).collect()
                 } else {
                     rows.expect_fields(columns.len());
                     (0..columns.len()).map(Some).collect()

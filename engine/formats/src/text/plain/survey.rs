@@ -296,6 +296,7 @@ impl FileSurvey {
                 Some(rows) => self.rows += rows as u64,
             }
         }
+        self.renamed = self.fields.suffixed_names();
         self.is_beyond_lines = records.is_beyond_lines;
         self.shares_lines &= !self.is_beyond_lines;
         self.remark_if(

@@ -229,8 +229,16 @@ fn a_comparison_takes_the_tables_types_unless_they_would_hide_a_difference() {
 
 #[test]
 fn a_repeated_key_within_a_value_is_shown_only_by_its_form() {
-    let why = read(r#"{"by": {"ann@x": 1, "Ann@x": 2}}"#).unwrap_err();
+    let why = read(r#"{"by": {"Ann@x": 1, "Ann@x": 2}}"#).unwrap_err();
     assert!(why.contains("Aaa@a") && !why.contains("nn@x"), "{why}");
+}
+
+#[test]
+fn keys_that_differ_in_case_within_an_object_get_columns_of_their_own() {
+    let lines = "{\"id\": 1, \"Id\": \"a\"}\n{\"Id\": \"b\", \"id\": 2}\n{\"Id\": \"c\"}\n";
+    assert_eq!(read(lines).unwrap(), ["id bigint: 1|2|∅", "Id_2 string: a|b|c"]);
+    assert_eq!(read("{\"id\": 1}\n{\"Id\": 2}\n").unwrap(), ["id bigint: 1|2"]);
+    assert_eq!(read(r#"{"p": {"X": 1, "x": 2}}"#).unwrap(), ["p struct<X:bigint,x_2:bigint>: {X: 1, x_2: 2}"]);
 }
 
 #[test]

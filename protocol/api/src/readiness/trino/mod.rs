@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 use skein_model::plan::Plan;
 use skein_model::source::ViewDefinition;
 use skein_model::types::DataType;
+use skein_model::types::NameIndex;
 
 pub(super) use statement::recreation;
 
@@ -33,8 +34,9 @@ impl ColumnTypes {
     #[must_use]
     pub fn of(plan: &Plan) -> Self {
         let mut columns = Vec::new();
+        let names = NameIndex::of(plan.target.columns.iter().map(|column| &column.name));
         for old in &plan.source.columns {
-            if let Some(new) = plan.target.columns.iter().find(|new| new.name.eq_ignore_ascii_case(&old.name)) {
+            if let Some(new) = names.position(&old.name).map(|position| &plan.target.columns[position]) {
                 columns.push(TypedColumn {
                     name: old.name.clone(),
                     old: old.data_type.clone(),

@@ -27,6 +27,7 @@ use skein_model::plan::change::ExistingTable;
 use skein_model::plan::{Plan, PlanTarget, Planned, Refusal};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::SourceFormat;
+use skein_model::types::NameIndex;
 use skein_policy::{NewColumns, Policy, Recreated, Revision};
 
 use super::compaction::{self, Occasion};
@@ -323,7 +324,8 @@ impl RoundPlanner {
         }
         inspection.target = own(&approved.target);
         inspection.inputs.existing = self.table_to_change().map(Box::new);
-        let is_new = |name: &&String| approved.source.columns.iter().all(|known| known.name != **name);
+        let known = NameIndex::of(approved.source.columns.iter().map(|column| &column.name));
+        let is_new = |name: &&String| known.position(name).is_none_or(|at| approved.source.columns[at].name != **name);
         inspection.inputs.new_columns =
             inspection.columns.iter().map(|column| &column.name).filter(is_new).cloned().collect();
         inspection.inputs.is_round = true;

@@ -2,6 +2,7 @@
 
 mod columns;
 mod known;
+mod repeated;
 mod spellings;
 mod stored;
 
@@ -104,6 +105,8 @@ pub(super) struct RepeatedKey(pub(super) String);
 pub struct SeenFields {
     names: Vec<String>,
     by_lower_name: HashMap<String, usize>,
+    /// The fields with a suffix, by the spelling that some object has beside another.
+    suffixed: HashMap<String, usize>,
     pub(super) values: Vec<SeenValues>,
     /// For each field, the number of the last object that had it.
     last_objects: Vec<u64>,
@@ -326,7 +329,7 @@ impl SeenFields {
 
     /// The position of a field, which is added if it is new.
     pub(super) fn position(&mut self, name: &str) -> usize {
-        if let Some(position) = self.by_lower_name.get(name) {
+        if let Some(position) = self.suffixed.get(name).or_else(|| self.by_lower_name.get(name)) {
             return *position;
         }
         let position = *self.by_lower_name.entry(name.to_lowercase()).or_insert(self.names.len());
@@ -343,7 +346,8 @@ impl SeenFields {
         let mut outcome = Ok(());
         for (index, (key, value)) in members.iter().enumerate() {
             let is_in_place = self.names.get(index).is_some_and(|name| name == key);
-            let position = if is_in_place { index } else { self.position(key) };
+            let position =
+                if is_in_place && self.suffixed.is_empty() { index } else { self.position_of_key(key, members)? };
             if std::mem::replace(&mut self.last_objects[position], self.objects) == self.objects {
                 return Err(RepeatedKey(key.to_string()));
             }
@@ -357,8 +361,7 @@ impl SeenFields {
 
     /// Adds the fields and values that were seen in another file.
     pub fn merge(&mut self, other: Self) {
-        for (name, seen) in other.names.iter().zip(other.values) {
-            let position = self.position(name);
+        for (position, seen) in self.positions_of_fields(&other).into_iter().zip(other.values) {
             self.values[position].merge(seen);
         }
     }
