@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::Failure;
 use skein_model::plan::Plan;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::shown::{FORM_LEGEND, form};
 
 use super::spelled;
@@ -77,6 +77,7 @@ impl<'a> StringOrder<'a> {
                     as NA means null, compute the column with nullif";
         let problem =
             Problem::new(Code::RuleInapplicable, format!("Ordering duplicates by column {column}"), why, next);
+        let problem = problem.with_kind(ProblemKind::ColumnFails { column: column.to_owned() });
         Failure::permanent(problem.of(&self.plan.source.dataset))
     }
 }
