@@ -16,6 +16,8 @@ const MAX_BYTES: u64 = 64 << 20;
 /// Athena's metadata shows its form within so many bytes.
 const METADATA_HEAD_BYTES: u64 = 256;
 const ATHENA_MANIFEST: &str = "-manifest.csv";
+/// Each address may cost requests, and an incomplete export may lack its first files.
+const TRIED_ADDRESSES: usize = 16;
 /// The keys under which the manifests of DynamoDB and of Azure's cost exports count the rows of a file.
 const ROW_COUNTS: [&str; 2] = ["itemCount", "dataRowCount"];
 /// The beginning of the names of Databricks' commit markers.
@@ -163,7 +165,7 @@ impl SideFile {
     }
 }
 
-/// `None` unless the stream is JSON that lists data files: in Redshift's form, or by addresses of which the first `is_own`.
+/// `None` unless the stream is JSON that lists data files: in Redshift's form, or by addresses of which one `is_own`.
 fn manifest(stream: impl Read, is_own: impl Fn(&str) -> bool) -> io::Result<Option<SideFile>> {
     let mut files = Vec::new();
     let mut documents = serde_json::Deserializer::from_reader(stream).into_iter::<Value>().enumerate().peekable();
@@ -183,11 +185,12 @@ fn manifest(stream: impl Read, is_own: impl Fn(&str) -> bool) -> io::Result<Opti
         }
         add_listed(&value, None, &mut files);
         // Manifests begin with their files, so a table of such a name is not read to its end.
-        if number == 0 && !files.first().is_some_and(|file| is_own(&file.address)) {
+        if files.is_empty() {
             return Ok(None);
         }
     }
-    Ok((!files.is_empty()).then_some(SideFile::Manifest(files)))
+    let is_manifest = files.iter().take(TRIED_ADDRESSES).any(|file| is_own(&file.address));
+    Ok(is_manifest.then_some(SideFile::Manifest(files)))
 }
 
 /// Whether an `address` leads through the folder of the manifest at `path`. If the export was moved, its file must be there.

@@ -143,7 +143,9 @@ fn the_manifest_of_a_moved_export_is_known_by_its_files() {
     let listed = json!({ "files": [{ "key": "exports/7/a.csv" }, { "key": "exports/7/b.csv" }] }).to_string();
     let files = [("manifest.json", listed.as_str()), ("a.csv", "id,n\n1,2\n"), ("b.csv", "id,n\n2,3\n")];
     assert_eq!(read(&only(tables(&files))), ["a.csv", "b.csv"]);
-    assert_eq!(codes(&only(tables(&files[..2]))), [Code::SourceUnreadable]);
+    for present in &files[1..] {
+        assert_eq!(codes(&only(tables(&[files[0], *present]))), [Code::SourceUnreadable]);
+    }
 }
 
 #[test]
