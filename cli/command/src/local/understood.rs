@@ -1,7 +1,7 @@
 //! Tells how `copy` has understood its source: the tables, their columns, the plans' notes and the values that changed.
 
 use skein_model::ids::TableName;
-use skein_model::note::{NoteKind, Notes, RuleNote, SourceNote, StringReason, TextNote, TimestampNote, WorkNote};
+use skein_model::note::{NoteKind, Notes, RuleNote, SourceNote, TextNote, TimestampNote, WorkNote};
 use skein_model::omission::{OmissionKind, Omissions};
 use skein_model::plan::PlanSource;
 use skein_model::source::{SourceColumn, SourceFormat};
@@ -62,44 +62,35 @@ fn is_partition_of(source: &PlanSource, column: &SourceColumn) -> bool {
 
 /// The notes that are shown, beside the `omissions`.
 pub(super) fn sentences(notes: &Notes, omissions: &Omissions) -> Vec<String> {
-    let mut notes = notes.clone();
-    // Without their columns, these notes are the same for all tables, and are printed once.
-    let mut cures = Vec::new();
-    let is_csv = notes.kinds().any(|kind| matches!(kind.unmerged(), NoteKind::Text(TextNote::Csv { .. })));
-    if is_csv && notes.kinds().any(may_spell_null) {
-        cures.push("text such as NA makes columns strings; if it means null, add --null-text and --anew.".to_owned());
-    }
-    if notes.kinds().any(may_be_typed) {
-        cures.push(
-            "to convert such a column, add schema.cast (with a `format` for dates) or schema.compute to the policy (`skein docs csv`), and --anew."
-                .to_owned(),
-        );
-    }
+    let mut shown = notes.clone();
     if !output::is_verbose() {
-        notes.retain(|kind| !is_routine(kind));
+        shown.retain(|kind| !is_routine(kind));
+        shown.extend(type_hint(notes));
     }
-    sentences_beside(&notes, omissions).into_iter().chain(cures).collect()
+    sentences_beside(&shown, omissions)
 }
 
-/// Whether a column has a word among its numbers, times or booleans. A form has `9` for each digit.
-fn may_spell_null(kind: &NoteKind) -> bool {
-    matches!(
-        kind.unmerged(),
-        NoteKind::Text(TextNote::StaysString { why: StringReason::StringsAmongOthers { form }, .. }) if !form.contains('9')
-    )
-}
-
-/// Whether a column stayed a string although its values look like numbers or times.
-fn may_be_typed(kind: &NoteKind) -> bool {
-    /// The letters of a month, a unit or a currency.
-    const MOST_LETTERS: usize = 3;
-    let NoteKind::Text(TextNote::StaysString { why, .. }) = kind.unmerged() else { return false };
-    match why {
-        StringReason::UnclearForm { form } => form.matches(['a', 'A']).count() <= MOST_LETTERS,
-        StringReason::StringsAmongOthers { form } => form.contains('9'),
-        StringReason::NoValues | StringReason::IrregularShapes | StringReason::NumbersAsStrings => false,
-        _ => true,
+/// One hint for all tables of a merge, without the columns whose values a rule replaces.
+fn type_hint(notes: &Notes) -> Option<TextNote> {
+    let mut hinted: Vec<String> = Vec::new();
+    let mut ruled = Vec::new();
+    let mut may_be_null = false;
+    for kind in notes.kinds() {
+        match kind.unmerged() {
+            NoteKind::Text(TextNote::MayConvert { columns, has_null_words }) => {
+                hinted.extend_from_slice(columns);
+                may_be_null |= has_null_words;
+            }
+            NoteKind::Rule(
+                RuleNote::Computed { column, .. } | RuleNote::Dropped { column } | RuleNote::Masked { column, .. },
+            ) => ruled.push(column),
+            _ => {}
+        }
     }
+    hinted.sort();
+    hinted.dedup();
+    hinted.retain(|column| !ruled.contains(&column));
+    (!hinted.is_empty()).then_some(TextNote::MayConvert { columns: hinted, has_null_words: may_be_null })
 }
 
 /// Notes that a sound table has too. Any other kind, including a future one, is always shown.
@@ -109,9 +100,10 @@ fn is_routine(kind: &NoteKind) -> bool {
             encoding == "UTF-8" && *has_header && !has_decimal_commas
         }
         NoteKind::Text(TextNote::JsonLines { encoding, .. }) => encoding == "UTF-8",
-        NoteKind::Text(TextNote::StaysString { .. }) => !may_be_typed(kind),
         NoteKind::Source(SourceNote::Undescribed)
         | NoteKind::Rule(RuleNote::Widened { .. })
+        // One hint stands for these.
+        | NoteKind::Text(TextNote::StaysString { .. } | TextNote::MayConvert { .. })
         | NoteKind::Text(TextNote::TypesInferred { .. } | TextNote::MoreStayStrings { .. } | TextNote::JsonBeyondLines { .. })
         // Values that do lose nanoseconds are counted as an omission.
         | NoteKind::Timestamps(TimestampNote::CutToMicroseconds { .. } | TimestampNote::InstantsKept { .. })

@@ -162,7 +162,14 @@ impl TransformError {
     #[must_use]
     pub fn into_failure(self, plan: &Plan, place: Option<&str>) -> Failure {
         let (code, what, next) = match &self {
-            Self::Cast { to: ArrowType::Date32 | ArrowType::Timestamp(..), .. } => (
+            Self::Cast { to: ArrowType::Timestamp(..), .. } => (
+                Code::CastFailed,
+                "A cast of the policy",
+                "Give the cast a `format` that matches the values, such as `format: dd.MM.yyyy HH:mm`, or `format: \
+                 \"yyyy-MM-dd'T'HH:mm:ss.SSSSSSSSSXXX\"`, which cuts nanoseconds to microseconds. Or set invalid rows \
+                 aside with spec.rejects; then apply the policy again",
+            ),
+            Self::Cast { to: ArrowType::Date32, .. } => (
                 Code::CastFailed,
                 "A cast of the policy",
                 "Give the cast a `format` that matches the values, such as `format: dd.MM.yyyy`, or set invalid rows \

@@ -70,6 +70,7 @@ fn inspect_knowing(warehouse: &Warehouse, columns: &[SourceColumn], purpose: Ins
         has_escapes: false,
         has_bare_quotes: false,
         detected_encoding: None,
+        json_text: Vec::new(),
         columns: columns.to_vec(),
         unread: Vec::new(),
         purpose,

@@ -233,6 +233,7 @@ impl KnownColumns {
             has_escapes: quotings.iter().any(|quoting| quoting.escape.is_some()),
             has_bare_quotes: quotings.iter().any(|quoting| quoting.quote.is_none()),
             detected_encoding: if before.is_strict { None } else { detected_encoding(&formats, readings) },
+            json_text: readings.iter().flat_map(|was| was.columns_in(PlainFormat::JSON_TEXT)).cloned().collect(),
             purpose,
         })
     }

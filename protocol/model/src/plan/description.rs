@@ -26,7 +26,13 @@ pub fn description_entry(source: &PlanSource) -> Option<Value> {
 
 fn settings(format: &SourceFormat) -> Option<Map<String, Value>> {
     let SourceFormat::Plain(format) = format else { return None };
-    let mut all = vec![("encoding", json!(format.encoding)), ("skip_lines", json!(format.skip_lines))];
+    let mut all = vec![("encoding", json!(format.encoding))];
+    if !format.skips_comments {
+        all.push(("skip_lines", json!(format.skip_lines)));
+    }
+    if !format.json_text.is_empty() {
+        all.push(("json_text", json!(format.json_text)));
+    }
     let character = |byte: Option<u8>| json!(byte.map(char::from).into_iter().collect::<String>());
     if let Some(dialect) = &format.csv {
         all.extend([

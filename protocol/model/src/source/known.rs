@@ -23,6 +23,9 @@ pub struct KnownColumns {
     /// The encoding that an earlier release detected in some of its files. Files that are not UTF-8 are still read in it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detected_encoding: Option<String>,
+    /// The columns and fields that were published as JSON text. They stay so, even if the inspected files have only strings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub json_text: Vec<String>,
     /// Why the table is inspected.
     pub purpose: InspectionPurpose,
 }

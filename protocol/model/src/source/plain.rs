@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// How a file of CSV or JSON lines is read. A value that does not fit its column is an error.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlainFormat {
     /// The name of the encoding. A byte order mark overrides it.
@@ -13,6 +13,15 @@ pub struct PlainFormat {
     pub skip_lines: u32,
     /// The dialect of CSV; absent for JSON lines.
     pub csv: Option<CsvDialect>,
+    /// Whether the skipped lines were detected as comments, of which another file may have more or fewer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub skips_comments: bool,
+    /// Whether `NaN`, `Infinity` and `-Infinity` are numbers in JSON.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allows_nan: bool,
+    /// The string columns and fields whose values are kept as JSON, so that a string keeps its quotes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub json_text: Vec<String>,
 }
 
 /// The choices that RFC 4180 leaves to a writer.
@@ -33,6 +42,9 @@ pub struct CsvDialect {
     /// Whether a row may lack its last fields, which are then null.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub pads_short_rows: bool,
+    /// Whether a separator follows the last field of each row. The header may lack it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ends_with_separator: bool,
 }
 
 impl CsvDialect {
@@ -46,6 +58,7 @@ impl CsvDialect {
             null_text: String::new(),
             quoting: Quoting::STANDARD,
             pads_short_rows: false,
+            ends_with_separator: false,
         }
     }
 }
@@ -83,6 +96,11 @@ impl Default for Quoting {
 }
 
 impl PlainFormat {
+    /// The [notation](super::Notations) of a column that is among [`Self::json_text`].
+    pub const JSON_TEXT: &str = "JSON text";
+    /// The notation of the other string columns of JSON.
+    pub const PLAIN_STRINGS: &str = "plain strings";
+
     /// Its name, which is also its key in a table description.
     #[must_use]
     pub fn name(&self) -> &'static str {

@@ -156,3 +156,10 @@ pub struct RecordedReading {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub scales: Scales,
 }
+
+impl RecordedReading {
+    /// The columns and fields that have this notation.
+    pub fn columns_in<'a>(&'a self, notation: &'a str) -> impl Iterator<Item = &'a String> {
+        self.notations.iter().filter(move |(_, found)| found.contains(notation)).map(|(column, _)| column)
+    }
+}

@@ -39,6 +39,7 @@ pub fn known_columns(policy: &Policy, dataset: &TableName, table: &[SourceColumn
         has_escapes: false,
         has_bare_quotes: false,
         detected_encoding: None,
+        json_text: Vec::new(),
         purpose: InspectionPurpose::Comparison,
     }
 }

@@ -61,8 +61,7 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns)
         rules.upsert(upsert, policy, inspection, columns);
     }
     if !policy.spec.validate.tolerances.changed_keys {
-        let question = |note| duplicates::values_compared_as_one(note, inspection.inputs.is_round);
-        rules.problems.extend(inspection.notes.kinds().filter_map(question));
+        rules.problems.extend(inspection.notes.kinds().filter_map(duplicates::values_compared_as_one));
     }
     let keyed = rules.rules.iter().filter(|rule| matches!(rule.rule, Rule::KeepOne { .. })).count();
     if keyed > 1 {

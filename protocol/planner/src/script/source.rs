@@ -170,8 +170,14 @@ fn plain_reader(script: &mut Script, format: &PlainFormat) -> (&'static str, Vec
         if format.encoding != "UTF-8" {
             options.push(("lineSep", "\n".to_owned()));
         }
+        if !format.json_text.is_empty() {
+            script.difference("it reads strings among other JSON values without their quotes");
+        }
         return ("json", options);
     };
+    if dialect.ends_with_separator {
+        script.difference("it takes the separator at the end of a line for another column");
+    }
     script.difference("it needs the same columns in the same order in every file, and may read \"\" as null");
     if dialect.decimal_comma {
         script.difference("it does not read numbers with a decimal comma");

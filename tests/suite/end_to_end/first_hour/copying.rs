@@ -273,7 +273,7 @@ fn a_later_run_takes_reordered_columns_prints_notes_and_refuses_another_reading(
     assert!(run(dropping, 0).contains("Values changed in reading: 1."));
     run(dropping, 0);
 
-    run(r"mkdir t; printf 'id,name\n1,Zoë\n' > t/old.csv; skein copy t new", 0);
+    run(r"mkdir t; printf 'id,name\n1,Zoe\n' > t/old.csv; skein copy t new", 0);
     run(r#"echo '{"tables": {"default.t": {"csv": {"encoding": "windows-1251"}}}}' > d.json"#, 0);
     for flags in ["--description d.json", "--header false"] {
         assert!(run(&format!("skein copy t new {flags}"), 1).contains("--anew"), "{flags}");

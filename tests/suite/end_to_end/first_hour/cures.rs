@@ -44,8 +44,34 @@ fn numbers_beside_na_get_one_note_for_all_tables() {
     enter(r"mkdir a.db; printf 'id,mass,age\n1,2.5,NA\n2,NA,3\n' | tee a.db/t.csv >a.db/u.csv");
     let said = enter("skein copy a.db lake --layout database");
     assert_eq!(said.matches("note: ").count(), 1, "{said}");
-    assert!(said.contains("note: a.t, a.u: text such as NA"), "{said}");
+    assert!(said.contains("note: a.t, a.u: These columns are strings"), "{said}");
+    assert!(said.contains("--null-text"), "{said}");
     enter(r#"echo '{"tables": {"a.t": {"csv": {"null_text": "NA"}}}}' >nulls.json"#);
     let said = enter("skein copy a.db lake --layout database --description nulls.json --anew --verbose");
-    assert!(said.contains("mass double") && said.contains("note: a.u: text such as NA"), "{said}");
+    assert!(said.contains("mass double"), "{said}");
+    assert!(said.contains("note: a.u: These columns are strings"), "{said}");
+}
+
+#[test]
+fn the_format_that_a_failed_cast_names_reads_nanoseconds() {
+    const FORMAT: &str = r#"format: "yyyy-MM-dd'T'HH:mm:ss.SSSSSSSSSXXX""#;
+    let folder = tempfile::tempdir().unwrap();
+    let copy = |format: &str| {
+        let policy = format!("schema: {{ cast: [{{ column: at, type: timestamptz, {format} }}] }}");
+        std::fs::write(folder.path().join("p.yaml"), policy).unwrap();
+        shell(folder.path(), "skein copy t.csv lake --policy p.yaml 2>&1")
+    };
+    std::fs::write(folder.path().join("t.csv"), "id,at\n1,2025-01-09T09:00:00.523456789Z\n").unwrap();
+    let said = copy("").stdout.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(said.contains(FORMAT), "{said}");
+    let said = copy(FORMAT).ended_with(0).stdout;
+    assert!(!said.contains("are strings"), "{said}");
+}
+
+#[test]
+fn a_tab_in_a_policy_is_named() {
+    let folder = tempfile::tempdir().unwrap();
+    let line = r"printf 'id\n1\n' >t.csv; printf 'schema:\n\tdrop: [id]\n' >p.yaml; skein copy t.csv lake --policy p.yaml 2>&1";
+    let said = shell(folder.path(), line).ended_with(1).stdout;
+    assert!(said.contains("indent with spaces"), "{said}");
 }

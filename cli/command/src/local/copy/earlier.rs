@@ -183,6 +183,8 @@ fn as_set(format: &SourceFormat) -> SourceFormat {
         F::Text(text) | F::SequenceFile(RecordFormat::Text(text)) | F::RcFile(RecordFormat::Text(text)) => {
             text.needs_version = false;
         }
+        // A later file can make JSON text of a column, and the round asks about that.
+        F::Plain(plain) => plain.json_text.clear(),
         _ => {}
     }
     format

@@ -13,10 +13,13 @@ const NESTED_MEMBERS: usize = 4;
 
 /// The members of the object that `text` begins with, and the text behind the object.
 pub(in crate::text) fn members_and_rest(text: &str) -> Option<(Members<'_>, &str)> {
-    let mut rest = Rest { text, at: 0 };
-    rest.expect(b'{')?;
-    let members = rest.members(0, ROW_MEMBERS)?;
-    Some((members, text.get(rest.at..)?))
+    Rest::<false> { text, at: 0 }.row()
+}
+
+/// The members of an object that fills `text`. It may span lines, and have `NaN`, `Infinity` and `-Infinity`, as Python writes them.
+pub(in crate::text) fn members_with_nan(text: &str) -> Option<Members<'_>> {
+    let (members, rest) = Rest::<true> { text, at: 0 }.row()?;
+    rest.trim_ascii().is_empty().then_some(members)
 }
 
 /// The position of the first quote, backslash or control character from `from` on.
@@ -39,13 +42,20 @@ fn end_of_plain_text(text: &[u8], from: usize) -> Option<usize> {
     Some(at + length)
 }
 
-/// A text, and how much of it was read.
-struct Rest<'a> {
+/// A text, and how much of it was read. A `LENIENT` one may have line breaks, and numbers that are not finite.
+struct Rest<'a, const LENIENT: bool> {
     text: &'a str,
     at: usize,
 }
 
-impl<'a> Rest<'a> {
+impl<'a, const LENIENT: bool> Rest<'a, LENIENT> {
+    #[inline(always)]
+    fn row(mut self) -> Option<(Members<'a>, &'a str)> {
+        self.expect(b'{')?;
+        let members = self.members(0, ROW_MEMBERS)?;
+        Some((members, self.text.get(self.at..)?))
+    }
+
     #[inline(always)]
     fn peek(&self) -> Option<u8> {
         self.text.as_bytes().get(self.at).copied()
@@ -57,7 +67,8 @@ impl<'a> Rest<'a> {
         loop {
             let byte = self.peek()?;
             self.at += 1;
-            if byte != b' ' && byte != b'\t' {
+            let is_blank = matches!(byte, b' ' | b'\t') || LENIENT && matches!(byte, b'\n' | b'\r');
+            if !is_blank {
                 return Some(byte);
             }
         }
@@ -111,6 +122,9 @@ impl<'a> Rest<'a> {
     fn value(&mut self, first: u8, depth: usize) -> Option<Json<'a>> {
         match first {
             b'"' => self.string().map(Json::Text),
+            b'N' if LENIENT => self.word(b"aN").map(|()| Json::Number("NaN")),
+            b'I' if LENIENT => self.word(b"nfinity").map(|()| Json::Number("Infinity")),
+            b'-' if LENIENT && self.peek() == Some(b'I') => self.word(b"Infinity").map(|()| Json::Number("-Infinity")),
             b'-' | b'0'..=b'9' => self.number().map(Json::Number),
             b'{' if depth + 1 < MAX_DEPTH => self.members(depth + 1, NESTED_MEMBERS).map(Json::Object),
             b'[' if depth + 1 < MAX_DEPTH => self.items(depth + 1).map(Json::Array),
@@ -234,6 +248,9 @@ mod tests {
 
     /// Returns whether the line was read here.
     fn check(line: &str) -> bool {
+        if let Some(found) = members_with_nan(line) {
+            assert_eq!(Ok((found, "")), parse_any(line), "{line}");
+        }
         let Some((found, rest)) = members_and_rest(line) else { return false };
         assert!(!line[..line.len() - rest.len()].contains('\n'), "{line}");
         let parsed = parse_any(line).map(|(members, rest)| (members, rest.trim()));
@@ -249,7 +266,9 @@ mod tests {
             for other in EDITS {
                 let (before, rest): (String, _) = (characters[..at].iter().collect(), &characters[at..]);
                 for after in [rest, &rest[1..], &[]] {
-                    check(&format!("{before}{other}{}", after.iter().collect::<String>()));
+                    let line = format!("{before}{other}{}", after.iter().collect::<String>());
+                    check(&line);
+                    check(line.trim_end_matches('x'));
                 }
             }
         }

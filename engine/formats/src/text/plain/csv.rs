@@ -3,6 +3,7 @@
 use skein_model::source::CsvDialect;
 use skein_model::types::NameIndex;
 
+use super::bad_lines::OtherWidths;
 use super::block::{BlockLimits, CsvBlock, CsvField, Scanned, is_blank};
 use super::decoded::{DecodedText, line_breaks};
 use super::fields::{ParsedRow, lines_of_malformed_row, parse_row};
@@ -24,7 +25,7 @@ pub(super) struct CsvRows {
     dialect: CsvDialect,
     /// The current rows.
     block: CsvBlock,
-    /// The number of fields that every row must have; 0 until it is known.
+    /// The number of fields that every row must have, with the empty one behind a separator at its end; 0 until it is known.
     width: usize,
     /// Whether a longer row raises the width. That is how padded rows without a header show their columns.
     may_widen: bool,
@@ -32,6 +33,8 @@ pub(super) struct CsvRows {
     single_rows: usize,
     /// Whether a line of spaces was skipped as blank.
     has_skipped_spaces: bool,
+    /// The rows that were set aside for their number of fields.
+    pub(super) other_widths: OtherWidths,
 }
 
 /// A type of its own, because the `next` of an adapter is not inlined into the loops over a column.
@@ -85,16 +88,22 @@ impl CsvRows {
             may_widen,
             single_rows: 0,
             has_skipped_spaces: false,
+            other_widths: OtherWidths::default(),
         }
     }
 
-    pub(super) fn expect_fields(&mut self, width: usize) {
-        self.width = width;
+    pub(super) fn expect_fields(&mut self, columns: usize) {
+        self.width = columns + usize::from(self.dialect.ends_with_separator);
         self.may_widen = false;
     }
 
     pub(super) fn width(&self) -> usize {
         self.width
+    }
+
+    /// The number of fields that hold values.
+    pub(super) fn columns(&self) -> usize {
+        self.width.saturating_sub(self.dialect.ends_with_separator.into())
     }
 
     pub(super) fn has_skipped_spaces(&self) -> bool {
@@ -120,7 +129,7 @@ impl CsvRows {
         account: &mut TextAccount,
     ) -> Result<Option<Vec<String>>, TextError> {
         let count = self.next_block(text, BlockLimits { rows: 1, bytes: usize::MAX }, account)?;
-        Ok(count.map(|_| self.texts(0).map(str::to_owned).collect()))
+        Ok(count.map(|_| self.texts(0).take(self.columns()).map(str::to_owned).collect()))
     }
 
     /// The number of the first line of each row of the block.
@@ -189,7 +198,7 @@ impl CsvRows {
                 None => self.parse(text, account)?,
             };
             let Some(Scanned { length, lines }) = scanned else { return Ok(Some(0)) };
-            if let Err(MisfitRow { row, why }) = check(self) {
+            if let Err(MisfitRow { row, why }) = self.check_line_ends().and_then(|()| check(self)) {
                 self.single_rows = SINGLE_ROWS;
                 if self.block.lines.len() > 1 {
                     // The block is scanned again, and ends before that row or has no other.
@@ -206,6 +215,16 @@ impl CsvRows {
         Ok(None)
     }
 
+    /// Finds the first row of the block that has a value where its line should have ended.
+    fn check_line_ends(&self) -> Result<(), MisfitRow> {
+        if self.dialect.ends_with_separator
+            && let Some(row) = self.column(self.columns()).position(|text| text.is_some_and(|text| !text.is_empty()))
+        {
+            return Err(MisfitRow { row, why: "it has a value beyond the last column".to_owned() });
+        }
+        Ok(())
+    }
+
     /// Makes a block of one row with the parser, and leaves its text unread. `None` if the row was set aside.
     fn parse(&mut self, text: &mut DecodedText, account: &mut TextAccount) -> Result<Option<Scanned>, TextError> {
         let ParsedRow { length, is_malformed } = loop {
@@ -218,6 +237,13 @@ impl CsvRows {
             }
         };
         text.check_length(length)?;
+        let is_header = self.width == 0 && self.dialect.header;
+        if is_header
+            && self.dialect.ends_with_separator
+            && self.block.fields.last().is_some_and(|last| !last.range().is_empty())
+        {
+            self.block.fields.push(CsvField::default());
+        }
         let found = self.block.fields.len();
         if is_malformed {
             let why = format!("field {} has a quote that is not closed, or text behind the closing one", found + 1);
@@ -231,7 +257,13 @@ impl CsvRows {
         }
         let lines = 1 + line_breaks(&text.unread().as_bytes()[..length]);
         if found > self.width || found < self.width && !self.dialect.pads_short_rows {
-            return self.set_aside(text, lines, &self.wrong_width(), account).map(|()| None);
+            self.other_widths.add(&self.block, text.line());
+            let why = format!(
+                "the number of its fields is {found}, and that of the columns {} (separator {:?})",
+                self.width,
+                char::from(self.dialect.separator)
+            );
+            return self.set_aside(text, lines, &why, account).map(|()| None);
         }
         self.block.fields.resize(self.width, CsvField::default());
         self.block.lines.push(text.line());
@@ -255,20 +287,6 @@ impl CsvRows {
         }
         self.block.clear();
         Ok(())
-    }
-
-    fn wrong_width(&self) -> String {
-        let found = self.block.fields.len();
-        let hint = if found < self.width {
-            "`pad_short_rows` reads missing fields as null"
-        } else {
-            "A value with the separator needs quotes, and lines above the header need `skip_lines`"
-        };
-        let separator = char::from(self.dialect.separator);
-        format!(
-            "the number of its fields is {found}, and that of the columns {} (separator {separator:?}). {hint}",
-            self.width
-        )
     }
 }
 

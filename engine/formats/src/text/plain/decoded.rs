@@ -2,7 +2,7 @@
 
 use std::io::{self, ErrorKind, Read};
 
-use encoding_rs::{Decoder, DecoderResult, Encoding};
+use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8};
 use skein_model::source::PlainFormat;
 
 use super::invalid;
@@ -25,6 +25,35 @@ pub(super) struct DecodedText {
     is_ended: bool,
     /// Whether the line that was taken last had no line break.
     ends_within_line: bool,
+    /// Counted only while the text is decoded as something else than UTF-8.
+    utf8: Utf8Share,
+}
+
+/// Counts the bytes beyond ASCII that are valid UTF-8, and those that are not.
+#[derive(Default)]
+struct Utf8Share {
+    valid: usize,
+    invalid: usize,
+}
+
+impl Utf8Share {
+    fn add(&mut self, bytes: &[u8]) {
+        for chunk in bytes.utf8_chunks() {
+            self.valid += chunk.valid().bytes().filter(|byte| !byte.is_ascii()).count();
+            self.invalid += chunk.invalid().len();
+        }
+    }
+}
+
+/// Whether most of the bytes beyond ASCII are UTF-8. Such a file is damaged, or put together from two. In other encodings, a few
+/// bytes are valid UTF-8 by chance.
+pub(super) fn is_mostly_utf8(mut stream: Box<dyn Read + Send>) -> io::Result<bool> {
+    let mut share = Utf8Share::default();
+    let mut buffer = vec![0; READ_BYTES];
+    while let length @ 1.. = fill(&mut stream, &mut buffer)? {
+        share.add(&buffer[..length]);
+    }
+    Ok(share.valid > share.invalid)
 }
 
 pub(super) fn encoding(name: &str) -> Result<&'static Encoding, TextError> {
@@ -65,6 +94,7 @@ impl DecodedText {
             let Some(length) = text.line_length()? else { break };
             match text.take(length, 1).as_bytes() {
                 [b's', b'e', b'p', b'=', _] => account.lines.used += 1,
+                line if format.skips_comments => account.skip_line(Skipped::CommentLine, line),
                 line => account.skip_line(Skipped::HeaderLine, line),
             }
         }
@@ -78,7 +108,7 @@ impl DecodedText {
 
     /// Text that is decoded already.
     pub(super) fn of(text: &str) -> Self {
-        let decoder = encoding_rs::UTF_8.new_decoder_without_bom_handling();
+        let decoder = UTF_8.new_decoder_without_bom_handling();
         Self { window: text.to_owned(), is_ended: true, ..Self::with_decoder(Box::new(io::empty()), decoder) }
     }
 
@@ -93,12 +123,20 @@ impl DecodedText {
             line: 1,
             is_ended: false,
             ends_within_line: false,
+            utf8: Utf8Share::default(),
         }
     }
 
     /// Whether the text that was taken ends without a line break, as a file does that was cut off.
     pub(super) fn ends_within_line(&self) -> bool {
         self.ends_within_line
+    }
+
+    /// Whether the text so far was decoded in another encoding, although it is UTF-8 except for stray bytes.
+    pub(super) fn is_garbled_utf8(&self) -> bool {
+        // Where a character has two bytes, as in GBK, about a third of the bytes are valid UTF-8 by chance.
+        let margin = if self.decoder.encoding().is_single_byte() { 1 } else { 9 };
+        self.utf8.valid > margin * self.utf8.invalid
     }
 
     /// The number of the next line, from 1.
@@ -203,6 +241,9 @@ impl DecodedText {
         let length = fill(&mut self.stream, &mut self.bytes)?;
         self.bytes.truncate(length);
         self.is_ended = length < wanted;
+        if self.decoder.encoding() != UTF_8 && self.decoder.encoding().is_ascii_compatible() {
+            self.utf8.add(&self.bytes);
+        }
         let room = self.decoder.max_utf8_buffer_length_without_replacement(self.bytes.len());
         self.window.reserve(room.expect("a row's length is bounded"));
         let (result, _) =

@@ -33,6 +33,8 @@ pub(super) struct KeyPositions {
     /// For each field, its member in the current object.
     found: Vec<Option<usize>>,
     nested: Vec<Self>,
+    /// Whether a string in this place is kept as JSON.
+    keeps_quotes: bool,
 }
 
 impl KeyPositions {
@@ -59,6 +61,18 @@ impl KeyPositions {
             DataType::Struct(fields) => Self::new(fields.iter().map(|field| (&field.name, &field.data_type))),
             DataType::Array(inner) | DataType::Map(_, inner) => Self::within(inner),
             _ => Self::default(),
+        }
+    }
+
+    /// Makes JSON text of the column or field at `path`, such as `order.items.code`. Arrays have no step in a path.
+    pub(super) fn keep_quotes(&mut self, path: &str) {
+        if let Some(index) = self.by_name.get(path) {
+            self.nested[*index].keeps_quotes = true;
+        }
+        for (dot, _) in path.match_indices('.') {
+            if let Some(index) = self.by_name.get(&path[..dot]) {
+                self.nested[*index].keep_quotes(&path[dot + 1..]);
+            }
         }
     }
 
@@ -111,6 +125,9 @@ impl KeyPositions {
         match (value, data_type, &mut column.values) {
             (Json::Null, ..) => column.push_null(),
             (Json::Number(text), ..) => values::push(column, text, data_type, b'.', tally)?,
+            (Json::Text(_), DataType::String, _) if self.keeps_quotes => {
+                values::push(column, &value.as_written(), data_type, b'.', tally)?
+            }
             (Json::Text(text), ..) => values::push(column, text, data_type, b'.', tally)?,
             (Json::Bool(flag), ..) => {
                 values::push(column, if *flag { "true" } else { "false" }, data_type, b'.', tally)?

@@ -11,27 +11,30 @@ use crate::text::json::tree::{self, Members};
 use crate::text::lines::{MAX_LINE_BYTES, MAX_VALUES};
 use crate::text::{TextAccount, TextError};
 
-const HINT: &str = "Each row must be one JSON object; NaN and comments are not JSON";
+const HINT: &str = "Each row must be one JSON object";
 const NULL: &str = "null";
 
 /// The place between two objects.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Between {
-    #[default]
     TopLevel,
     ArrayStart,
     AfterElement,
     AfterComma,
 }
 
-#[derive(Default)]
 pub(super) struct JsonRecords {
+    allows_nan: bool,
     place: Between,
     /// Whether some object is an element of an array, or spans lines.
     pub(super) is_beyond_lines: bool,
 }
 
 impl JsonRecords {
+    pub(super) fn new(allows_nan: bool) -> Self {
+        Self { allows_nan, place: Between::TopLevel, is_beyond_lines: false }
+    }
+
     /// Gives the next object to `take`, with the number of its first line. Returns 1 then, 0 after text that was set aside, and
     /// `None` at the end. An object that `take` calls malformed is set aside.
     pub(super) fn next(
@@ -46,7 +49,7 @@ impl JsonRecords {
                 return if is_closed { Ok(None) } else { Err(invalid(text.line(), "the file ends within an array")) };
             };
             self.place = match (self.place, first) {
-                (Between::TopLevel, b'{') => match take_line(text, account, take)? {
+                (Between::TopLevel, b'{') => match take_line(text, self.allows_nan, account, take)? {
                     None => return self.take_object(text, account, take).map(Some),
                     rows => return Ok(rows),
                 },
@@ -96,7 +99,7 @@ impl JsonRecords {
             _ => return Err(invalid(line, format!("the object that begins here has no proper end. {HINT}"))),
         };
         let json = &unread[..length];
-        let rows = match parse(json) {
+        let rows = match parse(json, self.allows_nan) {
             Ok(members) => rows_taken(take(line, &members), json, account)?,
             Err(why) => account.add_bad_line(line, format!("{why}. {HINT}"), json).map(|()| 0)?,
         };
@@ -125,8 +128,11 @@ fn begins_with_null(text: &mut DecodedText) -> Result<bool, TextError> {
     Ok(text.unread().starts_with(NULL))
 }
 
-fn parse(json: &str) -> Result<Members<'_>, String> {
+fn parse(json: &str, allows_nan: bool) -> Result<Members<'_>, String> {
     tree::check_size(json)?;
+    if allows_nan && let Some(members) = quick::members_with_nan(json) {
+        return Ok(members);
+    }
     tree::parse_whole(json)
 }
 
@@ -134,6 +140,7 @@ fn parse(json: &str) -> Result<Members<'_>, String> {
 #[inline]
 fn take_line(
     text: &mut DecodedText,
+    allows_nan: bool,
     account: &mut TextAccount,
     take: &mut dyn FnMut(u64, &Members<'_>) -> Result<(), TextError>,
 ) -> Result<Option<usize>, TextError> {
@@ -142,7 +149,7 @@ fn take_line(
         None => {
             let Some(length) = text.row_length(object_end)? else { return Ok(None) };
             let json = &text.unread()[..length];
-            let Ok(members) = parse(json) else { return Ok(None) };
+            let Ok(members) = parse(json, allows_nan) else { return Ok(None) };
             (json, members)
         }
     };
@@ -219,7 +226,7 @@ fn is_continued(text: &str) -> bool {
 fn set_line_aside(text: &mut DecodedText, account: &mut TextAccount) -> Result<usize, TextError> {
     let length = text.line_length()?.unwrap_or_default();
     let line = &text.unread()[..length];
-    let why = parse(line).err().unwrap_or_else(|| "it is no object".to_owned());
+    let why = parse(line, false).err().unwrap_or_else(|| "it is no object".to_owned());
     // A stream without line breaks has many records in its one line, and a limit on rejects must see each.
     let mut start = 0;
     for end in line.match_indices("}{").map(|(at, _)| at + 1).chain([line.len()]) {

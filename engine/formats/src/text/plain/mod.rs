@@ -1,6 +1,7 @@
 //! CSV and JSON, read as their writers meant them. Unlike Hive's SerDes, these readers change no value: one that
 //! does not fit its column is an error.
 
+mod bad_lines;
 mod block;
 mod csv;
 mod decoded;
@@ -27,11 +28,12 @@ use skein_model::types::NameIndex;
 use super::json::tree::Members;
 use super::{BAD_LINE_BYTES, BatchBuilder, MAX_BATCH_BYTES, TextAccount, TextError, TextPiece};
 use crate::magic::{UTF_16, first_bytes, packing};
+pub use bad_lines::BadLineCounts;
 use block::BlockLimits;
 use csv::CsvRows;
 use decoded::DecodedText;
 pub use detection::{PlainSettings, detect};
-pub use inference::{KnownTypes, SeenFields};
+pub use inference::{JsonStrings, KnownTypes, SeenFields};
 use json::KeyPositions;
 use json_records::JsonRecords;
 pub use readings::survey;
@@ -87,8 +89,9 @@ impl PlainReader {
                 RowSyntax::Csv(Box::new(rows), positions)
             }
             None => {
-                let keys = KeyPositions::new(columns.iter().map(|column| (&column.name, &column.data_type)));
-                RowSyntax::Json(JsonRecords::default(), keys)
+                let mut keys = KeyPositions::new(columns.iter().map(|column| (&column.name, &column.data_type)));
+                format.json_text.iter().for_each(|path| keys.keep_quotes(path));
+                RowSyntax::Json(JsonRecords::new(format.allows_nan), keys)
             }
         };
         Ok(Self { text, syntax, columns: columns.to_vec(), batch: BatchBuilder::new(columns), trial: None, account })

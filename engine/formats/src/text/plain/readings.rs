@@ -3,10 +3,12 @@
 use std::io::{self, Cursor, Read};
 
 use encoding_rs::UTF_8;
-use skein_model::source::{PlainFormat, Quoting};
+use skein_model::source::{CsvDialect, PlainFormat, Quoting};
 
+use super::bad_lines::BadLineCounts;
+use super::decoded::is_mostly_utf8;
 use super::detection::{PlainSettings, has_header_like_rows};
-use super::survey::{BadLines, detect_named, is_mostly_utf8, read_head};
+use super::survey::{BadLines, detect_named, read_head};
 use super::{FileSurvey, SurveyError};
 use crate::text::TextError;
 
@@ -73,62 +75,81 @@ struct Trials<'a> {
 }
 
 impl Trials<'_> {
-    /// `None` if the file is not valid with this quoting.
-    fn read(&self, quoting: Quoting, bad_lines: BadLines) -> Result<Option<FileSurvey>, SurveyError> {
-        let mut format = self.format.clone();
-        if let Some(dialect) = &mut format.csv {
-            if [quoting.quote, quoting.escape].contains(&Some(dialect.separator)) {
-                return Ok(None);
-            }
-            dialect.quoting = quoting;
+    /// `None` if the file is not valid in this dialect.
+    fn read(&self, dialect: CsvDialect, bad_lines: BadLines) -> Result<Option<FileSurvey>, SurveyError> {
+        if [dialect.quoting.quote, dialect.quoting.escape].contains(&Some(dialect.separator)) {
+            return Ok(None);
         }
-        let mut found = FileSurvey::new(format);
-        match found.read((self.open)().map_err(TextError::Io)?, None, self.settings, bad_lines, self.most_rows) {
-            Ok(()) => Ok(Some(found)),
+        match self.fill(self.survey_in(Some(dialect)), bad_lines) {
+            Ok(found) => Ok(Some(found)),
             Err(error @ SurveyError::Text(TextError::Io(_) | TextError::Undecodable { .. })) => Err(error),
             Err(_) => Ok(None),
         }
     }
 
-    /// Another reading of a file whose first pass has failed with `error`, or that error.
+    fn survey_in(&self, csv: Option<CsvDialect>) -> FileSurvey {
+        FileSurvey::new(PlainFormat { csv, ..self.format.clone() })
+    }
+
+    fn fill(&self, mut found: FileSurvey, bad_lines: BadLines) -> Result<FileSurvey, SurveyError> {
+        found.read((self.open)().map_err(TextError::Io)?, None, self.settings, bad_lines, self.most_rows)?;
+        Ok(found)
+    }
+
+    /// Another reading of a file whose first pass has failed with `error`, or the reason why it has none.
     fn after_failure(&self, error: SurveyError) -> Result<FileSurvey, SurveyError> {
-        let Some(tried) = self.format.csv.as_ref().map(|dialect| dialect.quoting) else {
-            return if self.settings.rules.rejects_lines { self.without_bad_lines(None) } else { Err(error) };
-        };
-        let quotings = self.settings.quotings()?;
-        for quoting in quotings.iter().filter(|quoting| **quoting != tried) {
-            if let Some(found) = self.read(*quoting, BadLines::Fail)?.filter(|found| !found.is_implausible) {
+        for dialect in self.other_dialects()? {
+            if let Some(found) = self.read(dialect, BadLines::Fail)?.filter(|found| !found.is_implausible) {
                 return Ok(found);
             }
         }
-        if !self.settings.rules.rejects_lines {
+        let rejects_lines = self.settings.rules.rejects_lines;
+        if !rejects_lines && !matches!(error, SurveyError::Text(TextError::Malformed { .. })) {
             return Err(error);
         }
+        let found = self.with_fewest_bad_lines()?;
+        if rejects_lines && self.settings.keeps_old_reading {
+            return Ok(found);
+        }
+        let counts = BadLineCounts::of(&found);
+        if !rejects_lines || counts.is_misread {
+            return Err(SurveyError::BadLines(counts));
+        }
+        let Some(width) = counts.usual_width else { return Ok(found) };
+        let mut again = FileSurvey::new(found.format);
+        again.name_columns(&vec![String::new(); width], 1)?;
+        self.fill(again, BadLines::Count)
+    }
+
+    /// The dialects other than that of the first pass, the most likely first.
+    fn other_dialects(&self) -> Result<Vec<CsvDialect>, TextError> {
+        let Some(tried) = &self.format.csv else { return Ok(Vec::new()) };
+        // A last column without a name may have its first value late in the file.
+        let mut dialects = vec![CsvDialect { ends_with_separator: false, ..tried.clone() }];
+        dialects.extend(self.settings.quotings()?.into_iter().map(|quoting| CsvDialect { quoting, ..tried.clone() }));
+        dialects.retain(|dialect| dialect != tried);
+        Ok(dialects)
+    }
+
+    fn with_fewest_bad_lines(&self) -> Result<FileSurvey, SurveyError> {
+        let Some(tried) = &self.format.csv else { return self.fill(self.survey_in(None), BadLines::Count) };
+        let quotings = self.settings.quotings()?;
         let usual = quotings[0];
-        let found = self.without_bad_lines(Some(usual))?;
+        let found = self.fill(self.survey_in(Some(CsvDialect { quoting: usual, ..tried.clone() })), BadLines::Count)?;
         let escaping = Quoting { escape: Some(b'\\'), ..usual };
         if usual == escaping || !quotings.contains(&escaping) {
             return Ok(found);
         }
-        let better = self.read(escaping, BadLines::Count)?.filter(|other| other.bad_lines < found.bad_lines);
-        Ok(better.unwrap_or(found))
-    }
-
-    fn without_bad_lines(&self, quoting: Option<Quoting>) -> Result<FileSurvey, SurveyError> {
-        let mut format = self.format.clone();
-        if let Some((dialect, quoting)) = format.csv.as_mut().zip(quoting) {
-            dialect.quoting = quoting;
-        }
-        let mut found = FileSurvey::new(format);
-        found.read((self.open)().map_err(TextError::Io)?, None, self.settings, BadLines::Count, self.most_rows)?;
-        Ok(found)
+        let other = self.read(CsvDialect { quoting: escaping, ..tried.clone() }, BadLines::Count)?;
+        Ok(other.filter(|other| other.bad_lines < found.bad_lines).unwrap_or(found))
     }
 
     /// Refuses a file that another way of quoting reads as well as `found` does.
     fn check_rivals(&self, found: &FileSurvey) -> Result<(), SurveyError> {
         let bad_lines = if self.settings.rules.rejects_lines { BadLines::Count } else { BadLines::Fail };
+        let Some(dialect) = &found.format.csv else { return Ok(()) };
         for rival in found.rivals(self.settings)? {
-            let Some(other) = self.read(rival, bad_lines)? else { continue };
+            let Some(other) = self.read(CsvDialect { quoting: rival, ..dialect.clone() }, bad_lines)? else { continue };
             if rival.quote.is_none() && other.bad_lines <= found.bad_lines {
                 return Err(SurveyError::Quotes { quoted_rows: found.rows, lines: other.rows });
             } else if other.bad_lines <= found.bad_lines {

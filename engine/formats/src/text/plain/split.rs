@@ -128,7 +128,8 @@ impl TextFile<'_> {
         let may_cut_header = piece.is_first && found.rows == 0;
         // With a single column a blank line is a row, which a piece without a header cannot know at its start.
         let may_skip_nulls = format.csv.as_ref().is_some_and(|csv| !csv.header) && found.fields.names().len() == 1;
-        Ok((!may_cut_header && !may_skip_nulls).then_some(found))
+        // Only the bytes of the whole file tell whether it is UTF-8.
+        Ok((!may_cut_header && !may_skip_nulls && !found.is_garbled_utf8).then_some(found))
     }
 
     /// The start of a line at or after `offset` that is probably not within quotes.

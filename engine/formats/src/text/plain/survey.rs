@@ -1,10 +1,11 @@
 //! Reads a file before it is planned, for its format, its columns and the kinds of their values.
 
-use std::io::{self, BufRead, Read};
+use std::io::{self, Read};
 
 use serde::{Deserialize, Serialize};
 use skein_model::source::{CsvDialect, PlainFormat, Quoting, RuleInputs};
 
+use super::bad_lines::{BadLineCounts, OtherWidths};
 use super::block::BlockLimits;
 use super::csv::{CsvRows, column_names};
 use super::decoded::DecodedText;
@@ -36,6 +37,20 @@ pub enum SurveyError {
         /// Whether it also has characters beyond ASCII that are UTF-8, so that no encoding fits all of it.
         is_partly_utf8: bool,
     },
+    /// It is UTF-8, and the settings name another encoding.
+    #[error("its text is UTF-8, and would be garbled as {0}")]
+    IsUtf8(String),
+    /// Its first lines may be comments, or its header and rows.
+    #[error("line {} begins with #, and may be a comment or a part of the table", .certain + 1)]
+    Comments {
+        /// The lines above that one.
+        certain: u32,
+        /// All lines up to the last that may be a comment.
+        possible: u32,
+    },
+    /// Some of its lines cannot be parsed.
+    #[error("{}; lines that cannot be parsed: {} of {}", .0.first, .0.bad, .0.bad + .0.good)]
+    BadLines(BadLineCounts),
     /// It is valid with and without quoting.
     #[error(
         "it has {quoted_rows} rows if its quotes enclose values with line breaks, and {lines} rows if they are ordinary characters"
@@ -98,12 +113,20 @@ pub struct FileSurvey {
     /// The names that a repeated name of the header has become.
     #[serde(default)]
     pub renamed: Vec<String>,
+    /// Whether it is UTF-8, and was read in another encoding.
+    #[serde(default)]
+    pub is_garbled_utf8: bool,
     /// Facts about its quoted values.
     #[serde(default)]
     pub signs: QuoteSigns,
     /// Whether its double quotes were taken for ordinary characters, although its writer seems to quote with them.
     #[serde(skip)]
     pub is_implausible: bool,
+    /// The number and the fault of its first bad line.
+    #[serde(skip)]
+    pub(super) first_fault: Option<String>,
+    #[serde(skip)]
+    pub(super) other_widths: OtherWidths,
 }
 
 pub(super) fn read_head(stream: &mut impl Read) -> io::Result<Vec<u8>> {
@@ -123,38 +146,24 @@ fn has_ending(path: &str, endings: &[&str]) -> bool {
     name.split('.').skip(1).any(|ending| endings.contains(&ending))
 }
 
-/// Whether most of the bytes beyond ASCII are UTF-8. Such a file is damaged, or put together from two. In other encodings, a few
-/// bytes are valid UTF-8 by chance.
-pub(super) fn is_mostly_utf8(stream: Box<dyn Read + Send>) -> io::Result<bool> {
-    let mut valid = 0;
-    let mut invalid = 0;
-    let mut lines = io::BufReader::new(stream);
-    let mut line = Vec::new();
-    while lines.by_ref().take(HEAD_BYTES).read_until(b'\n', &mut line)? > 0 {
-        for chunk in line.utf8_chunks() {
-            valid += chunk.valid().bytes().filter(|byte| !byte.is_ascii()).count();
-            invalid += chunk.invalid().len();
-        }
-        line.clear();
-    }
-    Ok(valid > invalid)
+/// Whether a field looks like data, and not like the name of a column.
+pub(super) fn is_value(field: &str) -> bool {
+    let mut seen = SeenValues::default();
+    seen.add_field(field.trim(), b'.', false);
+    let is_code = field.contains(|c: char| c.is_ascii_digit()) && !field.contains(char::is_alphabetic);
+    seen.is_typed() || is_code || field == "\\N"
 }
 
-/// Refuses a first row that looks like data or like a title.
-fn check_header(header: &[String], mark: u8) -> Result<(), SurveyError> {
-    for (name, number) in header.iter().zip(1..) {
-        let mut seen = SeenValues::default();
-        seen.add_field(name.trim(), mark, false);
-        let is_code = name.contains(|c: char| c.is_ascii_digit()) && !name.contains(char::is_alphabetic);
-        if seen.is_typed() || is_code || name == "\\N" {
-            let why = format!("field {number} of its first row looks like a value, not a name");
-            return Err(SurveyError::FirstRow(why));
-        }
+/// Refuses a first row that looks like data or like a title. It ends in `line`.
+fn check_header(header: &[String], line: u64) -> Result<(), SurveyError> {
+    if let Some(position) = header.iter().position(|name| is_value(name)) {
+        let why = format!("field {} of its first row looks like a value, not a name", position + 1);
+        return Err(SurveyError::FirstRow(why));
     }
     if header.len() > 1 && header[1..].iter().all(String::is_empty) {
-        let why =
-            "its first row has at most one name; if it is a title, add --skip-lines 1 (a description's `skip_lines`)";
-        return Err(SurveyError::FirstRow(why.to_owned()));
+        return Err(SurveyError::FirstRow(format!(
+            "its first row has at most one name; if it is a title, add --skip-lines {line} (a description's `skip_lines`)"
+        )));
     }
     Ok(())
 }
@@ -174,7 +183,10 @@ impl FileSurvey {
             bad_lines: 0,
             renamed: Vec::new(),
             signs: QuoteSigns::default(),
+            is_garbled_utf8: false,
             is_implausible: false,
+            first_fault: None,
+            other_widths: OtherWidths::default(),
         }
     }
 
@@ -194,7 +206,10 @@ impl FileSurvey {
             account.set_bad_lines_aside();
         }
         let Some(dialect) = self.format.csv.clone() else {
-            return Ok(self.read_json(&mut later.unwrap_or(text), &settings.rules, &mut account, most_rows)?);
+            let text = later.as_mut().unwrap_or(&mut text);
+            self.read_json(text, &settings.rules, &mut account, most_rows)?;
+            self.is_garbled_utf8 = text.is_garbled_utf8() && !settings.keeps_old_reading;
+            return Ok(());
         };
         let (mut rows, header) = self.read_header(&mut text, &dialect, settings)?;
         // A file is split only if its first piece has a row.
@@ -206,6 +221,8 @@ impl FileSurvey {
         let last_row = rows.lines().len().checked_sub(1).filter(|_| self.rows >= rows_for_totals);
         let first_field = last_row.and_then(|row| rows.texts(row).find(|field| !field.is_empty()));
         self.remark_if(first_field.is_some_and(is_total), ENDS_WITH_TOTALS);
+        self.other_widths = rows.other_widths;
+        self.is_garbled_utf8 = text.is_garbled_utf8() && !settings.keeps_old_reading;
         Ok(())
     }
 
@@ -256,9 +273,11 @@ impl FileSurvey {
     }
 
     fn count_bad_lines(&mut self, account: &mut TextAccount) {
-        let lines = account.take_bad_lines().len() as u64;
-        self.bad_lines += lines;
-        self.rows += lines;
+        for line in account.take_bad_lines() {
+            self.first_fault.get_or_insert_with(|| format!("line {}: {}", line.number, line.why));
+            self.bad_lines += 1;
+            self.rows += 1;
+        }
     }
 
     fn read_json(
@@ -269,7 +288,7 @@ impl FileSurvey {
         most_rows: u64,
     ) -> Result<(), TextError> {
         let has_rules = !rules.is_empty();
-        let mut records = JsonRecords::default();
+        let mut records = JsonRecords::new(self.format.allows_nan);
         let mut last_line = 0;
         let sets_bad_lines_aside = account.sets_bad_lines_aside();
         while self.rows < most_rows {
@@ -306,7 +325,7 @@ impl FileSurvey {
         Ok(())
     }
 
-    fn name_columns(&mut self, header: &[String], line: u64) -> Result<(), TextError> {
+    pub(super) fn name_columns(&mut self, header: &[String], line: u64) -> Result<(), TextError> {
         if header.len() > MAX_COLUMNS {
             return Err(invalid(line, format!("it has more than {MAX_COLUMNS} fields")));
         }
@@ -327,15 +346,20 @@ impl FileSurvey {
         settings: &PlainSettings,
     ) -> Result<(CsvRows, Vec<String>), SurveyError> {
         let mut rows = CsvRows::new(dialect);
+        if !self.fields.names().is_empty() {
+            // An earlier pass has found the width that most rows have.
+            rows.expect_fields(self.fields.names().len());
+        }
         let header = if dialect.header { rows.next_row(text, &mut TextAccount::default())? } else { None };
         let Some(header) = header else { return Ok((rows, Vec::new())) };
         if settings.header.is_none() {
-            check_header(&header, rows.decimal_mark())?;
+            check_header(&header, text.line() - 1)?;
         }
         self.signs.add_header(&rows);
         self.name_columns(&header, text.line() - 1)?;
+        // pandas and R leave the first column, their index, without a name.
         self.remark_if(
-            header.iter().any(|name| name.trim().is_empty()),
+            header.iter().skip(1).any(|name| name.trim().is_empty()),
             "has columns without a name, which are called column_N; if its header has two rows, set `skip_lines`",
         );
         Ok((rows, header))
@@ -356,9 +380,6 @@ impl FileSurvey {
         let is_guessed = rows.dialect().quoting.quote != Some(b'"') && settings.quote.is_none();
         let mut literal_quotes = is_guessed.then(|| LiteralQuotes::after_header(header));
         let may_widen = rows.dialect().pads_short_rows && !rows.dialect().header;
-        let mut has_empty_strings = false;
-        let mut has_empty_rows = false;
-        let mut has_padding = false;
         let mut has_null_marks = false;
         while self.rows < most_rows {
             let rows_left = usize::try_from(most_rows - self.rows).unwrap_or(usize::MAX);
@@ -369,23 +390,20 @@ impl FileSurvey {
                 continue;
             }
             self.has_doubtful_blanks |= may_widen && rows.width() == 1;
-            if self.fields.values.len() < rows.width() {
-                self.name_columns(&vec![String::new(); rows.width()], rows.lines()[0])?;
+            if self.fields.values.len() < rows.columns() {
+                self.name_columns(&vec![String::new(); rows.columns()], rows.lines()[0])?;
             }
             for (row, line) in rows.lines().iter().enumerate() {
                 if settings.header.is_none()
                     && header.len() > 1
-                    && rows.texts(row).eq(header.iter().map(String::as_str))
+                    && rows.texts(row).take(header.len()).eq(header.iter().map(String::as_str))
                 {
                     let why = "it repeats the header; remove it, or add --header true (a description's `header`) to keep it as a row";
                     return Err(invalid(*line, why).into());
                 }
-                has_empty_rows |= rows.texts(row).all(str::is_empty);
             }
             for (position, seen) in self.fields.values.iter_mut().enumerate() {
-                let oddities = seen.add_column(rows.column(position), mark, may_group);
-                has_empty_strings |= oddities.has_empty_strings;
-                has_padding |= oddities.has_padding;
+                seen.add_column(rows.column(position), mark, may_group);
             }
             self.fields.add_spellings(&settings.rules, |position| rows.column(position), mark);
             self.signs.add_block(rows);
@@ -416,12 +434,6 @@ impl FileSurvey {
             has_null_marks,
             r"has fields \N or \\N, which are kept as STRINGS. If they mean null, as in Snowflake's exports, set `null_text` (`skein docs exports`)",
         );
-        self.remark_if(
-            has_empty_strings,
-            "has empty fields in quotes, which are empty strings; without quotes they are null",
-        );
-        self.remark_if(has_empty_rows, "has rows whose fields are all empty, which are kept");
-        self.remark_if(has_padding, "has blanks around values, which are kept in strings");
         Ok(())
     }
 

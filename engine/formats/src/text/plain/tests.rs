@@ -105,7 +105,7 @@ fn a_doubtful_file_is_refused_by_its_cause() {
         (b"a\x01b\nc\x01d\n", "Hive's text"),
         (b"1,a\n2,b\n", "looks like a value"),
         (b"Sales,,\na,b,c\n1,2,3\n", "skip_lines"),
-        (b"Sales\na;b\n1;2\n", "skip_lines"),
+        (b"Sales\na;b\n1;2\n", "cannot be parsed: 2 of 2"),
         (b"a,b\n1,\"x\ny\"\n2\n", "line 4: the number of its fields is 1"),
         (b"a,b\n1,\"x\n2,y\n", "line 2: field 2 has a quote"),
         (b"a,b\n1,2\na,b\n", "repeats the header"),

@@ -25,10 +25,12 @@ use crate::read::failures::{decode_failure, open, verify};
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SurveySettings {
     pub(crate) plain: PlainSettings,
-    /// [`PlainSettings`] serialises neither of these.
+    /// [`PlainSettings`] serialises none of these three.
     pub(crate) is_json: Option<bool>,
     #[serde(default)]
     pub(crate) rules: RuleInputs,
+    #[serde(default)]
+    pub(crate) keeps_old_reading: bool,
     pub(crate) partition_keys: Vec<String>,
     pub(crate) piece_bytes: u64,
 }
@@ -96,6 +98,7 @@ pub fn survey_inputs(
         serde_json::from_str(settings).map_err(|error| internal("inferring types", error.to_string()))?;
     settings.plain.is_json = settings.is_json;
     settings.plain.rules = settings.rules.clone();
+    settings.plain.keeps_old_reading = settings.keeps_old_reading;
     let first = inputs.first().ok_or_else(|| internal("inferring types", "the batch has no file"))?;
     let planned = || inputs.iter().map(|input| source.files.at(input.file as usize));
     let first_file = source.files.at(first.file as usize);
@@ -222,7 +225,10 @@ impl<'a> KnownSurveys<'a> {
         let Some(RunFile(outline, rows, pieces)) = self.run.files.pop_front() else { return KnownSurvey::Unknown };
         let is_last = self.run.files.is_empty();
         let values = if is_last { std::mem::take(&mut self.run.values) } else { SeenFields::default() };
-        KnownSurvey::Outline(FileSurvey { rows, pieces, ..self.run.outlines[outline].clone() }, values)
+        let mut survey = self.run.outlines[outline].clone();
+        survey.rows = rows;
+        survey.pieces = pieces;
+        KnownSurvey::Outline(survey, values)
     }
 
     /// Decodes the surveys that begin with the present file.

@@ -1,15 +1,17 @@
 //! Inspects a table of CSV or JSON lines that is not Hive's: surveys its files, and says how they were understood.
 
+mod json_text;
 mod names;
 mod quoting;
+mod refusal;
 mod rules;
+mod widths;
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::tails::{TAIL_THREADS, read_each};
-use skein_engine_formats::text::TextError;
 use skein_engine_formats::text::plain::{
     self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError, TextFile,
 };
@@ -30,11 +32,11 @@ use crate::findings::Findings;
 use crate::listing::{Found, Listing};
 use crate::read::failures::decode_failure;
 use crate::seen_files::source_file;
-use names::{
-    ColumnNames, DESCRIBE, EarlierFiles, FirstRows, HEADER_OR_DATA, MAX_NOTED, NO_HEADER, SPLIT, check_described,
-};
+use names::{ColumnNames, DESCRIBE, EarlierFiles, FirstRows, MAX_NOTED, check_described};
 use quoting::{BareQuotes, Escapes};
+use refusal::refusal;
 use rules::{has_numbers, omit_spellings, type_for_rules};
+use widths::Widths;
 
 /// Rows of each CSV file that are read where the description leaves nothing to infer.
 const SAMPLED_ROWS: u64 = 100;
@@ -64,6 +66,7 @@ struct TableSurvey {
     bad_lines: Option<TextNote>,
     /// For each file, the partition keys that it has as columns too.
     stored_keys: Vec<Vec<SourceColumn>>,
+    widths: Widths,
 }
 
 impl Inspector<'_> {
@@ -81,7 +84,9 @@ impl Inspector<'_> {
         let detected_encoding = known.and_then(|known| known.detected_encoding.clone());
         let keeps_spellings = self.reading.is_strict && described.is_empty();
         let rules = RuleInputs { keeps_spellings, ..self.reading.rules.clone() };
-        let settings = PlainSettings { encoding, detected_encoding, rules, ..self.source.with_csv(settings) };
+        let keeps_old_reading = !self.reading.is_strict;
+        let settings =
+            PlainSettings { encoding, detected_encoding, keeps_old_reading, rules, ..self.source.with_csv(settings) };
         let header = settings.header;
         // An assessment counts the files of a refused table, too.
         seen.files = listing.files.planned();
@@ -89,6 +94,7 @@ impl Inspector<'_> {
             plain: settings.clone(),
             is_json: settings.is_json,
             rules: settings.rules.clone(),
+            keeps_old_reading,
             partition_keys: listing.keys.clone(),
             piece_bytes: self.reading.scan.as_ref().map_or(u64::MAX, |scan| scan.piece_bytes),
         };
@@ -111,6 +117,7 @@ impl Inspector<'_> {
         for note in [&survey.renamed, &survey.beyond_lines, &survey.bad_lines].into_iter().flatten() {
             findings.note(note.clone());
         }
+        let is_described = !described.is_empty();
         let columns = if described.is_empty() {
             let is_published = known.is_some_and(|known| known.purpose != InspectionPurpose::Comparison);
             if survey.fields.names().is_empty() && !is_published {
@@ -123,6 +130,11 @@ impl Inspector<'_> {
             }
             let columns = inferred(&survey, known, &listing.keys, &settings.rules, findings);
             self.record_scales(&survey.fields, &columns, seen);
+            if known.is_none()
+                && let Some(hint) = survey.fields.type_hint(&columns, &settings.rules, survey.is_csv())
+            {
+                findings.note(hint);
+            }
             columns
         } else {
             if settings.header != Some(false) && !survey.fields.names().is_empty() {
@@ -136,13 +148,21 @@ impl Inspector<'_> {
             }
             described
         };
+        let mut json_text = Vec::new();
+        if self.reading.is_strict {
+            survey.widths.check(&columns, is_described, findings).map_err(|problem| findings.add(problem)).ok()?;
+            if !survey.is_csv() {
+                let described = is_described.then_some(&settings.json_text[..]);
+                json_text = self.json_text(&survey.fields, &columns, described, findings);
+            }
+        }
         for (remark, file) in &survey.remarks {
             findings.note(TextNote::Remark { file: file.clone(), remark: remark.clone() });
         }
-        let mut formats = survey
-            .formats
-            .into_iter()
-            .map(|(format, files)| OtherFormat { format: SourceFormat::Plain(format), files });
+        let mut formats = survey.formats.into_iter().map(|(format, files)| OtherFormat {
+            format: SourceFormat::Plain(PlainFormat { json_text: json_text.clone(), ..format }),
+            files,
+        });
         seen.format = Some(match formats.next() {
             Some(first) => first.format,
             None => format_without_rows(&settings).map_err(|problem| findings.add(problem)).ok()?,
@@ -283,6 +303,9 @@ impl Inspector<'_> {
                         .map_err(|error| refusal(&found.relative, &error))?;
                     (survey, SeenFields::default())
                 };
+                if survey.is_garbled_utf8 {
+                    return Err(refusal(&file.path, &SurveyError::IsUtf8(survey.format.encoding)));
+                }
                 if settings.is_json.is_none() && settings.plain.header.is_none() {
                     first_rows.add(&file.path, &survey, &known_names);
                 }
@@ -305,6 +328,7 @@ impl Inspector<'_> {
                 if survey.shares_lines {
                     findings.note(ListingNote::ReadAsExport);
                 }
+                table.widths.add(&file.path, &mut survey, described.len());
                 bare_quotes.add(&file.path, &survey);
                 escapes.add(&file.path, &mut survey);
                 table.stored_keys.push(stored_keys(&survey.fields, &listing.keys));
@@ -393,55 +417,6 @@ fn format_without_rows(settings: &PlainSettings) -> Result<SourceFormat, Problem
     plain::detect(&[], settings).map(SourceFormat::Plain).map_err(|error| {
         Problem::new(Code::DescriptionInvalid, "The table's settings are not usable", error.to_string(), "Correct them")
     })
-}
-
-fn refusal(path: &str, error: &SurveyError) -> Problem {
-    const TWO_READINGS: &str = "A file can be read in two ways";
-    const UNREADABLE: &str = "A file cannot be read as CSV or JSON lines";
-    let (code, what, next) = match error {
-        SurveyError::FirstRow(_) => (
-            Code::SettingNeeded,
-            HEADER_OR_DATA,
-            format!(
-                "If that row names the columns, as years may, add --header true. {NO_HEADER}. {SPLIT}. Otherwise {DESCRIBE}"
-            ),
-        ),
-        SurveyError::Nameless(_) => {
-            (Code::NoSchema, "Nothing describes the table's columns", format!("Correct the file, or {DESCRIBE}"))
-        }
-        SurveyError::NotUtf8 { is_partly_utf8: true, .. } => (
-            Code::FormatUnsupported,
-            "A file mixes encodings",
-            "Correct that line. Another `encoding` would garble the rest of the file".to_owned(),
-        ),
-        SurveyError::NotUtf8 { .. } | SurveyError::Text(TextError::Undecodable { .. }) => (
-            Code::SettingNeeded,
-            "The encoding of a file is not known",
-            "Name it with --encoding (a policy's `source.read.encoding`, a description's `encoding`), such as windows-1252 or \
-             UTF-16LE. If other tables are in UTF-8, select this one with --include. If other files of this table are, convert \
-             this file to UTF-8 instead"
-                .to_owned(),
-        ),
-        SurveyError::Quotes { .. } | SurveyError::MixedQuotes => (
-            Code::NoSchema,
-            TWO_READINGS,
-            format!(r#"Add --quote '' if its writer never quotes, and --quote '"' otherwise. To set `quote` for one table, {DESCRIBE}"#),
-        ),
-        SurveyError::Escapes => (
-            Code::NoSchema,
-            TWO_READINGS,
-            format!(r"Add --escape '\' if they are escape characters, and --escape '' otherwise. To set `escape` for one table, {DESCRIBE}"),
-        ),
-        SurveyError::Text(TextError::Malformed { .. }) => (
-            Code::FormatUnsupported,
-            UNREADABLE,
-            format!(
-                "Set such lines aside with `rejects` in the policy (--policy). If `separator`, `quote` or `escape` was detected wrongly, add --separator, --quote or --escape, or {DESCRIBE}"
-            ),
-        ),
-        SurveyError::Text(_) => (Code::FormatUnsupported, UNREADABLE, format!("Correct the file, or {DESCRIBE}")),
-    };
-    Problem::new(code, what, format!("{path:?}: {error}"), next)
 }
 
 /// Refuses described numbers whose files disagree on the decimal mark, so that `1.234` may mean 1234.

@@ -25,9 +25,6 @@ pub(super) fn type_for_rules(
 ) -> Result<DataType, Problem> {
     let is_published = published.is_some();
     let is_compared = rules.compares(name);
-    if is_compared && fields.has_mixed_quoting(name) {
-        findings.note(TextNote::QuotesNotCompared { column: name.to_owned() });
-    }
     let has_one_spelling = matches!(inferred, DataType::BigInt | DataType::Date) || !inferred.is_primitive();
     let is_number = matches!(inferred, DataType::BigInt | DataType::Double | DataType::Decimal { .. });
     let mut is_mixed = is_compared && is_number && fields.has_mixed_spellings(name);

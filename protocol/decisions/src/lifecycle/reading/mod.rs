@@ -14,7 +14,7 @@ mod tests;
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::plan::{Plan, PlanSource};
-use skein_model::source::{RecordedReading, SourceFormat};
+use skein_model::source::{PlainFormat, RecordedReading, SourceFormat};
 use skein_planner::merge::respelled;
 
 fn find<'a>(readings: &'a [RecordedReading], table: &TableName) -> Option<&'a RecordedReading> {
@@ -26,6 +26,12 @@ pub(super) fn is_configured_alike(was: &RecordedReading, now: &RecordedReading) 
     was.definition == now.definition && was.settings == now.settings
 }
 
+/// Whether the strings of a JSON column are read without quotes in one reading, and with them in the other.
+fn gains_quotes(plain: &RecordedReading, quoted: &RecordedReading) -> bool {
+    let columns: Vec<&String> = quoted.columns_in(PlainFormat::JSON_TEXT).collect();
+    plain.columns_in(PlainFormat::PLAIN_STRINGS).any(|column| columns.contains(&column))
+}
+
 /// Whether an unchanged file may give other rows under the `new` rules, which are those of a plan of every partition.
 pub(super) fn has_changed(approved: &Plan, new: &Plan) -> bool {
     let is_changed = |before: &PlanSource, after: &PlanSource| {
@@ -33,6 +39,7 @@ pub(super) fn has_changed(approved: &Plan, new: &Plan) -> bool {
             return true;
         }
         match (find(&approved.readings, &before.dataset), find(&new.readings, &after.dataset)) {
+            (Some(was), Some(now)) if gains_quotes(was, now) || gains_quotes(now, was) => true,
             (Some(was), Some(now)) if is_configured_alike(was, now) => false,
             (Some(was), Some(now)) if was.settings != now.settings && was.formats != now.formats => true,
             // Each file has a dialect of its own, and the table's is only that of the first one.

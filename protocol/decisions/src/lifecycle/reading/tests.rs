@@ -58,6 +58,16 @@ fn a_setting_counts_if_it_changes_the_format_of_any_file() {
 }
 
 #[test]
+fn strings_that_gain_or_lose_their_quotes_are_read_in_another_way() {
+    let plain = recorded(units(&[PlainFormat::PLAIN_STRINGS]));
+    let quoted = recorded(units(&[PlainFormat::JSON_TEXT]));
+    assert!(has_changed(&plain, &quoted));
+    assert!(has_changed(&quoted, &plain));
+    assert!(!has_changed(&quoted, &quoted));
+    assert!(!has_changed(&recorded(reading()), &quoted), "the column had no values");
+}
+
+#[test]
 fn a_new_notation_must_be_seen_beside_the_published_ones() {
     let approved = recorded(units(&["ns"]));
     for (found, is_new, replaces) in [(&["ns"][..], false, false), (&["us"], true, true), (&["ns", "us"], true, false)]

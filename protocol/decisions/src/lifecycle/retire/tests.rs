@@ -327,7 +327,7 @@ fn only_a_described_text_table_gets_the_note_on_unread_fields() {
 
     let mut facts = migrated(FOLDER, "dt=1/a");
     facts.index.rules.source.format =
-        SourceFormat::Plain(PlainFormat { encoding: "UTF-8".to_owned(), skip_lines: 0, csv: None });
+        SourceFormat::Plain(PlainFormat { encoding: "UTF-8".to_owned(), ..PlainFormat::default() });
     for (described_by, has_note) in [(DescribedBy::Description, true), (DescribedBy::Footers, false)] {
         facts.index.rules.source.described_by = described_by;
         let notes = super::statements::notes(&facts).sentences().concat();

@@ -82,6 +82,20 @@ sentences! {
             "Duplicates are found by the text of the values in column {column:?}, so the JSON string \"1\" equals the number 1.",
         ),
         StaysString { column: String, why: StringReason } => ("Column {column:?} stays a string: {why}."),
+        JsonText { column: String } => (
+            "Column {column:?} has strings and other JSON values, so it holds JSON text, and its strings keep their quotes. \
+             A cast in the policy reads them without.",
+        ),
+        JsonQuotesDropped { column: String } => (
+            "Column {column:?} is described as a string, so JSON values such as 5 and \"5\" become equal. To keep them apart, \
+             list it under `json_text` in the description's `jsonl`.",
+        ),
+        MayConvert { columns: Vec<String>, has_null_words: bool } => (
+            "These columns are strings, although most of their values look like numbers, times or booleans: {}. {}To \
+             convert them, use schema.cast or schema.compute (`skein docs csv`).",
+            NameList::first(10, columns),
+            optional(*has_null_words, "If text such as NA means null, add --null-text (a description's `null_text`). "),
+        ),
     }
 }
 

@@ -1,6 +1,8 @@
 //! Chooses for each column a type that holds every one of its values.
 
 mod columns;
+mod hints;
+mod json_strings;
 mod known;
 mod repeated;
 mod spellings;
@@ -14,6 +16,8 @@ use skein_model::types::{DataType, MAX_DECIMAL_PRECISION, MAX_TYPE_DEPTH, Struct
 
 use super::values::{self, Numeral};
 use crate::text::json::tree::{Json, Members};
+pub(super) use hints::is_null_word;
+pub use json_strings::JsonStrings;
 pub use known::KnownTypes;
 
 /// An object with more keys has data in them, and is no struct.
@@ -65,6 +69,8 @@ pub(super) struct SeenValues {
     /// Collected only where [`skein_model::source::RuleInputs`] asks for them.
     #[serde(skip_serializing_if = "stored::is_default")]
     spellings: spellings::Spellings,
+    #[serde(skip_serializing_if = "stored::is_default")]
+    counts: hints::ValueCounts,
     /// The form of the first string. Notes never show values.
     #[serde(skip_serializing_if = "Option::is_none")]
     string_form: Option<String>,
@@ -123,20 +129,26 @@ impl SeenValues {
                 self.add_string(text);
             }
             Some(numeral) => self.add_number(&numeral, text, mark, may_group),
-            None if values::boolean(text).is_some() => self.kinds |= BOOLEAN,
-            None if values::is_not_finite(text) => self.kinds |= FLOATING,
+            None if values::boolean(text).is_some() => self.add_typed(BOOLEAN),
+            None if values::is_not_finite(text) => self.add_typed(FLOATING),
             None => self.add_string(text),
         }
     }
 
     #[inline(always)]
+    fn add_typed(&mut self, kind: u16) {
+        self.kinds |= kind;
+        self.counts.convertible += 1;
+    }
+
+    #[inline(always)]
     fn add_number(&mut self, numeral: &Numeral<'_>, text: &str, mark: u8, may_group: bool) {
-        self.kinds |= match numeral {
+        self.add_typed(match numeral {
             Numeral { exponent: [_, ..], .. } => FLOATING,
             Numeral { fraction: [], whole, .. } if whole.len() < 19 || text.parse::<i64>().is_ok() => INTEGER,
             Numeral { fraction: [], .. } => HUGE_INTEGER,
             _ => FRACTION,
-        };
+        });
         let mark_bit = if mark == b',' { COMMA } else { POINT };
         match numeral {
             Numeral { fraction: [], .. } => {}
@@ -162,24 +174,26 @@ impl SeenValues {
     fn add_string(&mut self, text: &str) {
         // A time with a blank before its zone is inferred as a string, because existing policies treat it as one.
         let is_iso = || !text.bytes().skip("YYYY-MM-DD ".len()).any(|byte| byte == b' ');
-        self.kinds |= match values::timestamp(text.as_bytes()).filter(|_| is_iso()) {
-            Some(_) if text.len() == "YYYY-MM-DD".len() => DATE,
-            Some((_, true)) => INSTANT,
-            Some((_, false)) => WALL_CLOCK,
+        match values::timestamp(text.as_bytes()).filter(|_| is_iso()) {
+            Some(_) if text.len() == "YYYY-MM-DD".len() => self.add_typed(DATE),
+            Some((_, true)) => self.add_typed(INSTANT),
+            Some((_, false)) => self.add_typed(WALL_CLOCK),
             None => {
                 self.string_form.get_or_insert_with(|| form(text));
-                STRING
+                self.kinds |= STRING;
+                self.counts.add_string(text);
             }
-        };
+        }
     }
 
     fn add_json(&mut self, value: &Json<'_>) -> Result<(), RepeatedKey> {
         match value {
             Json::Null => {}
-            Json::Bool(_) => self.kinds |= BOOLEAN,
+            Json::Bool(_) => self.add_typed(BOOLEAN),
             Json::Number(text) => match Numeral::parse(text, b'.') {
                 Some(numeral) => self.add_number(&numeral, text, b'.', false),
-                None => self.add_string(text),
+                // NaN or an infinity.
+                None => self.add_typed(FLOATING),
             },
             Json::Text(text) => self.add_string(text),
             Json::Array(items) => {
@@ -237,6 +251,7 @@ impl SeenValues {
         // A file has one decimal mark, so its own fractions settle its doubts.
         self.doubtful_marks |= other.doubtful_marks & !other.decimal_marks;
         self.spellings.merge(other.spellings);
+        self.counts.merge(other.counts);
         self.string_form = self.string_form.take().or(other.string_form);
         if let Some(items) = other.items {
             self.items.get_or_insert_default().merge(*items);
@@ -325,6 +340,11 @@ impl SeenFields {
     /// Whether a field of this name was seen, in any case.
     pub fn has(&self, name: &str) -> bool {
         self.by_lower_name.contains_key(&name.to_lowercase())
+    }
+
+    /// Whether the last field is null in every row.
+    pub fn is_last_empty(&self) -> bool {
+        self.values.last().is_some_and(|seen| seen.kinds == 0)
     }
 
     /// The position of a field, which is added if it is new.

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use skein_model::source::{RuleInputs, Scales};
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION};
 
-use super::{ARRAY, BOOLEAN, FLOATING, IRREGULAR_OBJECT, NUMBERS, OBJECT, SeenFields, SeenValues};
+use super::{FLOATING, IRREGULAR_OBJECT, NUMBERS, SeenFields, SeenValues};
 use crate::text::json::tree::{Json, Members};
 use crate::text::plain::values::Numeral;
 
@@ -30,12 +30,6 @@ pub(super) struct Spellings {
     /// The same for integers with a fraction of zeros or an exponent, and for `-0`.
     #[serde(default)]
     other_integers: u64,
-    /// The kinds of JSON values whose text some strings have, as "1" and "true" do.
-    #[serde(default)]
-    quoted_kinds: u16,
-    /// The kinds of JSON values that are no strings.
-    #[serde(default)]
-    bare_kinds: u16,
     /// The [`Scales`] of the numbers that have a fraction and no exponent.
     #[serde(default)]
     scales: BTreeSet<(u16, u16)>,
@@ -110,8 +104,6 @@ impl Spellings {
     }
 
     pub(super) fn merge(&mut self, other: Self) {
-        self.quoted_kinds |= other.quoted_kinds;
-        self.bare_kinds |= other.bare_kinds;
         self.scales.extend(other.scales);
         self.plain_integers |= other.plain_integers;
         self.other_integers |= other.other_integers;
@@ -120,28 +112,8 @@ impl Spellings {
     }
 }
 
-/// The kind of JSON value that a string would be without its quotes; 0 for none.
-fn kind_without_quotes(text: &str) -> u16 {
-    match text.as_bytes() {
-        b"true" | b"false" => BOOLEAN,
-        [b'[', .., b']'] => ARRAY,
-        [b'{', .., b'}'] => OBJECT,
-        [b'0', b'0'..=b'9', ..] => 0,
-        _ if Numeral::parse(text, b'.').is_some() => NUMBERS,
-        _ => 0,
-    }
-}
-
 impl SeenValues {
     fn add_json_spellings(&mut self, value: &Json<'_>) {
-        match value {
-            Json::Null => {}
-            Json::Bool(_) => self.spellings.bare_kinds |= BOOLEAN,
-            Json::Number(_) => self.spellings.bare_kinds |= NUMBERS,
-            Json::Array(_) => self.spellings.bare_kinds |= ARRAY,
-            Json::Object(_) => self.spellings.bare_kinds |= OBJECT,
-            Json::Text(text) => self.spellings.quoted_kinds |= kind_without_quotes(text),
-        }
         match (value, &mut self.items) {
             (Json::Number(text), _) => {
                 Numeral::parse(text, b'.').into_iter().for_each(|numeral| self.spellings.add(&numeral, text));
@@ -156,11 +128,6 @@ impl SeenValues {
             }
             _ => {}
         }
-    }
-
-    fn has_mixed_quoting(&self) -> bool {
-        let mut parts = self.items.as_deref().into_iter().chain(&self.fields.values);
-        self.spellings.quoted_kinds & self.spellings.bare_kinds != 0 || parts.any(Self::has_mixed_quoting)
     }
 
     fn keep_spellings(&self, data_type: &mut DataType) {
@@ -225,7 +192,7 @@ impl SeenFields {
     /// The same for the members of a JSON object that has been added.
     pub(in crate::text::plain) fn add_member_spellings(&mut self, rules: &RuleInputs, members: &Members<'_>) {
         for (index, (key, value)) in members.iter().enumerate() {
-            if rules.keeps_spellings && !matches!(value, Json::Text(_)) || rules.compares(key) {
+            if !matches!(value, Json::Text(_)) && (rules.keeps_spellings || rules.compares(key)) {
                 let is_in_place = self.names.get(index).is_some_and(|name| name == key);
                 let position = if is_in_place { index } else { self.position(key) };
                 self.values[position].add_json_spellings(value);
@@ -255,11 +222,6 @@ impl SeenFields {
     /// Whether a compared column may have one number in two spellings.
     pub fn has_mixed_spellings(&self, name: &str) -> bool {
         self.values_of(name).is_some_and(|seen| seen.spellings.is_mixed())
-    }
-
-    /// Whether a compared column of JSON may have one value with and without quotes, such as `1` and `"1"`.
-    pub fn has_mixed_quoting(&self, name: &str) -> bool {
-        self.values_of(name).is_some_and(SeenValues::has_mixed_quoting)
     }
 
     /// A decimal type that holds every digit of a column's numbers, with room for those of later files.

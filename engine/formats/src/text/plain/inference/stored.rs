@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use super::hints::ValueCounts;
 use super::{SeenFields, SeenValues};
 
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -31,6 +32,7 @@ impl SeenFields {
         for (name, values) in self.names.iter().zip(&mut self.values) {
             if typed.iter().any(|key| key.eq_ignore_ascii_case(name)) {
                 values.string_form = None;
+                values.counts = ValueCounts::default();
             } else {
                 values.reduce_to_outline();
             }

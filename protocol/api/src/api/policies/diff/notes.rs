@@ -1,6 +1,6 @@
 //! The lines of a diff for what the target will lack, and for the notes that an approver must not miss.
 
-use skein_model::note::{ColumnNote, Note, NoteKind, RoundNote, RuleNote, StringReason, TextNote, TrialNote, Warning};
+use skein_model::note::{ColumnNote, Note, NoteKind, RoundNote, RuleNote, TextNote, TrialNote, Warning};
 use skein_model::plan::Plan;
 
 use super::{DiffKind, DiffLine, DiffSign};
@@ -45,7 +45,7 @@ fn quoted(note: &Note) -> Option<DiffLine> {
         | NoteKind::Rule(RuleNote::PersonalDataUnmasked { .. } | RuleNote::PersonalDataUnknown)
         // A misspelt column in a mask looks like this.
         | NoteKind::Rule(RuleNote::Skipped { .. } | RuleNote::SkippedWithoutColumns { .. })
-        | NoteKind::Text(TextNote::StaysString { why: StringReason::StringsAmongOthers { .. }, .. })
+        | NoteKind::Text(TextNote::MayConvert { .. } | TextNote::JsonText { .. } | TextNote::JsonQuotesDropped { .. })
         | NoteKind::Round(RoundNote::CopiesEveryPartition)
         | NoteKind::Trial(TrialNote::BrokenSample { .. } | TrialNote::PartitionsReplaced { .. }) => {
             Some(DiffLine::new(DiffSign::Warning, DiffKind::Other, "", shown_note(note)))

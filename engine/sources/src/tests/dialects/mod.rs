@@ -1,7 +1,11 @@
 //! Random rows in random dialects of CSV and JSON. Skein gives the same rows, sets a line aside, or refuses with the cause.
 
-use arrow::array::{Array, AsArray, RecordBatch};
+mod advice;
+mod sound_files;
+
+use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
 use arrow::datatypes::Int64Type;
+use arrow::util::display::{ArrayFormatter, FormatOptions};
 use serde_json::{Value, json};
 use skein_model::inspection::Inspection;
 use skein_model::plan::BatchInput;
@@ -53,22 +57,37 @@ fn value(random: &mut Random, writer: Writer, separator: char) -> String {
     if writer == Writer::NeverQuoting && is_enclosed { value + "a" } else { value }
 }
 
-/// The rows of a table's first file, and the lines that were set aside.
+/// The rows of a table's files, and the lines that were set aside.
 fn read_batches(found: &Inspection, batch_rows: usize) -> (Vec<RecordBatch>, Vec<BadLine>) {
     assert_eq!(found.problems, []);
     let plan = plan_of(found.as_source().unwrap());
-    let mut reader = read_input(&disk(), &plan, &BatchInput { file: 0, row_groups: None }, batch_rows).unwrap();
-    reader.set_bad_lines_aside();
     let mut batches = Vec::new();
     let mut bad_lines = Vec::new();
-    while let Some(batch) = reader.next() {
-        batches.push(batch.unwrap());
-        bad_lines.extend(reader.take_bad_lines().unwrap());
+    for file in (0..).take(found.files.len()) {
+        let mut reader = read_input(&disk(), &plan, &BatchInput { file, row_groups: None }, batch_rows).unwrap();
+        reader.set_bad_lines_aside();
+        while let Some(batch) = reader.next() {
+            batches.push(batch.unwrap());
+            bad_lines.extend(reader.take_bad_lines().unwrap());
+        }
     }
     (batches, bad_lines)
 }
 
-/// The same for a table of strings.
+/// The rows that are not set aside, with `|` between their values.
+fn shown_rows(found: &Inspection) -> Vec<String> {
+    let options = FormatOptions::default().with_null("null");
+    let mut rows = Vec::new();
+    for batch in read_batches(found, 3).0 {
+        for row in 0..batch.num_rows() {
+            let shown = |array: &ArrayRef| ArrayFormatter::try_new(array, &options).unwrap().value(row).to_string();
+            rows.push(batch.columns().iter().map(shown).collect::<Vec<_>>().join("|"));
+        }
+    }
+    rows
+}
+
+/// The rows of a table of strings, and the lines that were set aside.
 fn read(found: &Inspection) -> (Vec<Vec<String>>, Vec<BadLine>) {
     let (batches, bad_lines) = read_batches(found, 3);
     let mut rows = Vec::new();
@@ -201,17 +220,6 @@ fn a_rejected_line_with_a_repeated_key_decides_no_type() {
 }
 
 #[test]
-fn a_compared_column_of_json_with_and_without_quotes_is_noted() {
-    for (second, expected) in [(r#""1""#, true), (r#""01""#, false), (r#""[1] one""#, false)] {
-        let warehouse = Warehouse::new(None);
-        warehouse.text("t/a.json", &format!("{{\"id\":1}}\n{{\"id\":{second}}}\n"));
-        let rules = RuleInputs { compares_all: true, ..RuleInputs::default() };
-        let found = warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() });
-        assert_eq!(found.notes.iter().any(|note| note.to_string().contains("equals the number 1")), expected);
-    }
-}
-
-#[test]
 fn blank_lines_in_a_file_without_a_header_never_contradict_its_planned_rows() {
     for (pads, file, rows) in
         [(false, "\na\n\nb\n", 4), (false, " \n1\n", 2), (true, "a\n\nb,c\n", 2), (false, "\na,b\n\nc,d\n", 2)]
@@ -252,7 +260,7 @@ fn short_rows_are_padded_on_request_and_repeated_names_get_a_suffix() {
     let file = "id,n,N\n1,2\n3,4,5\n";
     let warehouse = Warehouse::new(None);
     warehouse.text("t/a.csv", file);
-    assert!(warehouse.inspect("t").problems[0].why.contains("pad_short_rows"));
+    assert!(warehouse.inspect("t").problems[0].next.contains("pad_short_rows"));
     let warehouse = Warehouse::new(Some(r#""t": { "csv": { "pad_short_rows": true } }"#));
     warehouse.text("t/a.csv", file);
     let found = warehouse.inspect("t");

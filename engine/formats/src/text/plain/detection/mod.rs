@@ -1,10 +1,13 @@
 //! Tells a file's syntax and dialect from its beginning. Text is UTF-8, unless a byte order mark or a setting says otherwise.
 
+mod comments;
+
 use encoding_rs::{Encoding, UTF_8};
 use serde::{Deserialize, Serialize};
 use skein_model::source::{CsvDialect, PlainFormat, Quoting, RuleInputs};
 
 use super::SurveyError;
+use super::block::BlockLimits;
 use super::csv::CsvRows;
 use super::decoded::{DecodedText, encoding};
 use super::values::Numeral;
@@ -42,6 +45,13 @@ pub struct PlainSettings {
     /// Whether a row may lack its last fields.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub pad_short_rows: bool,
+    /// The described string columns and fields whose values are kept as JSON.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub json_text: Vec<String>,
+    /// Whether the table was published by a release that knew no comments, `NaN` or separators at the ends of lines, and
+    /// trusted a named encoding. No description has it.
+    #[serde(skip)]
+    pub keeps_old_reading: bool,
     /// The encoding of files that are not UTF-8, in a table that was published with it. No description has it.
     #[serde(skip)]
     pub detected_encoding: Option<String>,
@@ -71,11 +81,13 @@ impl PlainSettings {
         Ok(all)
     }
 
-    /// Whether a file's first rows show all that a reader must know. Quotes and decimal marks can surprise in any row.
+    /// Whether a file's first rows show all that a reader must know. Quotes and decimal marks can surprise in any row, and
+    /// so can UTF-8 in a file that is said to have another encoding.
     pub fn is_complete_csv(&self) -> bool {
         let has_quoting = self.quote.as_deref() == Some("") || self.quote.is_some() && self.escape.is_some();
         let has_mark = self.decimal_comma.is_some() || self.separator.is_some_and(|separator| separator != ';');
-        self.is_json == Some(false) && self.encoding.is_some() && has_quoting && has_mark
+        let is_trusted = |name: &String| self.keeps_old_reading || Encoding::for_label(name.as_bytes()) == Some(UTF_8);
+        self.is_json == Some(false) && self.encoding.as_ref().is_some_and(is_trusted) && has_quoting && has_mark
     }
 }
 
@@ -108,23 +120,33 @@ pub fn detect(head: &[u8], settings: &PlainSettings) -> Result<PlainFormat, Surv
         [b's', b'e', b'p', b'=', separator, b'\n', ..] => Some(char::from(*separator)),
         _ => None,
     };
-    let skip_lines = settings.skip_lines.unwrap_or(announced.is_some().into());
+    let separator = settings.separator.or(announced);
+    let detects_comments = settings.skip_lines.is_none() && announced.is_none() && !settings.keeps_old_reading;
+    let comments = if detects_comments { comments::count(&head, settings)? } else { 0 };
+    let skip_lines = settings.skip_lines.unwrap_or(comments + u32::from(announced.is_some()));
     let body: String = head.split_inclusive('\n').skip(skip_lines as usize).collect();
     let first = body.trim_start().lines().next().unwrap_or_default();
-    let separator = settings.separator.or(announced);
     if separator.is_none() && first.bytes().any(|byte| byte < b' ' && byte != b'\t') {
         return Err(SurveyError::Nameless(
             "its first line has control characters, as Hive's text and binary files have".into(),
         ));
     }
+    let csv =
+        if settings.is_json.unwrap_or(begins_json(first)) { None } else { Some(dialect(&body, separator, settings)?) };
+    Ok(PlainFormat {
+        encoding: encoding.name().to_owned(),
+        skip_lines,
+        skips_comments: comments > 0,
+        allows_nan: csv.is_none() && !settings.keeps_old_reading,
+        json_text: Vec::new(),
+        csv,
+    })
+}
+
+fn begins_json(line: &str) -> bool {
     let is_array =
-        first.strip_prefix('[').map(str::trim).is_some_and(|rest| rest.starts_with('{') || matches!(rest, "" | "]"));
-    let csv = if settings.is_json.unwrap_or(first.starts_with('{') || is_array) {
-        None
-    } else {
-        Some(dialect(&body, separator, settings)?)
-    };
-    Ok(PlainFormat { encoding: encoding.name().to_owned(), skip_lines, csv })
+        line.strip_prefix('[').map(str::trim).is_some_and(|rest| rest.starts_with('{') || matches!(rest, "" | "]"));
+    line.starts_with('{') || is_array
 }
 
 fn dialect(body: &str, separator: Option<char>, settings: &PlainSettings) -> Result<CsvDialect, TextError> {
@@ -156,13 +178,51 @@ fn dialect(body: &str, separator: Option<char>, settings: &PlainSettings) -> Res
     };
     let header = settings.header.unwrap_or(true);
     let null_text = settings.null_text.clone();
-    Ok(CsvDialect { separator, header, decimal_comma, null_text, quoting, pads_short_rows: settings.pad_short_rows })
+    let pads_short_rows = settings.pad_short_rows;
+    let mut dialect = CsvDialect {
+        separator,
+        header,
+        decimal_comma,
+        null_text,
+        quoting,
+        pads_short_rows,
+        ends_with_separator: false,
+    };
+    // Without a header, only a description tells such a separator from a last column of nulls.
+    dialect.ends_with_separator =
+        header && !pads_short_rows && !settings.keeps_old_reading && rows_end_with_separator(body, &dialect);
+    Ok(dialect)
+}
+
+/// Whether most rows have an empty field behind those that the header names.
+fn rows_end_with_separator(body: &str, dialect: &CsvDialect) -> bool {
+    let separator = char::from(dialect.separator);
+    if !body.lines().any(|line| line.ends_with(separator)) {
+        return false;
+    }
+    let mut text = DecodedText::of(body);
+    let mut rows = CsvRows::new(&CsvDialect { ends_with_separator: true, ..dialect.clone() });
+    let mut account = TextAccount::default();
+    account.set_bad_lines_aside();
+    let mut fitting = 0;
+    while let Ok(Some(count)) =
+        rows.next_block(&mut text, BlockLimits { rows: usize::MAX, bytes: usize::MAX }, &mut account)
+    {
+        fitting += count;
+    }
+    // The header always fits, so it counts only if it has the separator too.
+    let lacks_separator = !body.lines().next().is_some_and(|header| header.ends_with(separator));
+    fitting > account.take_bad_lines().len() + usize::from(lacks_separator)
 }
 
 /// The first rows, as far as they are well-formed and of one width.
 fn sample(body: &str, separator: u8, quoting: Quoting) -> Vec<Vec<String>> {
+    sample_in(body, &CsvDialect { quoting, ..CsvDialect::separated_by(separator) })
+}
+
+fn sample_in(body: &str, dialect: &CsvDialect) -> Vec<Vec<String>> {
     let mut text = DecodedText::of(body);
-    let mut rows = CsvRows::new(&CsvDialect { quoting, ..CsvDialect::separated_by(separator) });
+    let mut rows = CsvRows::new(dialect);
     let mut all = Vec::new();
     while all.len() < SAMPLED_ROWS
         && let Ok(Some(row)) = rows.next_row(&mut text, &mut TextAccount::default())
@@ -181,7 +241,7 @@ pub(super) fn has_header_like_rows(head: &[u8], format: &PlainFormat) -> Result<
     let Some(dialect) = format.csv.as_ref().filter(|dialect| dialect.header) else { return Ok(false) };
     let text = encoding(&format.encoding)?.decode(head).0;
     let body: String = text.split_inclusive('\n').skip(format.skip_lines as usize).collect();
-    let rows = sample(&body, dialect.separator, dialect.quoting);
+    let rows = sample_in(&body, dialect);
     let [header, rows @ ..] = rows.as_slice() else { return Ok(false) };
     let mut has_name = false;
     let mut unlike_columns = 0;
