@@ -12,7 +12,7 @@ mod write;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use hdfs_native::HdfsError;
 use hdfs_native::client::FileStatus;
@@ -21,6 +21,7 @@ use skein_model::connection::{Connection, Hadoop, HdfsPlace, in_store};
 use super::Stat;
 use super::objects::invalid;
 use crate::io_runtime::IoRuntime;
+use crate::threads::lock;
 use crate::traffic::{RequestClass, TrafficCounter};
 pub(super) use read::HdfsReader;
 use service::NameService;
@@ -78,7 +79,7 @@ impl Hdfs {
             HdfsPlace::Path { service, path } => (service, path),
             HdfsPlace::Links(names) => return Ok(Resolved::Links(names)),
         };
-        let mut services = self.services.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut services = lock(&self.services);
         let service = services
             .entry((root.clone(), name.clone()))
             .or_insert_with(|| Arc::new(NameService::new(name, hadoop.clone(), self.shared_folder.as_deref())));

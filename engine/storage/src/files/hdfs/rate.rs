@@ -5,8 +5,10 @@ use std::io;
 use std::num::NonZeroU32;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::{Duration, SystemTime};
+
+use crate::threads::lock;
 
 /// A next call that is further away than this means that the clock was set back.
 const LONGEST_WAIT: Duration = Duration::from_secs(600);
@@ -36,7 +38,7 @@ impl RateLimit {
             wait
         };
         let Some(path) = &self.file else {
-            return Ok(take(&mut self.next.lock().unwrap_or_else(PoisonError::into_inner)));
+            return Ok(take(&mut lock(&self.next)));
         };
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).mode(0o600).open(path)?;
         file.lock()?;

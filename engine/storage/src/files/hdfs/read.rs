@@ -1,6 +1,6 @@
 //! Reads ranges of a file on HDFS. The name node is asked for its blocks once, and again only after a failure.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::{fmt, io};
 
 use bytes::Bytes;
@@ -12,6 +12,7 @@ use super::service::receive;
 use super::{HdfsPath, stat_of};
 use crate::files::Stat;
 use crate::io_runtime::IoRuntime;
+use crate::threads::lock;
 use crate::traffic::{RequestClass, TrafficCounter};
 
 /// A file as it was when it was opened.
@@ -30,7 +31,7 @@ impl HdfsReader {
     }
 
     async fn read(&self, client: &Client, start: usize, length: usize) -> Result<Bytes, HdfsError> {
-        let kept = || self.blocks.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = || lock(&self.blocks);
         let known = kept().clone();
         let (blocks, stat) = match known {
             Some(blocks) => (blocks, self.stat.clone()),

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
@@ -12,6 +12,7 @@ use skein_model::connection::Hadoop;
 
 use super::error::{Remedy, remedy, to_io};
 use super::rate::RateLimit;
+use crate::threads::lock;
 
 /// How long an operation is retried here, as for object stores; the control plane retries later anyway.
 const RETRY_FOR: Duration = Duration::from_secs(45);
@@ -93,7 +94,7 @@ impl NameService {
     }
 
     fn current(&self) -> MutexGuard<'_, Current> {
-        self.current.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.current)
     }
 
     fn client(&self) -> Result<(Client, usize), HdfsError> {
