@@ -143,14 +143,10 @@ impl Catalog for PostgresCatalog {
     fn tables(&self) -> Result<Vec<Listed>, Failure> {
         let all = "SELECT table_namespace, table_name, coalesce(metadata_location, '') FROM iceberg_tables WHERE catalog_name = $1";
         let tables = format!("{all} AND coalesce(iceberg_type, '{TABLE_TYPE}') = '{TABLE_TYPE}'");
-        let rows = self.change(async |transaction, has_type| {
+        self.change(async |transaction, has_type| {
             let rows = transaction.query(if has_type { tables.as_str() } else { all }, &[&self.name]).await?;
-            let row = |row: &tokio_postgres::Row| {
-                Ok((row.try_get::<_, String>(0)?, row.try_get::<_, String>(1)?, row.try_get::<_, String>(2)?))
-            };
-            rows.iter().map(row).collect::<Result<Vec<_>, Error>>()
-        })?;
-        Ok(rows.into_iter().map(|(namespace, table, location)| of_row(namespace, table, location)).collect())
+            rows.iter().map(|row| Ok(of_row(row.try_get(0)?, row.try_get(1)?, row.try_get(2)?))).collect()
+        })
     }
 
     fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {

@@ -6,9 +6,9 @@ use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::TableName;
 use skein_model::problem::ProblemKind;
 
-use super::RestCatalog;
 use super::client::{Answer, Client, Effect};
 use super::endpoints::Endpoint;
+use super::{RestCatalog, table_path};
 use crate::iceberg::catalog::Catalog;
 use crate::iceberg::catalog::trial::{SCRATCH, TAGS_IN_S3_TABLES, scratch_schema};
 
@@ -105,7 +105,7 @@ fn commits(catalog: &RestCatalog, name: &TableName) -> Result<Ability, Failure> 
 /// Sends a commit whose requirement no table meets. A catalog checks the caller's rights first.
 pub(super) fn impossible_commit(client: &Client, name: &TableName, effect: Effect) -> Result<Answer, Failure> {
     let requirement = json!({"type": "assert-current-schema-id", "current-schema-id": i32::MAX});
-    let path = ["namespaces", &name.database, "tables", &name.table];
+    let path = table_path(name);
     client.post(&path, &json!({"requirements": [requirement], "updates": []}), effect)
 }
 

@@ -158,7 +158,7 @@ impl RestCatalog {
 
     /// Frees a name; false if it was free.
     fn remove(&self, name: &TableName) -> Result<bool, Failure> {
-        match self.client.delete(&["namespaces", &name.database, "tables", &name.table]).map_err(Failure::of_drop)? {
+        match self.client.delete(&table_path(name)).map_err(Failure::of_drop)? {
             Answer::Ok(_) => Ok(true),
             Answer::NotFound(_) | Answer::Conflict(_) => Ok(false),
         }
@@ -175,7 +175,7 @@ impl RestCatalog {
 
 impl Catalog for RestCatalog {
     fn load_from(&self, name: &TableName, source: MetadataSource) -> Result<Option<LoadedTable>, Failure> {
-        match self.client.get(&["namespaces", &name.database, "tables", &name.table])? {
+        match self.client.get(&table_path(name))? {
             Answer::Ok(body) => {
                 let loaded: Loaded = self.client.parsed(&body)?;
                 for folder in loaded.metadata.located.folders() {
@@ -226,7 +226,7 @@ impl Catalog for RestCatalog {
     }
 
     fn probe_read(&self, name: &TableName) -> Result<(), Failure> {
-        match self.client.get_as(&["namespaces", &name.database, "tables", &name.table], Effect::Probe) {
+        match self.client.get_as(&table_path(name), Effect::Probe) {
             // Either this name is forbidden, or the catalog no longer accepts Skein's identity.
             Err(failure) if failure.class == Class::Permanent => self.client.get_config().map(drop),
             answer => answer.map(drop),
@@ -239,7 +239,7 @@ impl Catalog for RestCatalog {
             let answer = if writes {
                 abilities::impossible_commit(&self.client, name, Effect::KnownRight)
             } else {
-                self.client.get_as(&["namespaces", &name.database, "tables", &name.table], Effect::KnownRight)
+                self.client.get_as(&table_path(name), Effect::KnownRight)
             };
             match answer {
                 Err(failure) if failure.unavailable.is_some() => outcome = Err(failure),
@@ -306,7 +306,7 @@ impl Catalog for RestCatalog {
 
     fn commit(&self, commit: &super::TableCommit<'_>) -> Result<bool, Failure> {
         self.client.require(&[Endpoint::UpdateTable], "committing a round")?;
-        let path = ["namespaces", &commit.name.database, "tables", &commit.name.table];
+        let path = table_path(commit.name);
         match self.client.post(&path, &commit.request, Effect::Changes)? {
             Answer::Ok(_) => Ok(true),
             Answer::Conflict(_) if self.misreports(commit.name)? => Err(self.client.refused(abilities::OTHER_METADATA)),
@@ -334,4 +334,8 @@ impl Catalog for RestCatalog {
             Registered::NameTaken => Ok(Replaced::Differs { found: self.found(name)? }),
         }
     }
+}
+
+fn table_path(name: &TableName) -> [&str; 4] {
+    ["namespaces", &name.database, "tables", &name.table]
 }

@@ -5,9 +5,9 @@ use skein_engine_storage::failure::{internal, of_io};
 use skein_model::data_plane::{Class, Failure, RegisterRequest, Registered, ReserveRequest};
 use skein_model::ids::TableName;
 
-use super::RestCatalog;
 use super::client::{Answer, Effect};
 use super::namespace::make_namespace;
+use super::{RestCatalog, table_path};
 use crate::iceberg::catalog::Catalog;
 use crate::iceberg::catalog::trial::SCRATCH;
 use crate::iceberg::metadata::file;
@@ -62,7 +62,7 @@ impl RestCatalog {
             ));
         }
         let body = filling(&present, &staged, location).map_err(|why| lost_reservation(name, why))?;
-        self.change(&["namespaces", &name.database, "tables", &name.table], &body)
+        self.change(&table_path(name), &body)
     }
 
     fn change(&self, path: &[&str], body: &Value) -> Result<(), Failure> {

@@ -72,11 +72,17 @@ impl SqliteCatalog {
     fn location(&self, name: &TableName) -> Result<Option<String>, Failure> {
         let mut slot = self.slot();
         let Some(open) = Open::existing(&mut slot, &self.path)? else { return Ok(None) };
-        let sql = "SELECT coalesce(metadata_location, '') FROM iceberg_tables WHERE catalog_name = ?1 AND table_namespace = ?2 AND table_name = ?3";
-        let found = open.connection.prepare_cached(sql).and_then(|mut statement| {
-            statement.query_row(params![self.name, name.database, name.table], |row| row.get(0)).optional()
-        });
+        let found = self.location_in(&open.connection, name);
         found.map_err(|error| self.given_up(&mut slot, failed(&self.path, &error)))
+    }
+
+    fn location_in(&self, connection: &rusqlite::Connection, name: &TableName) -> rusqlite::Result<Option<String>> {
+        let sql = "SELECT coalesce(metadata_location, '') FROM iceberg_tables \
+                   WHERE catalog_name = ?1 AND table_namespace = ?2 AND table_name = ?3";
+        connection
+            .prepare_cached(sql)?
+            .query_row(params![self.name, name.database, name.table], |row| row.get(0))
+            .optional()
     }
 
     /// Runs `work` in one transaction that excludes other writers from its start.
@@ -190,11 +196,9 @@ impl Catalog for SqliteCatalog {
         let tables = format!("{all} AND coalesce(iceberg_type, '{TABLE_TYPE}') = '{TABLE_TYPE}'");
         let sql = if open.has_type { &tables } else { all };
         let found = open.connection.prepare_cached(sql).and_then(|mut statement| {
-            let rows = statement.query_map(params![self.name], |row| Ok((row.get(0)?, row.get(1)?, row.get(2)?)))?;
-            rows.collect::<rusqlite::Result<Vec<(String, String, String)>>>()
+            statement.query_map(params![self.name], |row| Ok(of_row(row.get(0)?, row.get(1)?, row.get(2)?)))?.collect()
         });
-        let rows = found.map_err(|error| self.given_up(&mut slot, failed(&self.path, &error)))?;
-        Ok(rows.into_iter().map(|(namespace, table, location)| of_row(namespace, table, location)).collect())
+        found.map_err(|error| self.given_up(&mut slot, failed(&self.path, &error)))
     }
 
     fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {
@@ -232,9 +236,7 @@ impl Catalog for SqliteCatalog {
             if done {
                 return Ok(Replaced::Now);
             }
-            let sql = "SELECT coalesce(metadata_location, '') FROM iceberg_tables WHERE catalog_name = ?1 AND table_namespace = ?2 AND table_name = ?3";
-            let found = transaction.query_row(sql, params![self.name, name.database, name.table], |row| row.get(0)).optional()?;
-            Ok(Replaced::Differs { found })
+            Ok(Replaced::Differs { found: self.location_in(transaction, name)? })
         })
     }
 }
