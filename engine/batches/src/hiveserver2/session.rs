@@ -7,12 +7,13 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use skein_engine_catalogs::metastore::tree::{Tree, Value, structure, text, text_map};
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_model::connection::{HiveServer2, LegacyEngine};
 
 use super::error::ServerError;
-use super::message::{self, Struct, Value, fields, text};
+use super::message;
 use super::transport::Transport;
 
 /// The protocol's version that is spoken: the first whose results come by columns, which Hive 0.14 and every later one knows.
@@ -66,19 +67,20 @@ impl Session {
     pub(super) fn open(config: &HiveServer2, runtime: &Arc<IoRuntime>) -> Result<Self, ServerError> {
         let address = config.address.clone();
         let transport = Transport::open(config, runtime).map_err(|error| broken(&address, "a connection", &error))?;
-        let mut session = Self { address, transport, sequence: 0, handle: Value::Other, open: false };
+        let mut session = Self { address, transport, sequence: 0, handle: structure([]), open: false };
         let (user, password) = config.credentials();
-        let version = (1, Value::Int(PROTOCOL_VERSION));
+        let mut request = vec![(1, Value::Int(PROTOCOL_VERSION))];
+        if config.kerberos().is_none() {
+            request.extend([(2, text(user)), (3, text(password))]);
+        }
         // As JDBC sends the settings behind the `?` of its URL.
-        let settings = config.settings.iter().map(|(name, value)| (format!("set:hiveconf:{name}"), value.clone()));
-        let settings = (4, if config.settings.is_empty() { Value::Other } else { Value::Map(settings.collect()) });
-        let request = if config.kerberos().is_some() {
-            fields([version, settings])
-        } else {
-            fields([version, (2, text(user)), (3, text(password)), settings])
-        };
-        let answer = session.call("OpenSession", &request, CALL_TIME)?;
-        let handle = answer.0.get(&3).cloned();
+        if !config.settings.is_empty() {
+            let keys: Vec<String> = config.settings.keys().map(|name| format!("set:hiveconf:{name}")).collect();
+            let settings = keys.iter().zip(config.settings.values());
+            request.push((4, text_map(settings.map(|(key, value)| (key.as_str(), value.as_str())))));
+        }
+        let answer = session.call("OpenSession", &structure(request), CALL_TIME)?;
+        let handle = answer.at(&[3]).cloned();
         session.handle = handle.ok_or_else(|| session.malformed("OpenSession", "it gives no session"))?;
         session.open = true;
         Ok(session)
@@ -87,7 +89,7 @@ impl Session {
     /// Which engine it is, and its version.
     pub(crate) fn engine(&mut self) -> Result<(LegacyEngine, String), ServerError> {
         let mut info = |what: i32| {
-            let request = fields([(1, self.handle.clone()), (2, Value::Int(what))]);
+            let request = structure([(1, self.handle.clone()), (2, Value::Int(what))]);
             let answer = self.call("GetInfo", &request, ENGINE_START_TIME)?;
             Ok(answer.inner(2).and_then(|value| value.text(1)).unwrap_or_default())
         };
@@ -115,9 +117,9 @@ impl Session {
         let left =
             i64::try_from(patience.until.saturating_duration_since(Instant::now()).as_secs() + 1).unwrap_or(i64::MAX);
         let request =
-            fields([(1, self.handle.clone()), (2, text(sql)), (4, Value::Flag(true)), (5, Value::Long(left))]);
+            structure([(1, self.handle.clone()), (2, text(sql)), (4, Value::Bool(true)), (5, Value::Long(left))]);
         let answer = self.call("ExecuteStatement", &request, CALL_TIME)?;
-        let Some(operation) = answer.0.get(&2).cloned() else {
+        let Some(operation) = answer.at(&[2]).cloned() else {
             return Err(self.malformed("ExecuteStatement", "it gives no operation"));
         };
         let row = self
@@ -135,7 +137,7 @@ impl Session {
         let mut pause = FIRST_PAUSE;
         loop {
             patience.cancel.check().map_err(|_| ServerError::Stopped)?;
-            let answer = self.call("GetOperationStatus", &fields([(1, operation.clone())]), CALL_TIME)?;
+            let answer = self.call("GetOperationStatus", &structure([(1, operation.clone())]), CALL_TIME)?;
             match answer.int(2) {
                 Some(FINISHED) => return Ok(()),
                 Some(FAILED | CANCELED | CLOSED) => {
@@ -156,7 +158,7 @@ impl Session {
     }
 
     fn fetch(&mut self, operation: &Value) -> Result<Rows, ServerError> {
-        let request = fields([(1, operation.clone()), (2, Value::Int(0)), (3, Value::Long(ROWS))]);
+        let request = structure([(1, operation.clone()), (2, Value::Int(0)), (3, Value::Long(ROWS))]);
         let answer = self.call("FetchResults", &request, CALL_TIME)?;
         let columns = answer.inner(3).map(|rows| rows.list(3)).unwrap_or_default();
         let columns: Option<Vec<_>> = columns.iter().map(strings).collect();
@@ -165,7 +167,7 @@ impl Session {
         Ok((0..rows).map(|row| columns.iter().map(|column| column[row].clone()).collect()).collect())
     }
 
-    fn call(&mut self, name: &'static str, argument: &Value, time: Duration) -> Result<Struct, ServerError> {
+    fn call(&mut self, name: &'static str, argument: &Value, time: Duration) -> Result<Tree, ServerError> {
         self.sequence = self.sequence.wrapping_add(1);
         let until = Instant::now() + time;
         let request = message::request(name, self.sequence, argument)
@@ -194,7 +196,7 @@ impl Session {
 
     /// A call whose answer changes nothing: the server forgets by itself what it is not told to.
     fn farewell(&mut self, name: &'static str, handle: &Value) {
-        if let Err(error) = self.call(name, &fields([(1, handle.clone())]), FAREWELL_TIME) {
+        if let Err(error) = self.call(name, &structure([(1, handle.clone())]), FAREWELL_TIME) {
             tracing::debug!(%error, "a call that cleans up failed");
         }
     }
@@ -237,7 +239,7 @@ fn strings(column: &Value) -> Option<Vec<Option<String>>> {
     let Value::Struct(column) = column else { return None };
     // A union: only one of its fields is there, and 7 is that of strings.
     let strings = column.inner(7)?;
-    let nulls = if let Some(Value::Bytes(nulls)) = strings.0.get(&2) { nulls.as_slice() } else { &[] };
+    let nulls = if let Some(Value::Bytes(nulls)) = strings.at(&[2]) { nulls.as_slice() } else { &[] };
     let value = |(row, value): (usize, &Value)| {
         let Value::Bytes(bytes) = value else { return None };
         let is_null = nulls.get(row / 8).is_some_and(|bits| bits >> (row % 8) & 1 == 1);

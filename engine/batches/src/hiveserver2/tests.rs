@@ -4,11 +4,13 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
 use std::time::Duration;
 
+use skein_engine_catalogs::metastore::tree::{Tree, Value, list, structure, text};
 use skein_model::connection::{ServerAuthentication, Transport};
 use skein_model::problem::Code;
 use skein_model::secret::Secret;
+use thrift::protocol::TType;
 
-use super::message::{self, Struct, Value, fields, text};
+use super::message;
 use super::*;
 use crate::batch::fixture::Warehouse;
 
@@ -31,7 +33,7 @@ enum Query {
 }
 
 /// A server that answers every query alike; it tells each call's name with what is in it.
-fn serve(sasl: bool, query: Query) -> (SocketAddr, Receiver<(String, Struct)>) {
+fn serve(sasl: bool, query: Query) -> (SocketAddr, Receiver<(String, Tree)>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let (told, calls) = channel();
@@ -45,7 +47,7 @@ fn serve(sasl: bool, query: Query) -> (SocketAddr, Receiver<(String, Struct)>) {
     (address, calls)
 }
 
-fn attend(mut stream: TcpStream, sasl: bool, query: &Query, told: &Sender<(String, Struct)>) -> Option<()> {
+fn attend(mut stream: TcpStream, sasl: bool, query: &Query, told: &Sender<(String, Tree)>) -> Option<()> {
     if sasl {
         let mut message = || {
             let mut head = [0; 5];
@@ -80,34 +82,34 @@ fn attend(mut stream: TcpStream, sasl: bool, query: &Query, told: &Sender<(Strin
     }
 }
 
-fn answer(call: &str, argument: &Struct, query: &Query) -> Value {
-    let fine = (1, fields([(1, Value::Int(0))]));
-    let handle = fields([(1, fields([(1, text("guid")), (2, text("secret"))]))]);
+fn answer(call: &str, argument: &Tree, query: &Query) -> Value {
+    let fine = (1, structure([(1, Value::Int(0))]));
+    let handle = structure([(1, structure([(1, text("guid")), (2, text("secret"))]))]);
     match call {
-        "OpenSession" => fields([fine, (2, Value::Int(5)), (3, handle)]),
+        "OpenSession" => structure([fine, (2, Value::Int(5)), (3, handle)]),
         "GetInfo" => {
             if let (Query::StartsIn(time), Some(17)) = (query, argument.int(2)) {
                 thread::sleep(*time);
             }
             let said = if argument.int(2) == Some(17) { "Spark SQL" } else { "4.0.5" };
-            fields([fine, (2, fields([(1, text(said))]))])
+            structure([fine, (2, structure([(1, text(said))]))])
         }
-        "ExecuteStatement" => fields([fine, (2, handle)]),
+        "ExecuteStatement" => structure([fine, (2, handle)]),
         "GetOperationStatus" => match query {
-            Query::Row(_) => fields([fine, (2, Value::Int(FINISHED))]),
-            Query::Fails(why) => fields([fine, (2, Value::Int(ERROR)), (5, text(why))]),
-            Query::Lasts | Query::StartsIn(_) => fields([fine, (2, Value::Int(RUNNING))]),
+            Query::Row(_) => structure([fine, (2, Value::Int(FINISHED))]),
+            Query::Fails(why) => structure([fine, (2, Value::Int(ERROR)), (5, text(why))]),
+            Query::Lasts | Query::StartsIn(_) => structure([fine, (2, Value::Int(RUNNING))]),
         },
         "FetchResults" => {
             let Query::Row(texts) = query else { panic!("nothing is there to be fetched") };
             let column = |cell: &Option<&str>| {
                 let nulls = Value::Bytes(vec![u8::from(cell.is_none())]);
-                fields([(7, fields([(1, Value::List(vec![text(cell.unwrap_or_default())])), (2, nulls)]))])
+                structure([(7, structure([(1, list(TType::String, [text(cell.unwrap_or_default())])), (2, nulls)]))])
             };
-            let columns = Value::List(texts.iter().map(column).collect());
-            fields([fine, (3, fields([(1, Value::Long(0)), (3, columns)]))])
+            let columns = list(TType::Struct, texts.iter().map(column));
+            structure([fine, (3, structure([(1, Value::Long(0)), (3, columns)]))])
         }
-        _ => fields([fine]),
+        _ => structure([fine]),
     }
 }
 
@@ -144,7 +146,7 @@ fn ask(config: HiveServer2, seconds: u64) -> Result<Answer, Failure> {
     runtime.block_on(Arc::new(LegacyServer::new(config, Arc::default())).ask(request(seconds)))
 }
 
-fn names(calls: &Receiver<(String, Struct)>) -> Vec<String> {
+fn names(calls: &Receiver<(String, Tree)>) -> Vec<String> {
     // The session's end is told by a thread of its own.
     let mut names = Vec::new();
     while names.last().is_none_or(|last| last != "CloseSession") {

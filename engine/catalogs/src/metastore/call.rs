@@ -7,10 +7,7 @@ use std::io::{BufRead, BufReader};
 use std::time::Instant;
 
 use skein_engine_storage::transport::{frame, frame_length};
-use thrift::protocol::{
-    TBinaryInputProtocol, TBinaryOutputProtocol, TInputProtocol, TMessageIdentifier, TMessageType, TOutputProtocol,
-    TType,
-};
+use thrift::protocol::{TBinaryInputProtocol, TInputProtocol, TMessageType, TType};
 
 use super::channel::Channel;
 use super::tree::{self, Field};
@@ -86,7 +83,7 @@ impl Session {
         result_type: TType,
         read: impl FnOnce(&mut dyn TInputProtocol) -> thrift::Result<T>,
     ) -> thrift::Result<Answer<T>> {
-        let mut request = request(name, self.sequence, arguments)?;
+        let mut request = tree::message(name, TMessageType::Call, self.sequence, arguments)?;
         if self.framed {
             request = frame(&request)?;
         }
@@ -101,14 +98,9 @@ impl Session {
             return Err(thrift::new_protocol_error(thrift::ProtocolErrorKind::BadVersion, why));
         }
         let mut input = TBinaryInputProtocol::with_config(buffered, true, wire::limits());
-        let begin = input.read_message_begin()?;
-        thrift::protocol::verify_expected_service_call(name, &begin.name)?;
-        thrift::protocol::verify_expected_sequence_number(self.sequence, begin.sequence_number)?;
-        if begin.message_type == TMessageType::Exception {
-            let error = thrift::Error::read_application_error_from_in_protocol(&mut input)?;
+        if let Some(error) = tree::begin_reply(&mut input, name, self.sequence)? {
             return Ok(Answer::Refused(error));
         }
-        thrift::protocol::verify_expected_message_type(TMessageType::Reply, begin.message_type)?;
         let answer = result(&mut input, result_type, read)?;
         input.read_message_end()?;
         Ok(answer)
@@ -122,15 +114,6 @@ fn other_service(answer: &[u8]) -> Option<&'static str> {
         [0x15, 0x03, ..] => Some("TLS"),
         _ => None,
     }
-}
-
-fn request(name: &str, sequence: i32, arguments: &[Field]) -> thrift::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    let mut output = TBinaryOutputProtocol::new(&mut bytes, true);
-    output.write_message_begin(&TMessageIdentifier::new(name, TMessageType::Call, sequence))?;
-    tree::write(&mut output, arguments)?;
-    output.write_message_end()?;
-    Ok(bytes)
 }
 
 /// The result's struct: field 0 is the result, any other one an exception with its message in field 1.

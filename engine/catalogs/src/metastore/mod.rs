@@ -20,7 +20,7 @@ mod request;
 #[cfg(test)]
 mod tests;
 mod transactions;
-mod tree;
+pub mod tree;
 mod wire;
 mod write;
 

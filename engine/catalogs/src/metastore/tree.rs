@@ -1,23 +1,25 @@
-//! Thrift structs as trees of values. Requests are built as such, and a table is read as one so that it can be changed and sent
-//! back without losing unknown fields.
+//! Thrift structs as trees of values. Requests to a metastore and to HiveServer2 are built as such. A table or a handle is read
+//! as one, so that it can be sent back without losing unknown fields.
 
 use thrift::protocol::{
-    TFieldIdentifier, TInputProtocol, TListIdentifier, TMapIdentifier, TOutputProtocol, TSetIdentifier,
-    TStructIdentifier, TType,
+    TBinaryOutputProtocol, TFieldIdentifier, TInputProtocol, TListIdentifier, TMapIdentifier, TMessageIdentifier,
+    TMessageType, TOutputProtocol, TSetIdentifier, TStructIdentifier, TType,
 };
-use thrift::{ProtocolErrorKind, new_protocol_error};
+use thrift::{ApplicationError, ProtocolErrorKind, new_protocol_error};
 
 use super::wire::{self, MAX_DEPTH};
 
 /// A field of a struct, or an argument of a call, with its number.
-pub(super) type Field = (i16, Value);
+pub type Field = (i16, Value);
 
 /// The fields of a struct.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) struct Tree(Vec<Field>);
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Tree(Vec<Field>);
 
+/// A value of one of Thrift's types.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Value {
+#[expect(missing_docs, reason = "the variants are named after those types")]
+pub enum Value {
     Bool(bool),
     Byte(i8),
     Short(i16),
@@ -33,7 +35,8 @@ pub(super) enum Value {
 }
 
 impl Tree {
-    pub(super) fn read(input: &mut dyn TInputProtocol) -> thrift::Result<Self> {
+    /// Reads a struct with all its fields.
+    pub fn read(input: &mut dyn TInputProtocol) -> thrift::Result<Self> {
         Self::read_at(input, 0)
     }
 
@@ -47,13 +50,39 @@ impl Tree {
     }
 
     /// The field that these numbers lead to, through nested structs.
-    pub(super) fn at(&self, path: &[i16]) -> Option<&Value> {
+    #[must_use]
+    pub fn at(&self, path: &[i16]) -> Option<&Value> {
         let (number, rest) = path.split_first()?;
         match (&self.0.iter().find(|(known, _)| known == number)?.1, rest) {
             (value, []) => Some(value),
             (Value::Struct(inner), _) => inner.at(rest),
             _ => None,
         }
+    }
+
+    /// The field, if it is a number of 32 bits.
+    #[must_use]
+    pub fn int(&self, field: i16) -> Option<i32> {
+        if let Value::Int(number) = self.at(&[field])? { Some(*number) } else { None }
+    }
+
+    /// The field, if it is a string.
+    #[must_use]
+    pub fn text(&self, field: i16) -> Option<String> {
+        let Value::Bytes(bytes) = self.at(&[field])? else { return None };
+        Some(String::from_utf8_lossy(bytes).into_owned())
+    }
+
+    /// The field, if it is a struct.
+    #[must_use]
+    pub fn inner(&self, field: i16) -> Option<&Self> {
+        if let Value::Struct(inner) = self.at(&[field])? { Some(inner) } else { None }
+    }
+
+    /// The elements of the field; none if it is not a list.
+    #[must_use]
+    pub fn list(&self, field: i16) -> &[Value] {
+        if let Some(Value::List(_, items)) = self.at(&[field]) { items } else { &[] }
     }
 
     pub(super) fn set(&mut self, number: i16, value: Value) {
@@ -69,15 +98,18 @@ impl Tree {
     }
 }
 
-pub(super) fn text(text: &str) -> Value {
+/// A string.
+pub fn text(text: &str) -> Value {
     Value::Bytes(text.into())
 }
 
-pub(super) fn structure(fields: impl IntoIterator<Item = Field>) -> Value {
+/// A struct with these fields.
+pub fn structure(fields: impl IntoIterator<Item = Field>) -> Value {
     Value::Struct(Tree(fields.into_iter().collect()))
 }
 
-pub(super) fn list(of: TType, items: impl IntoIterator<Item = Value>) -> Value {
+/// A list whose elements have the type `of`.
+pub fn list(of: TType, items: impl IntoIterator<Item = Value>) -> Value {
     let items = Vec::from_iter(items);
     Value::List(TListIdentifier::new(of, size(items.len())), items)
 }
@@ -86,7 +118,8 @@ pub(super) fn texts(items: &[String]) -> Value {
     list(TType::String, items.iter().map(|item| text(item)))
 }
 
-pub(super) fn text_map<'a>(entries: impl IntoIterator<Item = (&'a str, &'a str)>) -> Value {
+/// A map of strings.
+pub fn text_map<'a>(entries: impl IntoIterator<Item = (&'a str, &'a str)>) -> Value {
     let items: Vec<Value> = entries.into_iter().flat_map(|(key, value)| [text(key), text(value)]).collect();
     Value::Map(TMapIdentifier::new(TType::String, TType::String, size(items.len() / 2)), items)
 }
@@ -95,8 +128,34 @@ fn size(length: usize) -> i32 {
     i32::try_from(length).expect("a request has the columns or properties of one table, or a page of names")
 }
 
+/// The bytes of a call or a reply in the binary protocol.
+pub fn message(name: &str, kind: TMessageType, sequence: i32, fields: &[Field]) -> thrift::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    let mut output = TBinaryOutputProtocol::new(&mut bytes, true);
+    output.write_message_begin(&TMessageIdentifier::new(name, kind, sequence))?;
+    write(&mut output, fields)?;
+    output.write_message_end()?;
+    Ok(bytes)
+}
+
+/// Reads the head of the reply to a call. The server's exception comes back if it did not run the call.
+pub fn begin_reply(
+    input: &mut dyn TInputProtocol,
+    name: &str,
+    sequence: i32,
+) -> thrift::Result<Option<ApplicationError>> {
+    let begin = input.read_message_begin()?;
+    thrift::protocol::verify_expected_service_call(name, &begin.name)?;
+    thrift::protocol::verify_expected_sequence_number(sequence, begin.sequence_number)?;
+    if begin.message_type == TMessageType::Exception {
+        return thrift::Error::read_application_error_from_in_protocol(input).map(Some);
+    }
+    thrift::protocol::verify_expected_message_type(TMessageType::Reply, begin.message_type)?;
+    Ok(None)
+}
+
 /// Writes a struct with these fields.
-pub(super) fn write(output: &mut dyn TOutputProtocol, fields: &[Field]) -> thrift::Result<()> {
+fn write(output: &mut dyn TOutputProtocol, fields: &[Field]) -> thrift::Result<()> {
     output.write_struct_begin(&TStructIdentifier::new(""))?;
     for (number, value) in fields {
         output.write_field_begin(&TFieldIdentifier::new("", value.kind(), *number))?;
