@@ -9,10 +9,11 @@ use skein_model::ids::NodeId;
 use skein_model::problem::Problem;
 use skein_wire::Kind;
 use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::limits::{CAST_DEADLINE, LONGEST_CALL};
-use super::{Shared, codes, stream};
+use super::{QuicHost, Shared, codes, stream};
 use crate::fabric::{CallError, MAX_CAST_BYTES};
 
 fn unreachable(why: impl Into<String>) -> CallError {
@@ -56,7 +57,7 @@ async fn attempt(
         return Err(unreachable(format!("node {}, which answers at {to}, was removed from the fleet", dialled.node)));
     }
     drop(answering);
-    let answer = exchange(shared, &dialled.connection, sealed, deadline, sent).await;
+    let answer = exchange(&shared.world, &shared.answers, &dialled.connection, sealed, deadline, sent).await;
     if let Some(quinn::ConnectionError::ApplicationClosed(close)) = dialled.connection.close_reason()
         && close.error_code == codes::EXPELLED
         && let Some(answering) = shared.answering()
@@ -66,8 +67,9 @@ async fn attempt(
     answer
 }
 
-async fn exchange(
-    shared: &Arc<Shared>,
+pub(super) async fn exchange(
+    world: &QuicHost,
+    memory: &Arc<Semaphore>,
     connection: &quinn::Connection,
     sealed: Vec<u8>,
     deadline: Duration,
@@ -78,7 +80,7 @@ async fn exchange(
     let millis = u32::try_from(deadline.as_millis()).unwrap_or(u32::MAX);
     stream::write(&mut request, &millis.to_le_bytes(), sealed).await.map_err(|error| codes::of_write(&error))?;
     sent.store(true, Ordering::Relaxed);
-    let read = stream::read(&mut answer, |_| true, deadline, &shared.answers, &shared.world).await;
+    let read = stream::read(&mut answer, |_| true, deadline, memory, world).await;
     let read = read.map_err(|error| match error {
         stream::NotRead::Ended(error) => codes::of_read(&error),
         other => CallError::Unknown { why: format!("the answer cannot be read: {other}") },
@@ -87,7 +89,7 @@ async fn exchange(
 }
 
 /// An answer as the caller gets it: a refusal is an error.
-pub(super) fn opened_answer(kind: Kind, frame: Vec<u8>) -> Result<Vec<u8>, CallError> {
+fn opened_answer(kind: Kind, frame: Vec<u8>) -> Result<Vec<u8>, CallError> {
     if kind != Kind::Refusal {
         return Ok(frame);
     }

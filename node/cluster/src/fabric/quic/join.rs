@@ -12,13 +12,14 @@ use skein_model::ids::NodeId;
 use skein_model::problem::Problem;
 use skein_protocol::rpc::peer::{JoinRequest, Joined};
 use skein_wire::{Format, Kind};
+use std::sync::atomic::AtomicBool;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use super::call::opened_answer;
+use super::call::exchange;
 use super::limits::{self, CLOSE_TIMEOUT, CONNECT_TIMEOUT, FRAMES_KIB, SERVER_NAME};
 use super::world::QuicHost;
-use super::{codes, stream, tls};
+use super::{codes, tls};
 use crate::fabric::CallError;
 use crate::pki::JoinToken;
 
@@ -110,18 +111,8 @@ async fn ask(world: &QuicHost, connection: &Connection, request: &JoinRequest) -
     let unreachable = |why: String| CallError::Unreachable { why };
     // Whatever format the fleet uses, it reads this one.
     let frame = Format::OLDEST.encode(Kind::Join, request).map_err(|error| unreachable(error.to_string()))?;
-    let opened = connection.open_bi().await;
-    let (mut asking, mut answer) = opened.map_err(|error| unreachable(codes::why(&error)))?;
-    let millis = u32::try_from(JOIN_DEADLINE.as_millis()).unwrap_or(u32::MAX);
-    stream::write(&mut asking, &millis.to_le_bytes(), world.seal(frame).await)
-        .await
-        .map_err(|error| codes::of_write(&error))?;
+    let sealed = world.seal(frame).await;
     let memory = Arc::new(Semaphore::new(FRAMES_KIB));
-    let read = stream::read(&mut answer, |_| true, JOIN_DEADLINE, &memory, world).await;
-    let read = read.map_err(|error| match error {
-        stream::NotRead::Ended(error) => codes::of_read(&error),
-        other => CallError::Unknown { why: format!("the answer cannot be read: {other}") },
-    })?;
-    let frame = opened_answer(read.kind, read.frame)?;
+    let frame = exchange(world, &memory, connection, sealed, JOIN_DEADLINE, &AtomicBool::new(false)).await?;
     skein_wire::decode_answer(Kind::Join, &frame).map_err(|error| CallError::Unknown { why: error.to_string() })
 }

@@ -40,30 +40,26 @@ pub(super) fn server(identity: Arc<Identity>, time: Arc<WallTime>) -> Result<Qui
 
 /// The configuration of connections that this node dials.
 pub(super) fn client(identity: Arc<Identity>, time: Arc<WallTime>) -> Result<QuicClientConfig, Error> {
-    let provider = Arc::new(ring::default_provider());
-    let verifier = Arc::new(PeerVerifier { trust: Trust::Fleet(identity.clone()), provider: provider.clone() });
-    let config = rustls::ClientConfig::builder_with_details(provider.clone(), time)
-        .with_protocol_versions(&[&TLS13])?
-        .dangerous()
-        .with_custom_certificate_verifier(verifier)
-        .with_client_cert_resolver(Arc::new(Presenter::new(identity, provider)));
-    quic_client(config)
+    dialling(Trust::Fleet(identity.clone()), Some(identity), time)
 }
 
 /// The configuration of the one connection over which a node joins: it has no certificate, and knows the fleet by
 /// the hash of its authority's.
 pub(super) fn joining(authority: Hash256, time: Arc<WallTime>) -> Result<QuicClientConfig, Error> {
-    let provider = Arc::new(ring::default_provider());
-    let verifier = Arc::new(PeerVerifier { trust: Trust::Pinned(authority), provider: provider.clone() });
-    let config = rustls::ClientConfig::builder_with_details(provider, time)
-        .with_protocol_versions(&[&TLS13])?
-        .dangerous()
-        .with_custom_certificate_verifier(verifier)
-        .with_no_client_auth();
-    quic_client(config)
+    dialling(Trust::Pinned(authority), None, time)
 }
 
-fn quic_client(mut config: rustls::ClientConfig) -> Result<QuicClientConfig, Error> {
+fn dialling(trust: Trust, own: Option<Arc<Identity>>, time: Arc<WallTime>) -> Result<QuicClientConfig, Error> {
+    let provider = Arc::new(ring::default_provider());
+    let verifier = Arc::new(PeerVerifier { trust, provider: provider.clone() });
+    let builder = rustls::ClientConfig::builder_with_details(provider.clone(), time)
+        .with_protocol_versions(&[&TLS13])?
+        .dangerous()
+        .with_custom_certificate_verifier(verifier);
+    let mut config = match own {
+        Some(identity) => builder.with_client_cert_resolver(Arc::new(Presenter::new(identity, provider))),
+        None => builder.with_no_client_auth(),
+    };
     config.alpn_protocols = vec![ALPN.to_vec()];
     config.resumption = Resumption::disabled();
     QuicClientConfig::try_from(config).map_err(|error| Error::General(error.to_string()))
