@@ -85,7 +85,7 @@ impl RefusalLog {
                 path = shortened(&without_tokens(uri.path()), MAX_FIELD_CHARS).as_str(),
                 table = problem.dataset.as_ref().map(ToString::to_string),
                 code = %problem.code,
-                why = shortened(&format!("{}: {}", problem.what, problem.why), MAX_FIELD_CHARS).as_str(),
+                why = shortened(&problem.brief(), MAX_FIELD_CHARS).as_str(),
                 omitted,
                 "a call was refused"
             );

@@ -122,9 +122,7 @@ fn published_name(migration: &Migration) -> &skein_model::ids::TableName {
 fn traffic(core: &Core, migration: &Migration, plan: Option<&Plan>) -> Option<TrafficReport> {
     let source = match plan {
         Some(plan) => plan.source.connection.clone(),
-        None => {
-            core.ledger.read(|state| Some(state.policies().get(&migration.policy)?.policy.source_connection.clone()))?
-        }
+        None => core.ledger.read(|state| Some(state.record_of(migration)?.policy.source_connection.clone()))?,
     };
     TrafficReport::of(migration, &source)
 }

@@ -34,7 +34,7 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
     let (batches_done, batches) = migration.batch_counts();
     let totals = migration.totals_of(migration.first_stages());
     let plan = migration.table_plan();
-    let policy = state.policies().get(&migration.policy).map(|record| &record.policy);
+    let policy = state.record_of(migration).map(|record| &record.policy);
     MigrationRow {
         id: migration.id,
         dataset: migration.dataset.clone(),
@@ -156,7 +156,7 @@ fn batch_row(id: BatchId, batch: &BatchState) -> BatchRow {
 
 pub(crate) fn policy_row(state: &State, record: &PolicyRecord) -> PolicyRow {
     let mut phases: BTreeMap<Phase, u32> = BTreeMap::new();
-    for migration in record.migrations.iter().filter_map(|id| state.migration(*id)) {
+    for migration in state.all_migrations_of(record) {
         if !state.is_superseded(migration) {
             *phases.entry(migration.phase).or_default() += 1;
         }
@@ -180,7 +180,7 @@ pub(crate) fn generations(state: &State, record: &PolicyRecord) -> Vec<Generatio
     let (by, at) = (Some(record.applied_by.clone()), record.applied_at);
     let present = GenerationRow { generation: record.generation, applied_by: by, applied_at: at, created: 0 };
     known.insert(record.generation, present);
-    for migration in record.migrations.iter().filter_map(|id| state.migration(*id)) {
+    for migration in state.all_migrations_of(record) {
         let row = known.entry(migration.generation).or_insert_with(|| GenerationRow {
             generation: migration.generation,
             // The first line of a history is written by whoever applied the policy; long histories lose it.

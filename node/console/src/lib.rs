@@ -13,15 +13,20 @@ mod session;
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::middleware::{from_fn, from_fn_with_state};
+use axum::{Extension, Router};
 use maud::Markup;
 use skein_ledger::access::{Permission, Rights};
 use skein_node_api::request::auth::Caller;
 use skein_node_api::routes::{Media, Route};
 use skein_node_api::{Api, Frontend};
 
+use axum::extract::FromRequestParts;
+use axum::extract::rejection::ExtensionRejection;
+use axum::http::request::Parts;
 use parts::page::ErrorPage;
+
+use crate::parts::form::hidden;
 pub use place::{Needs, Place};
 
 /// A person who is signed in.
@@ -38,10 +43,22 @@ pub(crate) struct Visitor {
     pub(crate) waiting: Waiting,
 }
 
+/// The node's API, and the visitor whom the route's guard has admitted.
+pub(crate) struct Visit(pub(crate) Arc<Api>, pub(crate) Visitor);
+
+impl FromRequestParts<Arc<Api>> for Visit {
+    type Rejection = ExtensionRejection;
+
+    async fn from_request_parts(parts: &mut Parts, api: &Arc<Api>) -> Result<Self, ExtensionRejection> {
+        let Extension(visitor) = Extension::from_request_parts(parts, api).await?;
+        Ok(Self(api.clone(), visitor))
+    }
+}
+
 impl Visitor {
     /// The hidden field that every form must send back.
     fn csrf_input(&self) -> Markup {
-        maud::html! { input type="hidden" name="csrf" value=(self.csrf); }
+        hidden("csrf", &self.csrf)
     }
 
     /// Whether the visitor has a permission in some team. The fleet and its tokens belong to no team, so they need it for all.

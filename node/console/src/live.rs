@@ -6,10 +6,7 @@
 //! The browser then asks for the same page again and takes over what differs. So a live page shows nothing that the page does not
 //! show without scripts, and there is one place where each thing is drawn.
 
-use std::sync::Arc;
-
 use axum::Extension;
-use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use maud::{Markup, html};
@@ -24,6 +21,7 @@ use skein_protocol::api::EventFilter;
 
 use super::parts::page::{ErrorPage, encoded};
 use super::{Visitor, session};
+use crate::Visit;
 
 /// What a live part is about: it is made anew only when something of that happened.
 #[derive(Debug, Clone, Copy)]
@@ -78,8 +76,7 @@ pub(super) struct Following {
 }
 
 pub(super) async fn follow(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     hangup: Option<Extension<Hangup>>,
     headers: HeaderMap,
     Params(following): Params<Following>,

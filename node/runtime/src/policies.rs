@@ -10,7 +10,7 @@ use crate::lifecycle::drift;
 
 /// Proposes an entry `PolicyApplied`, and says what it changed.
 pub async fn record(core: &Core, name: PolicyName, entry: Entry, actor: &str) -> Result<ApplyAnswer, Problem> {
-    let (_, answer) = core.ledger.propose(entry, actor).await.map_err(|error| error.problem())?;
+    let (_, answer) = core.ledger.propose(entry, actor).await?;
     let count = |ids: &[_]| u32::try_from(ids.len()).unwrap_or(u32::MAX);
     let mut answer = match answer {
         Answer::PolicyApplied { generation, created, superseded, kept } => ApplyAnswer {

@@ -3,49 +3,31 @@
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use skein_ledger::consumers::VIEWS_REPOSITORY;
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{PolicyName, TableName};
+use skein_model::named_enum;
 
-/// The furthest step of the programme that a table has reached.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum TableStage {
-    /// A policy selects it, and it is not published.
-    Planned,
-    /// It is published.
-    Copied,
-    /// It equalled its source at the last poll, sync or verification.
-    InStep,
-    /// It is in step, and the recorded scans found no code that still needs its source.
-    ConsumersMoved,
-    /// Its writers own it.
-    HandedOver,
-    /// Its source is retired.
-    Retired,
+named_enum! {
+    /// The furthest step of the programme that a table has reached.
+    pub enum TableStage {
+        /// A policy selects it, and it is not published.
+        Planned = "planned",
+        /// It is published.
+        Copied = "copied",
+        /// It equalled its source at the last poll, sync or verification.
+        InStep = "in-step",
+        /// It is in step, and the recorded scans found no code that still needs its source.
+        ConsumersMoved = "consumers-moved",
+        /// Its writers own it.
+        HandedOver = "handed-over",
+        /// Its source is retired.
+        Retired = "retired",
+    }
 }
 
 impl TableStage {
-    /// All of them, in order.
-    pub const ALL: [Self; 6] =
-        [Self::Planned, Self::Copied, Self::InStep, Self::ConsumersMoved, Self::HandedOver, Self::Retired];
-
-    /// As filters have it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Planned => "planned",
-            Self::Copied => "copied",
-            Self::InStep => "in-step",
-            Self::ConsumersMoved => "consumers-moved",
-            Self::HandedOver => "handed-over",
-            Self::Retired => "retired",
-        }
-    }
-
     /// In words.
     #[must_use]
     pub fn name(self) -> String {

@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
+use skein_model::named_enum;
 use skein_model::source::ViewDefinition;
 
 /// Most characters of a name, path, URL or note.
@@ -51,16 +52,16 @@ pub enum ProofLevel {
     SameResult,
 }
 
-/// The state of a pull request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum PullState {
-    /// It waits for its reviewers.
-    Open,
-    /// A person merged it.
-    Merged,
-    /// A person closed it without merging.
-    Closed,
+named_enum! {
+    /// The state of a pull request.
+    pub enum PullState {
+        /// It waits for its reviewers.
+        Open = "open",
+        /// A person merged it.
+        Merged = "merged",
+        /// A person closed it without merging.
+        Closed = "closed",
+    }
 }
 
 impl ConsumerState {
@@ -91,18 +92,6 @@ impl ProofLevel {
             Self::Parses => "parses",
             Self::Binds => "binds",
             Self::SameResult => "same result",
-        }
-    }
-}
-
-impl PullState {
-    /// The state in a word.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Open => "open",
-            Self::Merged => "merged",
-            Self::Closed => "closed",
         }
     }
 }

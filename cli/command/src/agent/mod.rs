@@ -141,7 +141,7 @@ pub(crate) fn table(rows: &[ProposalRow]) -> String {
             [first, others @ ..] => format!("{first} +{}", others.len()),
         };
         let effect = ProposalEffect::label(row.effect);
-        table.row(&[&row.number, &row.policy, &row.state.label(), &tables, &effect, &row.summary]);
+        table.row(&[&row.number, &row.policy, &row.state, &tables, &effect, &row.summary]);
     }
     table.render()
 }
@@ -187,7 +187,7 @@ pub(crate) fn render(ProposalDetail { row, body, replanned, rows, trouble, .. }:
     let others = (*replanned > 0)
         .then(|| format!("{} planned again", counted_as((*replanned).into(), "other table is", "other tables are")));
     let facts = [
-        ("policy", Some(format!("{}; {}{decided}", row.policy, row.state.label()))),
+        ("policy", Some(format!("{}; {}{decided}", row.policy, row.state))),
         ("effect", Some(format!("{}, by {author}", ProposalEffect::label(row.effect)))),
         ("tables", Some(output::some_of(&row.tables))),
         ("also", others),
@@ -197,7 +197,7 @@ pub(crate) fn render(ProposalDetail { row, body, replanned, rows, trouble, .. }:
             body.problem.as_ref().map(|problem| format!("{}: {}: {}", problem.code, problem.what, problem.why)),
         ),
         ("to do", body.next.clone()),
-        ("trouble", trouble.as_ref().map(|problem| format!("{}: {}", problem.what, problem.why))),
+        ("trouble", trouble.as_ref().map(|problem| problem.brief())),
     ];
     text.extend(facts.into_iter().filter_map(|(name, value)| Some(output::field(name, 9, &one_line(&value?)))));
     text += &section("Please confirm", &body.doubts);

@@ -132,7 +132,7 @@ fn edits_of(reply: &str, policy: &Policy) -> Result<Reply, String> {
     if reply.edits.len() > MAX_EDITS {
         return Err(format!("the reply has {} edits; at most {MAX_EDITS} are allowed", reply.edits.len()));
     }
-    permitted(&reply.edits, policy).map_err(|problem| format!("{}: {}", problem.what, problem.why))?;
+    permitted(&reply.edits, policy).map_err(|problem| problem.brief())?;
     Ok(reply)
 }
 

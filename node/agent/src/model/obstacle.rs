@@ -21,7 +21,7 @@ pub(crate) fn without_values(obstacle: &Obstacle, policy: &Policy) -> String {
     let Obstacle { problem, columns, sample } = obstacle;
     match (problem.code, problem.kind()) {
         (Code::PolicyInvalid | Code::ColumnMissing | Code::ColumnExists | Code::RuleInapplicable, _) => {
-            shortened(&format!("{}: {}", problem.what, problem.why), MAX_TEXT_CHARS)
+            shortened(&problem.brief(), MAX_TEXT_CHARS)
         }
         (code @ (Code::CastFailed | Code::ExpressionFailed), kind) => {
             let failing = match (kind, sample) {

@@ -36,7 +36,7 @@ pub async fn fulfil(
 ) -> Advice {
     let mut advice = answer(bench, model, policy, tables, wish).await.unwrap_or_else(|problem| {
         let mut advice = Advice::default();
-        advice.body.findings.push(sentence(&format!("{}: {}", problem.what, problem.why)));
+        advice.body.findings.push(sentence(&problem.brief()));
         advice.body.next = Some(sentence(&problem.next));
         advice
     });

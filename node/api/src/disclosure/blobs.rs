@@ -9,7 +9,7 @@ use skein_ledger::Migration;
 use skein_ledger::access::{Permission, forbidden};
 use skein_model::hash::{Hash256, canonical_json};
 use skein_model::pages;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_node_runtime::core::Core;
 use skein_protocol::api::ProposalBody;
 use skein_protocol::redaction::StoredDocument;
@@ -55,8 +55,7 @@ fn response(json: Vec<u8>) -> Response {
 async fn without_exchanges(core: &Core, hash: Hash256) -> Result<Vec<u8>, Problem> {
     let mut body: ProposalBody = core.document("the proposal", hash).await?;
     body.exchanges.clear();
-    let json = canonical_json(&body)
-        .map_err(|error| Problem::new(Code::Internal, "the proposal", error.to_string(), "report this bug"))?;
+    let json = canonical_json(&body).map_err(|error| Problem::bug("the proposal", error.to_string()))?;
     Ok(json.into_bytes())
 }
 

@@ -342,7 +342,7 @@ pub fn csv(assessment: &Assessment) -> Result<String, ApiError> {
             table.reads.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "),
             table.location.clone(),
             problem(|problem| problem.code.to_string()),
-            problem(|problem| format!("{}: {}", problem.what, problem.why)),
+            problem(|problem| problem.brief()),
             problem(|problem| problem.next.clone()),
             number(table.usage.map(|usage| usage.recent_readers)),
             number(table.usage.map(|usage| usage.reads)),

@@ -102,7 +102,7 @@ impl Wanted {
 }
 
 fn action(text: &str) -> Result<Action, ApiError> {
-    Action::ALL.iter().copied().find(|action| action.as_str() == text).ok_or_else(|| {
+    Action::ALL.into_iter().find(|action| action.as_str() == text).ok_or_else(|| {
         let known: Vec<&str> = Action::ALL.iter().map(|action| action.as_str()).collect();
         let next = format!("write one of {}", known.join(", "));
         paging::wrong("action", format!("{text:?} is not an action"), &next)

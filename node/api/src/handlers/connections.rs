@@ -186,7 +186,7 @@ pub fn migrated(
     let mut migrated: BTreeMap<TableName, Vec<PolicyName>> = BTreeMap::new();
     let records = state.policies().values().filter(|record| record.policy.source_connection == *connection);
     for record in records.filter(|record| sees_policy(rights, record)) {
-        let migrations = record.migrations.iter().filter_map(|id| state.migration(*id));
+        let migrations = state.all_migrations_of(record);
         for migration in migrations.filter(|one| one.claims_target()) {
             let policies = migrated.entry(migration.dataset.clone()).or_default();
             if policies.last() != Some(&record.policy.name) {

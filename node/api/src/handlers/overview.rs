@@ -222,7 +222,7 @@ fn add(status: &mut Status, failing: &mut Failing, state: &LedgerState, migratio
     status.waiting_for_outages += u32::from(state.outage_of(migration).is_some());
     *status.phases.entry(migration.phase).or_default() += 1;
     status.comparisons += u32::from(migration.compares);
-    if matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) {
+    if migration.phase.is_abandoned() {
         return;
     }
     // Rounds and verifications have batches of their own, by which the totals would shrink.

@@ -13,7 +13,7 @@ use skein_ledger::policies::PolicyRecord;
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::PolicyName;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::lifecycle::masks;
 use skein_node_runtime::policies;
@@ -187,9 +187,8 @@ pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> R
 pub fn detail(core: &Core, rights: &Rights, name: &PolicyName) -> Result<PolicyDetail, ApiError> {
     core.ledger.read(|state| {
         let record = seen_policy(state, rights, name)?;
-        let document = serde_json::from_str(&record.newest().document).map_err(|error| {
-            Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
-        })?;
+        let document = serde_json::from_str(&record.newest().document)
+            .map_err(|error| Problem::bug(format!("policy {name}"), error.to_string()))?;
         Ok(PolicyDetail {
             row: policy_row(state, record),
             generations: generations(state, record),

@@ -108,7 +108,7 @@ pub async fn of_migration(
 ) -> Result<RowsPreview, ApiError> {
     let (policy, team, hash, newer) = core.ledger.read(|state| {
         let migration = named(state, &caller.rights, name)?;
-        let record = state.policies().get(&migration.policy).ok_or_else(|| none(name))?;
+        let record = state.record_of(migration).ok_or_else(|| none(name))?;
         let policy = record.version_of(migration);
         migration
             .datasets()

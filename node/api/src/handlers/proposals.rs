@@ -280,13 +280,9 @@ pub async fn accept_as(
         } else {
             "list the proposals"
         };
-        return Err(Problem::new(
-            Code::WrongPhase,
-            format!("proposal {number}"),
-            format!("it is {}", row.state.label()),
-            next,
-        )
-        .into());
+        return Err(
+            Problem::new(Code::WrongPhase, format!("proposal {number}"), format!("it is {}", row.state), next).into()
+        );
     }
     policies::may_apply(&api.core, caller, &Present::of(&api.core, &row.policy)?.text.policy)?;
     let by =

@@ -15,7 +15,7 @@ use skein_model::evidence::TableEvidence;
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, PolicyName};
 use skein_model::plan::Plan;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_model::shown;
 use skein_node_runtime::core::Core;
 use skein_protocol::api::{DatasetLine, Proofs, ReportQuery, Summary};
@@ -169,7 +169,7 @@ pub(super) fn write_csv<const N: usize>(
     columns: impl Iterator<Item = &'static str>,
     lines: impl Iterator<Item = [String; N]>,
 ) -> Result<String, ApiError> {
-    let failed = |why: String| ApiError::from(Problem::new(Code::Internal, "the table", why, "report this bug"));
+    let failed = |why: String| ApiError::from(Problem::bug("the table", why));
     let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
     writer.write_record(columns).map_err(|error| failed(error.to_string()))?;
     for line in lines {

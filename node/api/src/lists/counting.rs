@@ -71,7 +71,7 @@ impl Counts {
     fn add(&mut self, fails: Fails, row: &Row) {
         if fails & !STATE == 0 {
             self.states[row.state as usize] += 1;
-            self.abandoned += u64::from(matches!(row.phase, Phase::Cancelled | Phase::RolledBack));
+            self.abandoned += u64::from(row.phase.is_abandoned());
         }
         let family = &mut self.families[row.family as usize];
         match fails.count_ones() {

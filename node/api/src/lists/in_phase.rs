@@ -64,9 +64,8 @@ impl InPhase {
 
     /// Everything that is selected, on all pages, in order.
     pub fn all<'a>(&self, state: &'a State) -> Vec<&'a Migration> {
-        let matching = |migration: &&Migration| {
-            state.policies().get(&migration.policy).is_some_and(|record| self.matches(record, migration))
-        };
+        let matching =
+            |migration: &&Migration| state.record_of(migration).is_some_and(|record| self.matches(record, migration));
         let mut all: Vec<&Migration> = state.in_phase(self.phase).filter(matching).collect();
         all.sort_unstable_by(|one, other| key(one).cmp(&key(other)));
         all

@@ -223,7 +223,7 @@ impl Row {
     }
 
     fn update(&mut self, migration: &Migration, families: &[Family], nodes: &[NodeId], strategies: &mut Vec<String>) {
-        let ended = matches!(migration.phase, Phase::Cancelled | Phase::RolledBack);
+        let ended = migration.phase.is_abandoned();
         self.superseded = ended && migration.stands_for < families[self.family as usize].generation;
         self.phase = migration.phase;
         self.changed_at = migration.changed_at;

@@ -32,7 +32,7 @@ pub(crate) fn seen_policy<'a>(
 
 /// Whether a migration is seen.
 pub fn sees(state: &State, rights: &Rights, migration: &Migration) -> bool {
-    rights.teams.is_none() || state.policies().get(&migration.policy).is_some_and(|record| sees_policy(rights, record))
+    rights.teams.is_none() || state.record_of(migration).is_some_and(|record| sees_policy(rights, record))
 }
 
 /// The source tables that a person at a portal does not see, because only other teams migrate them.

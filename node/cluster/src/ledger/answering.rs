@@ -42,7 +42,7 @@ impl<F: Fold> Ledger<F> {
 
     async fn answer_envelope(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let envelope: RaftEnvelope = decode(Kind::RaftEnvelope, frame)?;
-        self.0.envelopes.receive(&envelope).await.map_err(|error| error.problem())?;
+        self.0.envelopes.receive(&envelope).await?;
         let call = &envelope.frame.0;
         let answer = if call.is_empty() { Vec::new() } else { self.answer_raft(call).await? };
         encode(frame, &self.0.envelopes.wrap(envelope.from, answer))
@@ -50,7 +50,7 @@ impl<F: Fold> Ledger<F> {
 
     async fn answer_raft(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let kind = skein_wire::kind_of(frame).map_err(|error| malformed(&error))?;
-        self.0.envelopes.admit(kind).await.map_err(|error| error.problem())?;
+        self.0.envelopes.admit(kind).await?;
         match kind {
             Kind::RaftVote => self.vote(frame).await,
             Kind::RaftSnapshot => self.install(frame).await,
@@ -120,13 +120,13 @@ impl<F: Fold> Ledger<F> {
     async fn put_for(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let blobs: Vec<RawBytes> = decode(Kind::BlobPut, frame)?;
         let blobs = blobs.into_iter().map(|blob| blob.0).collect();
-        let hashes = self.0.blobs.put_here(blobs).await.map_err(|error| error.problem())?;
+        let hashes = self.0.blobs.put_here(blobs).await?;
         encode(frame, &hashes)
     }
 
     async fn missing_for(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let hashes: Vec<Hash256> = decode(Kind::BlobsMissing, frame)?;
-        encode(frame, &self.0.blobs.missing(hashes).await.map_err(|error| error.problem())?)
+        encode(frame, &self.0.blobs.missing(hashes).await?)
     }
 
     async fn get_for(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
@@ -136,13 +136,17 @@ impl<F: Fold> Ledger<F> {
                 tracing::error!(%error, "another node asked for a document that is damaged here");
                 None
             }
-            outcome => outcome.map_err(|error| error.problem())?,
+            outcome => outcome?,
         };
         encode(frame, &found.map(RawBytes))
     }
 }
 
-fn decode<T: DeserializeOwned>(kind: Kind, frame: &[u8]) -> Result<T, Problem> {
+/// Decodes the call that a peer sent.
+///
+/// # Errors
+/// If the frame does not hold a call of this kind.
+pub fn decode<T: DeserializeOwned>(kind: Kind, frame: &[u8]) -> Result<T, Problem> {
     skein_wire::decode(kind, frame).map_err(|error| malformed(&error))
 }
 

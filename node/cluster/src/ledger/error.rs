@@ -156,6 +156,11 @@ impl LedgerError {
         Self::Storage { why: why.to_string() }
     }
 
+    /// The ledger cannot accept anything at the moment.
+    pub fn unavailable(why: impl std::fmt::Display) -> Self {
+        Self::Unavailable { why: why.to_string() }
+    }
+
     pub(crate) fn damaged(what: &str, source: WireError) -> Self {
         Self::Damaged { what: what.to_owned(), source }
     }
@@ -167,5 +172,11 @@ impl From<BlockingError> for LedgerError {
             BlockingError::Lost => Self::Stopping,
             BlockingError::Panicked(why) => Self::Storage { why },
         }
+    }
+}
+
+impl From<LedgerError> for Problem {
+    fn from(error: LedgerError) -> Self {
+        error.problem()
     }
 }

@@ -118,31 +118,29 @@ impl<F: Fold> Ledger<F> {
     /// # Errors
     /// When there is no leader with a quorum, or this node does not get there in time.
     pub async fn catch_up(&self) -> Result<(), LedgerError> {
-        let unavailable = |why: String| LedgerError::Unavailable { why };
         let within = timeout(READ_DEADLINE, self.current_index()).await;
-        let index = within.map_err(|_| unavailable("no quorum in time".to_owned()))??;
+        let index = within.map_err(|_| LedgerError::unavailable("no quorum in time"))??;
         let mut applied = self.watch();
         match timeout(READ_DEADLINE, applied.wait_for(|applied| *applied >= index)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) => Err(LedgerError::Stopping),
-            Err(_) => Err(unavailable("this node is behind".to_owned())),
+            Err(_) => Err(LedgerError::unavailable("this node is behind")),
         }
     }
 
     async fn current_index(&self) -> Result<u64, LedgerError> {
-        let unavailable = |why: String| LedgerError::Unavailable { why };
         match self.leader() {
-            None => Err(unavailable("the ledger has no leader".to_owned())),
+            None => Err(LedgerError::unavailable("the ledger has no leader")),
             Some(leader) if leader == self.0.boot.node => match self.0.raft.ensure_linearizable().await {
                 Ok(_) => Ok(self.read_at(|index, _| index)),
                 Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
-                    Err(unavailable("the leader changed meanwhile".to_owned()))
+                    Err(LedgerError::unavailable("the leader changed meanwhile"))
                 }
-                Err(error) => Err(unavailable(error.to_string())),
+                Err(error) => Err(LedgerError::unavailable(error)),
             },
             Some(leader) => {
                 let asked = self.0.peers.call(leader, Kind::ReadIndex, &(), READ_DEADLINE).await;
-                asked.map_err(|error| unavailable(error.to_string()))
+                asked.map_err(LedgerError::unavailable)
             }
         }
     }
@@ -178,7 +176,7 @@ impl<F: Fold> Ledger<F> {
             let closed = self.0.funnel.gate.close().await;
             self.copy_last_documents(&prepared).await.map(|()| closed)
         });
-        let too_slow = |_| LedgerError::Unavailable { why: "the newest documents were not copied in time".to_owned() };
+        let too_slow = |_| LedgerError::unavailable("the newest documents were not copied in time");
         let _closed = closing.await.map_err(too_slow)??;
         let ids: BTreeSet<u64> = prepared.voters.into_iter().map(|node| node.0).collect();
         let changing = self.0.raft.change_membership(ids, true);
@@ -199,7 +197,7 @@ impl<F: Fold> Ledger<F> {
         documents.retain(|hash| !prepared.copied.contains(hash));
         self.copy_to_voters(&documents, &prepared.voters).await?;
         if self.raft_view().term != term {
-            return Err(LedgerError::Unavailable { why: "the leader changed meanwhile".to_owned() });
+            return Err(LedgerError::unavailable("the leader changed meanwhile"));
         }
         Ok(())
     }
@@ -232,7 +230,7 @@ impl<F: Fold> Ledger<F> {
         match outcome {
             Ok(true) => Ok(()),
             Ok(false) => Err(LedgerError::Stopping),
-            Err(_) => Err(LedgerError::Unavailable { why: "no other voter leads".to_owned() }),
+            Err(_) => Err(LedgerError::unavailable("no other voter leads")),
         }
     }
 
@@ -266,7 +264,7 @@ type Changing<T> = Result<Result<T, RaftError<u64, ClientWriteError<u64, BasicNo
 fn changed(outcome: Changing<()>) -> Result<(), LedgerError> {
     match outcome {
         Ok(Ok(())) => Ok(()),
-        Ok(Err(error)) => Err(LedgerError::Unavailable { why: error.to_string() }),
+        Ok(Err(error)) => Err(LedgerError::unavailable(error)),
         Err(_) => Err(LedgerError::Unknown { why: "the change takes longer".to_owned() }),
     }
 }

@@ -37,7 +37,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use crate::env::Env;
-pub use answering::{encode as encode_answer, malformed};
+pub use answering::{decode as decode_call, encode as encode_answer, malformed};
 pub use blobs::HOLDERS;
 pub use blobs::{Blobs, is_part};
 pub use boot::{BOOT_FILE, Boot};

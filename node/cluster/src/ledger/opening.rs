@@ -209,7 +209,7 @@ fn raft_config(config: &LedgerConfig) -> Result<Arc<Config>, LedgerError> {
         max_payload_entries: ENTRIES_PER_APPEND,
         ..Config::default()
     };
-    let config = config.validate().map_err(|error| LedgerError::Unavailable { why: error.to_string() })?;
+    let config = config.validate().map_err(LedgerError::unavailable)?;
     Ok(Arc::new(config))
 }
 
@@ -231,7 +231,7 @@ async fn begin<F: Fold>(raft: &Raft<Types<F>>, boot: &Boot, replayed_to: Option<
         match raft.initialize(BTreeMap::from([(node, BasicNode::default())])).await {
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
             Err(RaftError::Fatal(error)) => return Err(fatal(&error)),
-            Err(RaftError::APIError(error)) => return Err(LedgerError::Unavailable { why: error.to_string() }),
+            Err(RaftError::APIError(error)) => return Err(LedgerError::unavailable(error)),
         }
     }
     lead(raft, node, replayed_to).await

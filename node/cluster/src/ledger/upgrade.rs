@@ -38,7 +38,7 @@ impl<F: Fold> Ledger<F> {
         }
         Err(match self.read(F::pending_upgrade) {
             Some(why) => LedgerError::UpgradePending { why },
-            None => LedgerError::Unavailable { why: "this node has not caught up with its fleet yet".to_owned() },
+            None => LedgerError::unavailable("this node has not caught up with its fleet yet"),
         })
     }
 }

@@ -10,16 +10,14 @@ pub(crate) mod pages;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use axum::Extension;
 use axum::body::Body;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use futures::stream;
 use skein_ledger::Migration;
 use skein_ledger::policies::PolicyRecord;
 use skein_model::ids::PolicyName;
-use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::{migrations, reports};
 use skein_node_api::request::auth::Caller;
@@ -30,35 +28,27 @@ use skein_protocol::report::proofs::Adding;
 use skein_protocol::report::summary::{Wanted, summary};
 
 use archive::{Archive, File};
+use skein_node_api::request::extract::Call;
 
 /// The media type of an archive.
 pub(crate) const ARCHIVE: &str = "application/gzip";
 /// Most migrations in one bundle: their records are in memory while it is made, some kilobytes each.
 const MAX_MIGRATIONS: usize = 50_000;
 
-pub(crate) async fn of_migration(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn of_migration(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
     migration(&api.core, &caller, &name)
 }
 
-pub(crate) async fn of_policy(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn of_policy(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
     policy(&api.core, &caller, &PolicyName(name))
 }
 
 /// The bundle of one migration, if it is seen.
 pub(crate) fn migration(core: &Arc<Core>, caller: &Caller, name: &str) -> Result<Response, ApiError> {
     let contents = core.ledger.read(|state| {
-        let id = migrations::find(state, &caller.rights, name)?;
-        let migration = state.migration(id).ok_or_else(|| migrations::none(name))?;
-        let record = state.policies().get(&migration.policy).ok_or_else(|| migrations::none(name))?;
-        Ok::<_, ApiError>(Contents::new(format!("skein-{id}"), record, vec![migration.clone()]))
+        let migration = migrations::named(state, &caller.rights, name)?;
+        let record = state.record_of(migration).ok_or_else(|| migrations::none(name))?;
+        Ok::<_, ApiError>(Contents::new(format!("skein-{}", migration.id), record, vec![migration.clone()]))
     })?;
     Ok(answer(core, caller, contents))
 }
@@ -73,7 +63,7 @@ pub(crate) fn policy(core: &Arc<Core>, caller: &Caller, name: &PolicyName) -> Re
             let why = format!("the policy has {count} migrations, and a bundle has {MAX_MIGRATIONS} at most");
             return Err(ApiError::invalid("the bundle", why, "ask for the bundles of single migrations"));
         }
-        let all = record.migrations.iter().filter_map(|id| state.migration(*id));
+        let all = state.all_migrations_of(record);
         let all = all.filter(|one| !state.is_superseded(one)).cloned().collect();
         let contents = Contents::new(format!("skein-{name}"), record, all);
         // Until the last thing that happened, and not until now: the same ledger gives the same bytes.

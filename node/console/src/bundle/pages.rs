@@ -3,23 +3,19 @@
 //! In: reports. Out: pages that load nothing but the stylesheet beside them and lead nowhere; the bundles themselves, for a browser
 //! whose visitor is signed in.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::Response;
 use maud::{DOCTYPE, Markup, html};
 use skein_model::evidence::{RuleCheck, TableEvidence};
 use skein_model::ids::PolicyName;
 use skein_model::shown;
 use skein_model::sums::RowSum;
-use skein_node_api::Api;
 use skein_protocol::api::{Report, SkippedComparisons, Summary};
 
 use crate::pages::{migration, reports};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, badge, explained, facts, time};
-use crate::{Visitor, assets, bundle};
+use crate::{Visit, assets, bundle};
 
 /// The stylesheet that filed pages load.
 pub(crate) fn style() -> &'static str {
@@ -40,6 +36,11 @@ pub(crate) fn filed_migration(report: &Report) -> Markup {
 }
 
 fn page(title: &str, style: &str, content: Markup) -> Markup {
+    standalone(title, html! { link rel="stylesheet" href=(style); }, content)
+}
+
+/// A page that needs neither a node nor a script.
+pub(crate) fn standalone(title: &str, style: Markup, content: Markup) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -47,7 +48,7 @@ fn page(title: &str, style: &str, content: Markup) -> Markup {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) }
-                link rel="stylesheet" href=(style);
+                (style)
             }
             body { main { h1 { (title) } (content) } }
         }
@@ -143,18 +144,10 @@ fn batches(report: &Report) -> Markup {
     } }
 }
 
-pub(crate) async fn of_migration(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn of_migration(Visit(api, visitor): Visit, Path(name): Path<String>) -> Result<Response, ErrorPage> {
     bundle::migration(&api.core, &visitor.caller, &name).map_err(ErrorPage::from)
 }
 
-pub(crate) async fn of_policy(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn of_policy(Visit(api, visitor): Visit, Path(name): Path<String>) -> Result<Response, ErrorPage> {
     bundle::policy(&api.core, &visitor.caller, &PolicyName(name)).map_err(ErrorPage::from)
 }

@@ -1,9 +1,5 @@
 //! What people do with migrations: the form's buttons, and what becomes of it.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
@@ -23,12 +19,12 @@ use super::lifecycle::whole_policy::PolicyTables;
 use super::lifecycle::{consequence, cutovers, missing_rows, tasks};
 use super::migration::Subject;
 use super::policies::versions;
-use crate::Visitor;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, lacks_comment};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::{Done, empty_until};
 use crate::parts::page::{ErrorPage, explained, inside};
+use crate::{Visit, Visitor};
 
 /// A form about migrations.
 #[derive(Debug, Default)]
@@ -81,11 +77,7 @@ impl Asked {
     }
 }
 
-pub(crate) async fn act(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
     let asked = Asked::read(&fields)?;
     let tables = match fields.one("policy") {
         "" => PolicyTables { chosen: asked.chosen.iter().map(|(id, _)| *id).collect(), skipped: Vec::new() },

@@ -1,20 +1,16 @@
 //! What happened, the newest first; new lines come in by themselves.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::State;
 use maud::{Markup, html};
 use skein_model::shown;
-use skein_node_api::Api;
 use skein_node_api::handlers::events;
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{Event, EventFilter, EventKind, EventPage};
 
 use crate::live::{About, live};
+use crate::parts::form::hidden;
 use crate::parts::page::{badge, inside, time};
 use crate::parts::with_query;
-use crate::{Page, Visitor};
+use crate::{Page, Visit};
 
 /// Where it stands in the navigation.
 const AT: &str = "/console/activity";
@@ -65,11 +61,7 @@ const VIEWS: [(&str, &[EventKind]); 5] = [
     ),
 ];
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(filter): Params<EventFilter>,
-) -> Page {
+pub(crate) async fn show(Visit(api, visitor): Visit, Params(filter): Params<EventFilter>) -> Page {
     // A form sends its empty fields, too.
     let filter = EventFilter {
         limit: Some(filter.limit.unwrap_or(ON_A_PAGE)),
@@ -100,7 +92,7 @@ fn views(filter: &EventFilter) -> Markup {
 fn search(filter: &EventFilter) -> Markup {
     html! {
         form.filter method="get" action=(AT) role="search" {
-            @if let Some(kind) = &filter.kind { input type="hidden" name="kind" value=(kind); }
+            @if let Some(kind) = &filter.kind { (hidden("kind", kind)) }
             div { label for="policy" { "Policy" } input #policy name="policy" value=[filter.policy.as_ref().map(|policy| policy.0.as_str())]; }
             div {
                 label for="migration" { "Migration" }

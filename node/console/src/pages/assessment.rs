@@ -1,25 +1,23 @@
 //! The assessment of a connection: its form, its progress, and the result as a page and as files.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, REFRESH};
 use axum::response::{IntoResponse, Redirect, Response};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, PreEscaped, html};
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::shown::{bytes, counted, number};
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::{assessments, connections};
-use skein_node_api::request::auth::Caller;
+use skein_node_api::request::extract::Call;
 use skein_protocol::assess::{AssessRequest, AssessedTable, Assessment, TableGroup, TableStatus, WavePolicy};
 use skein_protocol::usage::day;
 
+use crate::bundle::pages::standalone;
 use crate::parts::chart::{self, Part};
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
 use crate::parts::page::{ErrorPage, encoded, inside, local_time, progress, prose, time, warnings};
-use crate::{Page, Visitor, assets};
+use crate::{Page, Visit, assets};
 
 const AT: &str = "/console/assessments";
 /// Rows of each list. The CSV file has all tables.
@@ -29,7 +27,7 @@ const BARS: usize = 8;
 /// Tables that are named beside an omission.
 const NAMED_TABLES: usize = 5;
 
-pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Page {
+pub(crate) async fn list(Visit(api, visitor): Visit) -> Page {
     let mut sources = connections::rows(&api.core.config);
     sources.retain(|row| row.source);
     sources.sort_by_key(|row| row.target);
@@ -50,11 +48,7 @@ pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extens
     Ok(inside(&visitor, AT, "Assessment", content))
 }
 
-pub(crate) async fn start(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    fields: Fields,
-) -> Result<Redirect, ErrorPage> {
+pub(crate) async fn start(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ErrorPage> {
     fields.only(&["csrf", "connection", "include"])?;
     let include = fields.one("include").split([',', ' ']).filter(|pattern| !pattern.is_empty()).map(str::parse);
     let include = include.collect::<Result<_, _>>().map_err(|error| invalid(format!("{error}")))?;
@@ -63,11 +57,7 @@ pub(crate) async fn start(
     Ok(Redirect::to(&format!("{AT}/{}", encoded(connection))))
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -> Result<Response, ErrorPage> {
     let (title, own) = (format!("Assessment of {name}"), format!("{AT}/{}", encoded(&name)));
     if let Some((seen, None)) = assessments::last(&api, &visitor.caller, &name.as_str().into()) {
         let content = html! { p.card {
@@ -113,8 +103,7 @@ fn next_wave(api: &Api, assessment: &Assessment) -> Markup {
 }
 
 pub(crate) async fn download(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path((name, file)): Path<(String, String)>,
 ) -> Result<Response, ErrorPage> {
     let assessment = assessments::result(&api, &visitor.caller, &name)?;
@@ -132,26 +121,14 @@ pub(crate) async fn download(
 }
 
 /// The API's route for the HTML file.
-pub(crate) async fn file(
-    State(api): State<Arc<Api>>,
-    Extension(caller): Extension<Caller>,
-    Path(name): Path<String>,
-) -> Result<Response, ApiError> {
+pub(crate) async fn file(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
     Ok(filed(&*assessments::result(&api, &caller, &name)?).into_response())
 }
 
 /// One file that loads nothing and leads nowhere.
 fn filed(assessment: &Assessment) -> Markup {
     let title = format!("Assessment of {}", assessment.connection);
-    html! { (DOCTYPE) html lang="en" {
-        head {
-            meta charset="utf-8";
-            meta name="viewport" content="width=device-width, initial-scale=1";
-            title { (title) }
-            style { (PreEscaped(assets::STYLE.content)) }
-        }
-        body { main { h1 { (title) } (whole(assessment, None)) } }
-    } }
+    standalone(&title, html! { style { (PreEscaped(assets::STYLE.content)) } }, whole(assessment, None))
 }
 
 fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {

@@ -1,34 +1,26 @@
 //! The audit log: who changed what, when and why, with filters in the address.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::State;
 use axum::http::HeaderValue;
 use axum::http::header::CONTENT_DISPOSITION;
 use axum::response::Response;
 use maud::{Markup, html};
 use skein_ledger::audit::{Action, Head, Record};
 use skein_model::shown;
-use skein_node_api::Api;
 use skein_node_api::handlers::audit::{self, Wanted};
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{AuditFilter, AuditPage};
 
-use crate::parts::page::{ErrorPage, encoded, inside, local_time};
+use crate::parts::page::{ErrorPage, inside, local_time, policy_address, signed_badge};
+use crate::parts::table::Table;
 use crate::parts::with_query;
-use crate::{Page, Visitor};
+use crate::{Page, Visit};
 
 /// Where the page is.
 const PLACE: &str = "/console/audit";
 /// Records on a page of the console: a few screens.
 const ON_A_PAGE: u32 = 50;
 
-pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(filter): Params<AuditFilter>,
-) -> Page {
+pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<AuditFilter>) -> Page {
     let filter = AuditFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let wanted = Wanted::new(filter.clone())?;
     let mut page = audit::page(&api.core, &visitor.caller.rights, &wanted).await?;
@@ -42,8 +34,7 @@ pub(crate) async fn list(
 
 /// Everything that the filter selects, as a file.
 pub(crate) async fn export(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Params(filter): Params<AuditFilter>,
 ) -> Result<Response, ErrorPage> {
     let lines = audit::lines(&api, visitor.caller.rights.clone(), filter);
@@ -88,7 +79,7 @@ fn badge(action: Action) -> Markup {
         Action::SignedIn | Action::RowsRead => ("waits", "→"),
         Action::SignedOut => ("over", "←"),
     };
-    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (words(action)) } }
+    signed_badge(kind, sign, &words(action))
 }
 
 fn search(filter: &AuditFilter) -> Markup {
@@ -102,7 +93,7 @@ fn search(filter: &AuditFilter) -> Markup {
                 label for="action" { "What" }
                 select #action name="action" {
                     option value="" { "everything" }
-                    @for one in Action::ALL { option value=(one.as_str()) selected[one.as_str() == chosen] { (words(*one)) } }
+                    @for one in Action::ALL { option value=(one.as_str()) selected[one.as_str() == chosen] { (words(one)) } }
                     // Several, or one that is written by hand.
                     @if chosen.contains(',') { option value=(chosen) selected { (chosen.replace('_', " ")) } }
                 }
@@ -129,13 +120,16 @@ fn table(filter: &AuditFilter, page: &AuditPage) -> Markup {
                 @if page.next.is_some() { "Nothing yet: earlier records were not searched." } @else { "No change matches." }
             }
         } @else {
-            div.scrolls tabindex="0" role="region" aria-label="Changes" { table {
-                thead { tr {
-                    th scope="col" { "When" } th scope="col" { "Who" } th scope="col" { "What" } th scope="col" { "Subject" }
-                    th scope="col" { "Why" } th.number scope="col" { "Record" }
-                } }
-                tbody { @for record in &page.items { (line(filter, record)) } }
-            } }
+            (Table::new("Changes", &page.items)
+                .column("When", |record| local_time(record.at_millis))
+                .heading("Who", |record| html! {
+                    @let by = AuditFilter { actor: Some(record.actor.clone()), ..filter.clone() };
+                    a href=(address(PLACE, &by, None)) { (record.actor) }
+                })
+                .column("What", |record| badge(record.action))
+                .wrapped("Subject", subject)
+                .wrapped("Why", |record| &record.reason)
+                .number("Record", |record| html! { (record.sequence) " " small { code { (record.hash.short()) } } }))
         }
         nav.pages aria-label="Pages" {
             @if filter.cursor.is_some() { a href=(address(PLACE, filter, None)) { "First page" } }
@@ -144,25 +138,13 @@ fn table(filter: &AuditFilter, page: &AuditPage) -> Markup {
     }
 }
 
-fn line(filter: &AuditFilter, record: &Record) -> Markup {
-    let by = AuditFilter { actor: Some(record.actor.clone()), ..filter.clone() };
+fn subject(record: &Record) -> Markup {
     html! {
-        tr {
-            td data-label="When" { (local_time(record.at_millis)) }
-            th scope="row" { a href=(address(PLACE, &by, None)) { (record.actor) } }
-            td data-label="What" { (badge(record.action)) }
-            td.wrap data-label="Subject" {
-                @match &record.policy {
-                    Some(policy) => { a href={ "/console/policies/" (encoded(&policy.0)) } { (record.subject) } }
-                    None => { (record.subject) }
-                }
-                @if record.migrations > 0 {
-                    " " small { (shown::number(u64::from(record.migrations))) @if record.migrations == 1 { " migration" } @else { " migrations" } }
-                }
-            }
-            td.wrap data-label="Why" { (record.reason) }
-            td.number data-label="Record" { (record.sequence) " " small { code { (record.hash.short()) } } }
+        @match &record.policy {
+            Some(policy) => { a href=(policy_address(policy)) { (record.subject) } }
+            None => { (record.subject) }
         }
+        @if record.migrations > 0 { " " small { (shown::counted(record.migrations.into(), "migration")) } }
     }
 }
 

@@ -4,10 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
-use std::sync::Arc;
 
-use axum::Extension;
-use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_ledger::Phase;
@@ -24,10 +21,11 @@ use skein_protocol::api::{ActionAnswer, BulkAction, Preview, PreviewRequest, Ref
 use super::lifecycle::missing_rows;
 use super::policies::versions;
 use crate::parts::back::{self, BACK};
-use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::form::{Fields, hidden, invalid, return_key_sends_nothing};
 use crate::parts::notice::{Done, empty_until};
-use crate::parts::page::{ErrorPage, badge, code, encoded, inside};
-use crate::{Page, Visitor};
+use crate::parts::page::{ErrorPage, badge, code, inside, policy_link};
+use crate::parts::table::Table;
+use crate::{Page, Visit, Visitor};
 
 /// Longest form: a hundred thousand migrations, each with its plan.
 pub(crate) const MAX_FORM_BYTES: usize = 12 << 20;
@@ -104,11 +102,7 @@ fn action(fields: &Fields) -> Result<BulkAction, ApiError> {
 }
 
 /// The page that says what would be done.
-pub(crate) async fn preview(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    fields: Fields,
-) -> Page {
+pub(crate) async fn preview(Visit(api, visitor): Visit, fields: Fields) -> Page {
     fields.only(&["csrf", "query", "which", "chosen", "action", BACK])?;
     let action = action(&fields)?;
     let (filter, query) = views::understood(&visitor.caller, fields.one("query"))?;
@@ -141,9 +135,9 @@ pub(crate) async fn preview(
                 (return_key_sends_nothing())
                 (back::field(&back))
                 (visitor.csrf_input())
-                input type="hidden" name="query" value=(query);
-                input type="hidden" name="action" value=(action.as_str());
-                input type="hidden" name="seen" value=(written(&preview.seen));
+                (hidden("query", query))
+                (hidden("action", action.as_str()))
+                (hidden("seen", written(&preview.seen)))
                 div { label for="reason" { "Reason, for the history" } input.wide #reason name="reason" maxlength="1000"; }
                 p.row {
                     button.(if words.ends { "danger primary" } else { "primary" }) type="submit" { (words.button) " " (shown::number(count)) }
@@ -179,7 +173,7 @@ fn touched(preview: &Preview) -> Markup {
             section.card {
                 h2 { "Whose they are" }
                 ul.plain-list { @for (policy, count) in policies.iter().take(MAX_POLICIES) {
-                    li { a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } ": " (shown::number(**count)) }
+                    li { (policy_link(policy)) ": " (shown::number(**count)) }
                 } }
                 @if others > 0 { p.hint { "and " (others) " policies more" } }
             }
@@ -201,28 +195,20 @@ fn left_alone(refused: &[Refusals]) -> Markup {
     html! {
         @if count > 0 {
             h2 { "Left alone: " (shown::number(count)) }
-            div.scrolls tabindex="0" role="region" aria-label="Left alone" { table {
-                thead { tr { th.number scope="col" { "Migrations" } th scope="col" { "Why" } th scope="col" { "What helps" } th scope="col" { "Tables" } } }
-                tbody { @for refusals in refused { tr {
-                    td.number data-label="Migrations" { (shown::number(refusals.count)) }
-                    td.wrap data-label="Why" { (code(refusals.problem.code)) " " (refusals.problem.why) }
-                    td.wrap data-label="What helps" { (refusals.problem.next) }
-                    td.wrap data-label="Tables" {
-                        @let names = html! { @for dataset in &refusals.datasets { (dataset) " " } };
-                        @if refusals.datasets.len() <= MAX_UNFOLDED { (names) } @else { details { summary { "Show all" } (names) } }
-                    }
-                } } }
-            } }
+            (Table::new("Left alone", refused)
+                .number("Migrations", |refusals| shown::number(refusals.count))
+                .wrapped("Why", |refusals| html! { (code(refusals.problem.code)) " " (refusals.problem.why) })
+                .wrapped("What helps", |refusals| html! { (refusals.problem.next) })
+                .wrapped("Tables", |refusals| html! {
+                    @let names = html! { @for dataset in &refusals.datasets { (dataset) " " } };
+                    @if refusals.datasets.len() <= MAX_UNFOLDED { (names) } @else { details { summary { "Show all" } (names) } }
+                }))
         }
     }
 }
 
 /// Does what the page said.
-pub(crate) async fn confirm(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn confirm(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
     fields.only(&["csrf", "query", "action", "seen", "reason", BACK])?;
     let action = action(&fields)?;
     let caller = visitor.authorized(action.permission(), words(action).button)?.caller;

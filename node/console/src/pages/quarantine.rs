@@ -1,9 +1,5 @@
 //! What failed for good, by its causes: three hundred failures of one cause are one line that opens.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::State;
 use axum::http::Uri;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
@@ -24,12 +20,13 @@ use skein_protocol::next_step::OpenFixes;
 use super::bulk::words;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
-use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::form::{Fields, hidden, invalid, return_key_sends_nothing};
 use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, code, encoded, explained, inside, prose, time};
-use crate::{Page, Visitor, place};
+use crate::parts::page::{ErrorPage, code, encoded, inside, prose, refusals, time};
+use crate::parts::table::Table;
+use crate::{Page, Visit, Visitor, place};
 
 /// Where the page stands in the navigation.
 pub(crate) const AT: &str = place::QUARANTINE;
@@ -41,15 +38,8 @@ const ON_A_PAGE: u32 = 50;
 const SHOWN_CAUSES: usize = 100;
 /// Failures within this time are told as one moment.
 const AT_ONCE_MILLIS: u64 = 60 * 1000;
-/// Refusals that an outcome names.
-const SHOWN_REFUSALS: usize = 20;
 
-pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(filter): Params<QuarantineFilter>,
-    uri: Uri,
-) -> Page {
+pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<QuarantineFilter>, uri: Uri) -> Page {
     let filter = filled(filter);
     let alone = filter.cause.is_some();
     let found = api.core.ledger.read(|state| {
@@ -167,36 +157,43 @@ fn opened(
         form.ticks method="post" action=(AT) {
             (return_key_sends_nothing())
             (visitor.csrf_input())
-            input type="hidden" name="cause" value=(cause.key);
-            input type="hidden" name="count" value=(cause.count);
+            (hidden("cause", &cause.key))
+            (hidden("count", &cause.count))
             (back::field(here))
-            @for (name, value) in conditions(filter) { input type="hidden" name=(name) value=(value); }
-            div.scrolls tabindex="0" role="region" aria-label={ "Migrations of cause " (cause.key) } { table {
-                thead { tr {
-                    @if may { th.tick scope="col" { span.unseen { "Tick" } } }
-                    th scope="col" { "Table" } th scope="col" { "Failed while" } th scope="col" { "Why" } th scope="col" { "Batches that failed" } th scope="col" { "Failed" }
-                } }
-                tbody { @for row in rows { (line(row, names, may, cause.count == 1)) } }
-            } }
+            @for (name, value) in conditions(filter) { (hidden(name, value)) }
+            (migrations(cause, rows, names, may))
             @if may { (buttons(cause)) }
         }
     }
 }
 
-fn line(row: &QuarantineRow, names: &NodeNames, may: bool, ticked: bool) -> Markup {
-    let about = &row.row;
-    html! { tr {
-        @if may { td.tick { input type="checkbox" name="chosen" value=(about.id) checked[ticked] aria-label={ "Tick " (about.dataset) }; } }
-        th scope="row" { a href={ "/console/migrations/" (about.id) } { (about.dataset) } br; small { (about.policy) ", run " (about.run) } }
-        td data-label="Failed while" { @if let Some(from) = about.from { (from.label()) } br; small { "node " (names.of(about.owner)) } }
-        td.wrap data-label="Why" { (row.problem.what) ": " (row.problem.why) }
-        td.wrap data-label="Batches that failed" { @for batch in &row.batches { p {
-            (batch.id) ", " (batch.failures) " of " (row.attempts) " attempts"
-            @if let Some(problem) = &batch.problem { ", " (code(problem.code)) }
-            @if !batch.deaths.is_empty() { ", took down " (batch.deaths.len()) " nodes" }
-        } } }
-        td data-label="Failed" { (time(row.since)) }
-    } }
+fn migrations(cause: &CauseRow, rows: &[QuarantineRow], names: &NodeNames, may: bool) -> Markup {
+    let mut table = Table::new(format!("Migrations of cause {}", cause.key), rows);
+    if may {
+        table = table.ticks("Tick", |QuarantineRow { row, .. }| html! {
+            input type="checkbox" name="chosen" value=(row.id) checked[cause.count == 1] aria-label={ "Tick " (row.dataset) };
+        });
+    }
+    html! {
+        (table
+            .heading("Table", |QuarantineRow { row, .. }| html! {
+                a href={ "/console/migrations/" (row.id) } { (row.dataset) } br; small { (row.policy) ", run " (row.run) }
+            })
+            .column("Failed while", |QuarantineRow { row, .. }| html! {
+                @if let Some(from) = row.from { (from.label()) } br; small { "node " (names.of(row.owner)) }
+            })
+            .wrapped("Why", |row| html! { (row.problem.what) ": " (row.problem.why) })
+            .wrapped("Batches that failed", |row| html! {
+                @for batch in &row.batches {
+                    p {
+                        (batch.id) ", " (batch.failures) " of " (row.attempts) " attempts"
+                        @if let Some(problem) = &batch.problem { ", " (code(problem.code)) }
+                        @if !batch.deaths.is_empty() { ", took down " (batch.deaths.len()) " nodes" }
+                    }
+                }
+            })
+            .column("Failed", |row| time(row.since)))
+    }
 }
 
 fn buttons(cause: &CauseRow) -> Markup {
@@ -234,11 +231,7 @@ fn address(filter: &QuarantineFilter, cause: &str, cursor: Option<&str>) -> Stri
     format!("{AT}?cause={}{}{cursor}", encoded(cause), rest.collect::<String>())
 }
 
-pub(crate) async fn act(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
     let (request, name, all) = match fields.one("verb") {
         "replay" => (Request::Retry, "Retried", false),
         "discard" => (Request::Cancel, "Discarded", false),
@@ -317,8 +310,7 @@ fn outcome(answer: &ActionAnswer, back: &str) -> Markup {
     let all = u64::from(answer.done) + answer.refused.len() as u64;
     html! {
         p role="status" { "Accepted for " (shown::number(u64::from(answer.done))) " of " (shown::number(all)) "." }
-        @for refused in answer.refused.iter().take(SHOWN_REFUSALS) { (explained(&refused.problem)) }
-        @if answer.refused.len() > SHOWN_REFUSALS { p { "And " (answer.refused.len() - SHOWN_REFUSALS) " more were refused." } }
+        (refusals(&answer.refused))
         p { a.button href=(back) { "Back to the quarantine" } }
     }
 }

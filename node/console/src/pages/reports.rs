@@ -1,10 +1,7 @@
 //! Reports: what became of migrations in a period, for whoever reads it on a screen, prints it, or files it.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
-use axum::Extension;
-use axum::extract::State;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
@@ -15,25 +12,22 @@ use skein_node_api::Api;
 use skein_node_api::handlers::reports;
 use skein_node_api::request::extract::Params;
 use skein_node_api::request::visibility::sees_policy;
-use skein_protocol::api::{DatasetLine, Failures, OverTime, Proofs, ReportQuery, Summary, Totals};
+use skein_protocol::api::{Failures, OverTime, Proofs, ReportQuery, Summary, Totals};
 use skein_protocol::lake;
 
 use super::programme;
 use crate::parts::chart::{self, Axes, Part};
 use crate::parts::page::{ErrorPage, badge, code, encoded, inside, local_time};
+use crate::parts::table::Table;
 use crate::parts::with_query;
-use crate::{Page, Visitor};
+use crate::{Page, Visit};
 
 /// Where reports stand in the navigation.
 const AT: &str = "/console/reports";
 /// Datasets that a page lists; files have all of them. More would be a page of many megabytes and a hundred sheets.
 const MAX_SHOWN: usize = 3000;
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(query): Params<ReportQuery>,
-) -> Page {
+pub(crate) async fn show(Visit(api, visitor): Visit, Params(query): Params<ReportQuery>) -> Page {
     let rights = &visitor.caller.rights;
     let summary = reports::of(&api.core, rights, &query).await?;
     let content = html! {
@@ -51,8 +45,7 @@ pub(crate) async fn show(
 }
 
 pub(crate) async fn json(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Params(query): Params<ReportQuery>,
 ) -> Result<Response, ErrorPage> {
     let summary = reports::of(&api.core, &visitor.caller.rights, &query).await?;
@@ -61,11 +54,7 @@ pub(crate) async fn json(
     Ok((headers, axum::Json(summary)).into_response())
 }
 
-pub(crate) async fn csv(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(query): Params<ReportQuery>,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn csv(Visit(api, visitor): Visit, Params(query): Params<ReportQuery>) -> Result<Response, ErrorPage> {
     let query = ReportQuery { details: Some(false), ..query };
     let summary = reports::of(&api.core, &visitor.caller.rights, &query).await?;
     let headers =
@@ -273,14 +262,12 @@ fn proven(proofs: &Proofs) -> Markup {
                 } } }
             } }
             @if !proofs.removed.is_empty() {
-                div.scrolls tabindex="0" role="region" aria-label="Rows removed by rules" { table.dense {
-                    thead { tr { th scope="col" { "Rule" } th scope="col" { "Policy" } th.number scope="col" { "Tables" } th.number scope="col" { "Removed in first copies" } } }
-                    tbody { @for one in proofs.removed_by_rule() { tr {
-                        td data-label="Rule" { code { (one.rule_name()) } @if let Some(what) = &one.what { br; small { (what) } } }
-                        td data-label="Policy" { (one.policy) }
-                        td.number data-label="Tables" { (shown::number(one.tables)) } td.number data-label="Removed in first copies" { (shown::number(one.rows)) }
-                    } } }
-                } }
+                (Table::new("Rows removed by rules", &proofs.removed_by_rule())
+                    .class("dense")
+                    .column("Rule", |one| html! { code { (one.rule_name()) } @if let Some(what) = &one.what { br; small { (what) } } })
+                    .column("Policy", |one| html! { (one.policy) })
+                    .number("Tables", |one| shown::number(one.tables))
+                    .number("Removed in first copies", |one| shown::number(one.rows)))
             }
         }
     }
@@ -290,22 +277,17 @@ fn policies(summary: &Summary, links: bool) -> Markup {
     html! {
         @if summary.policies.len() > 1 {
             h2 { "By policy" }
-            div.scrolls tabindex="0" role="region" aria-label="By policy" { table.dense {
-                thead { tr {
-                    th scope="col" { "Policy" } th scope="col" { "Team" } th.number scope="col" { "Published" } th.number scope="col" { "Rolled back" }
-                    th.number scope="col" { "Failed" } th.number scope="col" { "Differences" } th.number scope="col" { "Rows" }
-                    th.number scope="col" { "Size of first copies" } th.number scope="col" { "Median time" }
-                } }
-                tbody { @for one in &summary.policies { tr {
-                    th scope="row" { @if links { a href={ (AT) "?policy=" (encoded(&one.policy.0)) } { (one.policy) } } @else { (one.policy) } }
-                    td data-label="Team" { (one.team) }
-                    td.number data-label="Published" { (shown::number(one.totals.published)) }
-                    @for (phase, label) in [(Phase::RolledBack, "Rolled back"), (Phase::Quarantined, "Failed")] { td.number data-label=(label) { (shown::number(one.totals.count(phase))) } }
-                    td.number data-label="Differences" { (shown::number(one.totals.differences)) }
-                    td.number data-label="Rows" { @if let Some(lake) = &one.totals.lake { (lake.cell()) (note(lake.note.as_deref())) } }
-                    td.number data-label="Size of first copies" { (shown::bytes(one.totals.bytes_written)) } td.number data-label="Median time" { (shown::seconds(one.totals.durations.median_seconds)) }
-                } } }
-            } }
+            (Table::new("By policy", &summary.policies)
+                .class("dense")
+                .heading("Policy", |one| html! { @if links { a href={ (AT) "?policy=" (encoded(&one.policy.0)) } { (one.policy) } } @else { (one.policy) } })
+                .column("Team", |one| html! { (one.team) })
+                .number("Published", |one| shown::number(one.totals.published))
+                .number("Rolled back", |one| shown::number(one.totals.count(Phase::RolledBack)))
+                .number("Failed", |one| shown::number(one.totals.count(Phase::Quarantined)))
+                .number("Differences", |one| shown::number(one.totals.differences))
+                .number("Rows", |one| html! { @if let Some(lake) = &one.totals.lake { (lake.cell()) (note(lake.note.as_deref())) } })
+                .number("Size of first copies", |one| shown::bytes(one.totals.bytes_written))
+                .number("Median time", |one| shown::seconds(one.totals.durations.median_seconds)))
         }
     }
 }
@@ -315,40 +297,31 @@ fn datasets(summary: &Summary, links: bool) -> Markup {
     let more = summary.datasets.len().saturating_sub(listed) as u64 + summary.left_out;
     html! {
         h2 { "By table" }
-        div.scrolls tabindex="0" role="region" aria-label="By table" { table.dense {
-            thead { tr {
-                th scope="col" { "Table" } th scope="col" { "Phase" } th scope="col" { "At" } th.number scope="col" { "Rows" }
-                th scope="col" { "First copy" } th.number scope="col" { "Time" }
-                th scope="col" { "Approved by" }
-            } }
-            tbody { @for line in summary.datasets.iter().take(listed) { (dataset(line, links)) } }
-        } }
+        (Table::new("By table", summary.datasets.iter().take(listed))
+            .class("dense")
+            .heading("Table", |line| html! {
+                @if links { a href={ "/console/migrations/" (line.migration) } { (line.dataset) } } @else { (line.dataset) }
+                @if line.target != line.dataset { br; small { "to " (line.target) } }
+            })
+            .column("Phase", |line| html! {
+                @match &line.missing_rows { Some(missing) => { span.badge.bad title=(missing.summary) { (missing.label()) } } None => { (badge(line.phase)) } }
+                @if let Some(problem) = line.problem { " " (code(problem)) }
+            })
+            .column("At", |line| html! {
+                (local_time(line.since))
+                @if let Some(verified) = &line.verified { br; small { "verified " (local_time(verified.at_millis)) ": " (verified.result.name()) } }
+            })
+            .number("Rows", |line| html! { (lake::cell(line.rows, line.rows_note.as_deref())) (note(line.rows_note.as_deref())) })
+            .column("First copy", |line| html! {
+                @if let Some(moved) = &line.moved {
+                    (shown::number(moved.rows_written)) " rows written, " (shown::bytes(moved.bytes_written))
+                    br; small { (shown::number(moved.rows_read)) " read, " (shown::number(moved.rows_removed)) " removed" }
+                }
+            })
+            .number("Time", |line| html! { @match line.seconds { Some(seconds) => { (shown::seconds(seconds)) } None => { "–" } } })
+            .column("Approved by", |line| line.approved_by.as_deref().unwrap_or("–")))
         @if more > 0 { p { (shown::number(more)) " more are counted above; the files list up to " (shown::number(summary.datasets.len() as u64)) "." } }
     }
-}
-
-fn dataset(line: &DatasetLine, links: bool) -> Markup {
-    html! { tr {
-        th scope="row" {
-            @if links { a href={ "/console/migrations/" (line.migration) } { (line.dataset) } } @else { (line.dataset) }
-            @if line.target != line.dataset { br; small { "to " (line.target) } }
-        }
-        td data-label="Phase" {
-            @match &line.missing_rows { Some(missing) => { span.badge.bad title=(missing.summary) { (missing.label()) } } None => { (badge(line.phase)) } }
-            @if let Some(problem) = line.problem { " " (code(problem)) }
-        }
-        td data-label="At" {
-            (local_time(line.since))
-            @if let Some(verified) = &line.verified { br; small { "verified " (local_time(verified.at_millis)) ": " (verified.result.name()) } }
-        }
-        td.number data-label="Rows" { (lake::cell(line.rows, line.rows_note.as_deref())) (note(line.rows_note.as_deref())) }
-        td data-label="First copy" { @if let Some(moved) = &line.moved {
-            (shown::number(moved.rows_written)) " rows written, " (shown::bytes(moved.bytes_written))
-            br; small { (shown::number(moved.rows_read)) " read, " (shown::number(moved.rows_removed)) " removed" }
-        } }
-        td.number data-label="Time" { @match line.seconds { Some(seconds) => { (shown::seconds(seconds)) } None => { "–" } } }
-        td data-label="Approved by" { (line.approved_by.as_deref().unwrap_or("–")) }
-    } }
 }
 
 fn note(note: Option<&str>) -> Markup {

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use axum::Json;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
-use axum::{Extension, Json};
 use maud::{Markup, html};
 use skein_ledger::access::{Permission, Role};
 use skein_node_api::Api;
@@ -17,8 +17,9 @@ use skein_protocol::api::{AccessTokenRequest, AccessTokenRow, AccessTokenState, 
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, explained, inside, time};
-use crate::{Page, Visitor, check};
+use crate::parts::page::{ErrorPage, explained, inside, signed_badge, time};
+use crate::parts::table::Table;
+use crate::{Page, Visit, Visitor, check};
 
 /// Where the page stands in the navigation.
 const AT: &str = "/console/tokens";
@@ -27,17 +28,13 @@ const LIVES: [(&str, &str); 5] =
     [("90", "90 days"), ("7", "7 days"), ("30", "30 days"), ("365", "a year"), ("", "until it is revoked")];
 const DAY_SECONDS: u64 = 24 * 60 * 60;
 
-pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Page {
+pub(crate) async fn list(Visit(api, visitor): Visit) -> Page {
     check(&visitor, Permission::Administer, "the access tokens")?;
     Ok(page(api, &visitor, html! {}, &Fields::default()).await)
 }
 
 /// The answer is the only page that ever has the token's text, so it is no redirect.
-pub(crate) async fn create(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn create(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
     fields.only(&["csrf", "name", "role", "scope", "teams", "days", "reason"])?;
     let visitor = visitor.authorized(Permission::Administer, "making an access token")?;
     Ok(match issue(&api, &visitor, &fields).await {
@@ -74,8 +71,7 @@ fn request(fields: &Fields) -> Result<AccessTokenRequest, ApiError> {
 }
 
 pub(crate) async fn revoke(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path(hash): Path<String>,
     fields: Fields,
 ) -> Result<Response, ErrorPage> {
@@ -112,13 +108,17 @@ async fn page(api: Arc<Api>, visitor: &Visitor, outcome: Markup, filled: &Fields
             (form(visitor, filled))
         }
         @if rows.is_empty() { p.card.empty { "No tokens yet, besides each node's own." } } @else {
-            div.scrolls tabindex="0" role="region" aria-label="Tokens" { table {
-                thead { tr {
-                    @for name in ["Name", "State", "Roles", "Teams", "Made", "Last used", "Expires"] { th scope="col" { (name) } }
-                    th scope="col" { span.unseen { "Revoke" } }
-                } }
-                tbody { @for row in &rows { (line(visitor, row)) } }
-            } }
+            (Table::new("Tokens", &rows)
+                .heading("Name", |row| &row.name)
+                .column("State", state)
+                .column("Roles", |row| Vec::from_iter(row.roles.iter().map(|role| role.as_str())).join(", "))
+                .column("Teams", |row| row.teams.as_ref().map_or_else(|| "all".to_owned(), |teams| Vec::from_iter(teams.clone()).join(", ")))
+                .column("Made", |row| html! {
+                    @if let Some((at, by)) = row.issued_at.zip(row.issued_by.as_ref()) { (time(at)) " " small { "by " (by) } }
+                })
+                .column("Last used", |row| row.last_used.map_or_else(|| html! { "–" }, time))
+                .column("Expires", |row| row.expires_at.map_or_else(|| html! { "never" }, time))
+                .buttons("Revoke", |row| revocation(visitor, row)))
         }
     };
     inside(visitor, AT, "Tokens", content)
@@ -182,34 +182,28 @@ fn form(visitor: &Visitor, filled: &Fields) -> Markup {
     }
 }
 
-fn line(visitor: &Visitor, row: &AccessTokenRow) -> Markup {
+fn state(row: &AccessTokenRow) -> Markup {
     let (kind, sign, state) = match row.state {
         AccessTokenState::Valid => ("good", "✓", "valid"),
         AccessTokenState::Configured => ("good", "✓", "configured"),
         AccessTokenState::Expired => ("over", "–", "expired"),
         AccessTokenState::Revoked => ("over", "✕", "revoked"),
     };
-    let roles: Vec<&str> = row.roles.iter().map(|role| role.as_str()).collect();
-    let teams = row.teams.as_ref().map(|teams| teams.iter().map(String::as_str).collect::<Vec<_>>().join(", "));
-    let configured = row.state == AccessTokenState::Configured;
-    html! { tr {
-        th scope="row" { (row.name) }
-        td data-label="State" {
-            span.badge.(kind) { span aria-hidden="true" { (sign) " " } (state) }
-            @if let Some(by) = &row.revoked_by { " " small title=[row.reason.as_deref()] { "by " (by) } }
+    html! {
+        (signed_badge(kind, sign, state))
+        @if let Some(by) = &row.revoked_by { " " small title=[row.reason.as_deref()] { "by " (by) } }
+    }
+}
+
+fn revocation(visitor: &Visitor, row: &AccessTokenRow) -> Markup {
+    html! {
+        @if row.state == AccessTokenState::Valid {
+            form method="post" action={ (AT) "/" (row.sha256) "/revoke" } {
+                (visitor.csrf_input())
+                button.danger type="submit" aria-label={ "Revoke " (row.name) } { "Revoke" }
+            }
+        } @else if row.state == AccessTokenState::Configured {
+            small { "Remove it from the configuration." }
         }
-        td data-label="Roles" { (roles.join(", ")) }
-        td data-label="Teams" { (teams.as_deref().unwrap_or("all")) }
-        td data-label="Made" { @if let Some((at, by)) = row.issued_at.zip(row.issued_by.as_ref()) { (time(at)) " " small { "by " (by) } } }
-        td data-label="Last used" { @match row.last_used { Some(at) => { (time(at)) } None => { "–" } } }
-        td data-label="Expires" { @match row.expires_at { Some(at) => { (time(at)) } None => { "never" } } }
-        td.action {
-            @if row.state == AccessTokenState::Valid {
-                form method="post" action={ (AT) "/" (row.sha256) "/revoke" } {
-                    (visitor.csrf_input())
-                    button.danger type="submit" aria-label={ "Revoke " (row.name) } { "Revoke" }
-                }
-            } @else if configured { small { "Remove it from the configuration." } }
-        }
-    } }
+    }
 }

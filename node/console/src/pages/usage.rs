@@ -1,10 +1,6 @@
 //! The imports of usage, with the forms that add and forget one.
 
-use std::sync::Arc;
-
-use axum::Extension;
 use axum::body::Bytes;
-use axum::extract::State;
 use axum::extract::rejection::BytesRejection;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Redirect, Response};
@@ -17,11 +13,11 @@ use skein_node_api::handlers::migrations::usage;
 use skein_protocol::usage::{DateOrder, MAX_FILE_BYTES, NOT_IMPORTED, RECENT_DAYS, UsageImportQuery, UsageImportRow};
 
 use crate::parts::confirm::Question;
-use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::form::{Fields, hidden, invalid, return_key_sends_nothing};
 use crate::parts::page::{ErrorPage, inside, local_time, warnings};
 use crate::parts::upload::{FILE, Upload};
 use crate::session::check_form;
-use crate::{Page, Visitor};
+use crate::{Page, Visit, Visitor};
 
 pub(crate) const AT: &str = "/console/usage";
 pub(crate) const MAX_FORM_BYTES: usize = MAX_FILE_BYTES + (64 << 10);
@@ -30,7 +26,7 @@ const FORGET: &str = "/console/usage/forget";
 const SECTION: &str = "/console/assessments";
 const UNMATCHED_SHOWN: usize = 1000;
 
-pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Page {
+pub(crate) async fn list(Visit(api, visitor): Visit) -> Page {
     let rows = usage::rows(&api, &visitor.caller);
     let may_change = visitor.caller.rights.teams.is_none();
     let content = html! {
@@ -57,8 +53,8 @@ fn card(visitor: &Visitor, row: &UsageImportRow, may_change: bool) -> Markup {
         } }
         @if may_change { form.below method="post" action=(FORGET) {
             (visitor.csrf_input())
-            input type="hidden" name="connection" value=(row.connection);
-            input type="hidden" name="import" value=(row.name);
+            (hidden("connection", &row.connection))
+            (hidden("import", &row.name))
             button type="submit" { "Forget " (row.name) }
         } }
     } }
@@ -93,8 +89,7 @@ fn form(api: &Api, visitor: &Visitor) -> Markup {
 }
 
 pub(crate) async fn import(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Redirect, ErrorPage> {
@@ -119,11 +114,7 @@ pub(crate) async fn import(
     Ok(Redirect::to(AT))
 }
 
-pub(crate) async fn forget(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn forget(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
     let name = fields.one("import");
     let question = Question {
         at: SECTION,

@@ -1,11 +1,12 @@
 //! Where a person was before an action: forms carry that address, and the answer leads there.
 
 use axum::response::Response;
-use maud::{Markup, html};
+use maud::Markup;
 use skein_protocol::api::ActionAnswer;
 
 use super::form::Fields;
 use super::notice::{Done, Notice};
+use crate::parts::form::hidden;
 
 /// The field with the address.
 pub(crate) const BACK: &str = "back";
@@ -14,7 +15,7 @@ const MAX_BYTES: usize = 2048;
 
 /// Lets a form lead back to `address`.
 pub(crate) fn field(address: &str) -> Markup {
-    html! { input type="hidden" name=(BACK) value=(address); }
+    hidden(BACK, address)
 }
 
 /// The page that a form was on, if it names one of the console.

@@ -7,13 +7,14 @@ use maud::{Markup, html};
 use super::form::{Fields, return_key_sends_nothing};
 use super::page::{inside, prose};
 use crate::Visitor;
+use crate::parts::form::{hidden, reason_input};
 
 /// The field by which a form says that its question was answered.
 pub(crate) const CONFIRMED: &str = "confirmed";
 
 /// Makes the confirmation of a form ask for a comment, so that the form's own page needs no field for it.
 pub(crate) fn ask_for_comment() -> Markup {
-    html! { input type="hidden" name="reason" value=""; }
+    hidden("reason", "")
 }
 
 pub(crate) fn lacks_comment(fields: &Fields) -> bool {
@@ -58,11 +59,10 @@ impl Question<'_> {
                 @if !reason.is_empty() { p { "For the history: " q { (reason) } } }
                 (return_key_sends_nothing())
                 @if lacks_comment(fields) { div.field.below {
-                    label for="reason" { "Comment, for the history (optional)" }
-                    input #reason name="reason" maxlength="1000";
+                    (reason_input("Comment, for the history (optional)"))
                 } }
-                @for (name, value) in carried { input type="hidden" name=(name) value=(value); }
-                input type="hidden" name=(CONFIRMED) value="true";
+                @for (name, value) in carried { (hidden(name, value)) }
+                (hidden(CONFIRMED, "true"))
                 p.row {
                     button.(if self.ends { "danger primary" } else { "primary" }) type="submit" { (self.button) }
                     a href=(self.back) { "Back, without doing anything" }

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use skein_node_api::error::ApiError;
+use std::fmt::Display;
 
 /// The fields of a form, in their order.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -76,6 +77,16 @@ fn decoded(value: &str) -> Option<String> {
         });
     }
     String::from_utf8(bytes).ok()
+}
+
+/// A value that a form sends back without showing it.
+pub(crate) fn hidden(name: &str, value: impl Display) -> Markup {
+    html! { input type="hidden" name=(name) value=(value); }
+}
+
+/// The input for the reason that is recorded with an action.
+pub(crate) fn reason_input(label: &str) -> Markup {
+    html! { label for="reason" { (label) } input #reason name="reason" maxlength="1000"; }
 }
 
 #[cfg(test)]

@@ -6,13 +6,13 @@ pub(crate) mod confirm;
 pub(crate) mod diff;
 pub(crate) mod form;
 pub(crate) mod highlight;
-mod navigation;
 pub(crate) mod next_step;
 pub(crate) mod nodes;
 pub(crate) mod notice;
 pub(crate) mod omissions;
 pub(crate) mod page;
 pub(crate) mod steps;
+pub(crate) mod table;
 pub(crate) mod upload;
 
 /// `path` with those of the parameters that have a value.

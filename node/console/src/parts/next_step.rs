@@ -7,6 +7,8 @@ use skein_protocol::api::{NextKind, NextStep};
 use super::back;
 use super::confirm::ask_for_comment;
 use super::page::{countdown, dated, encoded, prose};
+use crate::parts::form::hidden;
+use crate::parts::page::policy_address;
 use crate::{Visitor, place};
 
 /// A next step on one page, for one visitor.
@@ -91,9 +93,7 @@ impl NextPanel<'_> {
             NextKind::ApproveCutover => self.link(&cutover?, self.visitor.may_in(self.team, Permission::Decide)),
             NextKind::ConfirmWriters => self.link(&cutover?, may_operate),
             NextKind::WatchCutover => self.link(&cutover?, true),
-            NextKind::Inspect if is_about_rejected_version(step) => {
-                self.link(&format!("/console/policies/{}", encoded(&step.policy.0)), true)
-            }
+            NextKind::Inspect if is_about_rejected_version(step) => self.link(&policy_address(&step.policy), true),
             NextKind::Inspect => self.link(&inspection_address(step, table?), true),
             NextKind::ScanConsumers | NextKind::MoveConsumers | NextKind::Unknown => self.command(may_operate),
             NextKind::Done => {
@@ -125,7 +125,7 @@ impl NextPanel<'_> {
             (self.visitor.csrf_input())
             (back::field(self.here))
             (ask_for_comment())
-            @for id in &self.step.migrations { input type="hidden" name="chosen" value=(id); }
+            @for id in &self.step.migrations { (hidden("chosen", id)) }
             button type="submit" name="verb" value=[verb_of(self.step.kind)] class="primary" { (self.step.label) }
         } }
     }

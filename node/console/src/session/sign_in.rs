@@ -23,8 +23,9 @@ use skein_protocol::api::encoded;
 
 use super::cookie::SESSION;
 use super::{check_form, origin};
-use crate::Visitor;
+use crate::Visit;
 use crate::parts::back::is_local;
+use crate::parts::form::hidden;
 use crate::parts::page::{self, ErrorPage};
 
 /// How long one stays signed in with a token: a working day.
@@ -79,7 +80,7 @@ fn sign_in_page(api: &Api, next: &str, wrong: Markup, tried_token: bool) -> Mark
     let provider = api.core.config.sign_in.as_ref();
     let token = html! {
         form.sign-in method="post" action="/console/sign-in" {
-            @if next != HOME { input type="hidden" name="next" value=(next); }
+            @if next != HOME { (hidden("next", next)) }
             label for="token" { "Access token" }
             input #token name="token" type="password" autocomplete="current-password" required
                 autofocus[provider.is_none() || tried_token];
@@ -140,8 +141,7 @@ pub(crate) async fn sign_in(
 }
 
 pub(crate) async fn sign_out(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     headers: HeaderMap,
     Form(leaving): Form<Leaving>,
 ) -> Result<Response, ErrorPage> {

@@ -50,45 +50,28 @@ pub(super) enum DispatcherMessage {
     Release(MigrationId),
 }
 
-/// What a new dispatcher has to know.
-pub(super) struct Handover {
+/// What a dispatcher knows. The supervisor builds it anew when the dispatcher has died.
+pub(super) struct DispatcherState {
     pub(super) core: Arc<Core>,
     pub(super) supervisor: ActorRef<SupervisorMessage>,
     pub(super) awake: Arc<AtomicBool>,
     pub(super) running: Running,
     pub(super) held: BTreeSet<MigrationId>,
-}
-
-pub(super) struct DispatcherState {
-    core: Arc<Core>,
-    supervisor: ActorRef<SupervisorMessage>,
-    awake: Arc<AtomicBool>,
-    running: Running,
-    held: BTreeSet<MigrationId>,
-    circuit_breakers: CircuitBreakers,
-    nap: Option<Task>,
+    pub(super) circuit_breakers: CircuitBreakers,
+    pub(super) nap: Option<Task>,
 }
 
 impl Actor for Dispatcher {
     type Msg = DispatcherMessage;
     type State = DispatcherState;
-    type Arguments = Handover;
+    type Arguments = DispatcherState;
 
     async fn pre_start(
         &self,
         _: ActorRef<Self::Msg>,
-        handover: Self::Arguments,
+        state: Self::Arguments,
     ) -> Result<Self::State, ActorProcessingErr> {
-        let Handover { core, supervisor, awake, running, held } = handover;
-        Ok(DispatcherState {
-            core,
-            supervisor,
-            awake,
-            running,
-            held,
-            circuit_breakers: CircuitBreakers::default(),
-            nap: None,
-        })
+        Ok(state)
     }
 
     async fn post_start(&self, myself: ActorRef<Self::Msg>, state: &mut Self::State) -> Result<(), ActorProcessingErr> {
@@ -247,7 +230,7 @@ impl DispatcherState {
         });
         for (id, batch) in &lent {
             Job::Batch(*batch).enter(*id, Some(thief.node), &mut self.running);
-            self.supervisor.cast(SupervisorMessage::HandTo(*id, *batch, thief.node))?;
+            self.supervisor.cast(SupervisorMessage::Hand(*id, Job::Batch(*batch), Some(thief.node)))?;
         }
         // A thief that has gone asks again.
         let _ = response.send(StealResponse { whole, lent: u32::try_from(lent.len()).unwrap_or(u32::MAX) });
@@ -274,7 +257,7 @@ impl DispatcherState {
             }
         };
         job.enter(id, None, &mut self.running);
-        self.supervisor.cast(SupervisorMessage::Hand(id, job))?;
+        self.supervisor.cast(SupervisorMessage::Hand(id, job, None))?;
         Ok(())
     }
 }

@@ -8,22 +8,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use ractor::ActorRef;
 use skein_ledger::{Answer, Entry, State};
-use skein_model::ids::{BatchId, MigrationId};
 use skein_node_cluster::ledger::{Applied, Notice, Subscription};
 
 use super::supervisor::SupervisorMessage;
-
-/// What an entry means for work under way.
-enum Touched {
-    /// Nothing.
-    None,
-    /// Nobody need look whose work it is.
-    All,
-    /// Work of these may be pointless now.
-    Some(Vec<MigrationId>),
-    /// A hand-out was recorded.
-    Started(MigrationId, BatchId),
-}
 
 /// Listens until the ledger closes or the supervisor is gone. `awake` is set while the dispatcher has been woken and
 /// has not looked yet.
@@ -33,15 +20,11 @@ pub(super) async fn listen(
     awake: Arc<AtomicBool>,
 ) {
     while let Some(notice) = notices.next().await {
-        let told = match notice {
-            Notice::Missed => supervisor.cast(SupervisorMessage::AllChanged),
-            Notice::Applied(applied) => match touched(&applied) {
-                Touched::None => Ok(()),
-                Touched::All => supervisor.cast(SupervisorMessage::AllChanged),
-                Touched::Some(ids) => supervisor.cast(SupervisorMessage::Changed(ids)),
-                Touched::Started(id, batch) => supervisor.cast(SupervisorMessage::Started(id, batch)),
-            },
+        let message = match notice {
+            Notice::Missed => Some(SupervisorMessage::AllChanged),
+            Notice::Applied(applied) => message_about(&applied),
         };
+        let told = message.map_or(Ok(()), |message| supervisor.cast(message));
         let woken = awake.swap(true, Ordering::AcqRel) || supervisor.cast(SupervisorMessage::Wake).is_ok();
         if told.is_err() || !woken {
             return;
@@ -49,29 +32,32 @@ pub(super) async fn listen(
     }
 }
 
-fn touched(applied: &Applied<State>) -> Touched {
+/// What the supervisor must hear of an entry, because it affects work that is under way.
+fn message_about(applied: &Applied<State>) -> Option<SupervisorMessage> {
     if matches!(applied.answer, Answer::Refused(_) | Answer::Unchanged) {
-        return Touched::None;
+        return None;
     }
-    match &applied.proposal.entry {
+    Some(match &applied.proposal.entry {
         Entry::Requested { migrations, .. }
         | Entry::TaskRequested { migrations, .. }
         | Entry::CutoverDecided { migrations, .. }
-        | Entry::CutoverAdvanced { migrations, .. } => Touched::Some(migrations.clone()),
+        | Entry::CutoverAdvanced { migrations, .. } => SupervisorMessage::Changed(migrations.clone()),
         Entry::Differs { fence, .. }
         | Entry::Replanned { fence, .. }
         | Entry::WrittenLate { fence, .. }
         | Entry::Outage(fence, _)
         | Entry::BatchFailed { fence, .. }
-        | Entry::WorkFailed { fence, .. } => Touched::Some(vec![fence.migration]),
+        | Entry::WorkFailed { fence, .. } => SupervisorMessage::Changed(vec![fence.migration]),
         Entry::PolicyApplied { .. } => match &applied.answer {
             Answer::PolicyApplied { superseded, kept, .. } => {
-                Touched::Some(superseded.iter().chain(kept).copied().collect())
+                SupervisorMessage::Changed(superseded.iter().chain(kept).copied().collect())
             }
-            _ => Touched::None,
+            _ => return None,
         },
-        Entry::BatchStarted { fence, batch, .. } => Touched::Started(fence.migration, *batch),
-        Entry::Transferred { items, .. } => Touched::Some(items.iter().map(|fence| fence.migration).collect()),
+        Entry::BatchStarted { fence, batch, .. } => SupervisorMessage::Started(fence.migration, *batch),
+        Entry::Transferred { items, .. } => {
+            SupervisorMessage::Changed(items.iter().map(|fence| fence.migration).collect())
+        }
         Entry::SessionOpened { .. }
         | Entry::SessionClosed { .. }
         | Entry::SessionsExpired { .. }
@@ -81,7 +67,7 @@ fn touched(applied: &Applied<State>) -> Touched {
         | Entry::VersionDecided { .. }
         | Entry::DrainRequested { .. }
         | Entry::MemberRemoved { .. }
-        | Entry::MemberReplaced { .. } => Touched::All,
-        _ => Touched::None,
-    }
+        | Entry::MemberReplaced { .. } => SupervisorMessage::AllChanged,
+        _ => return None,
+    })
 }

@@ -32,10 +32,8 @@ pub(super) struct MigrationActor;
 
 #[derive(Debug)]
 pub(super) enum MigrationMessage {
-    /// Begin this.
-    Hand(Job),
-    /// Let another node run this batch.
-    HandTo(BatchId, NodeId),
+    /// Begin this job. A batch may name another node that runs it.
+    Hand(Job, Option<NodeId>),
     /// A task ended: the job, its number, how.
     Over(Job, u64, Result<End, JobError>),
     /// The record changed: look which jobs are still wanted.
@@ -101,8 +99,7 @@ impl Actor for MigrationActor {
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            MigrationMessage::Hand(job) => state.begin(&myself, job, None).await,
-            MigrationMessage::HandTo(batch, runner) => state.begin(&myself, Job::Batch(batch), Some(runner)).await,
+            MigrationMessage::Hand(job, runner) => state.begin(&myself, job, runner).await,
             MigrationMessage::Over(job, number, outcome) => state.over(job, number, outcome).await,
             MigrationMessage::Look => {
                 state.abort_unwanted()?;
@@ -227,7 +224,7 @@ impl MigrationState {
     fn new_meter(&self, state: &skein_ledger::State) -> Option<Arc<TrafficMeter>> {
         let migration = state.migration(self.id)?;
         let connections = &self.core.config.connections;
-        let source = connections.get(&state.policies().get(&migration.policy)?.policy.source_connection)?;
+        let source = connections.get(&state.record_of(migration)?.policy.source_connection)?;
         let target = connections.get(&migration.target_connection)?;
         Some(Arc::new(TrafficMeter::new(TrafficPlaces::new(source, target, &migration.target))))
     }

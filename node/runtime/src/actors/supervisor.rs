@@ -20,7 +20,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::sleep;
 
 use super::deaths::{self, ActorName, DeathCounts};
-use super::dispatcher::{Dispatcher, DispatcherMessage, Handover};
+use super::dispatcher::{Dispatcher, DispatcherMessage, DispatcherState};
 use super::job::{End, Job};
 use super::listener::listen;
 use super::migration::{MigrationActor, MigrationMessage};
@@ -36,8 +36,8 @@ pub(super) struct Supervisor;
 pub(super) enum SupervisorMessage {
     /// Entries were applied: the dispatcher looks.
     Wake,
-    /// The dispatcher begins a job.
-    Hand(MigrationId, Job),
+    /// The dispatcher begins a job. A batch may name another node that runs it.
+    Hand(MigrationId, Job, Option<NodeId>),
     /// A job ended.
     Ended(MigrationId, Job, End),
     /// Entries were applied that may make jobs of these pointless.
@@ -50,8 +50,7 @@ pub(super) enum SupervisorMessage {
     Released(MigrationId),
     /// The pause after the dispatcher's death is over.
     RestartDispatcher,
-    /// A batch is handed to another node.
-    HandTo(MigrationId, BatchId, NodeId),
+
     /// A node asks for work.
     Steal(PeerLoad, oneshot::Sender<StealResponse>),
     /// Whether this node may act has changed.
@@ -125,14 +124,14 @@ impl Actor for Supervisor {
     ) -> Result<(), ActorProcessingErr> {
         match message {
             SupervisorMessage::Wake => state.tell(DispatcherMessage::Wake),
-            SupervisorMessage::Hand(id, job) => state.hand(&myself, id, job).await?,
+            SupervisorMessage::Hand(id, job, runner) => state.hand(&myself, id, job, runner).await?,
             SupervisorMessage::Ended(id, job, end) => state.ended(&myself, id, job, end),
             SupervisorMessage::Changed(ids) => ids.into_iter().for_each(|id| state.look(id)),
             SupervisorMessage::AllChanged => state.look_all(),
             SupervisorMessage::Started(id, batch) => state.check_started(&myself, id, batch).await?,
             SupervisorMessage::Released(id) => state.released(&myself, id).await?,
             SupervisorMessage::RestartDispatcher => state.start_dispatcher(&myself).await?,
-            SupervisorMessage::HandTo(id, batch, runner) => state.lend(&myself, id, batch, runner).await?,
+
             SupervisorMessage::Steal(thief, response) => state.tell(DispatcherMessage::Steal(thief, response)),
             SupervisorMessage::Session(session) => state.session(&myself, session).await?,
             SupervisorMessage::Drain(idle) => {
@@ -190,14 +189,16 @@ impl SupervisorState {
                 job.enter(*id, *runner, &mut running);
             }
         }
-        let handover = Handover {
+        let state = DispatcherState {
             core: self.core.clone(),
             supervisor: myself.clone(),
             awake: self.awake.clone(),
             running,
             held: self.held.keys().copied().collect(),
+            circuit_breakers: Default::default(),
+            nap: None,
         };
-        let (dispatcher, _) = Dispatcher::spawn_linked(None, Dispatcher, handover, myself.get_cell()).await?;
+        let (dispatcher, _) = Dispatcher::spawn_linked(None, Dispatcher, state, myself.get_cell()).await?;
         self.dispatcher = Some(dispatcher);
         Ok(())
     }
@@ -219,38 +220,21 @@ impl SupervisorState {
         myself: &ActorRef<SupervisorMessage>,
         id: MigrationId,
         job: Job,
+        runner: Option<NodeId>,
     ) -> Result<(), ActorProcessingErr> {
-        // The dispatcher works: its next death is the first again.
-        self.dispatcher_deaths = 0;
-        self.deaths.forget(ActorName::Dispatcher);
+        if runner.is_none() {
+            // The dispatcher works: its next death is the first again.
+            self.dispatcher_deaths = 0;
+            self.deaths.forget(ActorName::Dispatcher);
+        }
         if self.draining || self.held.contains_key(&id) {
             self.tell(DispatcherMessage::Ended(id, job));
             return Ok(());
         }
         let child = self.child(myself, id).await?;
-        child.jobs.insert(job, None);
+        child.jobs.insert(job, runner);
         // If it died a moment ago, its death is told next, and takes the job back.
-        let _ = child.actor.cast(MigrationMessage::Hand(job));
-        Ok(())
-    }
-
-    /// Hands a batch to another node.
-    async fn lend(
-        &mut self,
-        myself: &ActorRef<SupervisorMessage>,
-        id: MigrationId,
-        batch: BatchId,
-        runner: NodeId,
-    ) -> Result<(), ActorProcessingErr> {
-        let job = Job::Batch(batch);
-        if self.draining || self.held.contains_key(&id) {
-            self.tell(DispatcherMessage::Ended(id, job));
-            return Ok(());
-        }
-        let child = self.child(myself, id).await?;
-        child.jobs.insert(job, Some(runner));
-        // As above.
-        let _ = child.actor.cast(MigrationMessage::HandTo(batch, runner));
+        let _ = child.actor.cast(MigrationMessage::Hand(job, runner));
         Ok(())
     }
 

@@ -54,11 +54,7 @@ impl Present {
     pub fn changed(&self, core: &Core, change: &PolicyChange) -> Result<(ChangedPolicy, AppliedPolicy), Problem> {
         let changed = change.apply(&self.text.text).map_err(|errors| policy_problem(&errors))?;
         let applied = AppliedPolicy::of(&changed.policy, core.config.batch_memory_bytes, self.applied.datasets.clone());
-        Ok((
-            changed,
-            applied
-                .map_err(|error| Problem::new(Code::Internal, "the policy", error.to_string(), "report this bug"))?,
-        ))
+        Ok((changed, applied.map_err(|error| Problem::bug("the policy", error.to_string()))?))
     }
 
     /// How many tables besides a proposal's own the changed policy would plan again.

@@ -64,12 +64,7 @@ pub async fn record(
             AgentProposal { summary, effect, has_doubt, model, wants_model, tables, body: Some(hash), ..proposal };
     }
     let is_answer = proposal.kind == ProposalKind::Wish;
-    match core
-        .ledger
-        .propose(Entry::ProposalMade { proposal: Box::new(proposal), replaces }, actor)
-        .await
-        .map_err(|error| error.problem())?
-    {
+    match core.ledger.propose(Entry::ProposalMade { proposal: Box::new(proposal), replaces }, actor).await? {
         (_, Answer::Refused(problem)) => Err(problem),
         (index, _) => Ok(replaces.filter(|_| is_answer).unwrap_or(index)),
     }

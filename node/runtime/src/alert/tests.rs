@@ -10,13 +10,14 @@ use std::time::Duration;
 use ring::hmac;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
+use skein_model::secret::Secret;
 use skein_node_cluster::env::NoDataPlane;
 use skein_node_cluster::env::system::SystemEnv;
 use skein_node_cluster::host::{Mail, MailError, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError};
 use skein_protocol::alert::{Event, Incident, IncidentKind, Message, signed_text};
 
 use super::delivery::Delivery;
-use crate::config::{AlertConfig, Secret};
+use crate::config::AlertConfig;
 
 const SECRET: &str = "a secret of a test";
 

@@ -5,15 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_yaml_ng::{Mapping, Value};
 use skein_ledger::access::tables::{ConnectionRules, EVERY_TEAM};
 use skein_ledger::definitions::SharedSettings;
-use skein_model::connection::{Connection, Connections, HdfsPlace, MovedLocation, StorageOptions, in_store};
+use skein_model::connection::{Connection, Connections, HdfsPlace, MovedLocation, StorageOptions, Wrong, in_store};
 use skein_model::ids::ConnectionName;
 use skein_policy::MAX_APPROVALS;
 
+use super::Config;
 use super::decode::{check_absolute, plain_name, section};
-use super::hadoop;
 use super::reference::{Lookup, Reference};
 use super::tokens::check_teams;
-use super::{Config, ConfigError};
+use super::{ConfigErrors, hadoop};
 
 impl Config {
     /// The settings of a connection on which the nodes must agree.
@@ -25,36 +25,36 @@ impl Config {
 pub(super) fn connections(
     value: Option<Value>,
     lookup: Lookup<'_>,
-    errors: &mut Vec<ConfigError>,
+    errors: &mut ConfigErrors,
 ) -> (Connections, BTreeMap<ConnectionName, ConnectionRules>) {
     let named: BTreeMap<String, Value> = section(value, "connections", errors).unwrap_or_default();
     let (mut connections, mut all_rules) = (Connections::new(), BTreeMap::new());
     for (name, mut value) in named {
         let at = format!("connections.{name}");
         if let Err(why) = plain_name(&name) {
-            errors.push(ConfigError::new(&at, why, "for example `legacy`"));
+            errors.add(&at, why, "for example `legacy`");
         }
         if let Err(error) = hadoop::complete(&at, &mut value, lookup) {
-            errors.push(error);
+            errors.0.push(error);
             continue;
         }
         all_rules.extend(rules(&mut value, &at, errors).map(|rules| (ConnectionName(name.clone()), rules)));
-        let before = errors.len();
+        let before = errors.0.len();
         if let Some(connection) = of_kind(value, &at, errors) {
             check_azure_account(&at, &connection, lookup, errors);
             check_paths(&at, &connection, errors);
-            errors.extend(connection.unfit_addresses().into_iter().map(|(key, why)| {
+            for (key, why) in connection.unfit_addresses() {
                 let is_server = matches!(connection, Connection::HiveServer2(_));
                 let next = if is_server { "write HOST:PORT" } else { "write https://HOST:PORT, or http" };
-                ConfigError::new(format!("{at}.{key}"), why.to_string(), next)
-            }));
+                errors.add(format!("{at}.{key}"), why.to_string(), next);
+            }
             connections.insert(ConnectionName(name), connection);
-        } else if errors.len() == before {
-            errors.push(ConfigError::new(
+        } else if errors.0.len() == before {
+            errors.add(
                 &at,
                 "it is empty",
                 "write at least its kind: hive-files, hive-metastore, glue, iceberg or hiveserver2",
-            ));
+            );
         }
     }
     check_apart(&connections, errors);
@@ -64,7 +64,7 @@ pub(super) fn connections(
 }
 
 /// Decodes a connection by its kind. Serde would do that, too, but forget which key is wrong.
-fn of_kind(mut value: Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<Connection> {
+fn of_kind(mut value: Value, at: &str, errors: &mut ConfigErrors) -> Option<Connection> {
     let whole = value.clone();
     let kind = value.as_mapping_mut().and_then(|keys| keys.remove("kind"));
     // Within an enum, serde reads some values otherwise; where that works, it stays so.
@@ -79,7 +79,7 @@ fn of_kind(mut value: Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<
         Some("hiveserver2") => section(Some(value), at, errors).map(Connection::HiveServer2),
         None if kind.is_some() => {
             let next = "write one of hive-files, hive-metastore, glue, iceberg, hiveserver2";
-            errors.push(ConfigError::new(format!("{at}.kind"), "it is empty or not a name", next));
+            errors.add(format!("{at}.kind"), "it is empty or not a name", next);
             None
         }
         _ => section(Some(whole), at, errors),
@@ -87,15 +87,11 @@ fn of_kind(mut value: Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<
 }
 
 /// Takes `access`, `approval` and `cutover` out of a connection: they are the node's matter, and the engine does not know them.
-fn rules(connection: &mut Value, at: &str, errors: &mut Vec<ConfigError>) -> Option<ConnectionRules> {
+fn rules(connection: &mut Value, at: &str, errors: &mut ConfigErrors) -> Option<ConnectionRules> {
     let keys = connection.as_mapping_mut()?;
     let own: Mapping = ["access", "approval", "cutover"].into_iter().filter_map(|key| keys.remove_entry(key)).collect();
     if own.get("access").is_some_and(Value::is_null) {
-        errors.push(ConfigError::new(
-            format!("{at}.access"),
-            "it is empty",
-            "write rules, or [] to allow no team anything",
-        ));
+        errors.add(format!("{at}.access"), "it is empty", "write rules, or [] to allow no team anything");
     }
     let rules: ConnectionRules = section(Some(own).filter(|own| !own.is_empty()).map(Value::Mapping), at, errors)?;
     for (index, rule) in rules.access.iter().flatten().enumerate() {
@@ -106,17 +102,17 @@ fn rules(connection: &mut Value, at: &str, errors: &mut Vec<ConfigError>) -> Opt
         check_absolute(&format!("{at}.cutover.command"), program, errors);
     }
     if rules.approval.is_some_and(|approval| approval.count > MAX_APPROVALS) {
-        errors.push(ConfigError::new(
+        errors.add(
             format!("{at}.approval.count"),
             "no policy can ask for so many",
             format!("write at most {MAX_APPROVALS}"),
-        ));
+        );
     }
     Some(rules)
 }
 
 /// A location such as `az://container` does not name its storage account, so something else must.
-fn check_azure_account(at: &str, connection: &Connection, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) {
+fn check_azure_account(at: &str, connection: &Connection, lookup: Lookup<'_>, errors: &mut ConfigErrors) {
     let (roots, storage) = connection.stores();
     let is_bare = |root: &&String| {
         ["az://", "azure://", "adl://", "abfs://", "abfss://"].iter().any(|scheme| root.starts_with(scheme))
@@ -129,36 +125,32 @@ fn check_azure_account(at: &str, connection: &Connection, lookup: Lookup<'_>, er
         && lookup(&Reference::Env("AZURE_STORAGE_ACCOUNT_NAME".to_owned())).is_err()
     {
         let next = "set azure_storage_account_name here, or write abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/…";
-        errors.push(ConfigError::new(format!("{at}.storage"), format!("{root} names no storage account"), next));
+        errors.add(format!("{at}.storage"), format!("{root} names no storage account"), next);
     }
 }
 
 /// Every path of a connection is absolute and says where it leads.
-fn check_paths(at: &str, connection: &Connection, errors: &mut Vec<ConfigError>) {
+fn check_paths(at: &str, connection: &Connection, errors: &mut ConfigErrors) {
     let mut paths: Vec<(String, &str)> = Vec::new();
     match connection {
         Connection::HiveFiles(hive) => {
             paths.push(("warehouse".to_owned(), &hive.warehouse));
-            paths.extend(hive.description.iter().map(|path| ("description".to_owned(), path.as_str())));
+            paths.extend(keyed("description", hive.description.as_deref()));
             paths.extend(moved_to(&hive.locations));
-            let roots = hive.allowed_roots.iter().enumerate();
-            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
+            paths.extend(allowed_roots(&hive.allowed_roots));
         }
         Connection::HiveMetastore(metastore) => {
-            let roots = metastore.allowed_roots.iter().enumerate();
-            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
-            paths.extend(metastore.ca_file.iter().map(|path| ("caFile".to_owned(), path.as_str())));
+            paths.extend(allowed_roots(&metastore.allowed_roots));
+            paths.extend(keyed("caFile", metastore.ca_file.as_deref()));
             paths.extend(moved_to(&metastore.locations));
-            let wrong = metastore.wrong().into_iter();
-            errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
+            add_wrong(at, metastore.wrong(), errors);
         }
         Connection::Glue(glue) => {
-            let roots = glue.allowed_roots.iter().enumerate();
-            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
+            paths.extend(allowed_roots(&glue.allowed_roots));
             paths.extend(moved_to(&glue.locations));
             if glue.allowed_roots.is_empty() || !connection.file_systems().is_empty() {
                 let next = "name the buckets or folders that hold the tables: [s3://BUCKET]";
-                errors.push(ConfigError::new(format!("{at}.allowedRoots"), "it is empty, or on HDFS", next));
+                errors.add(format!("{at}.allowedRoots"), "it is empty, or on HDFS", next);
             }
         }
         Connection::Iceberg(iceberg) => {
@@ -168,53 +160,46 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut Vec<ConfigError>)
                 .is_some_and(|rest| rest.login.is_some() && (rest.token.is_some() || rest.credential.is_some()))
             {
                 let why = "the catalog also has a token or a credential";
-                errors.push(ConfigError::new(format!("{at}.rest.login"), why, "keep one of them"));
+                errors.add(format!("{at}.rest.login"), why, "keep one of them");
             }
-            paths.extend(iceberg.catalog_file.iter().map(|path| ("catalogFile".to_owned(), path.as_str())));
-            paths.extend(iceberg.tables_at.iter().map(|path| ("tablesAt".to_owned(), path.as_str())));
-            paths.extend(iceberg.scratch.iter().map(|path| ("scratch".to_owned(), path.as_str())));
+            paths.extend(keyed("catalogFile", iceberg.catalog_file.as_deref()));
+            paths.extend(keyed("tablesAt", iceberg.tables_at.as_deref()));
+            paths.extend(keyed("scratch", iceberg.scratch.as_deref()));
             if iceberg.scratch.as_ref().is_some_and(|scratch| is_below(scratch, &iceberg.warehouse)) {
                 let why = "it is in the warehouse, to which a comparison never writes";
-                errors.push(ConfigError::new(format!("{at}.scratch"), why, "choose a folder beside it"));
+                errors.add(format!("{at}.scratch"), why, "choose a folder beside it");
             }
             paths.push(("warehouse".to_owned(), &iceberg.warehouse));
-            let roots = iceberg.allowed_roots.iter().enumerate();
-            paths.extend(roots.map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str())));
-            let rest = iceberg.rest.iter().filter_map(|rest| rest.ca_file.as_deref());
-            paths.extend(rest.map(|path| ("rest.caFile".to_owned(), path)));
-            let postgres = iceberg.postgres.iter().filter_map(|postgres| postgres.ca_file.as_deref());
-            paths.extend(postgres.map(|path| ("postgres.caFile".to_owned(), path)));
-            let wrong = connection.metastore().into_iter().flat_map(|hive| hive.wrong());
-            paths.extend(
-                connection.metastore().and_then(|hive| hive.ca_file).map(|path| ("hive.caFile".to_owned(), path)),
-            );
-            errors
-                .extend(wrong.map(|wrong| ConfigError::new(format!("{at}.hive.{}", wrong.key), wrong.why, wrong.next)));
+            paths.extend(allowed_roots(&iceberg.allowed_roots));
+            paths.extend(keyed("rest.caFile", iceberg.rest.as_ref().and_then(|rest| rest.ca_file.as_deref())));
+            paths.extend(keyed(
+                "postgres.caFile",
+                iceberg.postgres.as_ref().and_then(|postgres| postgres.ca_file.as_deref()),
+            ));
+            if let Some(hive) = connection.metastore() {
+                paths.extend(keyed("hive.caFile", hive.ca_file));
+                add_wrong(&format!("{at}.hive"), hive.wrong(), errors);
+            }
             let vended = iceberg.rest.as_ref().is_some_and(|rest| rest.vended_credentials);
             if vended && !in_store(&iceberg.warehouse).is_some_and(|(root, _)| root.starts_with("s3://")) {
                 let why = format!("the warehouse {:?} is not in S3", iceberg.warehouse);
                 let next = "only credentials for S3 are taken from a catalog: write the store's own into `storage`. \
                     If the catalog demands X-Iceberg-Access-Delegation, as BigLake can, set it in `rest.headers`";
-                errors.push(ConfigError::new(format!("{at}.rest.vendedCredentials"), why, next));
+                errors.add(format!("{at}.rest.vendedCredentials"), why, next);
             }
             if iceberg.catalog().is_none() {
                 let why = "it names no catalog, or more than one";
-                errors.push(ConfigError::new(
-                    at,
-                    why,
-                    "write one of catalogFile, rest, postgres, hive, glue and tablesAt",
-                ));
+                errors.add(at, why, "write one of catalogFile, rest, postgres, hive, glue and tablesAt");
             }
         }
         Connection::HiveServer2(server) => {
-            paths.extend(server.ca_file.iter().map(|path| ("caFile".to_owned(), path.as_str())));
-            let wrong = server.wrong().into_iter();
-            errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
+            paths.extend(keyed("caFile", server.ca_file.as_deref()));
+            add_wrong(at, server.wrong(), errors);
         }
     }
     let section = if matches!(connection, Connection::Glue(_)) { "" } else { ".glue" };
-    for wrong in connection.glue().iter().flat_map(|glue| glue.wrong()) {
-        errors.push(ConfigError::new(format!("{at}{section}.{}", wrong.key), wrong.why, wrong.next));
+    if let Some(glue) = connection.glue() {
+        add_wrong(&format!("{at}{section}"), glue.wrong(), errors);
     }
     let hadoop = connection.hadoop();
     for (key, path) in [
@@ -225,11 +210,25 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut Vec<ConfigError>)
     ] {
         paths.extend(path.as_deref().map(|path| (format!("hadoop.{key}"), path)));
     }
-    let wrong = hadoop.wrong(&connection.places()).into_iter();
-    errors.extend(wrong.map(|wrong| ConfigError::new(format!("{at}.{}", wrong.key), wrong.why, wrong.next)));
+    add_wrong(at, hadoop.wrong(&connection.places()), errors);
     for (key, path) in paths {
         check_absolute(&format!("{at}.{key}"), path, errors);
     }
+}
+
+fn add_wrong(at: &str, settings: Vec<Wrong>, errors: &mut ConfigErrors) {
+    for wrong in settings {
+        errors.add(format!("{at}.{}", wrong.key), wrong.why, wrong.next);
+    }
+}
+
+/// An optional path with its key.
+fn keyed<'a>(key: &str, path: Option<&'a str>) -> Option<(String, &'a str)> {
+    Some((key.to_owned(), path?))
+}
+
+fn allowed_roots(roots: &[String]) -> impl Iterator<Item = (String, &str)> {
+    roots.iter().enumerate().map(|(index, path)| (format!("allowedRoots[{index}]"), path.as_str()))
 }
 
 fn moved_to(locations: &[MovedLocation]) -> impl Iterator<Item = (String, &str)> {
@@ -237,7 +236,7 @@ fn moved_to(locations: &[MovedLocation]) -> impl Iterator<Item = (String, &str)>
 }
 
 /// Every store is reached in one way, whichever connection names it.
-fn check_stores(connections: &Connections, errors: &mut Vec<ConfigError>) {
+fn check_stores(connections: &Connections, errors: &mut ConfigErrors) {
     let mut known: BTreeMap<String, (&ConnectionName, &StorageOptions)> = BTreeMap::new();
     for (name, connection) in connections {
         let (roots, storage) = connection.stores();
@@ -245,7 +244,7 @@ fn check_stores(connections: &Connections, errors: &mut Vec<ConfigError>) {
             let (other, options) = *known.entry(root.clone()).or_insert((name, storage));
             if options != storage {
                 let why = format!("connection {other} reaches {root} with other options");
-                errors.push(ConfigError::new(format!("connections.{name}.storage"), why, "write the same in both"));
+                errors.add(format!("connections.{name}.storage"), why, "write the same in both");
             }
         }
     }
@@ -253,7 +252,7 @@ fn check_stores(connections: &Connections, errors: &mut Vec<ConfigError>) {
 }
 
 /// A warehouse whose catalog gives out its keys is reached by its location: no other connection has that in another store.
-fn check_vended_stores(connections: &Connections, errors: &mut Vec<ConfigError>) {
+fn check_vended_stores(connections: &Connections, errors: &mut ConfigErrors) {
     let vended = |connection: &Connection| match connection {
         Connection::Iceberg(target) if target.rest.as_ref().is_some_and(|rest| rest.vended_credentials) => {
             Some(target.warehouse.clone())
@@ -270,14 +269,14 @@ fn check_vended_stores(connections: &Connections, errors: &mut Vec<ConfigError>)
             if places.into_iter().any(|place| is_below(&place, &warehouse) || is_below(&warehouse, &place)) {
                 let why = format!("connection {other_name} has {warehouse} in another store, at {elsewhere}");
                 let next = "a node tells stores apart by their buckets: use two nodes, or another bucket";
-                errors.push(ConfigError::new(format!("connections.{name}.storage"), why, next));
+                errors.add(format!("connections.{name}.storage"), why, next);
             }
         }
     }
 }
 
 /// No target is written below a source: sources stay untouched.
-fn check_apart(connections: &Connections, errors: &mut Vec<ConfigError>) {
+fn check_apart(connections: &Connections, errors: &mut ConfigErrors) {
     // One folder of HDFS has several names: with a port, without, through a mount table.
     let real = |connection: &Connection, place: &str| match connection.hadoop().resolve(place) {
         Ok(HdfsPlace::Path { service, path }) => format!("hdfs://{service}{path}"),
@@ -309,7 +308,7 @@ fn check_apart(connections: &Connections, errors: &mut Vec<ConfigError>) {
                 {
                     let why = format!("{path} lies in the warehouse of connection {source_name}, which is only read");
                     let next = "choose a folder outside of every source";
-                    errors.push(ConfigError::new(format!("connections.{target_name}.{key}"), why, next));
+                    errors.add(format!("connections.{target_name}.{key}"), why, next);
                 }
             }
         }

@@ -11,7 +11,6 @@ use skein_node_cluster::ledger::LedgerConfig;
 use skein_policy::KeyLines;
 use skein_wire::Format;
 
-use super::Undecoded;
 use super::connections::connections;
 use super::engine::engine;
 use super::fleet::{address, fleet, is_machine_name};
@@ -30,10 +29,28 @@ use super::{
     Config, ConfigError, DEFAULT_BATCH_MEMORY_BYTES, DEFAULT_LISTEN, MAX_SLOTS, MAX_TOMBSTONE_SECONDS,
     MIN_BATCH_MEMORY_BYTES, PROGRAM_VERSION,
 };
+use super::{ConfigErrors, Undecoded};
 use crate::checks::Checks;
 
 /// Most characters of a connection's or token's name.
 const MAX_NAME_CHARS: usize = 63;
+const SECTIONS: [&str; 15] = [
+    "node",
+    "fleet",
+    "scaling",
+    "connections",
+    "limits",
+    "tokens",
+    "signIn",
+    "portals",
+    "maskingKeys",
+    "messages",
+    "alerts",
+    "agent",
+    "dataCatalogs",
+    "checks",
+    "engine",
+];
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -135,7 +152,7 @@ pub fn parse(
             Ok(_) => ConfigError::new("the file", error.to_string(), next),
         }]
     })?;
-    let (mut value, mut unresolved) = (written.clone(), Vec::new());
+    let (mut value, mut unresolved) = (written.clone(), ConfigErrors::default());
     resolve(&mut value, "", lookup, &mut unresolved);
     loop {
         let mut errors = match decode(value.clone(), slots, lookup, unresolved.clone()) {
@@ -180,24 +197,21 @@ fn decode(
     value: Value,
     slots: usize,
     lookup: Lookup<'_>,
-    mut errors: Vec<ConfigError>,
+    mut errors: ConfigErrors,
 ) -> Result<Config, Vec<ConfigError>> {
-    let root = match value {
-        Value::Mapping(root) => root,
-        _ => {
-            errors.push(ConfigError::new("the file", "it holds no mapping", "begin with `node:`"));
-            return Err(errors);
-        }
+    let Value::Mapping(mut root) = value else {
+        errors.add("the file", "it holds no mapping", "begin with `node:`");
+        return Err(errors.0);
     };
-    let sections = Sections::take(root, &mut errors);
-    let node: NodeSection = section(sections.node, "node", &mut errors).unwrap_or_default();
-    let (connections, connection_rules) = connections(sections.connections, lookup, &mut errors);
-    let tokens = tokens(sections.tokens, &mut errors);
-    let limits = limits(sections.limits, &connections, &mut errors);
-    let fleet = fleet(sections.fleet, &mut errors);
-    let alerts = alerts(sections.alerts, lookup, &mut errors);
-    let checks = checks(sections.checks, &mut errors);
-    let engine = engine(sections.engine, &mut errors);
+    check_sections(&root, &mut errors);
+    let node: NodeSection = section(root.remove("node"), "node", &mut errors).unwrap_or_default();
+    let (connections, connection_rules) = connections(root.remove("connections"), lookup, &mut errors);
+    let tokens = tokens(root.remove("tokens"), &mut errors);
+    let limits = limits(root.remove("limits"), &connections, &mut errors);
+    let fleet = fleet(root.remove("fleet"), &mut errors);
+    let alerts = alerts(root.remove("alerts"), lookup, &mut errors);
+    let checks = checks(root.remove("checks"), &mut errors);
+    let engine = engine(root.remove("engine"), &mut errors);
     let listen = address("node.listen", node.listen.as_deref(), DEFAULT_LISTEN, &mut errors);
     let given = Given { tls: node.tls, names: node.names, proxies: node.proxies };
     let public_url = public_url(node.public_url, &mut errors);
@@ -219,20 +233,20 @@ fn decode(
         tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),
         outgoing_proxy: node.outgoing_proxy.inspect(|proxy| check_proxy(proxy, &mut errors)),
         row_samples: node.row_samples.unwrap_or(true),
-        data_catalogs: data_catalogs(sections.data_catalogs, &connections, lookup, &mut errors),
+        data_catalogs: data_catalogs(root.remove("dataCatalogs"), &connections, lookup, &mut errors),
         connections,
         connection_rules,
         tokens,
-        portals: portals(sections.portals, &mut errors),
-        masking_keys: super::masking::masking_keys(sections.masking_keys, &mut errors),
-        sign_in: sign_in(sections.sign_in, public_url.as_deref(), lookup, &mut errors),
-        messages: messages(sections.messages, public_url.as_deref(), lookup, &mut errors),
+        portals: portals(root.remove("portals"), &mut errors),
+        masking_keys: super::masking::masking_keys(root.remove("maskingKeys"), &mut errors),
+        sign_in: sign_in(root.remove("signIn"), public_url.as_deref(), lookup, &mut errors),
+        messages: messages(root.remove("messages"), public_url.as_deref(), lookup, &mut errors),
         connection_limits: limits.batches,
         batch_read_rates: limits.batch_read_rates,
         fleet,
         scaling: None,
         alerts,
-        agent: super::outside::agent::agent(sections.agent, lookup, &mut errors),
+        agent: super::outside::agent::agent(root.remove("agent"), lookup, &mut errors),
         checks,
         engine,
         ledger: LedgerConfig::default(),
@@ -242,84 +256,20 @@ fn decode(
     if let Some(model) = &mut config.agent.model {
         model.sends_rows &= config.row_samples;
     }
-    config.scaling = scaling(sections.scaling, &config, &mut errors);
-    if errors.is_empty() { Ok(config) } else { Err(errors) }
+    config.scaling = scaling(root.remove("scaling"), &config, &mut errors);
+    if errors.0.is_empty() { Ok(config) } else { Err(errors.0) }
 }
 
-/// The parts of a configuration. The doc comments of all keys become `docs/reference/configuration.md`.
-#[derive(Default)]
-struct Sections {
-    /// The node's own settings. This is the only required section.
-    node: Option<Value>,
-    /// The sources and targets that policies can name. Every node needs the same connections. Each has a `kind`, the
-    /// keys of that kind, and optionally the following rules.
-    connections: Option<Value>,
-    /// Fixed tokens, in addition to the administrator's in `dataDir` and those of `skein token create`.
-    tokens: Option<Value>,
-    /// Programs such as Backstage that sign people in, and call the API in their names.
-    portals: Option<Value>,
-    /// The secrets of `keyedHash` masks, by name. Every node needs the same keys.
-    masking_keys: Option<Value>,
-    /// Single sign-on with an OpenID Connect provider. It needs `node.publicUrl`.
-    sign_in: Option<Value>,
-    /// Notifications for people, by chat or e-mail. They need `node.publicUrl`.
-    messages: Option<Value>,
-    /// Limits on the load of the whole fleet on each connection. Set them on every node.
-    limits: Option<Value>,
-    /// Lets the node found or join a fleet. Give all nodes the same `voters`, `sessionSeconds` and `stableSeconds`.
-    fleet: Option<Value>,
-    /// Adds machines while work waits, and removes them afterwards. Every node needs the same section.
-    scaling: Option<Value>,
-    /// A webhook that is called when an incident begins and ends. Any node may lead, so every node needs the section.
-    alerts: Option<Value>,
-    /// The agent, which proposes fixes and rules.
-    agent: Option<Value>,
-    /// The data catalogs that receive lineage.
-    data_catalogs: Option<Value>,
-    /// The node's checks of its own ledger.
-    checks: Option<Value>,
-    /// How source files are decoded.
-    engine: Option<Value>,
-}
-
-impl Sections {
-    fn take(root: Mapping, errors: &mut Vec<ConfigError>) -> Self {
-        let mut sections = Self::default();
-        for (key, value) in root {
-            match key.as_str() {
-                Some("node") => sections.node = Some(value),
-                Some("connections") => sections.connections = Some(value),
-                Some("tokens") => sections.tokens = Some(value),
-                Some("portals") => sections.portals = Some(value),
-                Some("maskingKeys") => sections.masking_keys = Some(value),
-                Some("signIn") => sections.sign_in = Some(value),
-                Some("messages") => sections.messages = Some(value),
-                Some("limits") => sections.limits = Some(value),
-                Some("fleet") => sections.fleet = Some(value),
-                Some("scaling") => sections.scaling = Some(value),
-                Some("alerts") => sections.alerts = Some(value),
-                Some("agent") => sections.agent = Some(value),
-                Some("dataCatalogs") => sections.data_catalogs = Some(value),
-                Some("checks") => sections.checks = Some(value),
-                Some("engine") => sections.engine = Some(value),
-                _ => {
-                    let key = key.as_str().unwrap_or("a key that is not a text");
-                    errors.push(ConfigError::new(
-                        key,
-                        "there is no such section",
-                        "write node, fleet, scaling, connections, limits, tokens, signIn, portals, maskingKeys, messages, alerts, agent, dataCatalogs, checks or engine",
-                    ));
-                }
-            }
+/// Reports the keys of the file that are not sections, and a missing section `node`.
+fn check_sections(root: &Mapping, errors: &mut ConfigErrors) {
+    for key in root.keys().map(|key| key.as_str().unwrap_or("a key that is not a text")) {
+        if !SECTIONS.contains(&key) {
+            let [others @ .., last] = SECTIONS;
+            errors.add(key, "there is no such section", format!("write {} or {last}", others.join(", ")));
         }
-        if sections.node.is_none() {
-            errors.push(ConfigError::new(
-                "node",
-                "the section is missing",
-                "write `node: {dataDir: /absolute/folder}`",
-            ));
-        }
-        sections
+    }
+    if !root.contains_key("node") {
+        errors.add("node", "the section is missing", "write `node: {dataDir: /absolute/folder}`");
     }
 }
 
@@ -330,7 +280,7 @@ struct ConnectionLimits {
 }
 
 /// A rate is divided among the batches that the whole fleet may run at once, so nodes need not agree on anything else.
-fn limits(value: Option<Value>, connections: &Connections, errors: &mut Vec<ConfigError>) -> ConnectionLimits {
+fn limits(value: Option<Value>, connections: &Connections, errors: &mut ConfigErrors) -> ConnectionLimits {
     /// A batch decodes faster than this, so it uses up such a share.
     const USUAL_SHARE: u64 = 16 << 20;
     const LEAST_RATE: u64 = 64 << 10;
@@ -339,20 +289,20 @@ fn limits(value: Option<Value>, connections: &Connections, errors: &mut Vec<Conf
     for (name, most) in &limits {
         let at = format!("limits.connections.{name}");
         if !connections.contains_key(name) {
-            errors.push(ConfigError::new(&at, "there is no such connection", "name one of the section connections"));
+            errors.add(&at, "there is no such connection", "name one of the section connections");
         }
         if *most == 0 {
-            errors.push(ConfigError::new(&at, "nothing could ever be read or written", "write 1 or more"));
+            errors.add(&at, "nothing could ever be read or written", "write 1 or more");
         }
     }
     let mut batch_read_rates = BTreeMap::new();
     for (name, rate) in bytes_per_second {
         let at = format!("limits.bytesPerSecond.{name}");
         if !connections.contains_key(&name) {
-            errors.push(ConfigError::new(&at, "there is no such connection", "name one of the section connections"));
+            errors.add(&at, "there is no such connection", "name one of the section connections");
         }
         let Some(rate) = rate.value().filter(|rate| *rate >= LEAST_RATE) else {
-            errors.push(ConfigError::new(&at, "it is not a size of at least 64KiB", "write, for example, 200MiB"));
+            errors.add(&at, "it is not a size of at least 64KiB", "write, for example, 200MiB");
             continue;
         };
         let batches =
@@ -363,28 +313,28 @@ fn limits(value: Option<Value>, connections: &Connections, errors: &mut Vec<Conf
 }
 
 /// `checks: {invariants: full}`.
-fn checks(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Checks {
+fn checks(value: Option<Value>, errors: &mut ConfigErrors) -> Checks {
     let ChecksSection { invariants } = section(value, "checks", errors).unwrap_or_default();
     let Some(named) = invariants else { return Checks::default() };
     Checks::named(&named).unwrap_or_else(|| {
         let why = format!("{named:?} is not a level");
-        errors.push(ConfigError::new("checks.invariants", why, "write off, entries or full"));
+        errors.add("checks.invariants", why, "write off, entries or full");
         Checks::default()
     })
 }
 
-pub(super) fn check_absolute(at: &str, path: &str, errors: &mut Vec<ConfigError>) {
+pub(super) fn check_absolute(at: &str, path: &str, errors: &mut ConfigErrors) {
     let of_data = ["warehouse", "tablesAt", "description", "].to"].iter().any(|key| at.ends_with(key))
         || at.contains("allowedRoots");
     let place = of_data && is_object(path);
     if of_data && !place && path.contains("://") {
         let next =
             "write /…, hdfs://NAME/…, s3://BUCKET/…, gs://BUCKET/… or abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/…";
-        errors.push(ConfigError::new(at, format!("{path:?} is not a supported kind of location"), next));
+        errors.add(at, format!("{path:?} is not a supported kind of location"), next);
     } else if !path.starts_with('/') && !place {
-        errors.push(ConfigError::new(at, format!("{path:?} is not an absolute path"), "write it from the root: /…"));
+        errors.add(at, format!("{path:?} is not an absolute path"), "write it from the root: /…");
     } else if path.split('/').any(|part| part == "..") {
-        errors.push(ConfigError::new(at, format!("{path:?} goes up with `..`"), "write the path without `..`"));
+        errors.add(at, format!("{path:?} goes up with `..`"), "write the path without `..`");
     }
 }
 
@@ -399,36 +349,32 @@ pub(super) fn plain_name(name: &str) -> Result<(), String> {
 }
 
 /// Commands take a node's name or its number, so a name must not be a number.
-fn check_node_name(name: &str, errors: &mut Vec<ConfigError>) {
+fn check_node_name(name: &str, errors: &mut ConfigErrors) {
     let is_plain = is_machine_name(name) && name.len() <= MAX_NAME_CHARS && !name.contains([':', '/']);
     if !is_plain || name.bytes().all(|byte| byte.is_ascii_digit()) {
         let why = format!("{name:?} is not a name: up to {MAX_NAME_CHARS} letters, digits and -_., not only digits");
-        errors.push(ConfigError::new("node.name", why, "for example `skein-1`"));
+        errors.add("node.name", why, "for example `skein-1`");
     }
 }
 
-fn data_dir(path: Option<String>, errors: &mut Vec<ConfigError>) -> String {
+fn data_dir(path: Option<String>, errors: &mut ConfigErrors) -> String {
     match path {
         Some(path) => {
             check_absolute("node.dataDir", &path, errors);
             path
         }
         None => {
-            errors.push(ConfigError::new(
-                "node.dataDir",
-                "it is missing",
-                "write an absolute folder for ledger and token",
-            ));
+            errors.add("node.dataDir", "it is missing", "write an absolute folder for ledger and token");
             String::new()
         }
     }
 }
 
-fn slots_within(given: Option<usize>, default: usize, errors: &mut Vec<ConfigError>) -> usize {
+fn slots_within(given: Option<usize>, default: usize, errors: &mut ConfigErrors) -> usize {
     let slots = given.unwrap_or(default);
     if slots == 0 || slots > MAX_SLOTS {
         let next = format!("write a number from 1 to {MAX_SLOTS}; usual is one for each core");
-        errors.push(ConfigError::new("node.slots", format!("{slots} slots are not possible"), next));
+        errors.add("node.slots", format!("{slots} slots are not possible"), next);
     }
     slots
 }
@@ -442,13 +388,13 @@ impl Bytes {
     }
 }
 
-fn batch_memory(given: Option<&Bytes>, errors: &mut Vec<ConfigError>) -> u64 {
+fn batch_memory(given: Option<&Bytes>, errors: &mut ConfigErrors) -> u64 {
     match given.map_or(Some(DEFAULT_BATCH_MEMORY_BYTES), Bytes::value) {
         Some(bytes) if bytes >= MIN_BATCH_MEMORY_BYTES => bytes,
         found => {
             let why = found.map_or("it is not a size".to_owned(), |bytes| format!("{bytes} bytes are too few"));
             let next = format!("write a size of at least {}MiB, for example 256MiB", MIN_BATCH_MEMORY_BYTES >> 20);
-            errors.push(ConfigError::new("node.batchMemory", why, next));
+            errors.add("node.batchMemory", why, next);
             DEFAULT_BATCH_MEMORY_BYTES
         }
     }
@@ -465,7 +411,7 @@ fn size(text: &str) -> Option<u64> {
 }
 
 /// How long a withdrawn name is kept: longer where a metastore may be waited for longer.
-fn tombstone(seconds: Option<u64>, connections: &Connections, errors: &mut Vec<ConfigError>) -> u64 {
+fn tombstone(seconds: Option<u64>, connections: &Connections, errors: &mut ConfigErrors) -> u64 {
     let call_seconds = |connection: &Connection| match connection {
         Connection::Iceberg(target) => target.hive.as_ref().map(|hive| hive.call_seconds),
         _ => None,
@@ -479,7 +425,7 @@ fn tombstone(seconds: Option<u64>, connections: &Connections, errors: &mut Vec<C
         Some(seconds) => {
             let why = format!("{seconds} seconds are too long");
             let next = format!("write at most {MAX_TOMBSTONE_SECONDS}; 300 are usual");
-            errors.push(ConfigError::new("node.tombstoneSeconds", why, next));
+            errors.add("node.tombstoneSeconds", why, next);
             TOMBSTONE_MILLIS
         }
     }

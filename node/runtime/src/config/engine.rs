@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_yaml_ng::Value;
 
-use super::ConfigError;
+use super::ConfigErrors;
 use super::decode::section;
 
 /// Where foreign files are decoded.
@@ -32,17 +32,13 @@ struct EngineSection {
 }
 
 /// `engine: {isolation: process}`.
-pub(super) fn engine(value: Option<Value>, errors: &mut Vec<ConfigError>) -> EngineConfig {
+pub(super) fn engine(value: Option<Value>, errors: &mut ConfigErrors) -> EngineConfig {
     let EngineSection { isolation } = section(value, "engine", errors).unwrap_or_default();
     let isolation = match isolation.as_deref() {
         None | Some("process") => Isolation::Process,
         Some("none") => Isolation::None,
         Some(other) => {
-            errors.push(ConfigError::new(
-                "engine.isolation",
-                format!("{other:?} is not an isolation mode"),
-                "write process or none",
-            ));
+            errors.add("engine.isolation", format!("{other:?} is not an isolation mode"), "write process or none");
             Isolation::Process
         }
     };

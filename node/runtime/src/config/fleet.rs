@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_yaml_ng::Value;
 use skein_node_cluster::fabric::Address;
 
-use super::ConfigError;
+use super::ConfigErrors;
 use super::decode::section;
 
 /// Where the node-to-node endpoint listens, unless configured: this machine alone.
@@ -108,62 +108,48 @@ struct FleetSection {
 }
 
 /// Reads the section; without one the node is alone.
-pub(super) fn fleet(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Option<FleetConfig> {
+pub(super) fn fleet(value: Option<Value>, errors: &mut ConfigErrors) -> Option<FleetConfig> {
     let value = value?;
     // An empty section is a fleet with what is usual.
-    let given = if value.is_null() { Some(FleetSection::default()) } else { section(Some(value), "fleet", errors) };
-    let FleetSection {
-        listen,
-        advertise,
-        zone,
-        voters,
-        share_authority_key,
-        session_seconds,
-        stable_seconds,
-        drain_seconds,
-        machine,
-    } = given?;
-    if let Some(name) = machine.as_ref().filter(|name| !is_machine_name(name)) {
+    let given = if value.is_null() { FleetSection::default() } else { section(Some(value), "fleet", errors)? };
+
+    if let Some(name) = given.machine.as_ref().filter(|name| !is_machine_name(name)) {
         let next =
             format!("write 1 to {MAX_MACHINE_CHARS} letters, digits and -_.:/, beginning with a letter or digit");
-        errors.push(ConfigError::new("fleet.machine", format!("{name:?} is not a machine's name"), next));
+        errors.add("fleet.machine", format!("{name:?} is not a machine's name"), next);
     }
-    let voters = voters.unwrap_or(DEFAULT_VOTERS);
+    let voters = given.voters.unwrap_or(DEFAULT_VOTERS);
     if ![1, 3, 5].contains(&voters) {
         let next = "write 1, 3 or 5: an even number tolerates no more failures than the odd number below it";
-        errors.push(ConfigError::new("fleet.voters", format!("{voters} voters are not possible"), next));
+        errors.add("fleet.voters", format!("{voters} voters are not possible"), next);
     }
-    let zone = zone.unwrap_or_default();
+    let zone = given.zone.unwrap_or_default();
     if zone.chars().count() > MAX_ZONE_CHARS || zone.chars().any(char::is_control) {
-        errors.push(ConfigError::new(
-            "fleet.zone",
-            "it is not a name",
-            format!("write at most {MAX_ZONE_CHARS} characters"),
-        ));
+        errors.add("fleet.zone", "it is not a name", format!("write at most {MAX_ZONE_CHARS} characters"));
     }
-    let listen = address("fleet.listen", listen.as_deref(), DEFAULT_FLEET_LISTEN, errors);
-    if listen.ip().is_unspecified() && advertise.is_none() {
+    let listen = address("fleet.listen", given.listen.as_deref(), DEFAULT_FLEET_LISTEN, errors);
+    if listen.ip().is_unspecified() && given.advertise.is_none() {
         let next = "write fleet.advertise: the address and port that other nodes reach";
-        errors.push(ConfigError::new("fleet.listen", format!("other nodes cannot reach this node at {listen}"), next));
+        errors.add("fleet.listen", format!("other nodes cannot reach this node at {listen}"), next);
     }
-    let advertise = advertise.and_then(|text| advertised_address(&text, errors));
+    let advertise = given.advertise.and_then(|text| advertised_address(&text, errors));
     Some(FleetConfig {
         listen,
         advertise,
         seed: None,
         zone,
         voters,
-        share_authority_key: share_authority_key.unwrap_or(true),
-        session_millis: seconds("fleet.sessionSeconds", session_seconds, (1, MAX_SESSION_SECONDS), errors)
+        share_authority_key: given.share_authority_key.unwrap_or(true),
+        session_millis: seconds("fleet.sessionSeconds", given.session_seconds, (1, MAX_SESSION_SECONDS), errors)
             .unwrap_or(DEFAULT_SESSION_SECONDS)
             * 1000,
-        stable_millis: seconds("fleet.stableSeconds", stable_seconds, (0, MAX_STABLE_SECONDS), errors)
+        stable_millis: seconds("fleet.stableSeconds", given.stable_seconds, (0, MAX_STABLE_SECONDS), errors)
             .unwrap_or(DEFAULT_STABLE_SECONDS)
             * 1000,
-        drain_millis: seconds("fleet.drainSeconds", drain_seconds, (1, MAX_DRAIN_SECONDS), errors)
+        drain_millis: seconds("fleet.drainSeconds", given.drain_seconds, (1, MAX_DRAIN_SECONDS), errors)
             .unwrap_or(DEFAULT_DRAIN_SECONDS)
             * 1000,
-        machine: machine.unwrap_or_default(),
+        machine: given.machine.unwrap_or_default(),
     })
 }
 
@@ -175,34 +161,30 @@ pub fn is_machine_name(name: &str) -> bool {
         && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:/".contains(c))
 }
 
-fn advertised_address(text: &str, errors: &mut Vec<ConfigError>) -> Option<Address> {
+fn advertised_address(text: &str, errors: &mut ConfigErrors) -> Option<Address> {
     let why = match text.parse::<Address>() {
         Ok(address) if address.can_be_dialled() => return Some(address),
         Ok(_) => "nobody can reach it".to_owned(),
         Err(error) => error.to_string(),
     };
-    errors.push(ConfigError::new(
-        "fleet.advertise",
-        why,
-        "write the host and port that other nodes reach: skein-1.example.com:7401",
-    ));
+    errors.add("fleet.advertise", why, "write the host and port that other nodes reach: skein-1.example.com:7401");
     None
 }
 
-pub(super) fn address(at: &str, text: Option<&str>, default: &str, errors: &mut Vec<ConfigError>) -> SocketAddr {
+pub(super) fn address(at: &str, text: Option<&str>, default: &str, errors: &mut ConfigErrors) -> SocketAddr {
     let text = text.unwrap_or(default);
     text.parse().unwrap_or_else(|_| {
         let next = format!("write an IP address and a port: {default}");
-        errors.push(ConfigError::new(at, format!("{text:?} is not an address with a port"), next));
+        errors.add(at, format!("{text:?} is not an address with a port"), next);
         SocketAddr::from(([127, 0, 0, 1], 0))
     })
 }
 
-fn seconds(at: &str, given: Option<u64>, (from, to): (u64, u64), errors: &mut Vec<ConfigError>) -> Option<u64> {
+fn seconds(at: &str, given: Option<u64>, (from, to): (u64, u64), errors: &mut ConfigErrors) -> Option<u64> {
     let given = given?;
     if (from..=to).contains(&given) {
         return Some(given);
     }
-    errors.push(ConfigError::new(at, format!("{given} seconds are not possible"), format!("write {from} to {to}")));
+    errors.add(at, format!("{given} seconds are not possible"), format!("write {from} to {to}"));
     None
 }

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use skein_ledger::access::Rights;
 use skein_ledger::access::groups::{GroupRule, TEAM};
 
-use super::ConfigError;
+use super::ConfigErrors;
 use super::tokens::rights;
 
 #[derive(Deserialize)]
@@ -21,18 +21,18 @@ pub(super) struct GroupSection {
 }
 
 /// The rules under the key `groups` of the section at `at`.
-pub(super) fn rules(groups: Vec<GroupSection>, at: &str, errors: &mut Vec<ConfigError>) -> Vec<GroupRule> {
+pub(super) fn rules(groups: Vec<GroupSection>, at: &str, errors: &mut ConfigErrors) -> Vec<GroupRule> {
     groups.into_iter().enumerate().map(|(index, group)| rule(group, &format!("{at}.groups[{index}]"), errors)).collect()
 }
 
-fn rule(GroupSection { group, roles, teams }: GroupSection, at: &str, errors: &mut Vec<ConfigError>) -> GroupRule {
+fn rule(GroupSection { group, roles, teams }: GroupSection, at: &str, errors: &mut ConfigErrors) -> GroupRule {
     let Rights { roles, teams } = rights(&roles, teams, at, errors);
     if group.replacen(TEAM, "", 1).contains(['{', '}', '*']) {
         let why = format!("{group:?} is not a group's name");
-        errors.push(ConfigError::new(format!("{at}.group"), why, format!("the only placeholder is {TEAM}, once")));
+        errors.add(format!("{at}.group"), why, format!("the only placeholder is {TEAM}, once"));
     }
     if group.contains(TEAM) && teams.is_some() {
-        errors.push(ConfigError::new(at, format!("it has both {TEAM} and teams"), "remove one of them"));
+        errors.add(at, format!("it has both {TEAM} and teams"), "remove one of them");
     }
     GroupRule { group, roles, teams }
 }

@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde_yaml_ng::Value;
 use skein_node_cluster::pki;
 
-use super::ConfigError;
 use super::decode::{check_absolute, section};
+use super::{ConfigError, ConfigErrors};
 
 /// What `node.tls` says for no encryption.
 const OFF: &str = "off";
@@ -72,29 +72,29 @@ pub(super) struct Given {
     pub(super) proxies: Vec<String>,
 }
 
-pub(super) fn listening(given: Given, listen: SocketAddr, errors: &mut Vec<ConfigError>) -> Listening {
+pub(super) fn listening(given: Given, listen: SocketAddr, errors: &mut ConfigErrors) -> Listening {
     let Given { tls, names, proxies } = given;
     let proxies: Vec<IpNet> = proxies.iter().filter_map(|text| network(text, errors)).collect();
     for name in names.iter().filter(|name| !pki::is_name(&name.to_lowercase())) {
         let next = "write names and addresses as callers call them, without scheme and port: skein.example.com";
-        errors.push(ConfigError::new("node.names", format!("{name:?} is neither a host name nor an IP address"), next));
+        errors.add("node.names", format!("{name:?} is neither a host name nor an IP address"), next);
     }
     let is_off = tls.as_ref().is_some_and(|tls| tls.as_str() == Some(OFF));
     if is_off && !listen.ip().is_loopback() && proxies.is_empty() {
         let why = format!("{listen} is reachable from other machines, so tokens would cross the network unencrypted");
         let next = "leave node.tls out; or, if a proxy in front speaks TLS, name its address in node.proxies";
-        errors.push(ConfigError::new("node.tls", why, next));
+        errors.add("node.tls", why, next);
     }
     Listening { tls: if is_off { None } else { Some(encryption(tls, errors)) }, names, proxies }
 }
 
-fn encryption(value: Option<Value>, errors: &mut Vec<ConfigError>) -> TlsConfig {
+fn encryption(value: Option<Value>, errors: &mut ConfigErrors) -> TlsConfig {
     let wrong = |why: &str| {
         let next = "write `off`, or `{certificate: /path, key: /path}`, or leave it out: then the node makes its own";
         ConfigError::new("node.tls", why, next)
     };
     if value.as_ref().is_some_and(|value| !value.is_mapping() && !value.is_null()) {
-        errors.push(wrong("it is not a TLS setting"));
+        errors.0.push(wrong("it is not a TLS setting"));
         return TlsConfig::default();
     }
     let Some(TlsSection { certificate, key, hsts }) = section(value, "node.tls", errors) else {
@@ -108,7 +108,7 @@ fn encryption(value: Option<Value>, errors: &mut Vec<ConfigError>) -> TlsConfig 
             ApiCertificate::Given { certificate, key }
         }
         _ => {
-            errors.push(wrong("certificate and key belong together, and one of them is missing"));
+            errors.0.push(wrong("certificate and key belong together, and one of them is missing"));
             ApiCertificate::Own
         }
     };
@@ -116,11 +116,11 @@ fn encryption(value: Option<Value>, errors: &mut Vec<ConfigError>) -> TlsConfig 
 }
 
 /// An address, or a whole network.
-fn network(text: &str, errors: &mut Vec<ConfigError>) -> Option<IpNet> {
+fn network(text: &str, errors: &mut ConfigErrors) -> Option<IpNet> {
     let network = text.parse::<IpNet>().ok().or_else(|| text.parse::<IpAddr>().ok().map(IpNet::from));
     if network.is_none() {
         let why = format!("{text:?} is neither an IP address nor a network");
-        errors.push(ConfigError::new("node.proxies", why, "write 10.0.0.5 or 10.0.1.0/24"));
+        errors.add("node.proxies", why, "write 10.0.0.5 or 10.0.1.0/24");
     }
     network
 }

@@ -8,7 +8,7 @@ use skein_model::plan::Masking;
 use skein_model::secret::Secret;
 
 use super::sections::section;
-use super::{Config, ConfigError};
+use super::{Config, ConfigErrors};
 
 /// Plans show a key's fingerprint, against which a shorter key could be guessed.
 const MIN_SECRET_BYTES: usize = 32;
@@ -31,14 +31,14 @@ struct KeySection {
     teams: Option<Vec<String>>,
 }
 
-pub(super) fn masking_keys(value: Option<Value>, errors: &mut Vec<ConfigError>) -> BTreeMap<String, MaskingKey> {
+pub(super) fn masking_keys(value: Option<Value>, errors: &mut ConfigErrors) -> BTreeMap<String, MaskingKey> {
     let items: BTreeMap<String, Value> = section(value, "maskingKeys", errors).unwrap_or_default();
     let keys = items.into_iter().filter_map(|(name, item)| {
         let at = format!("maskingKeys.{name}");
         let KeySection { secret, teams } = section(Some(item), &at, errors)?;
         if secret.len() < MIN_SECRET_BYTES {
             let why = format!("it has {} bytes; expected at least {MIN_SECRET_BYTES}", secret.len());
-            errors.push(ConfigError::new(format!("{at}.secret"), why, "make one with `openssl rand -hex 32`"));
+            errors.add(format!("{at}.secret"), why, "make one with `openssl rand -hex 32`");
         }
         Some((name, MaskingKey { secret: Secret::new(secret), teams }))
     });

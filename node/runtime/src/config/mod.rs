@@ -43,7 +43,7 @@ pub use fleet::{DEFAULT_FLEET_LISTEN, FleetConfig, is_machine_name};
 pub use listening::{ApiCertificate, Listening, TlsConfig};
 pub use masking::MaskingKey;
 pub use outside::agent::AgentConfig;
-pub use outside::alerts::{AlertConfig, Secret};
+pub use outside::alerts::AlertConfig;
 pub use outside::data_catalogs::{DataCatalog, DataCatalogKind};
 pub use outside::messages::MessagesConfig;
 pub use outside::service_host;
@@ -179,6 +179,16 @@ pub(crate) enum Undecoded {
 impl ConfigError {
     fn new(at: impl Into<String>, why: impl Into<String>, next: impl Into<String>) -> Self {
         Self { at: at.into(), line: None, why: why.into(), next: next.into(), undecoded: None }
+    }
+}
+
+/// The errors that were found so far. Decoding goes on after an error, so that one run reports all of them.
+#[derive(Debug, Clone, Default)]
+struct ConfigErrors(Vec<ConfigError>);
+
+impl ConfigErrors {
+    fn add(&mut self, at: impl Into<String>, why: impl Into<String>, next: impl Into<String>) {
+        self.0.push(ConfigError::new(at, why, next));
     }
 }
 

@@ -4,10 +4,11 @@ use serde::Deserialize;
 use serde_yaml_ng::Value;
 use skein_ledger::access::Role;
 use skein_ledger::access::groups::GroupRule;
+use skein_model::secret::Secret;
 
+use super::ConfigErrors;
 use super::decode::{plain_name, section};
 use super::groups::{GroupSection, rules};
-use super::{ConfigError, Secret};
 
 /// RFC 7518 requires a key of at least the hash's size for HS256.
 const MIN_SECRET_BYTES: usize = 32;
@@ -34,28 +35,28 @@ struct PortalSection {
     groups: Vec<GroupSection>,
 }
 
-pub(super) fn portals(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Vec<Portal> {
+pub(super) fn portals(value: Option<Value>, errors: &mut ConfigErrors) -> Vec<Portal> {
     let items: Vec<Value> = section(value, "portals", errors).unwrap_or_default();
     let mut portals: Vec<Portal> = Vec::new();
     for (index, item) in items.into_iter().enumerate() {
         let at = format!("portals[{index}]");
         let Some(PortalSection { name, signing_secret, groups }) = section(Some(item), &at, errors) else { continue };
         if let Err(why) = plain_name(&name) {
-            errors.push(ConfigError::new(format!("{at}.name"), why, "for example `backstage`"));
+            errors.add(format!("{at}.name"), why, "for example `backstage`");
         }
         if portals.iter().any(|other| other.name == name) {
-            errors.push(ConfigError::new(format!("{at}.name"), format!("{name:?} is taken"), "choose another name"));
+            errors.add(format!("{at}.name"), format!("{name:?} is taken"), "choose another name");
         }
         if signing_secret.len() < MIN_SECRET_BYTES {
             let why = format!("it has {} bytes; expected at least {MIN_SECRET_BYTES}", signing_secret.len());
-            errors.push(ConfigError::new(format!("{at}.signingSecret"), why, "make one with `openssl rand -hex 32`"));
+            errors.add(format!("{at}.signingSecret"), why, "make one with `openssl rand -hex 32`");
         }
         let groups = rules(groups, &at, errors);
         // Otherwise a stolen signing secret could create tokens that outlive it.
         for (index, _) in groups.iter().enumerate().filter(|(_, rule)| rule.roles.contains(&Role::Admin)) {
             let next = "write [operator, approver]; administrators use tokens";
             let at = format!("{at}.groups[{index}].roles");
-            errors.push(ConfigError::new(at, "a portal cannot give the role admin", next));
+            errors.add(at, "a portal cannot give the role admin", next);
         }
         portals.push(Portal { name, signing_secret: Secret::new(signing_secret), groups });
     }

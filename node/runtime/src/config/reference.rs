@@ -4,7 +4,7 @@
 
 use serde_yaml_ng::Value;
 
-use super::ConfigError;
+use super::ConfigErrors;
 
 /// Something that stands elsewhere.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,11 +21,11 @@ pub enum Reference {
 pub(super) type Lookup<'a> = &'a dyn Fn(&Reference) -> Result<String, String>;
 
 /// Replaces every reference in every text of `value`.
-pub(super) fn resolve(value: &mut Value, at: &str, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) {
+pub(super) fn resolve(value: &mut Value, at: &str, lookup: Lookup<'_>, errors: &mut ConfigErrors) {
     match value {
         Value::String(text) if text.contains("${") => match replaced(text, lookup) {
             Ok(new) => *text = new,
-            Err(why) => errors.push(ConfigError::new(at, why, "references are ${env:NAME} and ${file:/absolute/path}")),
+            Err(why) => errors.add(at, why, "references are ${env:NAME} and ${file:/absolute/path}"),
         },
         Value::Sequence(items) => {
             for (index, item) in items.iter_mut().enumerate() {

@@ -5,7 +5,7 @@ use serde_yaml_ng::Value;
 use skein_decisions::scaling::{MAX_NODES, Settings};
 
 use super::decode::{check_absolute, section};
-use super::{Config, ConfigError};
+use super::{Config, ConfigErrors};
 
 /// Where nodes of the pool may join from, unless configured: this machine and private networks.
 pub const PRIVATE_NETWORKS: [&str; 7] =
@@ -103,14 +103,10 @@ impl Config {
     }
 }
 
-pub(super) fn scaling(value: Option<Value>, config: &Config, errors: &mut Vec<ConfigError>) -> Option<ScalingConfig> {
+pub(super) fn scaling(value: Option<Value>, config: &Config, errors: &mut ConfigErrors) -> Option<ScalingConfig> {
     let given: ScalingSection = section(value, "scaling", errors)?;
     if config.fleet.is_none() {
-        errors.push(ConfigError::new(
-            "scaling",
-            "the section `fleet` is missing",
-            "found a fleet with `skein fleet init`",
-        ));
+        errors.add("scaling", "the section `fleet` is missing", "found a fleet with `skein fleet init`");
     }
     let defaults = config.scaling_settings();
     let settings = Settings {
@@ -129,7 +125,7 @@ pub(super) fn scaling(value: Option<Value>, config: &Config, errors: &mut Vec<Co
     check_provider(&given.provider, errors);
     let join_from = given.join_from.unwrap_or_else(|| PRIVATE_NETWORKS.map(str::to_owned).into());
     if let Err(why) = check_networks(&join_from) {
-        errors.push(ConfigError::new("scaling.joinFrom", why, "write networks such as [10.0.0.0/16]"));
+        errors.add("scaling.joinFrom", why, "write networks such as [10.0.0.0/16]");
     }
     Some(ScalingConfig { settings, join_from, provider: given.provider })
 }
@@ -143,25 +139,21 @@ pub fn check_networks(networks: &[String]) -> Result<(), String> {
     wrong.map_or(Ok(()), |wrong| Err(format!("{wrong:?} is not a network")))
 }
 
-fn check_bounds(settings: &Settings, errors: &mut Vec<ConfigError>) {
+fn check_bounds(settings: &Settings, errors: &mut ConfigErrors) {
     let Settings { min_nodes, max_nodes, .. } = *settings;
     if min_nodes == 0 || min_nodes > max_nodes || max_nodes > MAX_NODES {
         let why = format!("minNodes is {min_nodes} and maxNodes is {max_nodes}");
-        errors.push(ConfigError::new("scaling", why, format!("keep 1 <= minNodes <= maxNodes <= {MAX_NODES}")));
+        errors.add("scaling", why, format!("keep 1 <= minNodes <= maxNodes <= {MAX_NODES}"));
     } else if settings.node_limit() < min_nodes {
         let why = format!("it pays for {} nodes, but minNodes is {min_nodes}", settings.node_limit());
-        errors.push(ConfigError::new("scaling.maxCostPerHour", why, "raise it, or lower minNodes"));
+        errors.add("scaling.maxCostPerHour", why, "raise it, or lower minNodes");
     }
     if settings.max_hour_cost.is_some() && settings.node_hour_cost.is_none() {
-        errors.push(ConfigError::new(
-            "scaling.maxCostPerHour",
-            "the cost of a node is unknown",
-            "write costPerNodeHour",
-        ));
+        errors.add("scaling.maxCostPerHour", "the cost of a node is unknown", "write costPerNodeHour");
     }
 }
 
-fn check_provider(provider: &ProviderConfig, errors: &mut Vec<ConfigError>) {
+fn check_provider(provider: &ProviderConfig, errors: &mut ConfigErrors) {
     match provider {
         ProviderConfig::External {} => {}
         ProviderConfig::Process { dir } => check_absolute("scaling.provider.dir", dir, errors),
@@ -169,7 +161,7 @@ fn check_provider(provider: &ProviderConfig, errors: &mut Vec<ConfigError>) {
             check_absolute("scaling.provider.command[0]", command.first().map_or("", String::as_str), errors);
         }
         ProviderConfig::Kubernetes(pods) => {
-            let mut refuse = |why: String, next: &str| errors.push(ConfigError::new("scaling.provider", why, next));
+            let mut refuse = |why: String, next: &str| errors.add("scaling.provider", why, next);
             if pods.deployment.is_some() == pods.stateful_set.is_some() {
                 refuse("it names no workload, or two".to_owned(), "write either deployment or statefulSet");
             }
@@ -191,22 +183,22 @@ fn check_provider(provider: &ProviderConfig, errors: &mut Vec<ConfigError>) {
     }
 }
 
-fn millis(key: &str, text: Option<String>, most_days: u64, errors: &mut Vec<ConfigError>) -> Option<u64> {
+fn millis(key: &str, text: Option<String>, most_days: u64, errors: &mut ConfigErrors) -> Option<u64> {
     let text = text?;
     let parsed = humantime::parse_duration(&text).ok().and_then(|time| u64::try_from(time.as_millis()).ok());
     let valid = parsed.filter(|millis| (1000..=most_days * DAY_MILLIS).contains(millis));
     if valid.is_none() {
         let why = format!("{text:?} is not a duration from 1s to {most_days}d");
-        errors.push(ConfigError::new(format!("scaling.{key}"), why, "write 90s, 15m or 3h"));
+        errors.add(format!("scaling.{key}"), why, "write 90s, 15m or 3h");
     }
     valid
 }
 
-fn thousandths(key: &str, amount: Option<f64>, errors: &mut Vec<ConfigError>) -> Option<u64> {
+fn thousandths(key: &str, amount: Option<f64>, errors: &mut ConfigErrors) -> Option<u64> {
     let amount = amount?;
     if !(0.001..=1e9).contains(&amount) {
         let why = format!("{amount} is not an amount from 0.001 to 1000000000");
-        errors.push(ConfigError::new(format!("scaling.{key}"), why, "write it in any currency, for example 0.40"));
+        errors.add(format!("scaling.{key}"), why, "write it in any currency, for example 0.40");
     }
     Some((amount * 1000.0).round() as u64)
 }

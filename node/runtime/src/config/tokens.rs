@@ -8,7 +8,7 @@ use skein_ledger::access::{Rights, Role};
 use skein_model::hash::Hash256;
 
 use super::decode::{plain_name, section};
-use super::{ConfigError, NamedToken};
+use super::{ConfigErrors, NamedToken};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -25,66 +25,55 @@ struct TokenSection {
 }
 
 /// What a token allows. One without a role would allow nothing, which nobody means.
-pub(super) fn rights(
-    named: &[String],
-    teams: Option<BTreeSet<String>>,
-    at: &str,
-    errors: &mut Vec<ConfigError>,
-) -> Rights {
+pub(super) fn rights(named: &[String], teams: Option<BTreeSet<String>>, at: &str, errors: &mut ConfigErrors) -> Rights {
     let mut roles = BTreeSet::new();
     for role in named {
         match role.parse::<Role>() {
             Ok(role) => drop(roles.insert(role)),
-            Err(not) => {
-                errors.push(ConfigError::new(format!("{at}.roles"), not.to_string(), "see `skein docs access`"))
-            }
+            Err(not) => errors.add(format!("{at}.roles"), not.to_string(), "see `skein docs access`"),
         }
     }
     if named.is_empty() {
         let next = "write roles: [viewer], operator, approver or admin";
-        errors.push(ConfigError::new(format!("{at}.roles"), "it has no role", next));
+        errors.add(format!("{at}.roles"), "it has no role", next);
     }
     check_teams(teams.as_ref(), at, errors);
     Rights { roles, teams }
 }
 
-pub(super) fn check_teams(teams: Option<&BTreeSet<String>>, at: &str, errors: &mut Vec<ConfigError>) {
+pub(super) fn check_teams(teams: Option<&BTreeSet<String>>, at: &str, errors: &mut ConfigErrors) {
     if teams.is_some_and(BTreeSet::is_empty) {
         let next = "name the teams, or leave the key out for all of them";
-        errors.push(ConfigError::new(format!("{at}.teams"), "it names no team", next));
+        errors.add(format!("{at}.teams"), "it names no team", next);
     }
     for team in teams.into_iter().flatten() {
         if let Err(why) = skein_policy::check_owner(team) {
-            errors.push(ConfigError::new(format!("{at}.teams"), why, "teams are what policies name as metadata.owner"));
+            errors.add(format!("{at}.teams"), why, "teams are what policies name as metadata.owner");
         }
     }
 }
 
-pub(super) fn tokens(value: Option<Value>, errors: &mut Vec<ConfigError>) -> Vec<NamedToken> {
+pub(super) fn tokens(value: Option<Value>, errors: &mut ConfigErrors) -> Vec<NamedToken> {
     let items: Vec<Value> = section(value, "tokens", errors).unwrap_or_default();
     let mut tokens: Vec<NamedToken> = Vec::new();
     for (index, item) in items.into_iter().enumerate() {
         let at = format!("tokens[{index}]");
         let Some(token) = section::<TokenSection>(Some(item), &at, errors) else { continue };
         if let Err(why) = plain_name(&token.name) {
-            errors.push(ConfigError::new(format!("{at}.name"), why, "for example `ci`"));
+            errors.add(format!("{at}.name"), why, "for example `ci`");
         }
         if tokens.iter().any(|other| other.name == token.name) || token.name == super::NODE_TOKEN_NAME {
-            errors.push(ConfigError::new(
-                format!("{at}.name"),
-                format!("{:?} is taken", token.name),
-                "choose another name",
-            ));
+            errors.add(format!("{at}.name"), format!("{:?} is taken", token.name), "choose another name");
         }
         let rights = rights(&token.roles, token.teams, &at, errors);
         match token.sha256.trim().parse::<Hash256>() {
             Ok(sha256) => tokens.push(NamedToken { name: token.name, sha256, rights }),
             // The text may be a token that was put here by mistake: it is not shown.
-            Err(_) => errors.push(ConfigError::new(
+            Err(_) => errors.add(
                 format!("{at}.sha256"),
                 "it is not a SHA-256 in 64 hexadecimal digits",
                 "make one with `printf %s TOKEN | sha256sum`; the token itself must not be here",
-            )),
+            ),
         }
     }
     tokens

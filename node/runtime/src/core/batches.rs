@@ -22,10 +22,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
 impl Core {
     /// Runs a batch of this node or of another.
     pub(crate) async fn run_batch(&self, mut request: BatchRequest) -> Result<BatchResult, Failure> {
-        request.plan = self.plan_for_batch(request.plan, request.batch).await.map_err(|error| match error {
-            DocumentError::Bad(problem) => Failure::transient(problem),
-            DocumentError::Ledger(error) => Failure::transient(error.problem()),
-        })?;
+        request.plan = self.plan_for_batch(request.plan, request.batch).await.map_err(DocumentError::into_transient)?;
         let lake = request.plan.target.connection.clone();
         self.require_lake(&lake).await?;
         let result = self.run_steps(request).await;

@@ -57,7 +57,7 @@ impl Core {
     /// Waits for declarations that are still to come, as after a start.
     async fn require_shared(&self, items: BTreeSet<Shared>) -> Result<(), Problem> {
         // No node declares anything before the upgrade is complete, and the caller must hear that reason.
-        self.ledger.require_upgrade().await.map_err(|error| error.problem())?;
+        self.ledger.require_upgrade().await?;
         let mut waited = Duration::ZERO;
         for item in &items {
             while let Some(mismatch) = self.ledger.read(|state| self.own_mismatch(state, item)) {

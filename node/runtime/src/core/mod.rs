@@ -153,6 +153,13 @@ pub enum DocumentError {
     Ledger(#[from] LedgerError),
 }
 
+impl DocumentError {
+    /// The failure of a batch that another attempt or another node may be able to run.
+    pub(crate) fn into_transient(self) -> Failure {
+        Failure::transient(self.into())
+    }
+}
+
 impl From<DocumentError> for Problem {
     fn from(error: DocumentError) -> Self {
         match error {
@@ -431,7 +438,7 @@ impl Core {
 
     /// The policy of a migration, parsed; `None` when another generation has taken its place.
     pub fn policy_of(&self, migration: &Migration, state: &State) -> Option<Arc<Policy>> {
-        let record = state.policies().get(&migration.policy)?;
+        let record = state.record_of(migration)?;
         self.parsed_version(record.version_of(migration)).filter(|_| record.generation == migration.stands_for)
     }
 

@@ -77,7 +77,7 @@ impl Core {
     }
 
     fn withholds_columns(&self, state: &State, migration: &Migration) -> bool {
-        let Some(record) = state.policies().get(&migration.policy) else { return false };
+        let Some(record) = state.record_of(migration) else { return false };
         let withholds = |version| {
             let Some(policy) = self.parsed_version(version) else { return true };
             let mut rules = migration.datasets().map(|dataset| policy.spec.schema_of(dataset));

@@ -184,5 +184,5 @@ fn heirs(core: &Core) -> Vec<NodeId> {
 }
 
 fn others(core: &Core) -> Vec<NodeId> {
-    core.ledger.read(|state| state.active().map(|member| member.node).filter(|node| *node != core.node).collect())
+    core.ledger.read(|state| state.active_except(core.node).map(|member| member.node).collect())
 }

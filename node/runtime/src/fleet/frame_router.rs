@@ -12,7 +12,7 @@ use skein_ledger::{Entry, Member, Standing};
 use skein_model::ids::NodeId;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::{Answering, Peer};
-use skein_node_cluster::ledger::{Notice, encode_answer, malformed};
+use skein_node_cluster::ledger::{Notice, decode_call, encode_answer, malformed};
 use skein_protocol::rpc::calls::Heartbeat;
 use skein_protocol::rpc::peer::{Gossip, RenewRequest};
 use skein_wire::Kind;
@@ -71,7 +71,7 @@ impl Answering for FrameRouter {
         }
         match kind {
             Kind::Heartbeat => {
-                let heartbeat: Heartbeat = skein_wire::decode(kind, &frame).map_err(|error| malformed(&error))?;
+                let heartbeat: Heartbeat = decode_call(kind, &frame)?;
                 if heartbeat.node != node || !session::may_answer(&core) {
                     let why = "this node does not lead";
                     return Err(Problem::new(Code::LedgerUnavailable, "the heartbeat", why, "send it to the leader"));
@@ -85,7 +85,7 @@ impl Answering for FrameRouter {
             Kind::Renew => admission::renew(&core, node, &frame).await,
             Kind::Sign => admission::sign(&core, &frame).await,
             Kind::Polls => {
-                let after: u64 = skein_wire::decode(kind, &frame).map_err(|error| malformed(&error))?;
+                let after: u64 = decode_call(kind, &frame)?;
                 encode_answer(&frame, &core.poll_times.since(after))
             }
             Kind::LogLines => log::answer(&core, &frame),
@@ -132,7 +132,7 @@ impl Answering for FrameRouter {
 }
 
 fn is_removed(core: &Core, node: NodeId) -> bool {
-    core.ledger.read(|state| state.member(node).is_some_and(|member| member.standing == Standing::Removed))
+    core.ledger.read(|state| state.standing_of(node) == Some(Standing::Removed))
 }
 
 fn asks_to_rejoin(node: NodeId, frame: &[u8]) -> bool {

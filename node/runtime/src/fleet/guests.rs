@@ -14,7 +14,7 @@ use skein_model::ids::{MigrationId, NodeId};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::Peer;
-use skein_node_cluster::ledger::{encode_answer, malformed};
+use skein_node_cluster::ledger::{decode_call, encode_answer};
 use skein_protocol::rpc::calls::{BatchAnswer, BatchCall};
 use skein_wire::Kind;
 use tracing::{Instrument, field};
@@ -81,7 +81,7 @@ fn seat(core: &Core) -> Option<BorrowedSlot<'_>> {
 
 /// Runs a batch for its owner.
 pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-    let call: BatchCall = skein_wire::decode(Kind::RunBatch, frame).map_err(|error| malformed(&error))?;
+    let call: BatchCall = decode_call(Kind::RunBatch, frame)?;
     if from.node != Some(call.owner) {
         let why = "another node asks for it than its owner";
         return Err(Problem::new(Code::RequestInvalid, format!("batch {}", call.batch), why, "report this bug"));
@@ -163,8 +163,7 @@ async fn examine_failure(core: &Core, migration: MigrationId, plan: Hash256, fai
 }
 
 fn json<T: Serialize>(document: &T) -> Result<Vec<u8>, Problem> {
-    serde_json::to_vec(document)
-        .map_err(|error| Problem::new(Code::Internal, "the result of a batch", error.to_string(), "report this bug"))
+    serde_json::to_vec(document).map_err(|error| Problem::bug("the result of a batch", error.to_string()))
 }
 
 /// Returns the result as JSON.
@@ -176,7 +175,8 @@ async fn run(core: &Core, call: BatchCall) -> Result<Vec<u8>, Failure> {
     let mut prior: Vec<StagedFile> = Vec::new();
     for hash in &call.prior {
         fetch(core, *hash, call.owner).await;
-        let result: BatchResult = core.document("the result of an earlier stage", *hash).await.map_err(unread)?;
+        let result: BatchResult =
+            core.document("the result of an earlier stage", *hash).await.map_err(DocumentError::into_transient)?;
         prior.extend(result.files);
     }
     let request = BatchRequest {
@@ -202,8 +202,9 @@ async fn plan(core: &Core, call: &BatchCall) -> Result<Arc<Plan>, Failure> {
         return Ok(plan.clone());
     }
     fetch(core, call.plan, call.owner).await;
-    let root = core.executable_root(call.plan).await.map_err(unread)?;
-    let plan = Arc::new(if root.has_excerpts() { root } else { core.whole_plan(root).await.map_err(unread)? });
+    let root = core.executable_root(call.plan).await.map_err(DocumentError::into_transient)?;
+    let plan = if root.has_excerpts() { Ok(root) } else { core.whole_plan(root).await };
+    let plan = Arc::new(plan.map_err(DocumentError::into_transient)?);
     let mut plans = plans();
     if plans.len() >= PLANS_KEPT {
         plans.pop_first();
@@ -216,12 +217,5 @@ async fn plan(core: &Core, call: &BatchCall) -> Result<Arc<Plan>, Failure> {
 async fn fetch(core: &Core, hash: Hash256, owner: NodeId) {
     if let Err(error) = core.ledger.blobs().fetch_missing(hash, owner).await {
         tracing::debug!(%error, %owner, "the owner did not give a document; others are asked");
-    }
-}
-
-fn unread(error: DocumentError) -> Failure {
-    match error {
-        DocumentError::Bad(problem) => Failure::transient(problem),
-        DocumentError::Ledger(error) => Failure::transient(error.problem()),
     }
 }

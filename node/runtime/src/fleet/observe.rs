@@ -10,7 +10,7 @@ use skein_model::connection::{CheckOptions, CheckResult, CheckStep, Connection};
 use skein_model::data_plane::Failure;
 use skein_model::ids::{ConnectionName, NodeId};
 use skein_model::problem::{Code, Problem};
-use skein_node_cluster::ledger::{encode_answer, malformed};
+use skein_node_cluster::ledger::{decode_call, encode_answer};
 use skein_protocol::rpc::observe::{NodeCheck, ObserveCall};
 use skein_wire::Kind;
 use tokio::time::timeout;
@@ -29,7 +29,7 @@ type NodeChecks = BTreeMap<NodeId, Result<NodeCheck, Problem>>;
 pub(super) async fn answer(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> {
     let invalid =
         |error: serde_json::Error| Problem::new(Code::FrameInvalid, "the call", error.to_string(), "report this bug");
-    let call: Vec<u8> = skein_wire::decode(Kind::Observe, frame).map_err(|error| malformed(&error))?;
+    let call: Vec<u8> = decode_call(Kind::Observe, frame)?;
     let answer = match serde_json::from_slice(&call).map_err(invalid)? {
         ObserveCall::Check(name, options) => serde_json::to_vec(&check_and_identify(core, &name, &options).await),
         ObserveCall::Table(observed) => serde_json::to_vec(&Box::pin(observing::fingerprints(core, observed)).await),
@@ -80,7 +80,7 @@ fn expected_nodes(core: &Core) -> Vec<NodeId> {
 }
 
 fn is_active(state: &State, node: NodeId) -> bool {
-    state.member(node).is_some_and(|member| member.standing == Standing::Active)
+    state.standing_of(node) == Some(Standing::Active)
 }
 
 /// The connection, and the lake to which the check of a source goes on.

@@ -65,7 +65,7 @@ pub(super) async fn serve(core: Arc<Core>, config: ScalingConfig) {
 
 impl Term {
     async fn decide(&mut self, core: &Core) -> Result<(), Problem> {
-        core.ledger.catch_up().await.map_err(|error| error.problem())?;
+        core.ledger.catch_up().await?;
         let voters: BTreeSet<NodeId> = core.ledger.raft_view().voter_sets.into_iter().flatten().collect();
         for entry in core.ledger.read(|state| self.scaler.decide(state, &voters, core.now())) {
             match &entry {
@@ -73,7 +73,7 @@ impl Term {
                     let member = || core.ledger.read(|state| state.member(*node).cloned());
                     let before = member();
                     // A node that once voted may hold the last copy of a document.
-                    copies::rescue(core, *node).await.map_err(|error| error.problem())?;
+                    copies::rescue(core, *node).await?;
                     if member() != before {
                         return Ok(());
                     }

@@ -13,7 +13,7 @@ use skein_ledger::{Answer, Entry};
 use skein_model::ids::NodeId;
 use skein_model::problem::Problem;
 use skein_node_cluster::fabric::Peer;
-use skein_node_cluster::ledger::{encode_answer, malformed};
+use skein_node_cluster::ledger::{decode_call, encode_answer};
 use skein_protocol::rpc::calls::{StealAnswer, StealRequest};
 use skein_wire::Kind;
 use tokio::time::{sleep, timeout};
@@ -76,7 +76,7 @@ async fn steal(core: &Arc<Core>, me: &PeerLoad) -> bool {
 
 /// Answers a node that asks for work.
 pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-    let StealRequest { thief } = skein_wire::decode(Kind::Steal, frame).map_err(|error| malformed(&error))?;
+    let StealRequest { thief } = decode_call(Kind::Steal, frame)?;
     let known = from.node == Some(thief.node);
     if !known || !core.may_act() {
         return encode_answer(frame, &StealAnswer::default());

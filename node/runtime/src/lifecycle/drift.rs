@@ -94,7 +94,7 @@ fn is_under(migration: &Migration, policy: &Policy) -> bool {
 pub async fn of_migration(core: &Core, id: MigrationId) -> Option<PublishedTable> {
     let (migration, policy, document) = core.ledger.read(|state| {
         let migration = state.migration(id)?;
-        let version = state.policies().get(&migration.policy)?.newest();
+        let version = state.record_of(migration)?.newest();
         let policy = core.parsed_version(version)?;
         let is_older = migration.is_settled() && migration.generation != migration.stands_for;
         let may_differ = is_older || !policy.spec.lost_masks(&migration.dataset).is_empty();

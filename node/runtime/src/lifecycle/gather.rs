@@ -21,9 +21,8 @@ pub(super) async fn gather(core: Arc<Core>) {
     loop {
         super::until_followed(&core).await;
         sleep(ASK_EVERY).await;
-        let others: Vec<NodeId> = core
-            .ledger
-            .read(|state| state.active().map(|member| member.node).filter(|node| *node != core.node).collect());
+        let others: Vec<NodeId> =
+            core.ledger.read(|state| state.active_except(core.node).map(|member| member.node).collect());
         let ask = async |node: NodeId, after: u64| {
             (node, core.fleet.peers.call::<_, (u64, Vec<PollTime>)>(node, Kind::Polls, &after, DEADLINE).await)
         };

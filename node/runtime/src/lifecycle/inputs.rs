@@ -314,7 +314,7 @@ async fn few_partitions(core: &Core, policy: &Policy, dataset: &TableName) -> Pa
 
 /// The defect that an inspection was deferred although its caller cannot run batches.
 pub(crate) fn unexpected_deferral() -> Problem {
-    Problem::new(Code::Internal, "the inspection", "it was deferred outside of a preparation", "report this bug")
+    Problem::bug("the inspection", "it was deferred outside of a preparation")
 }
 
 /// The failure to read a target that others keep changing.

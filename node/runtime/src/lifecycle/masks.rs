@@ -149,7 +149,7 @@ fn masking_policies(core: &Core, state: &State, policy: &Policy, plan: &Plan) ->
         if let Some(intent) = migration.first_intent()
             && intent.table.uuid == change.base.uuid
             && migration.committed_at.is_none_or(|at| at <= loaded_at)
-            && let Some(other) = state.policies().get(&migration.policy).and_then(|record| core.parsed_policy(record))
+            && let Some(other) = state.record_of(migration).and_then(|record| core.parsed_policy(record))
             && other.metadata.owner == policy.metadata.owner
             && !other.spec.schema_of(&migration.dataset).mask.is_empty()
         {

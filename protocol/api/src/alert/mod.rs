@@ -15,6 +15,7 @@ use skein_ledger::outage::Resource;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, NodeId, PolicyName, Run, TableName};
+use skein_model::named_enum;
 use skein_model::problem::Problem;
 
 pub use quorum::{QUORUM_GRACE_MILLIS, QuorumWatch};
@@ -30,37 +31,24 @@ const FIRST_RETRY_MILLIS: u64 = 2_000;
 /// Longest pause: an alert that comes later than this after the receiver is back helps nobody.
 const LONGEST_RETRY_MILLIS: u64 = 5 * 60 * 1_000;
 
-/// What kind of thing happened.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum IncidentKind {
-    /// A migration is paused: a difference, or a person.
-    Paused,
-    /// A migration failed for good.
-    Quarantined,
-    /// A node sees no majority of voters: nothing can be recorded.
-    NoQuorum,
-    /// A connection or a node's disk has been down, full or read-only for a while.
-    Outage,
-    /// One that was told and that no history tells of any more; only ever resolved.
-    Forgotten,
-}
-
-impl IncidentKind {
-    /// The kind as people write it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Paused => "paused",
-            Self::Quarantined => "quarantined",
-            Self::NoQuorum => "no_quorum",
-            Self::Outage => "outage",
-            Self::Forgotten => "forgotten",
-        }
+named_enum! {
+    /// What kind of thing happened.
+    pub enum IncidentKind {
+        /// A migration is paused: a difference, or a person.
+        Paused = "paused",
+        /// A migration failed for good.
+        Quarantined = "quarantined",
+        /// A node sees no majority of voters: nothing can be recorded.
+        NoQuorum = "no_quorum",
+        /// A connection or a node's disk has been down, full or read-only for a while.
+        Outage = "outage",
+        /// One that was told and that no history tells of any more; only ever resolved.
+        Forgotten = "forgotten",
     }
 }
 
 /// Something that needs a person, or no longer does.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Incident {
@@ -71,16 +59,12 @@ pub struct Incident {
     /// Since when, milliseconds since 1970.
     pub since: u64,
     /// The migration that it is about.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub migration: Option<Subject>,
     /// The connection that is unavailable.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub connection: Option<ConnectionName>,
     /// The node that noticed it, or whose disk is unavailable.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<NodeId>,
     /// Why; absent once it is over.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<Problem>,
 }
 
@@ -196,7 +180,7 @@ fn present(state: &State, migration: &Migration) -> Incident {
 }
 
 fn incident(state: &State, migration: &Migration, phase: Phase, since: u64, run: Run) -> Incident {
-    let policy = state.policies().get(&migration.policy).map(|record| &record.policy);
+    let policy = state.record_of(migration).map(|record| &record.policy);
     Incident {
         id: Hash256::of(format!("skein incident\n{}\n{phase}\n{since}", migration.id).as_bytes()),
         kind: if phase == Phase::Quarantined { IncidentKind::Quarantined } else { IncidentKind::Paused },

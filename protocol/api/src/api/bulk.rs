@@ -8,60 +8,34 @@ use skein_ledger::access::Permission;
 use skein_ledger::{Migration, Phase};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName, Run, TableName};
+use skein_model::named_enum;
 use skein_model::problem::{Code, Problem};
 
 use super::{Action, Filter};
 
-/// Everything that people do with many migrations at once.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum BulkAction {
-    /// Approve the present plans.
-    Approve,
-    /// Reject the present plans.
-    Reject,
-    /// Stop handing out work.
-    Pause,
-    /// Go on.
-    Resume,
-    /// Open the next run.
-    Retry,
-    /// Open the next run of those in quarantine, and of no others.
-    Replay,
-    /// End them.
-    Cancel,
-    /// Take published targets back.
-    Rollback,
+named_enum! {
+    /// Everything that people do with many migrations at once.
+    pub enum BulkAction {
+        /// Approve the present plans.
+        Approve = "approve",
+        /// Reject the present plans.
+        Reject = "reject",
+        /// Stop handing out work.
+        Pause = "pause",
+        /// Go on.
+        Resume = "resume",
+        /// Open the next run.
+        Retry = "retry",
+        /// Open the next run of those in quarantine, and of no others.
+        Replay = "replay",
+        /// End them.
+        Cancel = "cancel",
+        /// Take published targets back.
+        Rollback = "rollback",
+    }
 }
 
 impl BulkAction {
-    /// All of them.
-    pub const ALL: [Self; 8] = [
-        Self::Approve,
-        Self::Reject,
-        Self::Pause,
-        Self::Resume,
-        Self::Retry,
-        Self::Replay,
-        Self::Cancel,
-        Self::Rollback,
-    ];
-
-    /// As forms have it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Approve => "approve",
-            Self::Reject => "reject",
-            Self::Pause => "pause",
-            Self::Resume => "resume",
-            Self::Retry => "retry",
-            Self::Replay => "replay",
-            Self::Cancel => "cancel",
-            Self::Rollback => "rollback",
-        }
-    }
-
     /// What it needs.
     #[must_use]
     pub fn permission(self) -> Permission {

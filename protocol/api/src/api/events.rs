@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::Phase;
 use skein_model::ids::{MigrationId, NodeId, PolicyName, TableName};
+use skein_model::named_enum;
 
 /// Migrations that an event names; it counts all.
 pub const SHOWN_MIGRATIONS: usize = 20;
@@ -14,104 +15,77 @@ pub const LAST_EVENT_ID: &str = "last-event-id";
 /// The name of a stream's event that says what it cannot tell any more; its data are a [`Gap`].
 pub const GAP_EVENT: &str = "gap";
 
-macro_rules! kinds {
-    ($($(#[$doc:meta])* $kind:ident = $name:literal,)*) => {
-        /// What kind of event it is.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-        #[serde(rename_all = "snake_case")]
-        pub enum EventKind {
-            $($(#[$doc])* $kind,)*
-        }
-
-        impl EventKind {
-            /// All kinds.
-            pub const ALL: &[EventKind] = &[$(Self::$kind,)*];
-
-            /// The kind as documents write it.
-            #[must_use]
-            pub fn as_str(self) -> &'static str {
-                match self {
-                    $(Self::$kind => $name,)*
-                }
-            }
-        }
-    };
-}
-
-kinds! {
-    /// A policy was applied; its migrations were made, or ended for newer ones.
-    PolicyApplied = "policy_applied",
-    /// Datasets are inspected.
-    PreparationStarted = "preparation_started",
-    /// A plan was made.
-    Planned = "planned",
-    /// The dataset cannot be migrated as the policy says.
-    Refused = "refused",
-    /// Plans were approved, by one of the people that it takes at least.
-    Approved = "approved",
-    /// Plans were rejected.
-    Rejected = "rejected",
-    /// A batch was handed out.
-    BatchStarted = "batch_started",
-    /// A batch came back unfinished; nothing counts as tried.
-    BatchReturned = "batch_returned",
-    /// A batch is finished, and its evidence is good.
-    BatchDone = "batch_done",
-    /// A batch failed.
-    BatchFailed = "batch_failed",
-    /// Work that is no batch failed: preparation, validation, commit or rollback.
-    WorkFailed = "work_failed",
-    /// Counts, checksums or the source differ.
-    Differs = "differs",
-    /// The staged table was validated and is going to be published.
-    PublishIntent = "publish_intent",
-    /// The target is visible.
-    Committed = "committed",
-    /// A round of a published table ended, or its lag changed.
-    Round = "round",
-    /// A verification, a partial rollback, a hand-over, a revert or a retirement was requested, or has ended.
-    Task = "task",
-    /// A cut-over was requested, decided on, or came to its next step.
-    Cutover = "cutover",
-    /// A person asked for a pause.
-    Paused = "paused",
-    /// A person let it go on.
-    Resumed = "resumed",
-    /// A person ended it; a target that was being published is taken back first.
-    Cancelled = "cancelled",
-    /// A person opened the next run.
-    Retried = "retried",
-    /// A person wants the published target taken back.
-    RollbackRequested = "rollback_requested",
-    /// The tombstone that takes the target's place is written.
-    TombstoneStaged = "tombstone_staged",
-    /// Nothing of the run is visible any more.
-    Withdrawn = "withdrawn",
-    /// The published table is not what was published any more: it stays.
-    WithdrawRefused = "withdraw_refused",
-    /// The tombstone was taken away: the target's name is free.
-    NameReleased = "name_released",
-    /// Staged files that nothing refers to were removed.
-    Collected = "collected",
-    /// Migrations changed their owner while both nodes live.
-    Transferred = "transferred",
-    /// A node was admitted to the fleet.
-    NodeJoined = "node_joined",
-    /// A node opened a session: it started, or came back.
-    NodeStarted = "node_started",
-    /// A node said goodbye.
-    NodeLeft = "node_left",
-    /// Nodes were silent for too long; others go on with their work.
-    NodeExpired = "node_expired",
-    /// A node shall own nothing, or may again.
-    NodeDrained = "node_drained",
-    /// A node is no member any more.
-    NodeRemoved = "node_removed",
-}
-
-impl std::fmt::Display for EventKind {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(self.as_str())
+named_enum! {
+    /// What kind of event it is.
+    pub enum EventKind {
+        /// A policy was applied; its migrations were made, or ended for newer ones.
+        PolicyApplied = "policy_applied",
+        /// Datasets are inspected.
+        PreparationStarted = "preparation_started",
+        /// A plan was made.
+        Planned = "planned",
+        /// The dataset cannot be migrated as the policy says.
+        Refused = "refused",
+        /// Plans were approved, by one of the people that it takes at least.
+        Approved = "approved",
+        /// Plans were rejected.
+        Rejected = "rejected",
+        /// A batch was handed out.
+        BatchStarted = "batch_started",
+        /// A batch came back unfinished; nothing counts as tried.
+        BatchReturned = "batch_returned",
+        /// A batch is finished, and its evidence is good.
+        BatchDone = "batch_done",
+        /// A batch failed.
+        BatchFailed = "batch_failed",
+        /// Work that is no batch failed: preparation, validation, commit or rollback.
+        WorkFailed = "work_failed",
+        /// Counts, checksums or the source differ.
+        Differs = "differs",
+        /// The staged table was validated and is going to be published.
+        PublishIntent = "publish_intent",
+        /// The target is visible.
+        Committed = "committed",
+        /// A round of a published table ended, or its lag changed.
+        Round = "round",
+        /// A verification, a partial rollback, a hand-over, a revert or a retirement was requested, or has ended.
+        Task = "task",
+        /// A cut-over was requested, decided on, or came to its next step.
+        Cutover = "cutover",
+        /// A person asked for a pause.
+        Paused = "paused",
+        /// A person let it go on.
+        Resumed = "resumed",
+        /// A person ended it; a target that was being published is taken back first.
+        Cancelled = "cancelled",
+        /// A person opened the next run.
+        Retried = "retried",
+        /// A person wants the published target taken back.
+        RollbackRequested = "rollback_requested",
+        /// The tombstone that takes the target's place is written.
+        TombstoneStaged = "tombstone_staged",
+        /// Nothing of the run is visible any more.
+        Withdrawn = "withdrawn",
+        /// The published table is not what was published any more: it stays.
+        WithdrawRefused = "withdraw_refused",
+        /// The tombstone was taken away: the target's name is free.
+        NameReleased = "name_released",
+        /// Staged files that nothing refers to were removed.
+        Collected = "collected",
+        /// Migrations changed their owner while both nodes live.
+        Transferred = "transferred",
+        /// A node was admitted to the fleet.
+        NodeJoined = "node_joined",
+        /// A node opened a session: it started, or came back.
+        NodeStarted = "node_started",
+        /// A node said goodbye.
+        NodeLeft = "node_left",
+        /// Nodes were silent for too long; others go on with their work.
+        NodeExpired = "node_expired",
+        /// A node shall own nothing, or may again.
+        NodeDrained = "node_drained",
+        /// A node is no member any more.
+        NodeRemoved = "node_removed",
     }
 }
 

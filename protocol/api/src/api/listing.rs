@@ -7,6 +7,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::Phase;
+use skein_model::named_enum;
 
 /// Words of one search: more are a sentence.
 pub const MAX_WORDS: usize = 8;
@@ -158,22 +159,19 @@ pub fn join_values(values: &[String]) -> String {
     escaped.collect::<Vec<_>>().join(",")
 }
 
-/// Whether a migration is running, needs a person, or has ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum ListState {
-    /// Nodes work on it, or will without being asked.
-    Active,
-    /// The migration waits for a person.
-    Attention,
-    /// Nothing is left to do.
-    Completed,
+named_enum! {
+    /// Whether a migration is running, needs a person, or has ended.
+    pub enum ListState {
+        /// Nodes work on it, or will without being asked.
+        Active = "active",
+        /// The migration waits for a person.
+        Attention = "attention",
+        /// Nothing is left to do.
+        Completed = "completed",
+    }
 }
 
 impl ListState {
-    /// All of them.
-    pub const ALL: [Self; 3] = [Self::Active, Self::Attention, Self::Completed];
-
     /// The state that a phase belongs to.
     #[must_use]
     pub fn of(phase: Phase) -> Self {
@@ -189,42 +187,11 @@ impl ListState {
             | Phase::RollingBack => Self::Active,
         }
     }
-
-    /// The state as addresses have it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Active => "active",
-            Self::Attention => "attention",
-            Self::Completed => "completed",
-        }
-    }
 }
 
-macro_rules! words {
-    ($(#[$doc:meta])* $name:ident { $($(#[$of:meta])* $variant:ident = $text:literal,)* }) => {
-        $(#[$doc])*
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-        pub enum $name {
-            $($(#[$of])* #[serde(rename = $text)] $variant,)*
-        }
-
-        impl $name {
-            /// All of them.
-            pub const ALL: [Self; [$($text),*].len()] = [$(Self::$variant),*];
-
-            /// As addresses have it.
-            #[must_use]
-            pub fn as_str(self) -> &'static str {
-                match self { $(Self::$variant => $text,)* }
-            }
-        }
-    };
-}
-
-words! {
+named_enum! {
     /** Something that migrations are counted by, and its parameter in a filter. */
-    FacetName {
+    pub enum FacetName {
         /** Active, waiting for a person, completed. */ State = "state",
         /** Stage in the programme. */ Stage = "stage",
         /** Phase. */ Phase = "phase",
@@ -238,9 +205,9 @@ words! {
     }
 }
 
-words! {
+named_enum! {
     /** What a list is sorted by. */
-    SortKey {
+    pub enum SortKey {
         /** The source table. */ Dataset = "dataset",
         /** The target table. */ Target = "target",
         /** The policy. */ Policy = "policy",

@@ -87,7 +87,7 @@ impl<'a> Obstacles<'a> {
     }
 
     fn of_batches(&self, migration: &Migration) -> Obstacle {
-        let Some(record) = self.state.policies().get(&migration.policy) else { return Obstacle::Slot(None) };
+        let Some(record) = self.state.record_of(migration) else { return Obstacle::Slot(None) };
         let connections = [&record.policy.source_connection, &record.policy.target_connection];
         if let Some(name) = connections.into_iter().find(|name| self.down.contains(name)) {
             return Obstacle::Outage(Resource::Connection(name.clone()));
@@ -106,6 +106,6 @@ pub fn settles_until(state: &State, migration: &Migration, now: u64) -> Option<u
         && migration.work.failures == 0
         && migration.work.not_before > now
         && state.outage_of(migration).is_none()
-        && state.policies().get(&migration.policy).is_some_and(|record| record.policy.follows);
+        && state.record_of(migration).is_some_and(|record| record.policy.follows);
     is_deferred.then_some(migration.work.not_before)
 }

@@ -77,7 +77,7 @@ fn next_attempt(time: u64) -> String {
 
 /// The legacy engine that is asked first of all when a table is validated, and takes longest.
 fn witness(state: &State, migration: &Migration) -> Option<String> {
-    let witness = state.policies().get(&migration.policy)?.witness()?;
+    let witness = state.record_of(migration)?.witness()?;
     let limit = || {
         format!("the legacy engine behind {} to compute the same (at most {})", witness.connection, witness.time_limit)
     };
@@ -93,7 +93,7 @@ fn again(migration: &Migration, now: u64) -> Option<String> {
 }
 
 fn approvals(state: &State, migration: &Migration) -> String {
-    let rule = state.policies().get(&migration.policy).and_then(|record| record.approval().ok()).unwrap_or_default();
+    let rule = state.record_of(migration).and_then(|record| record.approval().ok()).unwrap_or_default();
     let hash = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
     let given: Vec<&str> = state.approvals_of(migration, &hash).map(|approval| approval.actor.as_str()).collect();
     match (rule.count, given.is_empty()) {

@@ -91,7 +91,7 @@ fn of_migrations(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
             Phase::Paused => Cause::Difference(code),
             _ => Cause::Quarantined(code),
         };
-        let team = state.policies().get(&migration.policy).map(|record| record.policy.owner.as_str());
+        let team = state.record_of(migration).map(|record| record.policy.owner.as_str());
         let (topic, since) = (Topic::Migration(migration.id), migration.changed_at);
         Some((cause, Incident { topic, since, team, migration: Some(migration) }))
     })
@@ -102,7 +102,7 @@ fn of_lags(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
     flagged.filter(|migration| migration.phase == Phase::Committed && state.follows(migration)).filter_map(
         |migration| {
             let (topic, since) = (Topic::Migration(migration.id), migration.following.as_ref()?.lag.overdue_since?);
-            let team = state.policies().get(&migration.policy).map(|record| record.policy.owner.as_str());
+            let team = state.record_of(migration).map(|record| record.policy.owner.as_str());
             Some((
                 Cause::Lagging(migration.policy.clone()),
                 Incident { topic, since, team, migration: Some(migration) },

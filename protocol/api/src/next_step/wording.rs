@@ -439,12 +439,7 @@ impl StepSubject<'_> {
 
     fn done(&self, scope: Scope) -> NextStep {
         let is_retired = |table: &&Migration| table.handover().is_some_and(|handover| handover.retired.is_some());
-        let ended: Vec<&Migration> = self
-            .tables
-            .iter()
-            .copied()
-            .filter(|table| matches!(table.phase, Phase::Cancelled | Phase::RolledBack))
-            .collect();
+        let ended: Vec<&Migration> = self.tables.iter().copied().filter(|table| table.phase.is_abandoned()).collect();
         let summary = if self.tables.iter().all(is_retired) {
             format!("{} retired.", self.says("is", "are"))
         } else if ended.is_empty() {
@@ -465,7 +460,7 @@ impl StepSubject<'_> {
 fn is_reached_by_policy(kind: NextKind, table: &Migration) -> bool {
     let is_included = table.left_out().is_none() || table.is_handed_over();
     match kind {
-        _ if matches!(table.phase, Phase::Cancelled | Phase::RolledBack) => false,
+        _ if table.phase.is_abandoned() => false,
         NextKind::Retire => table.handover().is_some_and(|handover| handover.retired.is_none()),
         NextKind::CopyLate => table.lacks_rows() || table.problem_code() == Some(Code::LateWrite),
         NextKind::Resume => table.phase == Phase::Paused,

@@ -375,7 +375,7 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
 fn of_ended_attempts(state: &State, record: &PolicyRecord) -> Vec<InboxItem> {
     let mut items = Vec::new();
     for (phase, ids) in state.unfinished_of(&record.policy.name) {
-        if matches!(phase, Phase::RolledBack | Phase::Cancelled) {
+        if phase.is_abandoned() {
             let tables = ids.iter().filter_map(|id| state.migration(*id));
             let kind = InboxKind::Blocking;
             let waits = tables.map(|table| Wait { table, kind, since: table.changed_at, problem: None, outage: None });

@@ -18,6 +18,7 @@ use skein_ledger::access::tables::ConnectionRules;
 use skein_model::connection::{Ability, Connection};
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::lifecycle::{EntryFacts, SourceViews};
+use skein_model::named_enum;
 use skein_model::problem::{Code, Problem};
 use skein_policy::{Policy, ReadinessKey};
 
@@ -27,27 +28,15 @@ pub use timestamps::StoredTimes;
 pub use trino::ColumnTypes;
 pub use views::{ViewDoubt, ViewScan};
 
-/// Whether an item holds. The greatest is the worst.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum ReadinessState {
-    /// It holds.
-    Met,
-    /// Skein cannot tell.
-    Unknown,
-    /// It does not hold.
-    Open,
-}
-
-impl ReadinessState {
-    /// In a word.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Met => "met",
-            Self::Unknown => "unknown",
-            Self::Open => "open",
-        }
+named_enum! {
+    /// Whether an item holds. The greatest is the worst.
+    pub enum ReadinessState {
+        /// It holds.
+        Met = "met",
+        /// Skein cannot tell.
+        Unknown = "unknown",
+        /// It does not hold.
+        Open = "open",
     }
 }
 
@@ -139,7 +128,7 @@ impl Readiness {
             gaps.sort_by_key(|(table, gap)| (std::cmp::Reverse(gap.state), &table.datasets));
             for (table, gap) in &gaps {
                 if is_required && let Some(id) = table.migration {
-                    let cure = format!("\"{name}\" is {}: {}", gap.state.name(), gap.cure);
+                    let cure = format!("\"{name}\" is {}: {}", gap.state, gap.cure);
                     readiness.unmet.entry(id).or_default().push((key, cure));
                 }
             }

@@ -111,7 +111,7 @@ impl<'a> UsageEvidence<'a> {
     /// The evidence about the sources of a migration.
     #[must_use]
     pub fn of_migration(state: &'a State, migration: &'a Migration) -> Self {
-        let Some(record) = state.policies().get(&migration.policy) else { return Self::default() };
+        let Some(record) = state.record_of(migration) else { return Self::default() };
         let tables = Vec::from_iter(migration.datasets());
         Self::gather(state, &record.policy.source_connection, &tables, migration.handover())
     }

@@ -132,7 +132,7 @@ fn obstacle(state: &State, cutover: &Cutover, now: u64) -> Option<String> {
         cutover.waited_millis(now).filter(|waited| *waited > timeout)?;
         let lagging = cutover.migrations(state).find(|table| behind(table) > 0);
         let outage = cutover.migrations(state).find_map(|table| state.outage_of(table)).map(Outage::problem);
-        let cause = outage.map(|problem| format!("{}: {}", problem.what, problem.why));
+        let cause = outage.map(|problem| problem.brief());
         let cause = cause.or_else(|| {
             lagging.map(|table| format!("{} is {} behind", table.dataset, partitions(behind(table).into())))
         });

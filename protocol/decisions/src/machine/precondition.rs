@@ -54,7 +54,7 @@ impl Precondition {
             return false;
         }
         match self.what {
-            What::Batch(batch, attempt) => migration.batch(batch).and_then(|batch| batch.running) == Some(attempt),
+            What::Batch(batch, attempt) => migration.is_running(batch, attempt),
             What::Work(phase, attempt) => migration.step() == phase && migration.work.attempt == attempt,
             What::Rest(phase) => migration.step() == phase,
         }

@@ -73,7 +73,7 @@ pub enum DropTurn {
 #[must_use]
 pub fn drop_turn(holder: &Migration, successor: &Migration, now: u64, millis: u64) -> Option<DropTurn> {
     let tombstone = holder.tombstone.as_ref().filter(|tombstone| tombstone.placed)?;
-    let is_open = successor.committed_at.is_none() && !matches!(successor.phase, Phase::RolledBack | Phase::Cancelled);
+    let is_open = successor.committed_at.is_none() && !successor.phase.is_abandoned();
     let intent = successor.intent.as_ref().filter(|_| is_open)?;
     Some(turn_at(tombstone.until, intent.at_millis, now, millis))
 }

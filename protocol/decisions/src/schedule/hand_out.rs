@@ -95,7 +95,7 @@ impl<'a> Round<'a> {
         taken.migrations.insert(migration.id);
         taken.retries += u32::from(is_retry(migration, batch));
         if !self.limits.begin.is_empty() {
-            let record = self.state.policies().get(&migration.policy);
+            let record = self.state.record_of(migration);
             taken.begun.extend(record.map(|record| record.policy.source_connection.clone()));
             taken.begun.extend(record.map(|record| record.policy.target_connection.clone()));
         }

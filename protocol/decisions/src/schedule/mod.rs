@@ -215,7 +215,7 @@ impl<'a> Round<'a> {
 
     /// The team that a policy belongs to; nobody's without a record.
     fn team(&self, migration: &Migration) -> &'a str {
-        self.state.policies().get(&migration.policy).map_or("", |record| record.policy.owner.as_str())
+        self.state.record_of(migration).map_or("", |record| record.policy.owner.as_str())
     }
 }
 

@@ -16,6 +16,7 @@ use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_model::named_enum;
 use skein_model::problem::{Code, Problem};
 use skein_policy::Approver;
 
@@ -24,49 +25,35 @@ pub use stored::{Access, AccessToken, Approval, PersonSession, Revoked, SessionK
 /// Most teams that one token names: more are a group that should have a name of its own.
 pub const MAX_TEAMS: usize = 100;
 
-/// A role of a token or a person.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Role {
-    /// Sees.
-    Viewer,
-    /// Sees; applies policies and acts on migrations.
-    Operator,
-    /// Sees; approves and rejects plans.
-    Approver,
-    /// Everything, the fleet and tokens too.
-    Admin,
+named_enum! {
+    /// A role of a token or a person.
+    pub enum Role {
+        /// Sees.
+        Viewer = "viewer",
+        /// Sees; applies policies and acts on migrations.
+        Operator = "operator",
+        /// Sees; approves and rejects plans.
+        Approver = "approver",
+        /// Everything, the fleet and tokens too.
+        Admin = "admin",
+    }
 }
 
-/// The permission that a request needs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Permission {
-    /// To look.
-    Read,
-    /// To apply policies and act on migrations.
-    Operate,
-    /// To approve and reject plans.
-    Decide,
-    /// To change the fleet, to see and give out tokens.
-    Administer,
+named_enum! {
+    /// The permission that a request needs.
+    pub enum Permission {
+        /// To look.
+        Read = "read",
+        /// To apply policies and act on migrations.
+        Operate = "operate",
+        /// To approve and reject plans.
+        Decide = "decide",
+        /// To change the fleet, to see and give out tokens.
+        Administer = "administer",
+    }
 }
 
 impl Role {
-    /// All of them, from least to most.
-    pub const ALL: [Self; 4] = [Self::Viewer, Self::Operator, Self::Approver, Self::Admin];
-
-    /// The role as people write it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Viewer => "viewer",
-            Self::Operator => "operator",
-            Self::Approver => "approver",
-            Self::Admin => "admin",
-        }
-    }
-
     /// Whether it has a permission.
     #[must_use]
     pub fn has(self, permission: Permission) -> bool {
@@ -76,12 +63,6 @@ impl Role {
             Permission::Decide => matches!(self, Self::Approver | Self::Admin),
             Permission::Administer => self == Self::Admin,
         }
-    }
-}
-
-impl fmt::Display for Role {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
     }
 }
 
@@ -99,20 +80,6 @@ impl FromStr for Role {
 }
 
 impl Permission {
-    /// All of them.
-    pub const ALL: [Self; 4] = [Self::Read, Self::Operate, Self::Decide, Self::Administer];
-
-    /// The permission as the API's document writes it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Read => "read",
-            Self::Operate => "operate",
-            Self::Decide => "decide",
-            Self::Administer => "administer",
-        }
-    }
-
     /// The roles that have it.
     pub fn roles(self) -> impl Iterator<Item = Role> {
         Role::ALL.into_iter().filter(move |role| role.has(self))

@@ -153,7 +153,7 @@ impl State {
                 self.has_submitted(record, &record.authors, actor)
             }
         };
-        if rule.not_by_submitter && self.policies.get(&migration.policy).is_some_and(is_author) {
+        if rule.not_by_submitter && self.record_of(migration).is_some_and(is_author) {
             let why = format!("{actor} applied the policy, which wants somebody else to approve its plans");
             return Err(another(migration, why));
         }
@@ -192,7 +192,7 @@ impl State {
         if open_intent {
             return Err(wrong_phase(migration, "retry"));
         }
-        let record = self.policies.get(&migration.policy);
+        let record = self.record_of(migration);
         if record.is_none_or(|record| record.generation != migration.stands_for) {
             let why = "a newer generation of its policy has its own migration of this dataset";
             return Err(Problem::new(Code::WrongPhase, "retry", why, "retry that one").of(&migration.dataset));

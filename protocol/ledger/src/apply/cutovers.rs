@@ -31,7 +31,7 @@ impl State {
         if let Some(open) = self.cutover_of(migration).filter(|cutover| !cutover.step.is_end()) {
             return refuse(format!("cut-over {} is under way", open.number), "`skein cutovers` shows it");
         }
-        if let Some(record) = self.policies.get(&migration.policy).filter(|record| record.pending().is_some()) {
+        if let Some(record) = self.record_of(migration).filter(|record| record.pending().is_some()) {
             return Err(awaits_version(record).of(&migration.dataset));
         }
         match migration.held() {

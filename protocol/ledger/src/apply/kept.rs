@@ -91,7 +91,7 @@ impl State {
         let revisions = Revisions::of(record, policy);
         let current = self.all_migrations_of(record).filter(|one| one.stands_for == record.generation);
         for migration in current {
-            if revisions.leave(migration) || matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) {
+            if revisions.leave(migration) || migration.phase.is_abandoned() {
                 kept.entry(migration.id).or_insert(Kept::Unchanged);
             }
         }

@@ -231,7 +231,7 @@ fn supersede(
     let (mut superseded, mut kept) = (Vec::new(), Vec::new());
     for id in &next.migrations {
         let Some(migration) = state.migrations.get(id) else { continue };
-        if matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) && !stays.contains_key(id) {
+        if migration.phase.is_abandoned() && !stays.contains_key(id) {
             if migration.is_proposed {
                 state.change(*id, stamp, |migration| {
                     migration.is_proposed = false;

@@ -121,7 +121,7 @@ pub(super) fn replanned(
     let migration = state.fenced(fence)?;
     let tolerates = migration.plan.as_ref().is_some_and(|plan| plan.rules.is_some());
     let fits = match (batch, migration.step()) {
-        (Some((id, attempt)), _) => migration.batch(id).and_then(|batch| batch.running) == Some(attempt),
+        (Some((id, attempt)), _) => migration.is_running(id, attempt),
         // The intent of a first publication stays until it is fulfilled or rolled back.
         (None, step) => {
             step == Phase::Validation || step == Phase::Commit && (migration.round().is_some() || migration.is_change())
@@ -218,7 +218,7 @@ pub(super) fn batch_returned(
     attempt: Attempt,
 ) -> Applied {
     let migration = state.fenced(fence)?;
-    if migration.batch(id).and_then(|batch| batch.running) != Some(attempt) {
+    if !migration.is_running(id, attempt) {
         return Err(stale_attempt(migration, id, attempt));
     }
     state.change(fence.migration, stamp, |migration| {
@@ -243,7 +243,7 @@ pub(super) fn batch_done(
         return Err(wrong_phase(migration, "batch end"));
     }
     let of_another = migration.batch(id).is_some() && defects::is(Defect::StaleBatchEnd);
-    if migration.batch(id).and_then(|batch| batch.running) != Some(attempt) && !of_another {
+    if !migration.is_running(id, attempt) && !of_another {
         return Err(stale_attempt(migration, id, attempt));
     }
     state.change(fence.migration, stamp, |migration| {
@@ -283,7 +283,7 @@ pub(super) fn batch_failed(
     retry_at: u64,
 ) -> Applied {
     let migration = state.fenced(fence)?;
-    if migration.batch(id).and_then(|batch| batch.running) != Some(attempt) {
+    if !migration.is_running(id, attempt) {
         return Err(stale_attempt(migration, id, attempt));
     }
     state.change(fence.migration, stamp, |migration| {
@@ -371,7 +371,7 @@ pub(super) fn differs(
 ) -> Applied {
     let migration = state.fenced(fence)?;
     match batch {
-        Some((id, attempt)) if migration.batch(id).and_then(|b| b.running) != Some(attempt) => {
+        Some((id, attempt)) if !migration.is_running(id, attempt) => {
             return Err(stale_attempt(migration, id, attempt));
         }
         None if migration.step() == Phase::Preparation && migration.round().is_some() => {}

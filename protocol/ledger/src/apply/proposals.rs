@@ -14,7 +14,7 @@ fn undecided(state: &State, number: u64) -> Result<&ProposalRecord, Problem> {
     match state.proposals.get(&number) {
         None => refused(Code::NotFound, "there is none of this number; a newer one may have replaced it".to_owned()),
         Some(record) if record.decided_by.is_some() => {
-            refused(Code::WrongPhase, format!("it is {}", record.state(state).label()))
+            refused(Code::WrongPhase, format!("it is {}", record.state(state)))
         }
         Some(record) => Ok(record),
     }
@@ -84,7 +84,7 @@ pub(super) fn may_accept(state: &State, policy: &PolicyName, acceptance: Accepta
         ProposalState::Open => {
             (Code::PlanChanged, format!("the policy has changed since generation {}", acceptance.generation))
         }
-        other => (Code::WrongPhase, format!("it is {}", other.label())),
+        other => (Code::WrongPhase, format!("it is {other}")),
     };
     Err(Problem::new(code, format!("proposal {}", acceptance.proposal), why, LIST))
 }

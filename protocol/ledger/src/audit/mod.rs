@@ -10,65 +10,48 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::PolicyName;
+use skein_model::named_enum;
 
 pub use log::{AuditLog, KEPT, MOST, SEALED_AT_ONCE, Sealed};
 
-macro_rules! actions {
-    ($($(#[$doc:meta])* $name:ident = $text:literal,)*) => {
-        /// What somebody did. Actions are stored by their position: new ones go to the end.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-        pub enum Action {
-            $($(#[$doc])* #[serde(rename = $text)] $name,)*
-        }
-
-        impl Action {
-            /// All actions, in the order of their definition.
-            pub const ALL: &'static [Self] = &[$(Self::$name,)*];
-
-            /// The action as records have it.
-            #[must_use]
-            pub fn as_str(self) -> &'static str {
-                match self { $(Self::$name => $text,)* }
-            }
-        }
-    };
-}
-
-actions! {
-    /** A policy was applied: a new generation. */ PolicyApplied = "policy_applied",
-    /** Plans were approved. */ PlansApproved = "plans_approved",
-    /** Plans were rejected. */ PlansRejected = "plans_rejected",
-    /** Migrations were paused. */ Paused = "paused",
-    /** Migrations were resumed. */ Resumed = "resumed",
-    /** Migrations were cancelled. */ Cancelled = "cancelled",
-    /** The next run of migrations was opened. */ Retried = "retried",
-    /** Published targets were taken back. */ RolledBack = "rolled_back",
-    /** An access token was made. */ TokenIssued = "token_issued",
-    /** An access token was taken back. */ TokenRevoked = "token_revoked",
-    /** A join token was made. */ JoinTokenIssued = "join_token_issued",
-    /** A join token was taken back. */ JoinTokenRevoked = "join_token_revoked",
-    /** A node was let in. */ NodeAdmitted = "node_admitted",
-    /** A node hands over its work. */ NodeDrained = "node_drained",
-    /** A drained node takes work again. */ NodeRestored = "node_restored",
-    /** A node was removed for good. */ NodeRemoved = "node_removed",
-    /** Somebody signed in to the console. */ SignedIn = "signed_in",
-    /** Somebody signed out of it. */ SignedOut = "signed_out",
-    /** Partitions that differ were to be copied again. */ RepairRequested = "repair_requested",
-    /** Partitions or a round were rolled back. */ PartlyRolledBack = "partly_rolled_back",
-    /** A cut-over was requested. */ CutoverRequested = "cutover_requested",
-    /** A cut-over was approved. */ CutoverApproved = "cutover_approved",
-    /** Somebody confirmed that the writers of a cut-over are stopped, or started. */ CutoverConfirmed = "cutover_confirmed",
-    /** A cut-over was given up. */ CutoverAborted = "cutover_aborted",
-    /** Hand-overs were to be undone. */ Reverted = "reverted",
-    /** Sources were to be retired. */ Retired = "retired",
-    /** A proposal of the agent was dismissed. */ ProposalDismissed = "proposal_dismissed",
-    /** Anomalies were marked as expected. */ AnomalyExpected = "anomaly_expected",
-    /** They are raised again. */ AnomalyUnexpected = "anomaly_unexpected",
-    /** A scan or an import of usage was recorded, or forgotten. */ ConsumersReported = "consumers_reported",
-    /** Adopted files were to be copied. */ Detached = "detached",
-    /** Late writes were to be copied. */ LateCopyRequested = "late_copy_requested",
-    /** Published tables are no longer followed. */ Unfollowed = "unfollowed",
-    /** Rows of a table were shown. */ RowsRead = "rows_read",
+named_enum! {
+    /// What somebody did. Actions are stored by their position: new ones go to the end.
+    pub enum Action {
+        /** A policy was applied: a new generation. */ PolicyApplied = "policy_applied",
+        /** Plans were approved. */ PlansApproved = "plans_approved",
+        /** Plans were rejected. */ PlansRejected = "plans_rejected",
+        /** Migrations were paused. */ Paused = "paused",
+        /** Migrations were resumed. */ Resumed = "resumed",
+        /** Migrations were cancelled. */ Cancelled = "cancelled",
+        /** The next run of migrations was opened. */ Retried = "retried",
+        /** Published targets were taken back. */ RolledBack = "rolled_back",
+        /** An access token was made. */ TokenIssued = "token_issued",
+        /** An access token was taken back. */ TokenRevoked = "token_revoked",
+        /** A join token was made. */ JoinTokenIssued = "join_token_issued",
+        /** A join token was taken back. */ JoinTokenRevoked = "join_token_revoked",
+        /** A node was let in. */ NodeAdmitted = "node_admitted",
+        /** A node hands over its work. */ NodeDrained = "node_drained",
+        /** A drained node takes work again. */ NodeRestored = "node_restored",
+        /** A node was removed for good. */ NodeRemoved = "node_removed",
+        /** Somebody signed in to the console. */ SignedIn = "signed_in",
+        /** Somebody signed out of it. */ SignedOut = "signed_out",
+        /** Partitions that differ were to be copied again. */ RepairRequested = "repair_requested",
+        /** Partitions or a round were rolled back. */ PartlyRolledBack = "partly_rolled_back",
+        /** A cut-over was requested. */ CutoverRequested = "cutover_requested",
+        /** A cut-over was approved. */ CutoverApproved = "cutover_approved",
+        /** Somebody confirmed that the writers of a cut-over are stopped, or started. */ CutoverConfirmed = "cutover_confirmed",
+        /** A cut-over was given up. */ CutoverAborted = "cutover_aborted",
+        /** Hand-overs were to be undone. */ Reverted = "reverted",
+        /** Sources were to be retired. */ Retired = "retired",
+        /** A proposal of the agent was dismissed. */ ProposalDismissed = "proposal_dismissed",
+        /** Anomalies were marked as expected. */ AnomalyExpected = "anomaly_expected",
+        /** They are raised again. */ AnomalyUnexpected = "anomaly_unexpected",
+        /** A scan or an import of usage was recorded, or forgotten. */ ConsumersReported = "consumers_reported",
+        /** Adopted files were to be copied. */ Detached = "detached",
+        /** Late writes were to be copied. */ LateCopyRequested = "late_copy_requested",
+        /** Published tables are no longer followed. */ Unfollowed = "unfollowed",
+        /** Rows of a table were shown. */ RowsRead = "rows_read",
+    }
 }
 
 /// One change, and who made it.

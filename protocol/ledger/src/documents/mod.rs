@@ -11,7 +11,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
 use super::entry::Entry;
-use super::migration::{Migration, Phase};
+use super::migration::Migration;
 use super::state::State;
 use super::tasks::{Comparison, TaskEnd};
 use crate::entry::DocumentCheck;
@@ -124,7 +124,7 @@ impl State {
     /// only older evidence needs nobody once it has been verified again.
     #[must_use]
     pub fn lacks_documents_since(&self, migration: &Migration) -> Option<u64> {
-        if matches!(migration.phase, Phase::Cancelled | Phase::RolledBack) || migration.left_out().is_some() {
+        if migration.phase.is_abandoned() || migration.left_out().is_some() {
             return None;
         }
         let missing = self.missing_of(migration);

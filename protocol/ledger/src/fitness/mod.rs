@@ -103,7 +103,7 @@ impl State {
         if !self.checks_fitness() {
             return None;
         }
-        let mut needs = self.policies.get(&migration.policy)?.needs().clone();
+        let mut needs = self.record_of(migration)?.needs().clone();
         // A published table stays in its lake when its policy names another.
         needs.insert(Shared::Connection(migration.target_connection.clone()));
         self.obstacle(node, &needs)

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::ids::{MigrationId, NodeId};
-use skein_model::shown;
+use skein_model::{named_enum, shown};
 
 /// Longest line. Most have about a hundred characters.
 pub const LINE_CHARS: usize = 1000;
@@ -22,27 +22,15 @@ const LAST_LINES: usize = 5;
 /// The memory of a line beside its text, roughly.
 const LINE_OVERHEAD_BYTES: u64 = 100;
 
-/// How much a line of a log matters.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum LogLevel {
-    /// An error that needs attention.
-    Error,
-    /// Something went wrong, and it goes on.
-    Warn,
-    /// Normal progress.
-    Info,
-}
-
-impl LogLevel {
-    /// The level as people write it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Error => "error",
-            Self::Warn => "warn",
-            Self::Info => "info",
-        }
+named_enum! {
+    /// How much a line of a log matters.
+    pub enum LogLevel {
+        /// An error that needs attention.
+        Error = "error",
+        /// Something went wrong, and it goes on.
+        Warn = "warn",
+        /// Normal progress.
+        Info = "info",
     }
 }
 

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, NodeId, SessionNo};
+use skein_model::named_enum;
 use skein_model::problem::Problem;
 use skein_wire::Format;
 
@@ -57,20 +58,20 @@ impl Seat {
     }
 }
 
-/// Where a node stands.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Standing {
-    /// The node may open a session, and has not yet.
-    Admitted,
-    /// It has a session.
-    Active,
-    /// It was silent for too long.
-    Expired,
-    /// The node has shut down cleanly.
-    Left,
-    /// It is no member any more.
-    Removed,
+named_enum! {
+    /// Where a node stands.
+    pub enum Standing {
+        /// The node may open a session, and has not yet.
+        Admitted = "admitted",
+        /// It has a session.
+        Active = "active",
+        /// It was silent for too long.
+        Expired = "expired",
+        /// The node has shut down cleanly.
+        Left = "left",
+        /// It is no member any more.
+        Removed = "removed",
+    }
 }
 
 impl Standing {
@@ -79,18 +80,6 @@ impl Standing {
     #[must_use]
     pub fn reads_ledger(self) -> bool {
         !matches!(self, Self::Admitted | Self::Removed)
-    }
-
-    /// The standing as people write it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Admitted => "admitted",
-            Self::Active => "active",
-            Self::Expired => "expired",
-            Self::Left => "left",
-            Self::Removed => "removed",
-        }
     }
 }
 

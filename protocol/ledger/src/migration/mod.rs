@@ -18,6 +18,7 @@ use skein_model::ids::{
     Attempt, BatchId, BatchNo, ConnectionName, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, StageNo,
     TableName, TableUuid,
 };
+use skein_model::named_enum;
 use skein_model::plan::BatchTotals;
 use skein_model::problem::Problem;
 use skein_wire::Format;
@@ -31,60 +32,43 @@ pub use kind::{RoundTrigger, RunKind};
 /// own table), so this is reached only by a migration that people or failures turn over hundreds of times.
 pub const HISTORY_LIMIT: usize = 500;
 
-/// Where a migration is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Phase {
-    /// Waits for its turn to be inspected.
-    #[default]
-    Queued,
-    /// Is inspected and planned.
-    Preparation,
-    /// Its plan waits for an approval.
-    Approval,
-    /// Waits for a slot.
-    Ready,
-    /// Batches run.
-    Execution,
-    /// The staged table is written and read.
-    Validation,
-    /// An intent stands: the table is being published.
-    Commit,
-    /// The target is visible.
-    Committed,
-    /// The target is being rolled back.
-    RollingBack,
-    /// The target was rolled back.
-    RolledBack,
-    /// Stopped by a difference or by a person; goes on or ends on request.
-    Paused,
-    /// Failed for good; a person decides.
-    Quarantined,
-    /// Ended on request.
-    Cancelled,
-    /// A comparison has found the target equal to its source.
-    Compared,
+named_enum! {
+    /// Where a migration is.
+    #[derive(Default)]
+    pub enum Phase {
+        /// Waits for its turn to be inspected.
+        #[default]
+        Queued = "queued",
+        /// Is inspected and planned.
+        Preparation = "preparation",
+        /// Its plan waits for an approval.
+        Approval = "approval",
+        /// Waits for a slot.
+        Ready = "ready",
+        /// Batches run.
+        Execution = "execution",
+        /// The staged table is written and read.
+        Validation = "validation",
+        /// An intent stands: the table is being published.
+        Commit = "commit",
+        /// The target is visible.
+        Committed = "committed",
+        /// The target is being rolled back.
+        RollingBack = "rolling_back",
+        /// The target was rolled back.
+        RolledBack = "rolled_back",
+        /// Stopped by a difference or by a person; goes on or ends on request.
+        Paused = "paused",
+        /// Failed for good; a person decides.
+        Quarantined = "quarantined",
+        /// Ended on request.
+        Cancelled = "cancelled",
+        /// A comparison has found the target equal to its source.
+        Compared = "compared",
+    }
 }
 
 impl Phase {
-    /// All phases in their order.
-    pub const ALL: [Phase; 14] = [
-        Phase::Queued,
-        Phase::Preparation,
-        Phase::Approval,
-        Phase::Ready,
-        Phase::Execution,
-        Phase::Validation,
-        Phase::Commit,
-        Phase::Committed,
-        Phase::RollingBack,
-        Phase::RolledBack,
-        Phase::Paused,
-        Phase::Quarantined,
-        Phase::Cancelled,
-        Phase::Compared,
-    ];
-
     /// The phase in the glossary's words, for people to read.
     #[must_use]
     pub fn label(self) -> &'static str {
@@ -103,31 +87,16 @@ impl Phase {
         }
     }
 
-    /// The phase in the API, in filters and in stored sentences.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Queued => "queued",
-            Self::Preparation => "preparation",
-            Self::Approval => "approval",
-            Self::Ready => "ready",
-            Self::Execution => "execution",
-            Self::Validation => "validation",
-            Self::Commit => "commit",
-            Self::Committed => "committed",
-            Self::RollingBack => "rolling_back",
-            Self::RolledBack => "rolled_back",
-            Self::Paused => "paused",
-            Self::Quarantined => "quarantined",
-            Self::Cancelled => "cancelled",
-            Self::Compared => "compared",
-        }
-    }
-
     /// True for the ends of a run: nothing but a request moves it further.
     #[must_use]
     pub fn is_end(self) -> bool {
         matches!(self, Self::Committed | Self::RolledBack | Self::Quarantined | Self::Cancelled | Self::Compared)
+    }
+
+    /// True for the ends at which a migration was given up, and has nothing published.
+    #[must_use]
+    pub fn is_abandoned(self) -> bool {
+        matches!(self, Self::Cancelled | Self::RolledBack)
     }
 
     /// True for the ends at which a policy has got what it asks for.
@@ -146,12 +115,6 @@ impl Phase {
     #[must_use]
     pub fn is_active(self) -> bool {
         !self.is_end() && !matches!(self, Self::Paused | Self::Approval)
-    }
-}
-
-impl std::fmt::Display for Phase {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(self.as_str())
     }
 }
 
@@ -435,6 +398,12 @@ impl Migration {
         self.stages.get(id.stage.0 as usize)?.get(id.batch.0 as usize)
     }
 
+    /// Whether the batch named `id` is running in this attempt.
+    #[must_use]
+    pub fn is_running(&self, id: BatchId, attempt: Attempt) -> bool {
+        self.batch(id).is_some_and(|batch| batch.running == Some(attempt))
+    }
+
     /// The batches of all stages that [`Batches::select`] finds.
     pub fn batches_where(&self, wanted: fn(&BatchCounts) -> bool) -> impl Iterator<Item = (BatchId, &BatchState)> {
         (0_u32..).map(StageNo).zip(&self.stages).flat_map(move |(stage, batches)| {
@@ -532,14 +501,14 @@ impl Migration {
     /// True while the name of its target must not be used by another migration.
     #[must_use]
     pub fn claims_target(&self) -> bool {
-        !self.compares && !matches!(self.phase, Phase::RolledBack | Phase::Cancelled)
+        !self.compares && !self.phase.is_abandoned()
     }
 
     /// True when its target is published or about to be, or is being taken back: a new generation of its policy leaves
     /// it alone.
     #[must_use]
     pub fn is_settled(&self) -> bool {
-        let ended = matches!(self.phase, Phase::Cancelled | Phase::RolledBack);
+        let ended = self.phase.is_abandoned();
         !ended && (self.intent.is_some() || self.withdrawing.is_some() || self.committed_at.is_some())
     }
 

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, PolicyName, Run, TableName};
+use skein_model::named_enum;
 use skein_model::problem::Code;
 
 use super::{Migration, Phase};
@@ -50,36 +51,21 @@ impl ProposalEffect {
     }
 }
 
-/// The state of a proposal.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum ProposalState {
-    /// The agent is working on a wish.
-    Working,
-    /// It waits for a person.
-    Open,
-    /// The agent found no change, or the wish was about a policy file. There is nothing to accept.
-    Answered,
-    /// It has become a generation of the policy.
-    Accepted,
-    /// A person does not want it.
-    Dismissed,
-    /// One of its tables has moved on.
-    Obsolete,
-}
-
-impl ProposalState {
-    /// In words.
-    #[must_use]
-    pub fn label(self) -> &'static str {
-        match self {
-            Self::Working => "working",
-            Self::Open => "open",
-            Self::Answered => "answered",
-            Self::Accepted => "accepted",
-            Self::Dismissed => "dismissed",
-            Self::Obsolete => "obsolete",
-        }
+named_enum! {
+    /// The state of a proposal.
+    pub enum ProposalState {
+        /// The agent is working on a wish.
+        Working = "working",
+        /// It waits for a person.
+        Open = "open",
+        /// The agent found no change, or the wish was about a policy file. There is nothing to accept.
+        Answered = "answered",
+        /// It has become a generation of the policy.
+        Accepted = "accepted",
+        /// A person does not want it.
+        Dismissed = "dismissed",
+        /// One of its tables has moved on.
+        Obsolete = "obsolete",
     }
 }
 

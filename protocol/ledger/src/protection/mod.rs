@@ -14,7 +14,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_policy::{Approval, Approver};
 use skein_wire::Format;
 
@@ -50,9 +50,8 @@ impl<'a> WritingPolicy<'a> {
     /// # Errors
     /// When its document cannot be read.
     pub fn of_record(record: &'a PolicyRecord) -> Result<Self, Problem> {
-        let approval = record.approval().map_err(|error| {
-            Problem::new(Code::Internal, "the approval rule of a policy", error.to_string(), "report this bug")
-        })?;
+        let approval =
+            record.approval().map_err(|error| Problem::bug("the approval rule of a policy", error.to_string()))?;
         Ok(Self { name: &record.policy.name, team: &record.policy.owner, approval })
     }
 }
@@ -61,7 +60,7 @@ impl State {
     /// Whether a migration's approval binds other policies.
     #[must_use]
     pub fn protects(&self, migration: &Migration) -> bool {
-        let Some(record) = self.policies.get(&migration.policy) else { return false };
+        let Some(record) = self.record_of(migration) else { return false };
         let is_selected = || {
             self.with_target(&migration.target_connection, &migration.target)
                 .any(|one| one.policy == migration.policy && one.stands_for >= record.generation_in_force())

@@ -70,7 +70,7 @@ impl SourceLocations {
         }
         let name = original_name(dataset);
         for migration in state.named(&name) {
-            let source = state.policies().get(&migration.policy).map(|record| &record.policy.source_connection);
+            let source = state.record_of(migration).map(|record| &record.policy.source_connection);
             if source == Some(connection) && migration.datasets().any(|one| *one == name) {
                 found.insert((migration.id, name.clone()));
             }

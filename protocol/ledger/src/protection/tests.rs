@@ -1,5 +1,6 @@
 use serde_json::{Value, json};
 use skein_model::hash::Hash256;
+use skein_model::problem::Code;
 
 use super::*;
 use crate::definitions::{Declaration, Definition, Identification};

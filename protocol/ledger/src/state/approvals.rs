@@ -55,13 +55,13 @@ impl State {
     /// The version of its policy under which a migration's present run is planned.
     #[must_use]
     pub fn version_of(&self, migration: &Migration) -> Option<&AppliedPolicy> {
-        Some(self.policies.get(&migration.policy)?.version_of(migration))
+        Some(self.record_of(migration)?.version_of(migration))
     }
 
     /// The generation of that version.
     #[must_use]
     pub fn generation_for(&self, migration: &Migration) -> Generation {
-        match self.policies.get(&migration.policy) {
+        match self.record_of(migration) {
             Some(record) if !migration.is_proposed => record.generation_in_force().min(migration.stands_for),
             _ => migration.stands_for,
         }

@@ -125,6 +125,12 @@ impl State {
         &self.policies
     }
 
+    /// The record of a migration's policy.
+    #[must_use]
+    pub fn record_of(&self, migration: &Migration) -> Option<&PolicyRecord> {
+        self.policies.get(&migration.policy)
+    }
+
     /// All migrations by id.
     #[must_use]
     pub fn migrations(&self) -> &Migrations {
@@ -168,7 +174,7 @@ impl State {
     pub fn follows(&self, migration: &Migration) -> bool {
         is_followable(migration)
             && migration.without_rounds(self.format()).is_none()
-            && self.policies.get(&migration.policy).is_some_and(|record| record.policy.follows)
+            && self.record_of(migration).is_some_and(|record| record.policy.follows)
     }
 
     /// The other migrations that have changed, or may be changing, the target of `migration`. Nodes before format 8 know none.
@@ -222,6 +228,18 @@ impl State {
         self.members.get(&node)
     }
 
+    /// A node's standing, if the fleet knows the node.
+    #[must_use]
+    pub fn standing_of(&self, node: NodeId) -> Option<Standing> {
+        self.member(node).map(|member| member.standing)
+    }
+
+    /// Whether a node has been admitted to the fleet, and has not been removed.
+    #[must_use]
+    pub fn is_member(&self, node: NodeId) -> bool {
+        self.standing_of(node).is_some_and(|standing| standing != Standing::Removed)
+    }
+
     /// A node's name, or its number if it has none.
     #[must_use]
     pub fn node_label(&self, node: NodeId) -> String {
@@ -249,6 +267,11 @@ impl State {
     /// The nodes that work at the moment, as far as the ledger knows, draining ones included.
     pub fn active(&self) -> impl Iterator<Item = &Member> {
         self.members.values().filter(|member| member.standing == Standing::Active)
+    }
+
+    /// The active members other than `node`.
+    pub fn active_except(&self, node: NodeId) -> impl Iterator<Item = &Member> {
+        self.active().filter(move |member| member.node != node)
     }
 
     /// What scaling decided.
@@ -359,8 +382,8 @@ impl State {
     /// True when a newer generation of its policy took a migration's place: lists leave it out.
     #[must_use]
     pub fn is_superseded(&self, migration: &Migration) -> bool {
-        matches!(migration.phase, Phase::Cancelled | Phase::RolledBack)
-            && self.policies.get(&migration.policy).is_some_and(|record| migration.stands_for < record.generation)
+        migration.phase.is_abandoned()
+            && self.record_of(migration).is_some_and(|record| migration.stands_for < record.generation)
     }
 
     /// The generation that `policy` has, or gets, when a document with this hash and these datasets is applied.

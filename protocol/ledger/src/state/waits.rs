@@ -24,7 +24,7 @@ impl State {
             }
             if !self.is_finished(name) {
                 awaited.push(name);
-            } else if self.phases_of(name).all(|(phase, _)| is_abandoned(phase)) {
+            } else if self.phases_of(name).all(|(phase, _)| phase.is_abandoned()) {
                 open.extend(self.named_by(name).iter().rev());
             }
         }
@@ -51,7 +51,7 @@ impl State {
     pub fn unfinished_of(&self, policy: &PolicyName) -> impl Iterator<Item = (Phase, &BTreeSet<MigrationId>)> {
         let newest = self.policies.get(policy).map(|record| record.generation);
         let all = self.tally.policies.get(policy).into_iter().flat_map(|policy| &policy.unfinished);
-        all.filter(move |((phase, generation), _)| !is_abandoned(*phase) || Some(*generation) == newest)
+        all.filter(move |((phase, generation), _)| !phase.is_abandoned() || Some(*generation) == newest)
             .map(|((phase, _), ids)| (*phase, ids))
     }
 
@@ -73,12 +73,8 @@ impl State {
         }
         // Nodes of earlier releases check this stricter rule as an invariant, and would stop a table that started sooner.
         self.phases_of(policy)
-            .all(|(phase, generation)| phase.is_success() || is_abandoned(phase) && generation < record.generation)
+            .all(|(phase, generation)| phase.is_success() || phase.is_abandoned() && generation < record.generation)
     }
-}
-
-fn is_abandoned(phase: Phase) -> bool {
-    matches!(phase, Phase::Cancelled | Phase::RolledBack)
 }
 
 /// The policies that wait for each other in a circle, where `policy` stands in it or waits for one that does: none of them

@@ -2,23 +2,22 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{HiveMetastore, HiveVersion, MovedLocation, StorageOptions, Wrong, ZoneOfTables};
 use crate::glob::Glob;
 use crate::time::zone::Zone;
 
 /// A Glue Data Catalog. Calls are signed with the identity of the connection's `storage`.
+#[skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct GlueCatalog {
     /// Its region; by default that of `storage` or of the environment.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
     /// The account whose catalog it is; by default the caller's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub catalog_id: Option<String>,
     /// Its URL; by default that of its region.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
     /// Whether tables that are registered with Lake Formation are read as sources, or compared.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -26,17 +25,15 @@ pub struct GlueCatalog {
 }
 
 /// Hive tables that are registered in Glue. Serde cannot flatten a shared part where unknown fields are denied.
+#[skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct GlueSource {
     /// Its region; by default that of `storage` or of the environment.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
     /// The account whose catalog it is; by default the caller's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub catalog_id: Option<String>,
     /// Its URL; by default that of its region.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
     /// Whether tables that are registered with Lake Formation are read. Its row and column filters do not apply to files.
     #[serde(default)]
@@ -50,7 +47,6 @@ pub struct GlueSource {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub locations: Vec<MovedLocation>,
     /// The time zone of the machines that wrote the tables, for files that do not record it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
     /// Tables that were written in another zone.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -19,6 +19,7 @@ const DEFAULT_PATH: &str = "cliservice";
 const ANONYMOUS: &str = "anonymous";
 
 /// A HiveServer2, or Spark's Thrift server, which speaks the same. Skein has it write nowhere but in `staging`.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HiveServer2 {
@@ -28,13 +29,11 @@ pub struct HiveServer2 {
     #[serde(default)]
     pub transport: Transport,
     /// The path for `http` (`hive.server2.thrift.http.path`); by default `cliservice`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
     /// The authentication method (`hive.server2.authentication`).
     #[serde(default)]
     pub authentication: ServerAuthentication,
     /// Its Kerberos principal, in which `_HOST` stands for its host; by default `hive/_HOST`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service_principal: Option<String>,
     /// The weakest protection that is accepted with Kerberos.
     #[serde(default)]
@@ -43,25 +42,20 @@ pub struct HiveServer2 {
     #[serde(default)]
     pub hadoop: Hadoop,
     /// The user; by default `anonymous`. It decides the read permissions even if no password is checked.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<String>,
     /// The password for `plain`. It needs TLS, unless the server is on this machine.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Secret>,
     /// Whether the connection is encrypted (`hive.server2.use.SSL`).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
     /// The absolute path of a PEM file with certificate authorities to trust besides the system's. It implies `tls`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_file: Option<String>,
     /// The kind of engine; detected by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub engine: Option<LegacyEngine>,
     /// Settings of each session, such as `tez.queue.name`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub settings: BTreeMap<String, String>,
     /// A folder that both Spark and the nodes can write. Policies can give tables to Spark only if it is set.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub staging: Option<String>,
 }
 

@@ -1,11 +1,10 @@
 //! Who logs in with Kerberos, and to which service.
 
-use std::fmt;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::metastore::Wrong;
+use crate::named_enum;
 
 /// The section `hadoop.kerberos` of a connection. If it is empty, the ticket cache of the node's user counts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -35,26 +34,17 @@ impl Kerberos {
     }
 }
 
-/// SASL's quality of protection, from weakest to strongest.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Qop {
-    /// Both sides prove who they are.
-    #[default]
-    Auth,
-    /// Messages are signed.
-    AuthInt,
-    /// Messages are encrypted.
-    AuthConf,
-}
-
-impl fmt::Display for Qop {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Auth => "auth",
-            Self::AuthInt => "auth-int",
-            Self::AuthConf => "auth-conf",
-        })
+named_enum! {
+    /// SASL's quality of protection, from weakest to strongest.
+    #[derive(Default)]
+    pub enum Qop {
+        /// Both sides prove who they are.
+        #[default]
+        Auth = "auth",
+        /// Messages are signed.
+        AuthInt = "auth-int",
+        /// Messages are encrypted.
+        AuthConf = "auth-conf",
     }
 }
 

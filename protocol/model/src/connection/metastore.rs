@@ -7,6 +7,7 @@ use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::kerberos::unused_keys;
 use super::{
@@ -26,6 +27,7 @@ const MOST_SECONDS: u64 = 3_600;
 const SCHEME: &str = "thrift://";
 
 /// A Hive Metastore that is asked over Thrift. Data files are read from local folders, HDFS and object stores.
+#[skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HiveMetastore {
@@ -33,7 +35,6 @@ pub struct HiveMetastore {
     /// `hive-site.xml` instead.
     pub uris: Vec<String>,
     /// The catalog whose databases are read (Hive 3 and later); the metastore's default one without it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub catalog: Option<String>,
     /// The folders that must contain every table and partition, after links are resolved, such as `s3://bucket/prefix`.
     pub allowed_roots: Vec<String>,
@@ -50,7 +51,6 @@ pub struct HiveMetastore {
     #[serde(default)]
     pub authentication: Authentication,
     /// Its Kerberos principal, in which `_HOST` stands for its host; by default `hive/_HOST`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service_principal: Option<String>,
     /// The weakest protection that is accepted with Kerberos.
     #[serde(default)]
@@ -59,7 +59,6 @@ pub struct HiveMetastore {
     #[serde(default)]
     pub tls: bool,
     /// The absolute path of a PEM file with certificate authorities to trust besides the system's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_file: Option<String>,
     /// Whether Thrift messages are framed (`hive.metastore.thrift.framed.transport.enabled`).
     #[serde(default)]
@@ -71,7 +70,6 @@ pub struct HiveMetastore {
     #[serde(default = "call_seconds")]
     pub call_seconds: u64,
     /// The time zone of the machines that wrote the tables, for files that do not record it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
     /// Tables that were written in another zone.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -96,6 +94,7 @@ fn call_seconds() -> u64 {
 
 /// A Hive Metastore as the catalog of Iceberg tables. How it is called is said as in [`HiveMetastore`], field by field: serde
 /// cannot flatten a shared part where unknown fields are denied.
+#[skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HiveCatalog {
@@ -106,7 +105,6 @@ pub struct HiveCatalog {
     #[serde(default)]
     pub authentication: Authentication,
     /// Its Kerberos principal, in which `_HOST` stands for its host; by default `hive/_HOST`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service_principal: Option<String>,
     /// The weakest protection that is accepted with Kerberos.
     #[serde(default)]
@@ -115,7 +113,6 @@ pub struct HiveCatalog {
     #[serde(default)]
     pub tls: bool,
     /// The absolute path of a PEM file with certificate authorities to trust besides the system's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_file: Option<String>,
     /// Whether Thrift messages are framed (`hive.metastore.thrift.framed.transport.enabled`).
     #[serde(default)]
@@ -220,19 +217,17 @@ impl HiveMetastore {
     #[must_use]
     pub fn service(&self) -> MetastoreService<'_> {
         let client = &self.hadoop.kerberos;
-        let Self { uris, authentication, framed, connect_seconds, call_seconds, .. } = self;
-        let (authentication, framed) = (*authentication, *framed);
         MetastoreService {
-            uris,
-            authentication,
+            uris: &self.uris,
+            authentication: self.authentication,
             client,
             service_principal: self.service_principal.as_deref(),
             qop: self.qop,
             tls: self.tls || self.ca_file.is_some(),
             ca_file: self.ca_file.as_deref(),
-            framed,
-            connect_seconds: *connect_seconds,
-            call_seconds: *call_seconds,
+            framed: self.framed,
+            connect_seconds: self.connect_seconds,
+            call_seconds: self.call_seconds,
         }
     }
 
@@ -262,19 +257,17 @@ impl HiveCatalog {
     /// How it is reached.
     #[must_use]
     pub fn service<'a>(&'a self, client: &'a Kerberos) -> MetastoreService<'a> {
-        let Self { uris, authentication, framed, connect_seconds, call_seconds, .. } = self;
-        let (authentication, framed) = (*authentication, *framed);
         MetastoreService {
-            uris,
-            authentication,
+            uris: &self.uris,
+            authentication: self.authentication,
             client,
             service_principal: self.service_principal.as_deref(),
             qop: self.qop,
             tls: self.tls || self.ca_file.is_some(),
             ca_file: self.ca_file.as_deref(),
-            framed,
-            connect_seconds: *connect_seconds,
-            call_seconds: *call_seconds,
+            framed: self.framed,
+            connect_seconds: self.connect_seconds,
+            call_seconds: self.call_seconds,
         }
     }
 }

@@ -22,6 +22,7 @@ use std::sync::LazyLock;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::glob::Glob;
 use crate::ids::ConnectionName;
@@ -184,29 +185,23 @@ impl HiveFiles {
 }
 
 /// An Iceberg catalog and the place where its tables are written: a target, or a source. Exactly one catalog is named.
+#[skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct IcebergTarget {
     /// The file of an SQL catalog on SQLite. It is created if it does not exist.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub catalog_file: Option<String>,
     /// An Iceberg REST catalog.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rest: Option<RestCatalog>,
     /// An SQL catalog on PostgreSQL.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub postgres: Option<PostgresCatalog>,
     /// A Hive Metastore as the catalog.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive: Option<HiveCatalog>,
     /// AWS Glue as the catalog.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub glue: Option<GlueCatalog>,
     /// Instead of a catalog, for tables that are only read: a folder of tables, one table's folder or metadata file, or an SQLite file.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tables_at: Option<String>,
     /// A folder outside the warehouse that all nodes can write, for the temporary files of comparisons.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scratch: Option<String>,
     /// The name of an SQL catalog, which readers must use too; by default `skein`.
     #[serde(default = "default_catalog_name")]
@@ -237,28 +232,24 @@ pub fn storage_option<'a>(storage: &'a StorageOptions, names: &[&str]) -> Option
 }
 
 /// An Iceberg REST catalog.
+#[skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct RestCatalog {
     /// The catalog's URL, without `/v1`.
     pub uri: String,
     /// The catalog's own name for the warehouse.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warehouse: Option<String>,
     /// `client:secret`, exchanged for a token (OAuth2 client credentials).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credential: Option<Secret>,
     /// A bearer token, instead of `credential`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<Secret>,
     /// The OAuth2 scope; by default `catalog`.
     #[serde(default = "default_scope")]
     pub scope: String,
     /// The OAuth2 token endpoint; by default the catalog's own `/v1/oauth/tokens`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oauth2_uri: Option<String>,
     /// The absolute path of a PEM file with certificate authorities to trust besides the system's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_file: Option<String>,
     /// Whether the catalog provides temporary storage credentials for each table.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -270,7 +261,6 @@ pub struct RestCatalog {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, Secret>,
     /// A cloud's login, instead of a credential or a token.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<CloudLogin>,
 }
 

@@ -21,6 +21,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::evidence::{BatchEvidence, RuleCheck};
 use crate::glob::DatabaseScope;
@@ -204,6 +205,7 @@ pub enum StagedKind {
 }
 
 /// A file that was written once and is never changed.
+#[skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StagedFile {
     /// Absolute location.
@@ -219,14 +221,13 @@ pub struct StagedFile {
     /// Iceberg partition values in the order of the plan's partition fields (Iceberg's JSON single-value form); data files only.
     pub partition: Vec<serde_json::Value>,
     /// Present if it is a file of the source. Its `content` is 0 then: its identity in the plan vouches for it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub adopted: Option<Vec<crate::inspection::AdoptedColumn>>,
     /// Present if it was adopted by a node of format 8.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub layout: Option<Box<crate::inspection::AdoptedLayout>>,
 }
 
 /// A finished batch.
+#[skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct BatchResult {
     /// Files in the order of their numbers.
@@ -234,10 +235,8 @@ pub struct BatchResult {
     /// What proves the batch.
     pub evidence: BatchEvidence,
     /// One for each data file, in their order, if the plan is of a source that may change.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Vec<FileShare>>,
     /// Present if the batch is of a verification's last stage.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verified: Option<Box<VerifiedBatch>>,
     /// The sum of the rows' hashes of each adopted file, by location. Empty without checksums.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -255,22 +254,17 @@ pub struct BatchResult {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub counts: Vec<(Partition, RowCounts)>,
     /// Present if the batch is about an upsert's target: the positions, among the target's files, of those that it has rewritten.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaced: Option<Vec<u32>>,
     /// Whether its files were packed from those of other batches. Its evidence is then whole only with that of its unit's other parts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_packed: bool,
     /// Present if a merging batch wrote a file: the partition and sort key of its first row, as bytes that compare like the rows.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_key: Option<Vec<u8>>,
     /// The file that kept a compacting batch from its work, and its damage.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub damage: Option<String>,
     /// Present if the plan has its partitions scored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profiles: Option<Vec<crate::anomaly::PartitionProfile>>,
     /// Present if the batch infers types.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inference: Option<Box<crate::source::BatchSurvey>>,
     /// The rows that it has read of each source file, by the file's position in the plan. Empty in a plan of very many files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -16,6 +16,7 @@ const MAX_EXAMPLE_CHARS: usize = 60;
 
 /// How many of a column's values the legacy system shows as its files have them. Nulls and empty fields of the files do not count;
 /// of nested values each part does.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ColumnReading {
@@ -41,10 +42,8 @@ pub struct ColumnReading {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub fields: BTreeMap<String, ColumnReading>,
     /// One of the values that were read as null, on one line and cut to a few characters.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub example: Option<String>,
     /// The form of such a value, in place of the example, where the table has masked or dropped columns.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub form: Option<String>,
 }
 

@@ -150,6 +150,7 @@ pub struct GroupSource {
 }
 
 /// A data file of the published table.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TargetFile {
     /// Absolute location.
@@ -161,10 +162,8 @@ pub struct TargetFile {
     /// Its Iceberg partition: a JSON array of single values, as a string.
     pub partition: String,
     /// The hash of its bytes, if Skein wrote it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub content: Option<Sum128>,
     /// The sum of its rows' hashes, if it was adopted with checksums.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sum: Option<Sum128>,
 }
 

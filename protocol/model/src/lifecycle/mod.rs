@@ -60,6 +60,7 @@ impl PlanFollow {
 }
 
 /// The changes that a round makes to a published table, beside adding the files of its batches.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PlannedRound {
@@ -81,13 +82,10 @@ pub struct PlannedRound {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub held: Vec<Partition>,
     /// If it is a rollback: the groups of earlier rounds that return.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored: Option<Vec<FileGroup>>,
     /// Present if it only compares the table with its source.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verification: Option<PlannedVerification>,
     /// If it is a compaction: the work of each batch.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub compaction: Option<Vec<Vec<FileBin>>>,
 }
 

@@ -6,31 +6,20 @@ use serde::{Deserialize, Serialize};
 use super::{Batch, BatchInput, Conversion, OnlyBatch, Origin, Plan, PlanSource, PlannedRule, Rule, Stage, StageKind};
 use crate::ids::{BatchId, ConnectionName, MigrationId, TableName};
 use crate::lifecycle::{TargetFile, TargetHead};
+use crate::named_enum;
 use crate::partitioning::PartitionField;
 use crate::source::SourceFormat;
 use crate::types::DataType;
 
-/// How rows get into a table that exists.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum ChangeMode {
-    /// They are added.
-    Append,
-    /// They replace the partitions that they fall into.
-    ReplacePartitions,
-    /// They replace the rows with their keys, and are added otherwise.
-    Upsert,
-}
-
-impl ChangeMode {
-    /// As a policy writes it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Append => "append",
-            Self::ReplacePartitions => "replacePartitions",
-            Self::Upsert => "upsert",
-        }
+named_enum! {
+    /// How rows get into a table that exists.
+    pub enum ChangeMode {
+        /// They are added.
+        Append = "append",
+        /// They replace the partitions that they fall into.
+        ReplacePartitions = "replacePartitions",
+        /// They replace the rows with their keys, and are added otherwise.
+        Upsert = "upsert",
     }
 }
 

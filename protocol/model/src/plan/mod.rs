@@ -50,6 +50,7 @@ pub const PLAN_FORMAT: u32 = 1;
 pub const ESCAPED_DOTS_FORMAT: u32 = 8;
 
 /// A plan that can be executed.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Plan {
@@ -88,7 +89,6 @@ pub struct Plan {
     /// How it is undone.
     pub undo: String,
     /// Present if the source may change while it is copied.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<PlanFollow>,
     /// How its source tables are read. Empty before format 10, and for Iceberg tables, whose own metadata says it all.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -101,29 +101,22 @@ pub struct Plan {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub merged: Vec<PlanSource>,
     /// Present if rows that break a rule go to a table of their own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rejects: Option<Box<rejects::PlannedRejects>>,
     /// Present if the target exists, and the plan changes it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<Box<change::PlannedChange>>,
     /// Present if it only compares the target with the source. `target` then has the columns that the rules make.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comparison: Option<Box<comparison::PlannedComparison>>,
     /// Present if it only infers the column types for the real plan: the engine's settings for that.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub inference: Option<String>,
     /// Present if its partitions are scored against the table's history.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anomalies: Option<PlannedAnomalies>,
     /// The source's grants in its metastore. Skein gives none on the target.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub grants: Vec<crate::source::Grant>,
     /// In a plan with `filePages`: the number of source partitions that have a date.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dated_partitions: Option<usize>,
     /// Present in the [excerpt](Self::for_batch) that one batch gets, whose stages are empty. It is never stored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub only_batch: Option<Box<OnlyBatch>>,
 }

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{BatchNo, ConnectionName};
+use crate::named_enum;
 
 /// The way in which the data is moved.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -59,33 +60,19 @@ impl SparkRole {
     }
 }
 
-/// The ways in which data can be moved.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum StrategyKind {
-    /// Every row as it is, in new files.
-    Copy,
-    /// Rows are filtered, cleaned or changed on the way.
-    Transform,
-    /// Several tables become one.
-    Merge,
-    /// The source's files become the table's where they are.
-    Adopt,
-    /// Nothing is moved: an existing table is compared with the source.
-    Compare,
-}
-
-impl StrategyKind {
-    /// The kind as people write it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Copy => "copy",
-            Self::Transform => "transform",
-            Self::Merge => "merge",
-            Self::Adopt => "adopt",
-            Self::Compare => "compare",
-        }
+named_enum! {
+    /// The ways in which data can be moved.
+    pub enum StrategyKind {
+        /// Every row as it is, in new files.
+        Copy = "copy",
+        /// Rows are filtered, cleaned or changed on the way.
+        Transform = "transform",
+        /// Several tables become one.
+        Merge = "merge",
+        /// The source's files become the table's where they are.
+        Adopt = "adopt",
+        /// Nothing is moved: an existing table is compared with the source.
+        Compare = "compare",
     }
 }
 

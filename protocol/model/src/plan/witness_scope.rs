@@ -15,6 +15,7 @@ use crate::ids::ConnectionName;
 use crate::types::DataType;
 
 /// The witness of a plan.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Witnessed {
@@ -23,13 +24,11 @@ pub struct Witnessed {
     /// The rows that are compared.
     pub rows: Rows,
     /// The policy's filter as legacy engines write it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filter: Option<String>,
     /// Whether equal rows count once.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub distinct: bool,
     /// Values of the first partition column that the engine is asked about, where it is not asked about all.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sample: Option<Vec<Option<String>>>,
     /// Whether dropped columns are left out of the rows as read, too. Plans of release 0.2 compared them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

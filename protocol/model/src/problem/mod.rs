@@ -202,6 +202,17 @@ impl Problem {
         }
     }
 
+    /// A state that only a bug in Skein can cause.
+    pub fn bug(what: impl Into<String>, why: impl Into<String>) -> Self {
+        Self::new(Code::Internal, what, why, "report this bug")
+    }
+
+    /// What failed and why, without the code and the advice.
+    #[must_use]
+    pub fn brief(&self) -> String {
+        format!("{}: {}", self.what, self.why)
+    }
+
     /// The same problem, with the facts that programs decide on.
     #[must_use]
     pub fn with_kind(mut self, kind: ProblemKind) -> Self {

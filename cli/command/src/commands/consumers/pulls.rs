@@ -145,7 +145,7 @@ pub(super) fn run(
             Delivery::Unchanged => "unchanged",
             Delivery::LeftToPeople => "left to people",
         };
-        let pull = pull.map(|pull| format!("{} ({})", one_line(&pull.url), pull.state.name())).unwrap_or_default();
+        let pull = pull.map(|pull| format!("{} ({})", one_line(&pull.url), pull.state)).unwrap_or_default();
         table.row(&[&name, &done, &edits, &people, &pull]);
     }
     if !output::document(format, &rows)? {

@@ -173,7 +173,7 @@ pub(super) fn repositories(repositories: &[ScannedRepository], format: Format) -
         let pull = scan
             .pull_request
             .as_ref()
-            .map(|pull| format!("{} ({})", one_line(&pull.url), pull.state.name()))
+            .map(|pull| format!("{} ({})", one_line(&pull.url), pull.state))
             .unwrap_or_default();
         table.row(&[repository, &output::time(*at_millis), &edits, &people, &fine, &moved, &scan.unread_files, &pull]);
     }

@@ -125,7 +125,7 @@ fn text(detail: &MigrationDetail) -> String {
             line("verified", &format!("{}: {}", output::time(verified.at_millis), verified.summary));
         }
         follow.task.iter().for_each(|task| line("task", task));
-        follow.task_problem.iter().for_each(|problem| line("not done", &format!("{}: {}", problem.what, problem.why)));
+        follow.task_problem.iter().for_each(|problem| line("not done", &problem.brief()));
         follow.cutover.iter().for_each(|(number, step)| line("cut-over", &format!("{number}: {}", step.name())));
         if let Some(handover) = follow.handover.as_ref().filter(|handover| handover.retired_at.is_none()) {
             line("probation", &format!("until {}", output::time(handover.probation_until)));

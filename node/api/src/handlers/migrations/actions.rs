@@ -9,7 +9,7 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Answer, Entry, Migration};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_node_runtime::fleet::view::source;
 use skein_policy::Approval;
 use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest};
@@ -201,7 +201,7 @@ pub fn check_decision(caller: &Caller, record: &PolicyRecord, rule: Approval, wh
 pub fn rule(record: &PolicyRecord) -> Result<Approval, Problem> {
     record.approval().map_err(|error| {
         let what = format!("the document of policy {}", record.policy.name);
-        Problem::new(Code::Internal, what, error.to_string(), "report this bug")
+        Problem::bug(what, error.to_string())
     })
 }
 

@@ -52,7 +52,7 @@ pub fn waiting<'a>(
 ) -> Result<Vec<Waiting<'a>>, ApiError> {
     let mut all: BTreeMap<&PolicyName, Waiting<'a>> = BTreeMap::new();
     for migration in InPhase::waiting(filter, &caller.rights)?.all(state) {
-        let Some(record) = state.policies().get(&migration.policy) else { continue };
+        let Some(record) = state.record_of(migration) else { continue };
         let waiting = match all.entry(&migration.policy) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(free) => free.insert(Waiting { record, rule: rule(record)?, plans: Vec::new() }),
@@ -75,7 +75,7 @@ pub fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize {
     let mut count = alone.filter(|record| versions::may_approve(state, caller, record).is_ok()).count();
     for migration in state.in_phase(Phase::Approval) {
         let known = rules.entry(&migration.policy).or_insert_with(|| {
-            let record = state.policies().get(&migration.policy)?;
+            let record = state.record_of(migration)?;
             let rule = rule(record).ok()?;
             // Of most policies nobody but their own team decides: their migrations need not be looked at.
             check_decision(caller, record, rule, APPROVAL).is_ok().then_some((record, rule))
@@ -177,7 +177,7 @@ pub fn row(
 pub fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Result<Option<ApprovalRow>, Problem> {
     let waits = |migration: &&Migration| migration.phase == Phase::Approval;
     let Some(migration) = state.migration(id).filter(waits) else { return Ok(None) };
-    let Some(record) = state.policies().get(&migration.policy) else { return Ok(None) };
+    let Some(record) = state.record_of(migration) else { return Ok(None) };
     let waiting = Waiting { record, rule: rule(record)?, plans: Vec::new() };
     let refused = refusal(state, caller, (record, waiting.rule), migration);
     Ok(Some(row(state, caller, &waiting, &(migration, refused))))

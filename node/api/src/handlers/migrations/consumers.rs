@@ -39,11 +39,11 @@ pub(crate) async fn mapping(Call(api, caller): Call, Path(name): Path<String>) -
     let found = core.ledger.read(|state| {
         let record = state.policies().get(&name)?;
         // A table's newest migration counts.
-        let all = record.migrations.iter().filter_map(|id| state.migration(*id));
+        let all = state.all_migrations_of(record);
         let newest: BTreeMap<&TableName, &Migration> = all.map(|one| (&one.dataset, one)).collect();
         Some((core.parsed_policy(record)?, newest.into_values().cloned().collect::<Vec<_>>()))
     });
-    let unreadable = || Problem::new(Code::Internal, "the mapping", "its policy does not read back", "report this bug");
+    let unreadable = || Problem::bug("the mapping", "its policy does not read back");
     let (policy, migrations) = found.ok_or_else(unreadable)?;
     core.require_policy(&policy).await?;
     let spec = &policy.spec;

@@ -94,8 +94,7 @@ async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<C
             ));
         };
         caller.rights_in(&record.policy.owner, Permission::Operate, "the cut-over")?;
-        let unreadable =
-            || Problem::new(Code::Internal, "the cut-over", "its policy does not read back", "report this bug");
+        let unreadable = || Problem::bug("the cut-over", "its policy does not read back");
         let policy = core.parsed_policy(record).ok_or_else(unreadable)?;
         let connection = &policy.spec.source.connection;
         let rules = policy.spec.cutover.clone().unwrap_or_default();
@@ -196,8 +195,7 @@ pub(super) fn check(
 ) -> Result<(), Problem> {
     let what = format!("cut-over {}", cutover.number);
     let known = state.policies().get(&cutover.policy).and_then(|record| Some((record, record.approval().ok()?)));
-    let (record, rule) =
-        known.ok_or_else(|| Problem::new(Code::Internal, &what, "its policy does not read back", "report this bug"))?;
+    let (record, rule) = known.ok_or_else(|| Problem::bug(&what, "its policy does not read back"))?;
     let may_operate = caller.rights_in(&record.policy.owner, Permission::Operate, &what).map(drop);
     match decision {
         CutoverDecision::Approve => check_decision(caller, record, rule, &what),

@@ -183,7 +183,7 @@ pub(crate) fn find_among(
     // One that was refused before it had a plan, or that ended, is not what people mean while another stands.
     let standing = |migration: &&&Migration| {
         let refused = migration.phase == Phase::Quarantined && migration.plan.is_none() && !migration.is_published();
-        !refused && !matches!(migration.phase, Phase::Cancelled | Phase::RolledBack)
+        !refused && !migration.phase.is_abandoned()
     };
     let is_migrated = named.iter().filter(standing).any(|one| !one.compares);
     // Nor is one that was given up for its lost documents, once another has taken its table over.

@@ -114,7 +114,7 @@ pub(crate) fn table(
 ) -> Result<(Migration, Result<(), Problem>), ApiError> {
     api.core.ledger.read(|state| {
         let migration = named(state, &caller.rights, name)?;
-        let team = &state.policies().get(&migration.policy).ok_or_else(|| none(name))?.policy.owner;
+        let team = &state.record_of(migration).ok_or_else(|| none(name))?.policy.owner;
         Ok((migration.clone(), caller.rights_in(team, Permission::Operate, what).map(drop)))
     })
 }
@@ -139,7 +139,7 @@ pub async fn verification(api: &Api, caller: &Caller, name: &str) -> Result<Opti
         report.summary = status.summary;
     }
     let rules = api.core.ledger.read(|state| {
-        let policy = &state.policies().get(&migration.policy)?.policy;
+        let policy = &state.record_of(&migration)?.policy;
         let connections = [&policy.source_connection, &migration.target_connection];
         if !connections.into_iter().all(|connection| api.core.has_fleet_settings(state, connection)) {
             return None;

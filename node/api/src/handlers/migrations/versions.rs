@@ -61,7 +61,7 @@ pub fn of_policy(state: &LedgerState, caller: &Caller, record: &PolicyRecord) ->
 }
 
 fn tables<'a>(state: &'a LedgerState, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
-    record.migrations.iter().filter_map(|id| state.migration(*id))
+    state.all_migrations_of(record)
 }
 
 fn may_decide(caller: &Caller, record: &PolicyRecord) -> Result<(), Problem> {

@@ -427,5 +427,5 @@ fn raw(blobs: Vec<Vec<u8>>) -> Vec<RawBytes> {
 }
 
 fn unanswered(node: NodeId, error: &CallError) -> LedgerError {
-    LedgerError::Unavailable { why: format!("node {node}: {error}") }
+    LedgerError::unavailable(format!("node {node}: {error}"))
 }

@@ -59,7 +59,11 @@ impl Blobs {
             match giving.next().await {
                 Some(Ok(node)) => holders.extend([node]),
                 Some(Err(error)) => failure = Some(error),
-                None => return Err(failure.unwrap_or_else(|| unavailable("too few voters hold the documents"))),
+                None => {
+                    return Err(
+                        failure.unwrap_or_else(|| LedgerError::unavailable("too few voters hold the documents"))
+                    );
+                }
             }
         }
         Ok(())
@@ -111,7 +115,7 @@ impl Blobs {
         }
         match gathered.absent.first() {
             Some(hash) if !has_majorities(&voter_sets, &answered) => {
-                Err(unavailable(&format!("blob {hash} is not here, and too few voters answer")))
+                Err(LedgerError::unavailable(format!("blob {hash} is not here, and too few voters answer")))
             }
             _ => Ok(gathered),
         }
@@ -198,8 +202,4 @@ impl Blobs {
         }
         Ok(lacked)
     }
-}
-
-fn unavailable(why: &str) -> LedgerError {
-    LedgerError::Unavailable { why: why.to_owned() }
 }

@@ -2,10 +2,6 @@
 //!
 //! What is approved is what was seen: a form names plans by their hashes, and for all plans of a policy one hash over all of them.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_ledger::Migration;
@@ -21,17 +17,15 @@ use skein_node_api::{Api, MAX_ITEMS};
 use skein_protocol::api::{ActionAnswer, ApprovalFilter, BulkAction, DecisionRequest, PendingVersion, PlanDecision};
 
 use super::AT;
-use crate::Visitor;
 use crate::pages::bulk::words;
 use crate::pages::policies::versions;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, encoded, explained, inside};
+use crate::parts::page::{ErrorPage, explained, inside, policy_address, refusals};
+use crate::{Visit, Visitor};
 
-/// Refusals that an outcome names.
-const SHOWN_REFUSALS: usize = 20;
 const APPROVES_VERSION: &str = "The version takes effect once it has all its approvals. Published tables then take its rules without another approval.";
 const REJECTS_VERSION: &str = "Its plans are cancelled, and published tables continue under the version in force.";
 
@@ -137,11 +131,7 @@ pub(super) fn hash_of(items: &[PlanDecision]) -> Hash256 {
     Hash256::of(lines.as_bytes())
 }
 
-pub(crate) async fn decide(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
     let decision = Decision::read(&fields)?;
     let caller = visitor.authorized(Permission::Decide, "decisions about plans")?.caller;
     let (approve, reason, policy) = (decision.approve, decision.reason.clone(), decision.policy.clone());
@@ -217,7 +207,7 @@ pub(super) fn next_plan(api: &Api, visitor: &Visitor, policy: PolicyName) -> Res
         }
         Ok(html! {
             p { "No other plan waits for you." }
-            p { a.button.primary href={ "/console/policies/" (encoded(&policy.0)) } { "Go to policy " (policy) } }
+            p { a.button.primary href=(policy_address(&policy)) { "Go to policy " (policy) } }
         })
     })
 }
@@ -229,8 +219,7 @@ fn outcome(answer: &ActionAnswer, asked: usize, next: Markup, back: &str) -> Mar
             @if let Some(problem) = &version.refused { (explained(problem)) }
         }
         @if asked > 0 { p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." } }
-        @for refused in answer.refused.iter().take(SHOWN_REFUSALS) { (explained(&refused.problem)) }
-        @if answer.refused.len() > SHOWN_REFUSALS { p { "And " (answer.refused.len() - SHOWN_REFUSALS) " more were refused." } }
+        (refusals(&answer.refused))
         (next)
         p { a.button href=(back) { "Back" } }
     }

@@ -5,11 +5,9 @@
 mod decide;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::Uri;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
@@ -30,11 +28,12 @@ use skein_protocol::api::{ApprovalFilter, ApprovalRow, BulkAction, PendingVersio
 use super::migration::{Subject, changes, sample_beside_plan, whole};
 use super::policies::versions;
 use crate::parts::confirm::ask_for_comment;
-use crate::parts::form::return_key_sends_nothing;
+use crate::parts::form::{hidden, return_key_sends_nothing};
 use crate::parts::notice::Notice;
-use crate::parts::page::{encoded, inside, prose, time, warnings};
+use crate::parts::page::{encoded, inside, policy_address, policy_link, prose, time, warnings};
+use crate::parts::table::Table;
 use crate::parts::{back, diff};
-use crate::{Page, Visitor, place};
+use crate::{Page, Visit, Visitor, place};
 pub(crate) use decide::decide;
 use decide::{hash_of, items, next_plan, subject};
 
@@ -68,12 +67,7 @@ struct Group {
     seen: Hash256,
 }
 
-pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(filter): Params<ApprovalFilter>,
-    uri: Uri,
-) -> Page {
+pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<ApprovalFilter>, uri: Uri) -> Page {
     let decides = visitor.may(Permission::Decide);
     let mine = filter.mine.unwrap_or(decides);
     let policy = filter.policy.filter(|policy| !policy.0.is_empty());
@@ -128,7 +122,7 @@ pub(crate) async fn list(
         sample = sample_beside_plan(&api, &visitor, example.row.id).await;
     }
     let back = match &filter.policy {
-        Some(policy) => format!("/console/policies/{}", encoded(&policy.0)),
+        Some(policy) => policy_address(policy),
         None => uri.to_string(),
     };
     let layout = CardLayout { mine, is_alone: only.is_some(), back, advice, sample };
@@ -195,7 +189,7 @@ fn choice(filter: &ApprovalFilter, decides: bool, mine: bool) -> Markup {
             li { a href={ (AT) "?mine=false" } aria-current=[(!mine).then_some("page")] { "For others" } }
         } } }
         form.filter method="get" action=(AT) role="search" {
-            input type="hidden" name="mine" value=(mine);
+            (hidden("mine", mine))
             div { label for="text" { "Table or policy" } input #text name="text" value=[filter.text.as_deref()]; }
             div { label for="policy" { "Only policy" } input #policy name="policy" value=[filter.policy.as_ref().map(|policy| policy.0.as_str())]; }
             button type="submit" { "Search" }
@@ -256,12 +250,12 @@ fn grouped_diffs(group: &Group) -> Markup {
 fn version_card(visitor: &Visitor, version: &PendingVersion, back: &str) -> Markup {
     let policy = &version.policy;
     html! { section.card.waiting aria-label={ "Policy " (policy) } {
-        h2 { a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } }
+        h2 { (policy_link(policy)) }
         (versions::describe(version))
         @if let Some(refused) = &version.refused { p.hint { "You cannot approve it: " (refused.why) "." } }
         @if version.may_reject { form method="post" action=(AT) {
             (visitor.csrf_input())
-            input type="hidden" name="policy" value=(policy);
+            (hidden("policy", policy))
             (back::field(back))
             (ask_for_comment())
             (buttons_for_version(version, 0))
@@ -279,7 +273,7 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
     let alone = format!("{AT}?mine={mine}&policy={}", encoded(&policy.0));
     html! {
         section.card.waiting aria-label={ "Policy " (policy) } {
-            h2 { a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } }
+            h2 { (policy_link(policy)) }
             (warnings(&group.lost_masks))
             @if let Some(version) = &group.version { (versions::describe(version)) }
             p { (shown::counted(*count as u64, "plan")) ", " (shown::bytes(group.bytes)) "." }
@@ -289,21 +283,14 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
             form.ticks method="post" action=(AT) {
                 (return_key_sends_nothing())
                 (visitor.csrf_input())
-                input type="hidden" name="policy" value=(policy);
-                input type="hidden" name="seen" value=(group.seen);
+                (hidden("policy", policy))
+                (hidden("seen", &group.seen))
                 (back::field(&layout.back))
                 @if let Some(version) = own_version { (buttons_for_version(version, *count)) }
                 @else if mine && *count > 1 { (buttons_for_all(&all, layout.is_alone)) }
                 (layout.sample)
                 h3 { "Plans" }
-                div.scrolls tabindex="0" role="region" aria-label={ "Plans of " (policy) } { table {
-                    thead { tr {
-                        @if mine { th.tick scope="col" { span.unseen { "Tick" } } }
-                        th scope="col" { "Table" } th scope="col" { "What is new" } th scope="col" { "Strategy" } th.number scope="col" { "Rows to read" }
-                        th.number scope="col" { "Size" } th.number scope="col" { "Notes" } th scope="col" { "Approvals" }
-                    } }
-                    tbody { @for row in rows { (line(row, mine, is_ticked)) } }
-                } }
+                (plans(policy, rows, mine, is_ticked))
                 @if rows.len() < *count { p { a href=(alone) { "More of these " (all) " plans" } } }
                 @if mine { (buttons_for_ticked(is_ticked || !layout.is_alone)) }
             }
@@ -311,19 +298,35 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
     }
 }
 
-fn line(waiting: &ApprovalRow, mine: bool, ticked: bool) -> Markup {
-    let row = &waiting.row;
-    let plan = row.plan.unwrap_or_default();
-    html! { tr {
-        @if mine { td.tick { input type="checkbox" name="chosen" value={ (row.id) ":" (plan) } checked[ticked] aria-label={ "Tick " (row.dataset) }; } }
-        th scope="row" { a href={ (AT) "/" (row.id) } { (row.dataset) } @if row.target != row.dataset { br; small { "to " (row.target) } } }
-        td.wrap data-label="What is new" { (warnings(&row.warnings)) @if let Some(question) = &row.question { (question) } @else if waiting.approved_before.is_some() { "changed since an approval" } @else { "the first plan" } }
-        td data-label="Strategy" { @if let Some(strategy) = &row.strategy { (strategy) } }
-        td.number data-label="Rows to read" { @match row.rows_planned { Some(rows) => { (shown::number(rows)) } None => { "unknown" } } }
-        td.number data-label="Size" { (shown::bytes(row.bytes)) }
-        td.number data-label="Notes" { (waiting.notes) }
-        td.wrap data-label="Approvals" { (given(waiting)) @if let Some(refused) = &waiting.refused { p.hint { (refused.why) } } }
-    } }
+fn plans(policy: &PolicyName, rows: &[ApprovalRow], mine: bool, ticked: bool) -> Markup {
+    let mut table = Table::new(format!("Plans of {policy}"), rows);
+    if mine {
+        table = table.ticks("Tick", |ApprovalRow { row, .. }| html! {
+            input type="checkbox" name="chosen" value={ (row.id) ":" (row.plan.unwrap_or_default()) } checked[ticked]
+                aria-label={ "Tick " (row.dataset) };
+        });
+    }
+    html! {
+        (table
+            .heading("Table", |ApprovalRow { row, .. }| html! {
+                a href={ (AT) "/" (row.id) } { (row.dataset) }
+                @if row.target != row.dataset { br; small { "to " (row.target) } }
+            })
+            .wrapped("What is new", |ApprovalRow { row, approved_before, .. }| html! {
+                (warnings(&row.warnings))
+                @if let Some(question) = &row.question { (question) }
+                @else if approved_before.is_some() { "changed since an approval" }
+                @else { "the first plan" }
+            })
+            .column("Strategy", |waiting| waiting.row.strategy.as_deref().unwrap_or_default())
+            .number("Rows to read", |waiting| waiting.row.rows_planned.map_or_else(|| "unknown".to_owned(), shown::number))
+            .number("Size", |waiting| shown::bytes(waiting.row.bytes))
+            .number("Notes", |waiting| waiting.notes)
+            .wrapped("Approvals", |waiting| html! {
+                (given(waiting))
+                @if let Some(refused) = &waiting.refused { p.hint { (refused.why) } }
+            }))
+    }
 }
 
 /// Who has approved a plan so far.
@@ -336,7 +339,7 @@ fn given(waiting: &ApprovalRow) -> Markup {
 
 fn buttons_for_version(version: &PendingVersion, plans: usize) -> Markup {
     html! { div.row.decide.for-all {
-        input type="hidden" name="version" value=(version.generation);
+        (hidden("version", &version.generation))
         @if version.refused.is_none() {
             button.unless-ticked.primary type="submit" name="verb" value="approve-version" { "Approve " (subject(Some(version), plans)) }
         }
@@ -361,11 +364,7 @@ fn buttons_for_ticked(is_next_step: bool) -> Markup {
 }
 
 /// One plan, with what it changes, for whoever decides about it.
-pub(crate) async fn review(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn review(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let Subject { detail, waiting, .. } = Subject::find(&api, &visitor, &name).await?;
     let row = &detail.row;
     // Whoever has just decided about this plan goes on with the next one.
@@ -391,7 +390,7 @@ pub(crate) async fn review(
         (next)
         section.card aria-label="Decide" {
             (warnings(&row.warnings))
-            p { "Plan " code { (present.short()) } " of policy " a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } ", applied by " (waiting.submitted_by) "." }
+            p { "Plan " code { (present.short()) } " of policy " (policy_link(&row.policy)) ", applied by " (waiting.submitted_by) "." }
             @if let Some(question) = &row.question { p.notice { @if row.follow.is_some() { "It is a round of a published table: " } @else { "It loads into an existing table: " } (question) "." } }
             @if difference.is_none() { p { "This is the first plan of the table." } }
             (advice)
@@ -413,7 +412,7 @@ fn decision(visitor: &Visitor, waiting: &ApprovalRow) -> Markup {
         @if waiting.refused.is_none() || waiting.may_reject { form method="post" action=(AT) {
             (return_key_sends_nothing())
             (visitor.csrf_input())
-            input type="hidden" name="policy" value=(row.policy);
+            (hidden("policy", &row.policy))
             (back::field(&format!("{AT}/{}", row.id)))
             input type="hidden" name="chosen" value={ (row.id) ":" (row.plan.unwrap_or_default()) };
             div.row {

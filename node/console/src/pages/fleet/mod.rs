@@ -7,15 +7,10 @@ mod moves;
 pub(crate) mod node;
 pub(super) mod welcome;
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::State;
 use maud::{Markup, html};
 use skein_ledger::Standing;
 use skein_ledger::access::Permission;
 use skein_model::shown;
-use skein_node_api::Api;
 use skein_node_api::handlers::overview;
 use skein_node_api::request::extract::Params;
 use skein_node_runtime::fleet::view::source;
@@ -25,16 +20,13 @@ use crate::live::{About, live};
 use crate::parts::chart::{self, Axes, Line};
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::{badge, inside, local_time, progress};
-use crate::{Page, Visitor};
+use crate::parts::table::Table;
+use crate::{Page, Visit, Visitor};
 use moves::moves;
 
 pub(crate) const AT: &str = "/console/fleet";
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(query): Params<HistoryQuery>,
-) -> Page {
+pub(crate) async fn show(Visit(api, visitor): Visit, Params(query): Params<HistoryQuery>) -> Page {
     let found = overview::bottleneck_of(&api.core, None, &visitor.caller.rights).await;
     let (view, status) = (source::view(&api.core), overview::status_of(&api.core, None, &visitor.caller.rights));
     let past = source::history(&api.core, query.span);
@@ -137,42 +129,39 @@ fn said(usage: &Usage) -> String {
 }
 
 fn nodes(visitor: &Visitor, view: &FleetView, past: &FleetHistory, names: &NodeNames) -> Markup {
-    let drains = visitor.may(Permission::Administer);
     let mut members: Vec<&NodeRow> = view.nodes.iter().filter(|row| row.standing != Standing::Removed).collect();
     members.sort_by_key(|row| row.name.clone());
+    let recent_usage = |row: &NodeRow| {
+        let used = past.nodes.iter().find(|one| one.node == row.node).map(|one| &one.usage);
+        html! {
+            @if let Some(usage) = used.filter(|_| past.at.len() > 1) {
+                (chart::spark(&said(usage), greatest(usage), &Line { name: String::new(), kind: "runs", values: usage.busy.clone(), filled: true }))
+            }
+        }
+    };
+    let mut table = Table::new("Nodes", members)
+        .class("dense")
+        .ids(|row| format!("n-{}", row.node))
+        .heading("Node", |row| html! { (names.link(row.node)) br; small { (row.api) } })
+        .column("Standing", |row| html! { (node::standing(row)) @if !row.note.is_empty() { br; small { (row.note) } } })
+        .column("Ledger", |row| row.role.as_str())
+        .column("Slots in use", |row| match row.slots_busy {
+            Some(busy) => progress(u64::from(busy), u64::from(row.slots), "slots"),
+            None => html! { "not heard of" },
+        })
+        .column(words(past.span), recent_usage)
+        .number("Waiting work", |row| row.backlog_seconds.map_or_else(|| "–".to_owned(), shown::seconds))
+        .number(
+            "Migrations",
+            |row| html! { (row.owned) @if row.unstarted > 0 { br; small { (row.unstarted) " to take" } } },
+        )
+        .column("Version", |row| html! { (row.version) @if !row.zone.is_empty() { br; small { "zone " (row.zone) } } });
+    if visitor.may(Permission::Administer) {
+        table = table.buttons("Change", |row| node::button(visitor, row, names, &format!("{AT}?span={}", past.span)));
+    }
     html! {
         h2 { "Nodes" }
-        div.scrolls tabindex="0" role="region" aria-label="Nodes" { table.dense {
-            thead { tr {
-                th scope="col" { "Node" } th scope="col" { "Standing" } th scope="col" { "Ledger" } th scope="col" { "Slots in use" }
-                th scope="col" { (words(past.span)) } th.number scope="col" { "Waiting work" } th.number scope="col" { "Migrations" }
-                th scope="col" { "Version" }
-                @if drains { th scope="col" { span.unseen { "Change" } } }
-            } }
-            tbody { @for row in members { (line(visitor, row, past, names, drains)) } }
-        } }
+        (table)
         p.hint { "As node " (names.of(view.answered_by)) " sees it." }
-    }
-}
-
-fn line(visitor: &Visitor, row: &NodeRow, past: &FleetHistory, names: &NodeNames, drains: bool) -> Markup {
-    let used = past.nodes.iter().find(|one| one.node == row.node).map(|one| &one.usage);
-    html! {
-        tr id={ "n-" (row.node) } {
-            th scope="row" { (names.link(row.node)) br; small { (row.api) } }
-            td data-label="Standing" { (node::standing(row)) @if !row.note.is_empty() { br; small { (row.note) } } }
-            td data-label="Ledger" { (row.role.as_str()) }
-            td data-label="Slots in use" { @match row.slots_busy {
-                Some(busy) => { (progress(u64::from(busy), u64::from(row.slots), "slots")) }
-                None => { "not heard of" }
-            } }
-            td data-label=(words(past.span)) { @if let Some(usage) = used.filter(|_| past.at.len() > 1) {
-                (chart::spark(&said(usage), greatest(usage), &Line { name: String::new(), kind: "runs", values: usage.busy.clone(), filled: true }))
-            } }
-            td.number data-label="Waiting work" { @match row.backlog_seconds { Some(backlog) => { (shown::seconds(backlog)) } None => { "–" } } }
-            td.number data-label="Migrations" { (row.owned) @if row.unstarted > 0 { br; small { (row.unstarted) " to take" } } }
-            td data-label="Version" { (row.version) @if !row.zone.is_empty() { br; small { "zone " (row.zone) } } }
-            @if drains { td.action { (node::button(visitor, row, names, &format!("{AT}?span={}", past.span.as_str()))) } }
-        }
     }
 }

@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use maud::{Markup, html};
+use maud::{Markup, Render, html};
 use skein_ledger::access::Rights;
 use skein_model::ids::NodeId;
 use skein_model::shown;
@@ -17,6 +17,7 @@ use skein_protocol::events::Selection;
 use crate::parts::chart::{self, Part};
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::local_time;
+use crate::parts::table::Table;
 
 /// Nodes that a table has room for; of more, the pairs with the most work are shown.
 const MAX_IN_TABLE: usize = 10;
@@ -69,13 +70,13 @@ fn table(moved: &Moved, names: &NodeNames) -> Markup {
         pairs.truncate(MAX_PAIRS);
         return chart::bars(&pairs, shown::number);
     }
-    html! {
-        div.scrolls tabindex="0" role="region" aria-label="Who took work from whom" { table.dense {
-            thead { tr { th scope="col" { "Taken by" } @for from in &nodes { th.number scope="col" { "from " (names.of(*from)) } } } }
-            tbody { @for to in &nodes { tr {
-                th scope="row" { (names.of(*to)) }
-                @for from in &nodes { td.number data-label={ "from " (names.of(*from)) } { @match moved.get(&(*from, *to)) { Some(count) => b { (shown::number(*count)) } None => { "–" } } } }
-            } } }
-        } }
+    let mut table =
+        Table::new("Who took work from whom", &nodes).class("dense").heading("Taken by", |to| names.of(*to));
+    for from in &nodes {
+        table = table.number(&format!("from {}", names.of(*from)), |to| match moved.get(&(*from, *to)) {
+            Some(count) => html! { b { (shown::number(*count)) } },
+            None => html! { "–" },
+        });
     }
+    table.render()
 }

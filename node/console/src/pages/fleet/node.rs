@@ -1,15 +1,11 @@
 //! One node: what it is, what it works on, and the buttons that make it hand over its work or take some again.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_ledger::Standing;
 use skein_ledger::access::Permission;
 use skein_model::shown;
-use skein_node_api::Api;
 use skein_node_api::handlers::fleet;
 use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{DrainRequest, MigrationRow, NodeDetail, NodeRow};
@@ -18,11 +14,12 @@ use crate::live::{About, live};
 use crate::parts::back::{self, BACK};
 use crate::parts::chart;
 use crate::parts::confirm::{CONFIRMED, Question};
-use crate::parts::form::{Fields, return_key_sends_nothing};
+use crate::parts::form::{Fields, hidden, reason_input, return_key_sends_nothing};
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, badge, facts, inside, progress, time};
-use crate::{Page, Visitor};
+use crate::parts::page::{ErrorPage, badge, facts, inside, progress, signed_badge, time};
+use crate::parts::table::Table;
+use crate::{Page, Visit, Visitor};
 
 /// Where a node stands, with a sign and a colour that mean the same.
 pub(crate) fn standing(row: &NodeRow) -> Markup {
@@ -35,7 +32,7 @@ pub(crate) fn standing(row: &NodeRow) -> Markup {
         Standing::Admitted => ("waits", "○"),
         Standing::Left | Standing::Removed => ("over", "–"),
     };
-    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (row.standing_word()) } }
+    signed_badge(kind, sign, row.standing_word())
 }
 
 /// The button for an administrator: a node is drained, or takes work again.
@@ -45,7 +42,7 @@ pub(crate) fn button(visitor: &Visitor, row: &NodeRow, names: &NodeNames, here: 
         @if !matches!(row.standing, Standing::Removed) {
             form method="post" action={ "/console/nodes/" (row.node) "/drain" } {
                 (visitor.csrf_input())
-                input type="hidden" name="cancel" value=(cancel);
+                (hidden("cancel", cancel))
                 (back::field(here))
                 button type="submit" aria-label={ (name) ": node " (names.of(row.node)) } { (name) }
             }
@@ -53,11 +50,7 @@ pub(crate) fn button(visitor: &Visitor, row: &NodeRow, names: &NodeNames, here: 
     }
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let detail = fleet::detail(&api, &visitor.caller.rights, &name)?;
     let NodeDetail { row, phases, running } = &detail;
     let causes = source::view(&api.core).causes;
@@ -117,7 +110,7 @@ fn change(visitor: &Visitor, row: &NodeRow) -> Markup {
                 (visitor.csrf_input())
                 h2 { "Before a long shutdown" }
                 div.row {
-                    div { label for="reason" { "Reason" } input #reason name="reason" maxlength="1000"; }
+                    div { (reason_input("Reason")) }
                     @if row.draining {
                         button type="submit" name="cancel" value="true" { "Take work again" }
                     } @else {
@@ -133,25 +126,18 @@ fn working(running: &[MigrationRow]) -> Markup {
     html! {
         @if !running.is_empty() {
             h2 { "What it works on" }
-            div.scrolls tabindex="0" role="region" aria-label="Migrations under work" { table {
-                thead { tr {
-                    th scope="col" { "Table" } th scope="col" { "Phase" } th scope="col" { "Batches" } th.number scope="col" { "Rows read" } th scope="col" { "Changed" }
-                } }
-                tbody { @for row in running { tr {
-                    th scope="row" { a href={ "/console/migrations/" (row.id) } { (row.dataset) } }
-                    td data-label="Phase" { (badge(row.phase)) }
-                    td data-label="Batches" { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) }
-                    td.number data-label="Rows read" { (shown::number(row.rows_in)) }
-                    td data-label="Changed" { (time(row.changed_at)) }
-                } } }
-            } }
+            (Table::new("Migrations under work", running)
+                .heading("Table", |row| html! { a href={ "/console/migrations/" (row.id) } { (row.dataset) } })
+                .column("Phase", |row| badge(row.phase))
+                .column("Batches", |row| progress(u64::from(row.batches_done), u64::from(row.batches), "batches"))
+                .number("Rows read", |row| shown::number(row.rows_in))
+                .column("Changed", |row| time(row.changed_at)))
         }
     }
 }
 
 pub(crate) async fn drain(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path(name): Path<String>,
     fields: Fields,
 ) -> Result<Response, ErrorPage> {

@@ -1,9 +1,6 @@
 //! Cut-overs: their list, one with its steps, the request for one, and decisions about it.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
@@ -21,10 +18,11 @@ use crate::parts::form::{Fields, invalid};
 use crate::parts::next_step::NextPanel;
 use crate::parts::notice::Done;
 use crate::parts::page::{
-    ErrorPage, countdown, dated, encoded, explained, inside, local_time, prose, readiness, stopwatch,
+    ErrorPage, countdown, dated, explained, inside, local_time, policy_link, prose, readiness, signed_badge, stopwatch,
 };
 use crate::parts::steps::{Progress, Step, steps};
-use crate::{Page, Visitor, place};
+use crate::parts::table::Table;
+use crate::{Page, Visit, Visitor, place};
 
 const AT: &str = place::CUTOVERS;
 
@@ -34,25 +32,19 @@ pub(crate) const ACCEPTED_WINDOW: &str = "accepted_window";
 /// The field of the form that leaves out the tables that are held up.
 pub(crate) const SKIP_BLOCKED: &str = "skip_blocked";
 
-pub(crate) async fn list(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Page {
+pub(crate) async fn list(Visit(api, visitor): Visit) -> Page {
     let all = cutovers::all(&api, &visitor.caller);
     let content = html! {
         @if all.is_empty() {
             p.card.empty { "No cut-over yet. One begins on the page of a published table, or of its policy." }
         } @else {
-            div.scrolls tabindex="0" role="region" aria-label="Cut-overs" { table {
-                thead { tr {
-                    th scope="col" { "Cut-over" } th scope="col" { "Policy" } th.number scope="col" { "Tables" }
-                    th scope="col" { "Requested by" } th scope="col" { "State" }
-                } }
-                tbody { @for one in &all { tr id={ "cutover-" (one.number) } {
-                    th scope="row" { a href={ (AT) "/" (one.number) } { "Cut-over " (one.number) } }
-                    td data-label="Policy" { (one.policy) }
-                    td.number data-label="Tables" { (one.tables.len()) }
-                    td data-label="Requested by" { (one.requested_by) }
-                    td.wrap data-label="State" { (badge(one)) " " (summary(one)) }
-                } } }
-            } }
+            (Table::new("Cut-overs", &all)
+                .ids(|one| format!("cutover-{}", one.number))
+                .heading("Cut-over", |one| html! { a href={ (AT) "/" (one.number) } { "Cut-over " (one.number) } })
+                .column("Policy", |one| html! { (one.policy) })
+                .number("Tables", |one| one.tables.len())
+                .column("Requested by", |one| html! { (one.requested_by) })
+                .wrapped("State", |one| html! { (badge(one)) " " (summary(one)) }))
         }
     };
     Ok(inside(&visitor, AT, "Cut-overs", live(&visitor, About::Everything, content)))
@@ -65,14 +57,10 @@ fn badge(cutover: &CutoverView) -> Markup {
         _ if cutover.waits_for.is_some() => ("asks", "?", "needs a person"),
         _ => ("runs", "▶", "under way"),
     };
-    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (word) } }
+    signed_badge(kind, sign, word)
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(number): Path<String>,
-) -> Page {
+pub(crate) async fn show(Visit(api, visitor): Visit, Path(number): Path<String>) -> Page {
     let cutover = cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number));
     let cutover = cutover?;
     let here = format!("{AT}/{}", cutover.number);
@@ -83,7 +71,7 @@ pub(crate) async fn show(
         section.card.standing aria-label="Where it is" {
             p.verdict role="status" { (badge(&cutover)) " " @if cutover.stopped_at.is_some() { (cutover.step.name()) } @else { (dated(&cutover.summary)) } }
             p {
-                "Policy " a href={ "/console/policies/" (encoded(&cutover.policy.0)) } { (cutover.policy) } ", requested by " (cutover.requested_by)
+                "Policy " (policy_link(&cutover.policy)) ", requested by " (cutover.requested_by)
                 @if !cutover.approved_by.is_empty() { ", approved by " (cutover.approved_by.join(", ")) } "."
             }
             @if let Some(problem) = &cutover.problem { (explained(problem)) }
@@ -169,14 +157,11 @@ fn plan(cutover: &CutoverView) -> Markup {
         h2 { "Steps" }
         div.downwards { (steps(&cutover.steps.iter().map(step).collect::<Vec<_>>())) }
         h2 { "Tables" }
-        div.scrolls tabindex="0" role="region" aria-label="Tables" { table {
-            thead { tr { th scope="col" { "Table" } th scope="col" { "New name" } th scope="col" { "State" } } }
-            tbody { @for table in &cutover.tables { tr id={ "m-" (table.migration) } {
-                th scope="row" { a href={ "/console/migrations/" (table.migration) } { (table.dataset) } }
-                td data-label="New name" { (table.target) }
-                td.wrap data-label="State" { (dated(&table.summary)) @if let Some(problem) = &table.problem { (explained(problem)) } }
-            } } }
-        } }
+        (Table::new("Tables", &cutover.tables)
+            .ids(|table| format!("m-{}", table.migration))
+            .heading("Table", |table| html! { a href={ "/console/migrations/" (table.migration) } { (table.dataset) } })
+            .column("New name", |table| html! { (table.target) })
+            .wrapped("State", |table| html! { (dated(&table.summary)) @if let Some(problem) = &table.problem { (explained(problem)) } }))
     }
 }
 
@@ -201,8 +186,7 @@ fn words(cutover: &CutoverView, decision: CutoverDecision) -> (&'static str, &'s
 }
 
 pub(crate) async fn decide(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path(number): Path<String>,
     fields: Fields,
 ) -> Result<Response, ErrorPage> {

@@ -1,21 +1,17 @@
 //! The forms that verify, repair, roll back in part, revert and retire published tables.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::{IntoResponse, Response};
 use maud::html;
 use skein_ledger::tasks::{Depth, Task};
 use skein_model::shown::partitions;
-use skein_node_api::Api;
 use skein_node_api::handlers::migrations::tasks;
 use skein_protocol::api::RollbackRequest;
 
-use crate::Visitor;
+use crate::Visit;
 use crate::pages::migration::Subject;
 use crate::parts::confirm::{CONFIRMED, Question};
-use crate::parts::form::{Fields, invalid};
+use crate::parts::form::{Fields, hidden, invalid};
 use crate::parts::notice::Done;
 use crate::parts::page::ErrorPage;
 
@@ -57,8 +53,7 @@ pub(crate) fn of_verb(verb: &str) -> Option<(Task, &'static str, Option<&'static
 }
 
 pub(crate) async fn roll_back(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path(name): Path<String>,
     fields: Fields,
 ) -> Result<Response, ErrorPage> {
@@ -95,7 +90,7 @@ pub(crate) async fn roll_back(
         back: &back,
     };
     let details = html! {
-        input type="hidden" name="seen" value=(preview.rounds);
+        (hidden("seen", &preview.rounds))
         ul { @for one in &preview.partitions { li { code { (one.partition) } " goes " (one.summary()) } } }
     };
     Ok(question

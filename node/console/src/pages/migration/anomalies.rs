@@ -1,21 +1,17 @@
 //! The partitions of a table that are unlike its history, each with a chart.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::Redirect;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_model::shown::counted;
-use skein_node_api::Api;
 use skein_node_api::handlers::migrations::anomalies as handlers;
 use skein_protocol::api::{Anomalies, AnomalyRow, ExpectRequest, MigrationRow};
 
 use super::{AT, Subject};
-use crate::Visitor;
 use crate::parts::form::{Fields, return_key_sends_nothing};
 use crate::parts::page::ErrorPage;
+use crate::{Visit, Visitor};
 
 /// The findings, with the buttons of a visitor who may mark them.
 pub(super) fn section(visitor: &Visitor, row: &MigrationRow, found: &Anomalies) -> Markup {
@@ -34,8 +30,7 @@ pub(super) fn section(visitor: &Visitor, row: &MigrationRow, found: &Anomalies) 
 }
 
 pub(crate) async fn expect(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path(name): Path<String>,
     fields: Fields,
 ) -> Result<Redirect, ErrorPage> {

@@ -1,10 +1,8 @@
 //! The evidence: what was expected, what was found, and where the two differ; differences first.
 
 use std::cmp::Reverse;
-use std::sync::Arc;
 
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference, RuleCheck, TableEvidence};
@@ -13,19 +11,17 @@ use skein_model::shown;
 use skein_model::sums::RowSum;
 use skein_model::witness::{Pair, Testimony, pairs};
 use skein_node_api::handlers::migrations;
-use skein_node_api::{Api, report};
+use skein_node_api::report;
 use skein_protocol::api::{MigrationDetail, Report, SkippedComparisons};
 use skein_protocol::report as sentences;
 
 use super::Subject;
 use crate::parts::highlight;
-use crate::{Page, Visitor};
+use crate::parts::page::script;
+use crate::parts::table::Table;
+use crate::{Page, Visit};
 
-pub(crate) async fn report(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn report(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await?;
     let migration = api.core.ledger.read(|state| state.migration(subject.detail.row.id).cloned());
     let migration = migration.ok_or_else(|| migrations::none(&name))?;
@@ -75,11 +71,11 @@ fn evidence(report: &Report) -> Markup {
         @if let Some(proof) = &report.outsider {
             h2 { "For the legacy cluster" }
             p { "This query must give " (shown::number(proof.rows)) " rows and the sum " code { (proof.sum) } "." }
-            pre.script tabindex="0" { code { (highlight::sql(&proof.query)) } }
+            (script(highlight::sql(&proof.query)))
         }
         @if !report.readers.is_empty() {
             h2 { "Read it yourself" }
-            @for hint in &report.readers { h3 { (hint.reader) } pre.script tabindex="0" { code { (hint.command) } } }
+            @for hint in &report.readers { h3 { (hint.reader) } (script(&hint.command)) }
         }
         (traffic(report))
         (grants(report))
@@ -109,7 +105,7 @@ pub(crate) fn grants(report: &Report) -> Markup {
     html! { @if !report.grants.is_empty() {
         h2 { "Grants" }
         p { "The source has these grants in its metastore. Skein gives them on the new table only with the old name." }
-        pre.script tabindex="0" { code { (highlight::sql(&report.grants.join("\n"))) } }
+        (script(highlight::sql(&report.grants.join("\n"))))
     } }
 }
 
@@ -208,14 +204,12 @@ fn of_batch(batch: &BatchEvidence) -> Vec<Compared> {
 fn compared(what: &str, mut all: Vec<Compared>) -> Markup {
     all.sort_by_key(|one| one.difference.is_none());
     html! {
-        div.scrolls tabindex="0" role="region" aria-label=(what) { table {
-            thead { tr { th scope="col" { "What is compared" } th scope="col" { "Expected" } th scope="col" { "Found" } th scope="col" { "Difference" } } }
-            tbody { @for one in &all { tr.del[one.difference.is_some()] {
-                th.wrap scope="row" { (one.what) }
-                td data-label="Expected" { code { (one.expected) } } td data-label="Found" { code { (one.found) } }
-                td data-label="Difference" { (verdict(one.difference.as_deref())) }
-            } } }
-        } }
+        (Table::new(what, &all)
+            .faulty(|one| one.difference.is_some())
+            .wrapped_heading("What is compared", |one| html! { (one.what) })
+            .column("Expected", |one| html! { code { (one.expected) } })
+            .column("Found", |one| html! { code { (one.found) } })
+            .column("Difference", |one| verdict(one.difference.as_deref())))
     }
 }
 
@@ -255,24 +249,24 @@ fn columns(columns: &[ColumnEvidence], skipped: SkippedComparisons) -> Markup {
         let text = |value: &Option<String>| value.clone().unwrap_or_else(|| "–".to_owned());
         if expected == found { text(found) } else { format!("{}, expected {}", text(found), text(expected)) }
     };
-    let misfits = columns.iter().any(|column| column.reading.misfits().is_some());
+    let mut table = Table::new("Evidence of columns", &sorted)
+        .faulty(|(_, difference)| difference.is_some())
+        .heading("Column", |(column, _)| &column.column)
+        .number("Nulls expected", |(column, _)| shown::number(column.nulls_expected))
+        .number("Nulls found", |(column, _)| {
+            SkippedComparisons::shown(skipped.nulls, shown::number(column.nulls_found))
+        })
+        .column("Least", |(column, _)| pair(&column.min_expected, &column.min_found))
+        .column("Greatest", |(column, _)| pair(&column.max_expected, &column.max_found));
+    if columns.iter().any(|column| column.reading.misfits().is_some()) {
+        table = table.wrapped("Values that do not fit", |(column, _)| column.reading.misfits().unwrap_or_default());
+    }
+    table = table.column("Difference", |(column, difference)| {
+        html! { @if !skipped.nulls || column.min_expected.is_some() { (verdict(difference.as_deref())) } }
+    });
     html! { @if !sorted.is_empty() {
         h2 { "Columns" }
-        div.scrolls tabindex="0" role="region" aria-label="Evidence of columns" { table {
-            thead { tr {
-                th scope="col" { "Column" } th.number scope="col" { "Nulls expected" } th.number scope="col" { "Nulls found" }
-                th scope="col" { "Least" } th scope="col" { "Greatest" }
-                @if misfits { th scope="col" { "Values that do not fit" } }
-                th scope="col" { "Difference" }
-            } }
-            tbody { @for (column, difference) in &sorted { tr.del[difference.is_some()] {
-                th scope="row" { (column.column) }
-                td.number data-label="Nulls expected" { (shown::number(column.nulls_expected)) } td.number data-label="Nulls found" { (SkippedComparisons::shown(skipped.nulls, shown::number(column.nulls_found))) }
-                td data-label="Least" { (pair(&column.min_expected, &column.min_found)) } td data-label="Greatest" { (pair(&column.max_expected, &column.max_found)) }
-                @if misfits { td.wrap data-label="Values that do not fit" { (column.reading.misfits().unwrap_or_default()) } }
-                td data-label="Difference" { @if !skipped.nulls || column.min_expected.is_some() { (verdict(difference.as_deref())) } }
-            } } }
-        } }
+        (table)
     } }
 }
 
@@ -295,7 +289,7 @@ fn witness(testimony: &Testimony) -> Markup {
         @if testimony.unanswered.is_none() {
             (compared("What the legacy engine computed", std::iter::once(rows).chain(pairs).collect()))
             p { "The query" @if testimony.queries > 1 { ", the first of " (testimony.queries) } ":" }
-            pre.script tabindex="0" { code { (highlight::sql(&testimony.query)) } }
+            (script(highlight::sql(&testimony.query)))
         }
     }
 }
@@ -312,24 +306,22 @@ fn batches(report: &Report) -> Markup {
         report.batches.iter().map(|(id, batch)| (id, batch, differing(batch))).collect();
     sorted.sort_by_key(|(_, _, differences)| Reverse(!differences.is_empty()));
     html! {
-        div.scrolls tabindex="0" role="region" aria-label="Evidence of batches" { table {
-            thead { tr {
-                th scope="col" { "Batch" } th.number scope="col" { "Read" } th.number scope="col" { "Kept" }
-                th.number scope="col" { "Expected" } th.number scope="col" { "Found" } th scope="col" { "Difference" } th scope="col" { "Recorded" }
-            } }
-            tbody { @for (id, batch, differences) in &sorted { tr.del[!differences.is_empty()] {
-                th scope="row" { (id) }
-                td.number data-label="Read" { (shown::number(batch.source.rows)) } td.number data-label="Kept" { (shown::number(batch.kept.rows)) }
-                td.number data-label="Expected" { (shown::number(batch.expected.rows)) } td.number data-label="Found" { (shown::number(batch.found.rows)) }
-                td.wrap data-label="Difference" {
-                    @if differences.is_empty() { (verdict(None)) }
-                    @for difference in differences { p { (verdict(Some(difference))) } }
-                }
-                td data-label="Recorded" { @if let Some(blob) = known(id).and_then(|row| row.evidence).or(report.migration.difference.filter(|_| !differences.is_empty())) {
+        (Table::new("Evidence of batches", &sorted)
+            .faulty(|(_, _, differences)| !differences.is_empty())
+            .heading("Batch", |(id, _, _)| html! { (id) })
+            .number("Read", |(_, batch, _)| shown::number(batch.source.rows))
+            .number("Kept", |(_, batch, _)| shown::number(batch.kept.rows))
+            .number("Expected", |(_, batch, _)| shown::number(batch.expected.rows))
+            .number("Found", |(_, batch, _)| shown::number(batch.found.rows))
+            .wrapped("Difference", |(_, _, differences)| html! {
+                @if differences.is_empty() { (verdict(None)) }
+                @for difference in differences { p { (verdict(Some(difference))) } }
+            })
+            .column("Recorded", |(id, _, differences)| html! {
+                @if let Some(blob) = known(id).and_then(|row| row.evidence).or(report.migration.difference.filter(|_| !differences.is_empty())) {
                     (raw(&format!("evidence of {id}"), blob))
-                } }
-            } } }
-        } }
+                }
+            }))
     }
 }
 

@@ -12,11 +12,12 @@ use super::Subject;
 use crate::Visitor;
 use crate::parts::back;
 use crate::parts::confirm::ask_for_comment;
+use crate::parts::form::hidden;
 use crate::parts::next_step::{NextPanel, verb_of};
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::empty_until;
 use crate::parts::page::{
-    dated, encoded, explained, facts, local_time, problem_box, progress, prose, table_badge, time, warnings,
+    dated, explained, facts, local_time, policy_link, problem_box, progress, prose, table_badge, time, warnings,
 };
 
 /// Something that a visitor can do: what the form says, its name, the button's class.
@@ -132,7 +133,7 @@ fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
                 (ask_for_comment())
                 (visitor.csrf_input())
                 (back::field(&format!("{}/{}{tab}", super::AT, row.id)))
-                input type="hidden" name="chosen" value=(chosen);
+                (hidden("chosen", chosen))
                 div.row {
                     @for (verb, name, class) in verbs { button type="submit" name="verb" value=(verb) class=(class) { (name) } }
                 }
@@ -178,7 +179,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
             Some(follow) if follow.is_followed && !is_cutting_over => verbs.push(("unfollow", "Stop following", "")),
             _ => {}
         }
-        let ended = matches!(subject.detail.row.phase, Phase::Cancelled | Phase::RolledBack);
+        let ended = subject.detail.row.phase.is_abandoned();
         verbs.extend(subject.detail.allowed.iter().map(|action| match action {
             Action::Pause => ("pause", "Pause", ""),
             Action::Resume if lacks_rows => ("resume", "Resume without the missing rows", ""),
@@ -198,10 +199,7 @@ pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
     let row = &detail.row;
     let mut all = vec![
         ("Target", html! { (row.present_name()) }),
-        (
-            "Policy",
-            html! { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } " version " (row.generation) },
-        ),
+        ("Policy", html! { (policy_link(&row.policy)) " version " (row.generation) }),
         ("Rows", html! { (row.rows_text().unwrap_or_else(|| "none published".to_owned())) }),
         (
             if row.compares { "Rows compared" } else { "Read by the first copy" },

@@ -1,22 +1,19 @@
 //! A table's last verification, and the retirement of its source.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use maud::{Markup, html};
 use skein_decisions::lifecycle::verify::VerificationReport;
 use skein_ledger::access::Permission;
 use skein_ledger::tasks::Comparison;
 use skein_model::shown::{self, counted};
-use skein_node_api::Api;
 use skein_node_api::handlers::migrations::tasks;
 use skein_protocol::api::{NextKind, RemovalStep};
 
 use super::Subject;
 use crate::parts::back;
-use crate::parts::page::{local_time, prose};
-use crate::{Page, Visitor};
+use crate::parts::form::hidden;
+use crate::parts::page::{local_time, prose, script};
+use crate::{Page, Visit, Visitor};
 
 /// The last verification of a published table, with the buttons that begin another.
 pub(super) fn verification(visitor: &Visitor, subject: &Subject, report: Option<&VerificationReport>) -> Markup {
@@ -27,7 +24,7 @@ pub(super) fn verification(visitor: &Visitor, subject: &Subject, report: Option<
         @if is_free && visitor.may_in(&row.team, Permission::Operate) {
             form.row method="post" action="/console/act" {
                 (visitor.csrf_input())
-                input type="hidden" name="chosen" value=(row.id);
+                (hidden("chosen", &row.id))
                 (back::field(&format!("{}/{}/report", super::AT, row.id)))
                 button type="submit" name="verb" value="verify" { "Verify every row" }
                 button type="submit" name="verb" value="verify-quick" { "Verify by metadata" }
@@ -71,11 +68,7 @@ pub(crate) fn findings(report: &VerificationReport) -> Markup {
     }
 }
 
-pub(crate) async fn retirement(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn retirement(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await?;
     let source = tasks::retirement(&api, &visitor.caller, &name, Default::default()).await?;
     let content = html! {
@@ -91,8 +84,8 @@ pub(crate) async fn retirement(
         @for step in RemovalStep::all(std::slice::from_ref(&source)) {
             h2 { (step.title) }
             @for sentence in &step.advice { p { (prose(sentence)) } }
-            @if !step.sql.is_empty() { h3 { "In Hive or Spark" } pre.script tabindex="0" { code { (step.sql.join("\n")) } } }
-            @if !step.shell.is_empty() { h3 { "In a shell" } pre.script tabindex="0" { code { (step.shell.join("\n")) } } }
+            @if !step.sql.is_empty() { h3 { "In Hive or Spark" } (script(step.sql.join("\n"))) }
+            @if !step.shell.is_empty() { h3 { "In a shell" } (script(step.shell.join("\n"))) }
         }
     };
     Ok(subject.fixed_page(&visitor, "/retirement", content))

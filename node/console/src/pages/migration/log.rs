@@ -1,26 +1,18 @@
 //! What all nodes wrote into their logs about one migration.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, RawQuery, State};
+use axum::extract::{Path, RawQuery};
 use maud::html;
 use skein_model::shown;
-use skein_node_api::Api;
 use skein_node_runtime::fleet;
 use skein_protocol::api::DEFAULT_LOG_LINES;
 
 use super::{AT, Subject};
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::local_time;
-use crate::{Page, Visitor};
+use crate::parts::table::Table;
+use crate::{Page, Visit};
 
-pub(crate) async fn log(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-    RawQuery(query): RawQuery,
-) -> Page {
+pub(crate) async fn log(Visit(api, visitor): Visit, Path(name): Path<String>, RawQuery(query): RawQuery) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await?;
     let id = subject.detail.row.id;
     let only_warnings = query.is_some_and(|query| query.split('&').any(|pair| pair == "warnings=true"));
@@ -36,15 +28,11 @@ pub(crate) async fn log(
         } }
         @if log.lines.is_empty() { p.empty { "There are no lines to show. Recent warnings and errors are stored; other lines are lost when their node stops." } } @else {
             p.hint { (shown::counted(log.lines.len() as u64, "recent line")) ", newest first. " code { "skein logs " (id) @if only_warnings { " --warnings" } } " gives the same." }
-            div.scrolls tabindex="0" role="region" aria-label="Log lines" { table {
-                thead { tr { th scope="col" { "Time" } th scope="col" { "Node" } th scope="col" { "Level" } th scope="col" { "Line" } } }
-                tbody { @for line in log.lines.iter().rev() { tr {
-                    td data-label="Time" { (local_time(line.line.at_millis)) }
-                    td data-label="Node" { (line.node_name.clone().unwrap_or_else(|| line.node.to_string())) }
-                    td data-label="Level" { (line.line.level.as_str()) }
-                    td.wrap data-label="Line" { code { (line.line.text) } }
-                } } }
-            } }
+            (Table::new("Log lines", log.lines.iter().rev())
+                .column("Time", |line| local_time(line.line.at_millis))
+                .column("Node", |line| line.node_name.clone().unwrap_or_else(|| line.node.to_string()))
+                .column("Level", |line| line.line.level.as_str())
+                .wrapped("Line", |line| html! { code { (line.line.text) } }))
         }
     };
     Ok(subject.fixed_page(&visitor, "/logs", content))

@@ -1,24 +1,20 @@
 //! The buttons that accept the losses for which a table is paused.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_model::loss::{LossAnswer, LossQuestion, UnknownLoss};
 use skein_model::problem::Problem;
-use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::policies::accept_loss;
 use skein_protocol::api::{AcceptLossRequest, MigrationRow};
 
 use super::{AT, Subject};
-use crate::Visitor;
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
 use crate::parts::form::Fields;
 use crate::parts::page::ErrorPage;
+use crate::{Visit, Visitor};
 
 pub(super) fn buttons(visitor: &Visitor, row: &MigrationRow, problem: &Problem) -> Markup {
     let questions = LossQuestion::of(problem);
@@ -34,8 +30,7 @@ pub(super) fn buttons(visitor: &Visitor, row: &MigrationRow, problem: &Problem) 
 }
 
 pub(crate) async fn accept(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path(name): Path<String>,
     fields: Fields,
 ) -> Result<Response, ErrorPage> {

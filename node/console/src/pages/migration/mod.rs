@@ -16,10 +16,7 @@ mod sample;
 mod schema;
 mod timeline;
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use maud::{Markup, html};
 use skein_model::shown;
 use skein_node_api::Api;
@@ -31,8 +28,9 @@ use skein_protocol::stage::TableStage;
 use crate::live::{About, live};
 use crate::pages::policies::versions;
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{code, inside, local_time, readiness};
-use crate::{Page, Visitor};
+use crate::parts::page::{code, inside, local_time, readiness, signed_badge};
+use crate::parts::table::Table;
+use crate::{Page, Visit, Visitor};
 pub(crate) use plan::{changes, whole};
 pub(crate) use raw::{blob, document};
 pub(crate) use sample::{SHOWN, sample, sample_beside_plan, sample_rows};
@@ -103,11 +101,7 @@ impl Subject {
     }
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await?;
     let (detail, now) = (&subject.detail, api.core.now());
     let names = NodeNames::read(&api);
@@ -134,27 +128,19 @@ fn batches(rows: &[BatchRow], names: &NodeNames, now: u64) -> Markup {
     html! {
         h2 { "Batches" }
         @if rows.is_empty() { p { "None yet: they are made by the plan." } } @else {
-            div.scrolls tabindex="0" role="region" aria-label="Batches" { table {
-                thead { tr {
-                    th scope="col" { "Batch" } th scope="col" { "State" } th scope="col" { "Node" }
-                    th scope="col" { "Began" } th.number scope="col" { "Took" } th.number scope="col" { "Failures" }
-                    th.number scope="col" { "Rows read" } th.number scope="col" { "Removed" } th.number scope="col" { "Written" }
-                    th.number scope="col" { "Size" } th scope="col" { "Last failure" }
-                } }
-                tbody { @for row in sorted { tr id={ "batch-" (row.id) } {
-                    th scope="row" { (row.id) }
-                    td data-label="State" { (state(row)) }
-                    td data-label="Node" { @if let Some(node) = row.node { (names.of(node)) } }
-                    td data-label="Began" { @if let Some(began) = row.started_at { (local_time(began)) } }
-                    td.number data-label="Took" { @if let Some(began) = row.started_at { (lasted(row, began, now)) } }
-                    td.number data-label="Failures" { (row.failures) }
-                    td.number data-label="Rows read" { (shown::number(row.rows_in)) }
-                    td.number data-label="Removed" { (shown::number(row.rows_removed)) }
-                    td.number data-label="Written" { (shown::number(row.rows_out)) }
-                    td.number data-label="Size" { (shown::bytes(row.bytes_out)) }
-                    td.wrap data-label="Last failure" { @if let Some(problem) = &row.problem { (code(problem.code)) " " (problem.why) } }
-                } } }
-            } }
+            (Table::new("Batches", sorted)
+                .ids(|row| format!("batch-{}", row.id))
+                .heading("Batch", |row| html! { (row.id) })
+                .column("State", state)
+                .column("Node", |row| html! { @if let Some(node) = row.node { (names.of(node)) } })
+                .column("Began", |row| html! { @if let Some(began) = row.started_at { (local_time(began)) } })
+                .number("Took", |row| html! { @if let Some(began) = row.started_at { (lasted(row, began, now)) } })
+                .number("Failures", |row| html! { (row.failures) })
+                .number("Rows read", |row| shown::number(row.rows_in))
+                .number("Removed", |row| shown::number(row.rows_removed))
+                .number("Written", |row| shown::number(row.rows_out))
+                .number("Size", |row| shown::bytes(row.bytes_out))
+                .wrapped("Last failure", |row| html! { @if let Some(problem) = &row.problem { (code(problem.code)) " " (problem.why) } }))
         }
     }
 }
@@ -173,7 +159,7 @@ fn state(row: &BatchRow) -> Markup {
         (_, 0) => ("waits", "○"),
         _ => ("bad", "✕"),
     };
-    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (row.state) } }
+    signed_badge(kind, sign, &row.state)
 }
 
 pub(crate) use evidence::{grants, report, traffic};

@@ -1,9 +1,6 @@
 //! The plan as a diff with its details on request, and its changes since the plan that was approved last.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_model::plan::{Plan, Planned, Refusal};
@@ -16,18 +13,14 @@ use skein_planner::difference::{Fate, PlanDifference, PlanPart, PlanSize, Script
 use skein_protocol::api::{DiffGroup, PlanDiff};
 
 use super::{Subject, sample_beside_plan, schema};
-use crate::parts::page::{explained, facts, prose};
+use crate::parts::page::{explained, facts, prose, script};
 use crate::parts::{diff, highlight};
-use crate::{Page, Visitor};
+use crate::{Page, Visit, Visitor};
 
 /// Changed partitions that a page names.
 const NAMED_PARTITIONS: usize = 100;
 
-pub(crate) async fn plan(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn plan(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await?;
     let (plan, refusal) = documents(&api, &visitor.caller.rights, &name)?;
     let planned = match (plan, refusal) {
@@ -91,7 +84,7 @@ pub(crate) fn whole(plan: &Plan, sample: Markup) -> Markup {
         }
         details.on-request {
             summary { "The same migration in Spark SQL" }
-            pre.script tabindex="0" { code { (highlight::sql(&plan.script)) } }
+            (script(highlight::sql(&plan.script)))
         }
     }
 }

@@ -8,7 +8,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use maud::html;
 use serde::Serialize;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_node_api::Api;
 use skein_node_api::disclosure::blobs;
 use skein_node_api::error::ApiError;
@@ -17,17 +17,13 @@ use skein_node_api::request::extract::Call;
 
 use super::{AT, Subject};
 use crate::parts::highlight;
-use crate::parts::page::ErrorPage;
-use crate::{Page, Visitor};
+use crate::parts::page::{ErrorPage, script};
+use crate::{Page, Visit, Visitor};
 
 /// Longest part of a document that a page shows; all of it is behind a link.
 const SHOWN_BYTES: usize = 100_000;
 
-pub(crate) async fn json(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn json(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await?;
     let row = &subject.detail.row;
     let text = pretty(&subject.detail)?;
@@ -41,7 +37,7 @@ pub(crate) async fn json(
             ] { @if there { li { a href={ (AT) "/" (row.id) "/json/" (document) } { (name) } } } }
         }
         p.hint { "The same as " code { "GET /v1/migrations/" (row.id) } " of the API, or " code { "skein show " (row.id) " -o json" } "." }
-        pre.script tabindex="0" { code { (highlight::json(shown)) } }
+        (script(highlight::json(shown)))
         @if shown.len() < text.len() { p { "The first link has the whole document." } }
     };
     Ok(subject.fixed_page(&visitor, "/json", content))
@@ -49,8 +45,7 @@ pub(crate) async fn json(
 
 /// One of the documents, whole.
 pub(crate) async fn document(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path((name, document)): Path<(String, String)>,
 ) -> Result<Response, ErrorPage> {
     let call = Call(api, visitor.caller.clone());
@@ -78,6 +73,5 @@ pub(crate) async fn blob(
 }
 
 fn pretty(document: &impl Serialize) -> Result<String, ApiError> {
-    serde_json::to_string_pretty(document)
-        .map_err(|error| Problem::new(Code::Internal, "the document", error.to_string(), "report this bug").into())
+    serde_json::to_string_pretty(document).map_err(|error| Problem::bug("the document", error.to_string()).into())
 }

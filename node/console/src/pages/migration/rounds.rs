@@ -1,26 +1,19 @@
 //! The history of a table: who did what, and its rounds with their evidence.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_ledger::access::Permission;
 use skein_model::ids::MigrationId;
 use skein_model::shown;
-use skein_node_api::Api;
 use skein_node_api::handlers::migrations::rounds::newest;
 
 use super::Subject;
 use crate::parts::page::local_time;
-use crate::{Page, Visitor};
+use crate::parts::table::Table;
+use crate::{Page, Visit, Visitor};
 
-pub(crate) async fn rounds(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn rounds(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await?;
     let row = &subject.detail.row;
     let is_published = row.follow.is_some() || row.phase == Phase::Committed;
@@ -42,29 +35,24 @@ pub(crate) async fn rounds(
         @if is_published && rounds.is_empty() { p.empty { "No round has changed this table since its first copy." } }
         @if !rounds.is_empty() {
             p.hint { "Each round is one snapshot. Its new rows were read back and compared with the source's before it was published." }
-            div.scrolls tabindex="0" role="region" aria-label="Rounds" { table {
-                thead { tr {
-                    th scope="col" { "Round" } th scope="col" { "Time" } th scope="col" { "Change" }
-                    th.number scope="col" { "Added" } th.number scope="col" { "Removed" } th.number scope="col" { "Rows afterwards" }
-                    th scope="col" { "Checksum" } th scope="col" { "Snapshot" }
-                } }
-                tbody { @for round in &rounds { tr id={ "round-" (round.number) } {
-                    th scope="row" { a href={ "/console/blobs/" (round.record) } title="Its whole record" { (round.number) } }
-                    td data-label="Time" { (local_time(round.validated_at)) }
-                    td.wrap data-label="Change" { div {
+            (Table::new("Rounds", &rounds)
+                .ids(|round| format!("round-{}", round.number))
+                .heading("Round", |round| html! { a href={ "/console/blobs/" (round.record) } title="Its whole record" { (round.number) } })
+                .column("Time", |round| local_time(round.validated_at))
+                .wrapped("Change", |round| html! {
+                    div {
                         (round.summary) @if let Some(by) = &round.requested_by { " " small { "sync by " (by) } }
                         @if let Some(removal) = &round.removal {
                             br; strong { (removal.summary) }
                             @if let Some(undo) = &removal.undo { br; small { "To undo it: " code { (undo) } } }
                         }
-                    } }
-                    td.number data-label="Added" { (shown::number(round.rows_added)) }
-                    td.number data-label="Removed" { (shown::number(round.rows_removed)) }
-                    td.number data-label="Rows afterwards" { (shown::number(round.rows)) }
-                    td data-label="Checksum" { @if round.evidence.found.rows > 0 { code { (round.checksum()) } } }
-                    td data-label="Snapshot" { @if let Some(snapshot) = &round.snapshot { code { (snapshot) } } }
-                } } }
-            } }
+                    }
+                })
+                .number("Added", |round| shown::number(round.rows_added))
+                .number("Removed", |round| shown::number(round.rows_removed))
+                .number("Rows afterwards", |round| shown::number(round.rows))
+                .column("Checksum", |round| html! { @if round.evidence.found.rows > 0 { code { (round.checksum()) } } })
+                .column("Snapshot", |round| html! { @if let Some(snapshot) = &round.snapshot { code { (snapshot) } } }))
         }
     };
     Ok(subject.page(&visitor, "/rounds", content, html! {}))

@@ -1,10 +1,8 @@
 //! Sample rows before and after the rules. Each row is a column of the table, since tables are wide and samples are short.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_model::ids::MigrationId;
@@ -18,7 +16,7 @@ use tokio::time::timeout;
 
 use super::Subject;
 use crate::parts::page::explained;
-use crate::{Page, Visitor};
+use crate::{Page, Visit, Visitor};
 
 /// As many as fit beside each other.
 pub(crate) const SHOWN: PreviewQuery = PreviewQuery { dataset: None, rows: Some(5) };
@@ -28,11 +26,7 @@ const ROWS_BESIDE_PLAN: u32 = 3;
 /// Longer values, such as hashes, are cut.
 const VALUE_CHARS: usize = 40;
 
-pub(crate) async fn sample(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn sample(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let subject = Subject::find(&api, &visitor, &name).await?;
     let preview = preview::of_migration(&api.core, &visitor.caller, &name, &SHOWN).await;
     Ok(subject.fixed_page(&visitor, "/preview", sample_rows(preview)))

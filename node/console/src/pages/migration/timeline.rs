@@ -17,6 +17,7 @@ use skein_protocol::course::Span;
 use crate::parts::chart::{self, Part, Stretch};
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::{badge, local_time, look};
+use crate::parts::table::Table;
 
 /// Room of the shortest phase, beside one that takes the whole width.
 const LEAST_ROOM: f64 = 0.015;
@@ -71,15 +72,12 @@ fn one_run(run: Run, spans: &[Span], history: &[HistoryItem], now: u64) -> Marku
                     title { (item.actor) ": " (item.shown()) }
                 }
             } }
-            div.scrolls tabindex="0" role="region" aria-label={ "Phases since " (shown::time(spans.first().map_or(now, |span| span.from))) " (" (run) ")" } { table {
-                thead { tr { th scope="col" { "Phase" } th scope="col" { "From" } th.number scope="col" { "Took" } th scope="col" { "What people did in it" } } }
-                tbody { @for span in spans { tr id={ "span-" (run) "-" (span.from) "-" (span.phase) } {
-                    th scope="row" { (badge(span.phase)) }
-                    td data-label="From" { (local_time(span.from)) }
-                    td.number data-label="Took" { (lasted(span, now)) @if span.to.is_none() { " so far" } }
-                    td.wrap data-label="What people did in it" { @for item in people.iter().filter(|item| within(span, item.at_millis)) { p { (item.shown()) " " small { "by " (item.actor) } } } }
-                } } }
-            } }
+            (Table::new(format!("Phases since {} ({run})", shown::time(spans.first().map_or(now, |span| span.from))), spans)
+                .ids(|span| format!("span-{run}-{}-{}", span.from, span.phase))
+                .heading("Phase", |span| badge(span.phase))
+                .column("From", |span| local_time(span.from))
+                .number("Took", |span| html! { (lasted(span, now)) @if span.to.is_none() { " so far" } })
+                .wrapped("What people did in it", |span| html! { @for item in people.iter().filter(|item| within(span, item.at_millis)) { p { (item.shown()) " " small { "by " (item.actor) } } } }))
         }
     }
 }

@@ -3,25 +3,22 @@
 //! Everything that is chosen is a link to the same list with one value more or less: no script, and an address that can be sent to others.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::Redirect;
 use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_ledger::views::Audience;
 use skein_model::shown;
-use skein_node_api::Api;
 use skein_node_api::handlers::views;
 use skein_protocol::api::{Facet, FacetName, FacetValue, Facets, Filter, ViewRequest, ViewRow, split_values};
 use skein_protocol::stage::TableStage;
 
 use super::address;
-use crate::Visitor;
-use crate::parts::form::{Fields, invalid};
+use crate::parts::form::{Fields, hidden, invalid};
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::ErrorPage;
+use crate::{Visit, Visitor};
 
 /// Values in a facet's menu: whoever looks for one of more than these types its name.
 const MAX_VALUES: usize = 60;
@@ -82,7 +79,7 @@ fn search(filter: &Filter) -> Markup {
     let others = Filter { text: None, ..filter.clone() }.parameters();
     html! {
         form.search method="get" action="/console/migrations" role="search" {
-            @for (name, value) in &others { input type="hidden" name=(name) value=(value); }
+            @for (name, value) in &others { (hidden(name, value)) }
             input #text type="search" name="text" value=[filter.text.as_deref()] aria-label="Names, labels, problems" placeholder="Names, labels, problems";
             button type="submit" { "Search" }
         }
@@ -170,7 +167,7 @@ fn saved_views(visitor: &Visitor, filter: &Filter, saved: &[ViewRow]) -> Markup 
                     @if view.deletable {
                         form method="post" action={ "/console/views/" (view.id) "/delete" } {
                             (visitor.csrf_input())
-                            input type="hidden" name="query" value=(query);
+                            (hidden("query", &query))
                             button.plain type="submit" aria-label={ "Delete view " (view.name) } { "×" }
                         }
                     }
@@ -180,7 +177,7 @@ fn saved_views(visitor: &Visitor, filter: &Filter, saved: &[ViewRow]) -> Markup 
                 summary { "Save this view" }
                 form.stack method="post" action="/console/views" {
                     (visitor.csrf_input())
-                    input type="hidden" name="query" value=(query);
+                    (hidden("query", &query))
                     div { label for="view-name" { "Name" } input #view-name name="name" required maxlength="60"; }
                     div {
                         label for="view-audience" { "Who finds it" }
@@ -206,11 +203,7 @@ fn audience(audience: &Audience) -> String {
 }
 
 /// Saves a view, and shows it.
-pub(crate) async fn save(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    fields: Fields,
-) -> Result<Redirect, ErrorPage> {
+pub(crate) async fn save(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ErrorPage> {
     fields.only(&["csrf", "query", "name", "audience"])?;
     let audience = match fields.one("audience") {
         "own" => Audience::Own,
@@ -227,8 +220,7 @@ pub(crate) async fn save(
 
 /// Deletes a view, and shows the same list again.
 pub(crate) async fn delete(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path(id): Path<u64>,
     fields: Fields,
 ) -> Result<Redirect, ErrorPage> {

@@ -4,10 +4,6 @@
 
 pub(crate) mod filters;
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::State;
 use maud::{Markup, html};
 use skein_ledger::{Migration, State as LedgerState};
 use skein_model::ids::PolicyName;
@@ -26,11 +22,11 @@ use skein_protocol::next_step::OpenFixes;
 use super::bulk;
 use crate::live::{About, live};
 use crate::parts::back;
-use crate::parts::form::return_key_sends_nothing;
+use crate::parts::form::{hidden, return_key_sends_nothing};
 use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{code, dated, encoded, inside, table_badge, time};
-use crate::{Page, Visitor};
+use crate::parts::page::{code, dated, encoded, inside, policy_link, table_badge, time};
+use crate::{Page, Visit, Visitor};
 
 /// Migrations on a page of the console: a few screens.
 const ON_A_PAGE: u32 = 50;
@@ -46,11 +42,7 @@ struct Line {
     fix: Option<String>,
 }
 
-pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(filter): Params<Filter>,
-) -> Page {
+pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Filter>) -> Page {
     let filter = Filter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let wanted = Wanted::new(filter.clone(), &visitor.caller.rights)?;
     let (mut rows, facets) = wanted.page_with_facets(&api, |state, migration| line(&api, state, migration))?;
@@ -146,7 +138,7 @@ fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
             form #chosen.ticks method="post" action="/console/bulk" {
                 (return_key_sends_nothing())
                 (visitor.csrf_input())
-                input type="hidden" name="query" value=(filter.query());
+                (hidden("query", filter.query()))
                 (back::field(&address(filter, filter.cursor.as_deref())))
                 div.scrolls tabindex="0" role="region" aria-label="Migrations" { table.migrations {
                     thead { tr {
@@ -203,7 +195,7 @@ fn row(line: &Line, chooses: bool) -> Markup {
             } }
             td.number data-label="Rows" { (row.rows_cell()) }
             td.number data-label="Size" { @if row.bytes > 0 { (shown::bytes(row.bytes)) } }
-            td.policy data-label="Policy" title={ (row.policy) ", owned by " (row.team) } { a href={ "/console/policies/" (encoded(&row.policy.0)) } { (row.policy) } }
+            td.policy data-label="Policy" title={ (row.policy) ", owned by " (row.team) } { (policy_link(&row.policy)) }
             td.changed { (time(row.changed_at)) }
         }
     }

@@ -4,8 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
@@ -25,10 +24,10 @@ use skein_policy::{Addition, ColumnWish, Draft, GENERAL_RULES};
 
 use super::preview;
 use super::sheet::Sheet;
-use crate::parts::form::{Fields, invalid};
+use crate::parts::form::{Fields, hidden, invalid, reason_input};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, explained, inside, warnings};
-use crate::{Page, Visitor};
+use crate::{Page, Visit, Visitor};
 
 /// Rows for new columns: more are added by applying these, or in the policy itself.
 const NEW_COLUMNS: usize = 2;
@@ -47,9 +46,8 @@ struct Subject {
 impl Subject {
     async fn find(api: &Arc<Api>, visitor: &Visitor, name: &str) -> Result<Self, ApiError> {
         let found = api.core.ledger.read(|state| {
-            let id = migrations::find(state, &visitor.caller.rights, name)?;
-            let migration = state.migration(id).cloned().ok_or_else(|| migrations::none(name))?;
-            let record = state.policies().get(&migration.policy).ok_or_else(|| migrations::none(name))?;
+            let migration = migrations::named(state, &visitor.caller.rights, name)?.clone();
+            let record = state.record_of(&migration).ok_or_else(|| migrations::none(name))?;
             Ok::<_, ApiError>((migration, record.generation))
         });
         let (migration, generation) = found?;
@@ -155,19 +153,14 @@ impl Form {
     }
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
     let subject = Subject::find(&api, &visitor, &name).await?;
     Ok(page(&visitor, &subject, &Form::of(&subject), html! {}))
 }
 
 pub(crate) async fn change(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path(name): Path<String>,
     fields: Fields,
 ) -> Result<Response, ErrorPage> {
@@ -219,7 +212,7 @@ fn page(visitor: &Visitor, subject: &Subject, form: &Form, outcome: Markup) -> M
         p { a href={ "/console/migrations/" (migration.id) } { "Back to the migration" } }
         form.mapping-form method="post" action={ "/console/migrations/" (migration.id) "/mapping" } autocomplete="off" {
             (visitor.csrf_input())
-            input type="hidden" name="generation" value=(subject.generation);
+            (hidden("generation", &subject.generation))
             (columns(subject, form))
             (scope(subject, form))
             div.row { button type="submit" name="go" value="preview" { "Show what changes" } }
@@ -274,7 +267,7 @@ fn scope(subject: &Subject, form: &Form) -> Markup {
 
 /// The migration that stands for a dataset now: a change that changes nothing leaves the one that there was.
 fn newest(state: &LedgerState, migration: &Migration) -> MigrationId {
-    let all = state.policies().get(&migration.policy).into_iter().flat_map(|record| record.migrations.iter().rev());
+    let all = state.record_of(migration).into_iter().flat_map(|record| record.migrations.iter().rev());
     let mut of_dataset = all.filter(|id| state.migration(**id).is_some_and(|one| one.dataset == migration.dataset));
     of_dataset.next().copied().unwrap_or(migration.id)
 }
@@ -313,7 +306,7 @@ fn consequences(subject: &Subject, sheet: &Sheet, others: &Markup) -> Markup {
                     (others)
                 }
                 div.row {
-                    div.grows { label for="reason" { "Reason, for the history" } input #reason name="reason" maxlength="1000"; }
+                    div.grows { (reason_input("Reason, for the history")) }
                     button.primary type="submit" name="go" value="apply" { "Apply" }
                 }
             }

@@ -14,15 +14,13 @@ mod tables;
 
 use std::sync::Arc;
 
-use axum::Extension;
-use axum::extract::State;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use serde::Deserialize;
 use skein_ledger::access::Permission;
 use skein_model::ids::{PolicyName, TableName};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::{assessments, connections, policies};
@@ -31,10 +29,10 @@ use skein_node_api::request::visibility::sees_policy;
 use skein_policy::Draft;
 
 use crate::pages::policies::versions;
-use crate::parts::form::Fields;
+use crate::parts::form::{Fields, hidden};
 use crate::parts::notice::{Done, Notice};
-use crate::parts::page::{ErrorPage, encoded, explained, inside};
-use crate::{Page, Visitor};
+use crate::parts::page::{ErrorPage, explained, inside, policy_address};
+use crate::{Page, Visit, Visitor};
 use rules::Known;
 use sheet::Sheet;
 use tables::Tables;
@@ -81,11 +79,7 @@ pub(crate) struct Begin {
 }
 
 /// The first page.
-pub(crate) async fn open(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(begin): Params<Begin>,
-) -> Page {
+pub(crate) async fn open(Visit(api, visitor): Visit, Params(begin): Params<Begin>) -> Page {
     let visitor = visitor.authorized(Permission::Operate, "a new migration")?;
     let (step, text) = match (begin.policy.map(PolicyName), begin.assessment) {
         (Some(name), Some(connection)) => (WizardPage::Rules, wave(&api, &visitor, &connection, &name)?),
@@ -141,16 +135,13 @@ fn document(api: &Api, visitor: &Visitor, name: &PolicyName) -> Result<String, A
 /// A stored document as YAML.
 pub(super) fn without_defaults(name: &PolicyName, stored: &str) -> Result<String, ApiError> {
     let policy = skein_policy::parse(stored).map_err(ApiError::policy)?;
-    let draft = Draft::of(&policy).map_err(|error| {
-        Problem::new(Code::Internal, format!("policy {name}"), error.to_string(), "report this bug")
-    })?;
+    let draft = Draft::of(&policy).map_err(|error| Problem::bug(format!("policy {name}"), error.to_string()))?;
     Ok(draft.write())
 }
 
 /// A form was sent: by a button, or by a script while somebody types, which wants what changed and nothing else.
 pub(crate) async fn turn(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     headers: HeaderMap,
     fields: Fields,
 ) -> Result<Response, ErrorPage> {
@@ -217,7 +208,7 @@ impl Turn<'_> {
                     None => Done::Unchanged,
                 };
                 let notice = Notice { count: answer.created, ..done.once() };
-                Ok(notice.at(&format!("/console/policies/{}", encoded(&answer.policy.0))))
+                Ok(notice.at(&policy_address(&answer.policy)))
             }
             Err(error) => {
                 let problem = error.into_problem();
@@ -274,7 +265,7 @@ impl Turn<'_> {
         html! {
             form #sheet method="post" action=(AT) autocomplete="off" {
                 (self.visitor.csrf_input())
-                input type="hidden" name="step" value=(step.as_str());
+                (hidden("step", step.as_str()))
                 @if step != WizardPage::Yaml { (carried(sheet)) }
                 // The first button is the one that the return key presses.
                 button.unseen type="submit" tabindex="-1" { "Check" }

@@ -3,6 +3,7 @@
 use maud::{Markup, html};
 
 use super::sheet::Sheet;
+use crate::parts::form::hidden;
 
 /// A place as an id of the page.
 pub(super) fn id(path: &str) -> String {
@@ -76,7 +77,7 @@ pub(super) fn select(sheet: &Sheet, path: &str, label: &str, words: &[(&str, &st
 pub(super) fn tick(sheet: &Sheet, path: &str, label: &str, (on, off): (&str, &str)) -> Markup {
     html! {
         div.field {
-            input type="hidden" name=(path) value=(off);
+            (hidden(path, off))
             label.choice { input type="checkbox" name=(path) value=(on) checked[sheet.shown(path) == on]; span { (label) } }
             (wrong(sheet, path))
         }

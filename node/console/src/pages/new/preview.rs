@@ -27,7 +27,7 @@ use crate::pages::approvals::who_approves;
 use crate::pages::migration;
 use crate::pages::policies::versions;
 use crate::parts::diff;
-use crate::parts::form::Fields;
+use crate::parts::form::{Fields, hidden, reason_input};
 use crate::parts::page::{explained, facts, prose, warnings};
 
 /// One request plans for about so long: a page that comes later feels stuck.
@@ -246,7 +246,7 @@ pub(super) fn progress(found: &Found, slots: u32) -> Markup {
     // A fleet without a slot is one that is just starting.
     let time = totals.seconds / u64::from(slots.max(1));
     html! {
-        input type="hidden" name="found" value=(serde_json::to_string(found).unwrap_or_default());
+        (hidden("found", serde_json::to_string(found).unwrap_or_default()))
         (warnings(&found.warnings))
         p role="status" {
             @if found.is_whole() && found.open == 1 { "The table is planned." }
@@ -297,7 +297,7 @@ pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup) -> 
                 p { "Each table gets a plan of its own, and the source is never changed. " (who_approves(policy.spec.approval, &policy.metadata.owner, None)) }
             }
             div.row {
-                div.grows { label for="reason" { "Reason, for the history" } input #reason name="reason" maxlength="1000"; }
+                div.grows { (reason_input("Reason, for the history")) }
                 button.primary type="submit" name="go" value="submit" { "Submit" }
             }
         }

@@ -10,7 +10,7 @@ use skein_protocol::api::ConnectionRow;
 
 use super::parts::{Look, MISSING, hint, id, listed, only, rule, select, text, tick, wrong};
 use super::sheet::Sheet;
-use crate::parts::form::Fields;
+use crate::parts::form::{Fields, hidden};
 
 /// Types that columns can get, the usual ones first.
 pub(super) const TYPES: [&str; 11] = [
@@ -52,7 +52,7 @@ pub(super) struct Known {
 pub(super) fn step(sheet: &Sheet, known: &Known, sample: Markup) -> Markup {
     let suggested: BTreeMap<_, _> = known.columns.values().flatten().map(|column| (&column.name, column)).collect();
     html! {
-        @if let Some(sample) = known.selected.first() { input type="hidden" name="sample" value=(sample); }
+        @if let Some(sample) = known.selected.first() { (hidden("sample", sample)) }
         datalist #types { @for name in TYPES { option value=(name) {} } }
         datalist #columns { @for column in suggested.values() { option value=(column.name) { (column.data_type) } } }
         datalist #teams { @for team in known.teams.iter().flatten() { option value=(team) {} } }

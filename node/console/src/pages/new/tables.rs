@@ -16,8 +16,8 @@ use skein_protocol::api::ConnectionRow;
 use super::parts::{Look, text};
 use super::sheet::Sheet;
 use crate::Visitor;
-use crate::parts::form::Fields;
-use crate::parts::page::{encoded, explained};
+use crate::parts::form::{Fields, hidden};
+use crate::parts::page::{explained, policy_link};
 
 /// Tables on a page: a few screens, and a form that is soon sent.
 const ON_A_PAGE: usize = 100;
@@ -162,9 +162,9 @@ pub(super) fn list(sheet: &Sheet, tables: &Tables) -> Markup {
     let connection = ConnectionName(sheet.shown("spec.source.connection"));
     let chosen = selected.iter().filter(|selected| **selected).count();
     html! {
-        input type="hidden" name="searched" value=(search(&connection, &tables.text, tables.free));
-        input type="hidden" name="at" value=(page);
-        input type="hidden" name="seen" value=(names.join("\n"));
+        (hidden("searched", search(&connection, &tables.text, tables.free)))
+        (hidden("at", page))
+        (hidden("seen", names.join("\n")))
         @if tables.text.is_empty() && !tables.free { (databases(all, &selected)) }
         div.row {
             p role="status" { strong { (shown::number(found.len() as u64)) } " found of " (shown::number(all.len() as u64)) " tables" }
@@ -180,7 +180,7 @@ pub(super) fn list(sheet: &Sheet, tables: &Tables) -> Markup {
                     td.tick { input type="checkbox" name="chosen" value=(name) checked[*is] aria-label={ "Select " (name) }; }
                     th scope="row" { (name) }
                     td data-label="Migrated by" { @for policy in tables.migrated.get(name).into_iter().flatten() {
-                        a href={ "/console/policies/" (encoded(&policy.0)) } { (policy) } " "
+                        (policy_link(policy)) " "
                     } }
                 } } }
             } }

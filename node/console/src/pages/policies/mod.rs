@@ -4,16 +4,12 @@ mod next;
 pub(crate) mod proposals;
 pub(crate) mod versions;
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_ledger::access::Permission;
 use skein_model::ids::{Generation, PolicyName};
 use skein_model::shown;
-use skein_node_api::Api;
 use skein_node_api::handlers::policies;
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
@@ -22,11 +18,13 @@ use skein_protocol::api::{
 
 use crate::live::{About, live};
 use crate::parts::confirm::ask_for_comment;
+use crate::parts::form::hidden;
 use crate::parts::next_step::is_about_rejected_version;
-use crate::parts::page::{badge, encoded, facts, inside, stage_badge, time};
+use crate::parts::page::{badge, encoded, facts, inside, policy_link, script, stage_badge, time};
+use crate::parts::table::Table;
 use crate::parts::with_query;
 use crate::parts::{back, chart, highlight};
-use crate::{Page, Visitor, place};
+use crate::{Page, Visit, Visitor, place};
 use next::StageCounts;
 
 /// Where policies stand in the navigation.
@@ -34,11 +32,7 @@ const AT: &str = "/console/policies";
 /// Policies on a page of the console.
 const ON_A_PAGE: u32 = 50;
 
-pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(filter): Params<PolicyFilter>,
-) -> Page {
+pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<PolicyFilter>) -> Page {
     let filter = PolicyFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let rows = policies::page(&api.core, &visitor.caller.rights, filter.clone());
     let rows = rows?;
@@ -76,20 +70,15 @@ fn table(rows: &Rows<PolicyRow>) -> Markup {
         @if rows.items.is_empty() {
             p.card.empty { "No policy is here that you can see. New migration makes one, and so does " code { "skein apply policy.yaml" } "." }
         } @else {
-            div.scrolls tabindex="0" role="region" aria-label="Policies" { table.policies {
-                thead { tr {
-                    th scope="col" { "Policy" } th scope="col" { "Team" } th scope="col" { "Migrations" } th scope="col" { "Labels" }
-                    th.number scope="col" { "Priority" } th scope="col" { "Applied" }
-                } }
-                tbody { @for row in &rows.items { tr id={ "p-" (row.name) } {
-                    th scope="row" { a href={ (AT) "/" (encoded(&row.name.0)) } { (row.name) } br; small { "newest version " (row.generation) } }
-                    td data-label="Team" { (row.owner) }
-                    td.far data-label="Migrations" { (far(row)) }
-                    td data-label="Labels" { @for (key, value) in &row.labels { code { (key) "=" (value) } " " } }
-                    td.number data-label="Priority" { (row.priority) }
-                    td data-label="Applied" { (time(row.applied_at)) br; small { "by " (row.applied_by) } }
-                } } }
-            } }
+            (Table::new("Policies", &rows.items)
+                .class("policies")
+                .ids(|row| format!("p-{}", row.name))
+                .heading("Policy", |row| html! { (policy_link(&row.name)) br; small { "newest version " (row.generation) } })
+                .column("Team", |row| &row.owner)
+                .custom(html! { th scope="col" { "Migrations" } }, |row| html! { td.far data-label="Migrations" { (far(row)) } })
+                .column("Labels", |row| html! { @for (key, value) in &row.labels { code { (key) "=" (value) } " " } })
+                .number("Priority", |row| row.priority)
+                .column("Applied", |row| html! { (time(row.applied_at)) br; small { "by " (row.applied_by) } }))
         }
     }
 }
@@ -118,11 +107,7 @@ fn listed(row: &PolicyRow, phase: Phase) -> String {
     format!("/console/migrations?policy={}&phase={}", encoded(&row.name.0), phase.as_str())
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(name): Path<String>,
-) -> Page {
+pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let detail = policies::detail(&api.core, &visitor.caller.rights, &PolicyName(name));
     let PolicyDetail { row, generations, next: step, rejection, approved_by, .. } = detail?;
     let pending = versions::pending(&api, &visitor, &row.name);
@@ -156,7 +141,7 @@ pub(crate) async fn show(
         @if visitor.may_in(&row.owner, Permission::Operate) { p { a.button href={ "/console/new?policy=" (encoded(&row.name.0)) } {
             @if pending.is_some() { "Change the pending version" } @else { "Change it" }
         } } }
-        pre.script tabindex="0" { code { (highlight::yaml(&document)) } }
+        (script(highlight::yaml(&document)))
     };
     // Outside of the live part, so that an update does not clear a wish that is being typed.
     let content = html! { (live(&visitor, About::Policy(&row.name), content)) (proposals::card(&api, &visitor, &row)) };
@@ -221,7 +206,7 @@ fn finish(visitor: &Visitor, row: &PolicyRow) -> Markup {
     html! { @if visitor.may_in(&row.owner, Permission::Operate) {
         form.row method="post" action="/console/act" {
             (visitor.csrf_input())
-            input type="hidden" name="policy" value=(row.name);
+            (hidden("policy", &row.name))
             (back::field(&format!("{AT}/{}", encoded(&row.name.0))))
             (ask_for_comment())
             button type="submit" name="verb" value="verify" { "Verify all" }
@@ -234,18 +219,14 @@ fn finish(visitor: &Visitor, row: &PolicyRow) -> Markup {
 fn history(generations: &[GenerationRow], in_force: Generation, newest_state: &str) -> Markup {
     html! {
         h2 { "Versions" }
-        div.scrolls tabindex="0" role="region" aria-label="Versions" { table {
-            thead { tr { th scope="col" { "Version" } th scope="col" { "Applied" } th scope="col" { "By" } th.number scope="col" { "New migrations" } } }
-            tbody { @for (position, row) in generations.iter().enumerate() { tr {
-                th scope="row" {
-                    (row.generation) " "
-                    @if row.generation == in_force { span.badge.good { "in force" } }
-                    @else if position == 0 { span.badge.asks { (newest_state) } }
-                }
-                td data-label="Applied" { (time(row.applied_at)) }
-                td data-label="By" { (row.applied_by.as_deref().unwrap_or("not known any more")) }
-                td.number data-label="New migrations" { (shown::number(u64::from(row.created))) }
-            } } }
-        } }
+        (Table::new("Versions", generations.iter().enumerate())
+            .heading("Version", |(position, row)| html! {
+                (row.generation) " "
+                @if row.generation == in_force { span.badge.good { "in force" } }
+                @else if position == 0 { span.badge.asks { (newest_state) } }
+            })
+            .column("Applied", |(_, row)| time(row.applied_at))
+            .column("By", |(_, row)| row.applied_by.as_deref().unwrap_or("not known any more"))
+            .number("New migrations", |(_, row)| shown::number(u64::from(row.created))))
     }
 }

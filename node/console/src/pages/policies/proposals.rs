@@ -1,9 +1,6 @@
 //! The agent's proposals: their list, one with its diff and rows, and the field for wishes.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::header::REFRESH;
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, html};
@@ -19,10 +16,11 @@ use skein_protocol::api::{
 };
 
 use crate::pages::migration::sample_rows;
-use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::form::{Fields, hidden, invalid, reason_input, return_key_sends_nothing};
 use crate::parts::highlight;
-use crate::parts::page::{ErrorPage, encoded, explained, facts, inside, prose, time};
-use crate::{Page, Visitor, place};
+use crate::parts::page::{ErrorPage, encoded, explained, facts, inside, prose, script, signed_badge, time};
+use crate::parts::table::Table;
+use crate::{Page, Visit, Visitor, place};
 
 const AT: &str = place::PROPOSALS;
 const LISTED: usize = 200;
@@ -35,18 +33,14 @@ fn badge(effect: Option<ProposalEffect>) -> Markup {
         Some(ProposalEffect::Loses) => ("bad", "!"),
         None => ("over", "–"),
     };
-    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (ProposalEffect::label(effect)) } }
+    signed_badge(kind, sign, ProposalEffect::label(effect))
 }
 
 fn author(row: &ProposalRow) -> String {
     row.model.as_ref().map_or_else(|| "the agent's rules".to_owned(), |model| format!("the model {model}"))
 }
 
-pub(crate) async fn list(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Params(filter): Params<ProposalFilter>,
-) -> Page {
+pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<ProposalFilter>) -> Page {
     let rows = proposals::rows(&api.core, &visitor.caller, &filter);
     let of_policy = filter.policy.as_ref().map(|policy| format!("&policy={}", encoded(&policy.0))).unwrap_or_default();
     let content = html! {
@@ -56,16 +50,12 @@ pub(crate) async fn list(
             a href={ (AT) "?all=" (!filter.all) (of_policy) } { @if filter.all { "Only the open ones" } @else { "Also the closed ones" } }
         }
         @if rows.is_empty() { p.card.empty { "No proposal waits for you." } } @else {
-            div.scrolls tabindex="0" role="region" aria-label="Proposals" { table {
-                thead { tr { @for head in ["Proposal", "Effect", "Tables", "Policy", "State"] { th scope="col" { (head) } } } }
-                tbody { @for row in rows.iter().take(LISTED) { tr {
-                    th.wrap scope="row" { a href={ (AT) "/" (row.number) } { (row.summary) } br; small { "by " (author(row)) } }
-                    td data-label="Effect" { (badge(row.effect)) }
-                    td data-label="Tables" { @if let [table] = row.tables.as_slice() { (table) } @else { (counted(row.tables.len() as u64, "table")) } }
-                    td data-label="Policy" { (row.policy) }
-                    td data-label="State" { (row.state.label()) br; small { (time(row.at_millis)) } }
-                } } }
-            } }
+            (Table::new("Proposals", rows.iter().take(LISTED))
+                .wrapped_heading("Proposal", |row| html! { a href={ (AT) "/" (row.number) } { (row.summary) } br; small { "by " (author(row)) } })
+                .column("Effect", |row| badge(row.effect))
+                .column("Tables", |row| html! { @if let [table] = row.tables.as_slice() { (table) } @else { (counted(row.tables.len() as u64, "table")) } })
+                .column("Policy", |row| html! { (row.policy) })
+                .column("State", |row| html! { (row.state) br; small { (time(row.at_millis)) } }))
         }
         @if rows.len() > LISTED { p.hint { "The first " (LISTED) " are shown; " code { "skein proposals" } " lists all." } }
     };
@@ -84,7 +74,7 @@ pub(super) fn card(api: &Api, visitor: &Visitor, policy: &PolicyRow) -> Markup {
         @if may { form.row.decide method="post" action=(AT) {
             (return_key_sends_nothing())
             (visitor.csrf_input())
-            input type="hidden" name="policy" value=(policy.name);
+            (hidden("policy", &policy.name))
             div.grows { label for="wish" { "What should change? Leave it empty for suggestions from the data" }
                 input #wish name="wish" maxlength=(MAX_WISH_CHARS) placeholder="lower-case e-mails, hash ssn"; }
             button type="submit" { "Ask the agent" }
@@ -92,11 +82,7 @@ pub(super) fn card(api: &Api, visitor: &Visitor, policy: &PolicyRow) -> Markup {
     } } }
 }
 
-pub(crate) async fn ask(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    fields: Fields,
-) -> Result<Redirect, ErrorPage> {
+pub(crate) async fn ask(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ErrorPage> {
     fields.only(&["csrf", "policy", "wish"])?;
     let request = AgentRequest {
         wish: fields.one("wish").to_owned(),
@@ -110,8 +96,7 @@ pub(crate) async fn ask(
 }
 
 pub(crate) async fn decide(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
+    Visit(api, visitor): Visit,
     Path(number): Path<String>,
     fields: Fields,
 ) -> Result<Redirect, ErrorPage> {
@@ -133,11 +118,7 @@ pub(crate) async fn decide(
     }
 }
 
-pub(crate) async fn show(
-    State(api): State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    Path(number): Path<String>,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn show(Visit(api, visitor): Visit, Path(number): Path<String>) -> Result<Response, ErrorPage> {
     let detail = proposals::detail(&api.core, &visitor.caller, &number).await?;
     let title = format!("Proposal {}", detail.row.number);
     if detail.row.state == ProposalState::Working {
@@ -173,7 +154,7 @@ fn whole(
         ("Made", html! { (time(row.at_millis)) " by " (author(&row)) }),
         (
             "State",
-            html! { (row.state.label()) @if let Some(by) = &row.decided_by { " by " (by) } @if let Some(generation) = row.generation { ", as generation " (generation) } },
+            html! { (row.state) @if let Some(by) = &row.decided_by { " by " (by) } @if let Some(generation) = row.generation { ", as generation " (generation) } },
         ),
         (
             "Tables",
@@ -193,8 +174,8 @@ fn whole(
         div.columns { (lines("Found", &body.findings)) (lines("Verified", &body.verified)) (lines("Not verified", &body.unverified)) }
         @for (exchange, number) in body.exchanges.iter().zip(1..) { details.card {
             summary { "Call " (number) " to the model: " (exchange.outcome) }
-            h2 { "Sent" } pre.script tabindex="0" { code { (exchange.sent) } }
-            h2 { "Reply" } pre.script tabindex="0" { code { (exchange.reply) } }
+            h2 { "Sent" } (script(&exchange.sent))
+            h2 { "Reply" } (script(&exchange.reply))
         } }
         @if row.state == ProposalState::Open && visitor.may_in(&row.team, Permission::Operate) { form.card method="post" action={ (AT) "/" (row.number) } {
             (return_key_sends_nothing())
@@ -205,7 +186,7 @@ fn whole(
                 @if replanned > 0 { " " strong { (counted_as(replanned.into(), "other table is", "other tables are")) " planned again." } }
             } }
             div.row.decide {
-                div.grows { label for="reason" { "Reason, for the audit log" } input #reason name="reason" maxlength="1000"; }
+                div.grows { (reason_input("Reason, for the audit log")) }
                 @if generation.is_some() { button.primary[row.effect != Some(ProposalEffect::Loses)].danger[row.effect == Some(ProposalEffect::Loses)] type="submit" name="verb" value="accept" { "Accept" } }
                 button type="submit" name="verb" value="dismiss" { "Dismiss" }
             }

@@ -1,22 +1,17 @@
 //! The inbox: everything that waits for the visitor, and what waits for others.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::State;
 use maud::{Markup, html};
-use skein_node_api::Api;
 use skein_node_api::handlers::migrations::programme;
 use skein_protocol::programme::{InboxItem, InboxKind};
 
 use crate::live::{About, live};
 use crate::parts::next_step::fix_address;
-use crate::parts::page::{code, encoded, inside, prose, time};
-use crate::{Visitor, place};
+use crate::parts::page::{code, encoded, inside, policy_address, prose, time};
+use crate::{Visit, place};
 
 pub(crate) const AT: &str = place::INBOX;
 
-pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Markup {
+pub(crate) async fn show(Visit(api, visitor): Visit) -> Markup {
     let (mine, others): (Vec<_>, Vec<_>) =
         programme::inbox(&api, &visitor.caller).into_iter().partition(|item| item.is_mine);
     let content = html! {
@@ -50,7 +45,7 @@ pub(super) fn line(item: &InboxItem) -> Markup {
         (_, InboxKind::Approval) if item.example.is_none() => {
             format!("{}?policy={}&mine=false", place::APPROVALS, encoded(&item.policy.0))
         }
-        (_, InboxKind::Retirement) => format!("/console/policies/{}", encoded(&item.policy.0)),
+        (_, InboxKind::Retirement) => policy_address(&item.policy),
         _ => format!("/console/migrations?{}", item.query),
     };
     let tab = if item.kind == InboxKind::Writers { "/consumers" } else { "" };

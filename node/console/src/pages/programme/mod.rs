@@ -3,13 +3,8 @@
 pub(crate) mod inbox;
 pub(crate) mod report;
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::State;
 use maud::{Markup, html};
 use skein_model::shown::{self, counted, counted_as};
-use skein_node_api::Api;
 use skein_node_api::handlers::migrations::programme;
 use skein_node_api::handlers::overview::bottleneck_of;
 use skein_protocol::programme::{GridCell, ProgrammeGroup, ProgrammeOverview, StageTotal};
@@ -17,11 +12,12 @@ use skein_protocol::stage::TableStage;
 
 use super::fleet::{attention, bottleneck, welcome};
 use super::lifecycle::cutovers;
-use crate::Visitor;
+use crate::Visit;
 use crate::live::{About, live};
 use crate::parts::page::{inside, local_time, time};
+use crate::parts::table::Table;
 
-pub(crate) async fn show(State(api): State<Arc<Api>>, Extension(visitor): Extension<Visitor>) -> Markup {
+pub(crate) async fn show(Visit(api, visitor): Visit) -> Markup {
     let found = bottleneck_of(&api.core, None, &visitor.caller.rights).await;
     let overview = programme::overview(&api, &visitor.caller);
     let alarms = attention::alarms(&api);
@@ -72,20 +68,14 @@ fn scope(overview: &ProgrammeOverview) -> Markup {
 fn databases(overview: &ProgrammeOverview) -> Markup {
     html! { @if !overview.databases.is_empty() {
         h2 #assessed { "Assessed databases" }
-        div.scrolls tabindex="0" role="region" aria-labelledby="assessed" { table.dense {
-            thead { tr {
-                th scope="col" { "Database" } th scope="col" { "Connection" } th.number scope="col" { "Tables" }
-                th.number scope="col" { "Held up" } th.number scope="col" { "Size" } th scope="col" { "Assessed" }
-            } }
-            tbody { @for one in &overview.databases { tr {
-                th scope="row" { (one.database) }
-                td data-label="Connection" { (one.connection) }
-                td.number data-label="Tables" { (shown::number(one.tables)) }
-                td.number data-label="Held up" { (shown::number(one.held_up)) }
-                td.number data-label="Size" { (shown::bytes(one.bytes)) }
-                td data-label="Assessed" { (time(one.at_millis)) }
-            } } }
-        } }
+        (Table::new("Assessed databases", &overview.databases)
+            .class("dense")
+            .heading("Database", |one| html! { (one.database) })
+            .column("Connection", |one| html! { (one.connection) })
+            .number("Tables", |one| shown::number(one.tables))
+            .number("Held up", |one| shown::number(one.held_up))
+            .number("Size", |one| shown::bytes(one.bytes))
+            .column("Assessed", |one| time(one.at_millis)))
     } }
 }
 

@@ -36,7 +36,7 @@ impl Worker {
 
     /// The call for a batch that needs nothing but the plan.
     pub(super) fn batch_call(&self, batch: BatchId) -> Result<BatchCall, DocumentError> {
-        let plan = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
+        let plan = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan").problem))?;
         let fence = self.context.fence;
         Ok(BatchCall {
             owner: self.core.node,
@@ -88,5 +88,5 @@ impl Worker {
 
 fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, DocumentError> {
     serde_json::from_slice(json)
-        .map_err(|error| DocumentError::Bad(defect(&format!("a node's answer cannot be decoded: {error}"))))
+        .map_err(|error| DocumentError::Bad(defect(&format!("a node's answer cannot be decoded: {error}")).problem))
 }

@@ -8,7 +8,7 @@ use skein_decisions::lifecycle::{RoundOutcome, RoundRecord, loads};
 use skein_ledger::Entry;
 use skein_ledger::migration::RunKind;
 use skein_ledger::tasks::Task;
-use skein_model::data_plane::{Failure, Survey};
+use skein_model::data_plane::Survey;
 use skein_model::lifecycle::{PartitionScope, TargetVersion};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem, ProblemKind};
@@ -142,7 +142,7 @@ impl Worker {
         let core = &self.core;
         let migration = self.migration()?;
         let policy = core.ledger.read(|state| core.policy_of(&migration, state));
-        let policy = policy.ok_or_else(|| Failure::permanent(defect("its policy is not there")))?;
+        let policy = policy.ok_or_else(|| defect("its policy is not there"))?;
         let published = Self::published(&migration)?;
         let mut index = published.index(core).await?;
         let sources = published.sources(&index).under(&policy);

@@ -72,12 +72,12 @@ impl Worker {
         table: Option<ExistingTable>,
         harmless: &mut BTreeSet<LocationKey>,
     ) -> Result<Result<TargetHead, Entry>, WorkError> {
-        let change = plan.change.as_deref().ok_or_else(|| Failure::permanent(defect("its plan changes no table")))?;
+        let change = plan.change.as_deref().ok_or_else(|| defect("its plan changes no table"))?;
         let why = match (guest::fit(plan, change, delta, table.as_ref()), table) {
             (ChangeFit::Refused(problem), _) => return Ok(Err(self.paused(problem))),
             (ChangeFit::Overtaken(why), _) => why,
             (ChangeFit::Fits(_), None) => {
-                return Err(Failure::permanent(defect("a change fits a table that is gone")).into());
+                return Err(defect("a change fits a table that is gone").into());
             }
             (ChangeFit::Fits(mut new), Some(table)) => {
                 // Commits are conditional on this state, so only one of two ledgers that append a source at once gets through.

@@ -25,7 +25,7 @@ impl Worker {
         removed_rows: u64,
     ) -> Result<Entry, WorkError> {
         let (fence, hash) = (self.context.fence, self.plan_hash()?);
-        let table = target.table.ok_or_else(|| Failure::permanent(defect("its first copy has staged nothing")))?;
+        let table = target.table.ok_or_else(|| defect("its first copy has staged nothing"))?;
         if let Some(problem) = self.unshared_source(SourceTables::of_plan(plan)).await? {
             return Ok(self.paused(problem));
         }
@@ -63,7 +63,7 @@ impl Worker {
     ) -> Result<Entry, WorkError> {
         let migration = self.migration()?;
         let following = migration.following.as_deref().zip(migration.round());
-        let (following, open) = following.ok_or_else(|| Failure::permanent(defect("it has no round")))?;
+        let (following, open) = following.ok_or_else(|| defect("it has no round"))?;
         let mut record = RoundRecord {
             requested_by: (open.trigger() == RoundTrigger::Request).then(|| following.requested_by.clone()),
             staged_rejects,

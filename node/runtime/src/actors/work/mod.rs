@@ -180,7 +180,7 @@ impl Worker {
         let allowed = core.ledger.read(|state| {
             let found =
                 state.migration(context.id).and_then(|migration| Some((migration, state.version_of(migration)?)));
-            let (migration, version) = found.ok_or_else(|| defect("its policy is not there"))?;
+            let (migration, version) = found.ok_or_else(|| defect("its policy is not there").problem)?;
             let (team, policy) = (&version.owner, core.policy_of(migration, state));
             migration.datasets().try_for_each(|dataset| core.check_table(team, &version.source_connection, dataset))?;
             core.check_table(team, &context.target_connection, &migration.target)?;
@@ -247,7 +247,7 @@ impl Worker {
     /// The migration's present plan.
     async fn load_plan(&self) -> Result<Arc<Plan>, DocumentError> {
         let load = || async {
-            let hash = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan")))?;
+            let hash = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan").problem))?;
             self.core.executable_plan(hash).await.map(Arc::new)
         };
         self.plan.get_or_try_init(load).await.cloned()
@@ -273,7 +273,7 @@ impl Worker {
 
     /// The published table, in a run that is a round.
     fn published(migration: &Migration) -> Result<Published, Failure> {
-        Published::of(migration).ok_or_else(|| Failure::permanent(defect("it has published nothing")))
+        Published::of(migration).ok_or_else(|| defect("it has published nothing"))
     }
 
     /// The entry that pauses the migration.
@@ -336,6 +336,11 @@ impl Worker {
 }
 
 /// Something that the ledger's rules exclude.
-fn defect(why: &str) -> Problem {
-    Problem::new(Code::Internal, "the migration", why, "report this bug with the migration's history")
+fn defect(why: &str) -> Failure {
+    Failure::permanent(Problem::new(
+        Code::Internal,
+        "the migration",
+        why,
+        "report this bug with the migration's history",
+    ))
 }

@@ -5,7 +5,6 @@ use skein_decisions::schedule::waits_for;
 use skein_ledger::entry::{RulesApproval, Work};
 use skein_ledger::migration::RunKind;
 use skein_ledger::{Entry, Migration};
-use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::inspection::Inspection;
 use skein_model::plan::{Plan, Planned};
@@ -36,7 +35,7 @@ impl Worker {
     /// Stores the plan that infers a table's types. It only reads, as an inspection does, so it needs no approval.
     async fn plan_inference(&self, migration: &Migration, table: Box<Inspection>) -> Result<Entry, WorkError> {
         let core = &self.core;
-        let impossible = || Failure::permanent(defect("its types cannot be inferred in batches"));
+        let impossible = || defect("its types cannot be inferred in batches");
         let policy = core.ledger.read(|state| core.policy_of(migration, state)).ok_or_else(impossible)?;
         let sizes = core.config.granularity;
         let Migration { id, generation, .. } = *migration;
@@ -58,7 +57,7 @@ impl Worker {
             let migration = state.migration(migration.id)?;
             Some((self.core.policy_of(migration, state)?, state.generation_for(migration)))
         });
-        let unknown = || Failure::permanent(defect("its policy is not there, or does not read back"));
+        let unknown = || defect("its policy is not there, or does not read back");
         let (policy, generation) = known.ok_or_else(unknown)?;
         let mut subject = Subject::of(migration);
         // No batch runs while the policy waits for another one, but its plans must be ready for review.

@@ -18,7 +18,7 @@ use super::{WorkError, Worker, defect};
 
 impl Worker {
     pub(super) fn policy_in_force(&self, migration: &Migration) -> Option<Arc<Policy>> {
-        self.core.ledger.read(|state| self.core.parsed_policy(state.policies().get(&migration.policy)?))
+        self.core.ledger.read(|state| self.core.parsed_policy(state.record_of(migration)?))
     }
 
     /// The entry that makes a run wait, if it removes rows that need an approval. Only the finished batches tell that. The
@@ -30,8 +30,7 @@ impl Worker {
         base: Option<&TargetHead>,
     ) -> Result<Option<Entry>, WorkError> {
         let migration = self.migration()?;
-        let policy =
-            self.policy_in_force(&migration).ok_or_else(|| Failure::permanent(defect("its policy cannot be read")))?;
+        let policy = self.policy_in_force(&migration).ok_or_else(|| defect("its policy cannot be read"))?;
         let of_new_table = Ownership::default();
         let table = base.map_or(&of_new_table, |head| &head.ownership);
         let Some(balance) = outcome.balance(plan, &policy, table) else { return Ok(None) };

@@ -69,7 +69,7 @@ impl Worker {
         };
         // After a round, this is the first copy's plan, whose files are not needed.
         let Some(plan) = self.context.plan else {
-            return self.skip_collection(DocumentError::Bad(defect("it has no plan"))).await;
+            return self.skip_collection(DocumentError::Bad(defect("it has no plan").problem)).await;
         };
         let plan = match self.core.executable_root(plan).await {
             Ok(plan) => plan,

@@ -232,7 +232,7 @@ impl Worker {
     }
 
     pub(super) fn plan_hash(&self) -> Result<Hash256, Failure> {
-        self.context.plan.ok_or_else(|| Failure::permanent(defect("it has no plan")))
+        self.context.plan.ok_or_else(|| defect("it has no plan"))
     }
 
     /// The changes that the run's batches make to the index that it was planned on.

@@ -81,7 +81,7 @@ impl Worker {
         let answer = match heard {
             Heard::Answer(answer) => answer,
             Heard::Nothing(problem) => return Ok(Some(Testimony::unanswered(&scope, problem))),
-            Heard::Paused(_) => return Err(Failure::permanent(defect("it is paused, and goes on"))),
+            Heard::Paused(_) => return Err(defect("it is paused, and goes on")),
         };
         match found(&scope, batches) {
             Some(found) => Ok(Some(Testimony::of(&scope, answer, found))),

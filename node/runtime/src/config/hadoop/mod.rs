@@ -10,8 +10,8 @@ use std::path::Path;
 use serde_yaml_ng::{Mapping, Value};
 use skein_model::connection::{Connections, Hadoop, Qop, is_hdfs};
 
-use super::ConfigError;
 use super::reference::{Lookup, Reference};
+use super::{ConfigError, ConfigErrors};
 use site::Properties;
 
 /// Beginnings of the properties that a client of HDFS uses. The others are dropped: some are passwords.
@@ -172,7 +172,7 @@ fn is_true(value: &str) -> bool {
 }
 
 /// A node reaches each file system in one way, and its Kerberos library reads one `krb5.conf`.
-pub(super) fn check_agreement(connections: &Connections, errors: &mut Vec<ConfigError>) {
+pub(super) fn check_agreement(connections: &Connections, errors: &mut ConfigErrors) {
     let (mut clusters, mut krb5_conf) = (BTreeMap::new(), None);
     for (name, connection) in connections {
         let (at, hadoop) = (format!("connections.{name}.hadoop"), connection.hadoop());
@@ -180,22 +180,14 @@ pub(super) fn check_agreement(connections: &Connections, errors: &mut Vec<Config
             let (other, theirs) = *clusters.entry(root.clone()).or_insert((name, hadoop));
             if theirs != hadoop {
                 let why = format!("connection {other} reaches {root} with other settings");
-                errors.push(ConfigError::new(
-                    &at,
-                    why,
-                    "write `hadoop: &cluster {…}` in the first and `hadoop: *cluster` in the second",
-                ));
+                errors.add(&at, why, "write `hadoop: &cluster {…}` in the first and `hadoop: *cluster` in the second");
             }
         }
         let Some(file) = &hadoop.kerberos.krb5_conf else { continue };
         let (other, theirs) = *krb5_conf.get_or_insert((name, file));
         if theirs != file {
             let why = format!("it uses {file}, and connection {other} uses {theirs}");
-            errors.push(ConfigError::new(
-                &at,
-                why,
-                "list all realms in one file, and name it as kerberos.krb5Conf in both",
-            ));
+            errors.add(&at, why, "list all realms in one file, and name it as kerberos.krb5Conf in both");
         }
     }
 }

@@ -8,7 +8,7 @@ use skein_agent::{ModelApi, ModelSettings};
 use skein_model::secret::Secret;
 
 use super::{Lookup, authorities, service_host};
-use crate::config::ConfigError;
+use crate::config::ConfigErrors;
 use crate::config::decode::section;
 
 /// How the agent works.
@@ -62,41 +62,41 @@ struct ModelSection {
     sample_rows: bool,
 }
 
-pub(in crate::config) fn agent(value: Option<Value>, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) -> AgentConfig {
+pub(in crate::config) fn agent(value: Option<Value>, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> AgentConfig {
     let AgentSection { background, model } = section(value, "agent", errors).unwrap_or_default();
     let model = section(model, "agent.model", errors).map(|model| settings(model, lookup, errors));
     AgentConfig { background: background.unwrap_or(true), model }
 }
 
-fn settings(model: ModelSection, lookup: Lookup<'_>, errors: &mut Vec<ConfigError>) -> ModelSettings {
+fn settings(model: ModelSection, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> ModelSettings {
     if let Err(why) = service_host(&model.url) {
-        errors.push(ConfigError::new("agent.model.url", why, "write the API's base address: https://HOST/v1"));
+        errors.add("agent.model.url", why, "write the API's base address: https://HOST/v1");
     }
     if model.name.is_empty() || model.name.len() > 200 || model.name.contains(char::is_control) {
-        errors.push(ConfigError::new(
+        errors.add(
             "agent.model.name",
             "it is not one line of 1 to 200 bytes",
             "write the model's name at the endpoint",
-        ));
+        );
     }
     let authorities = authorities(model.ca_file, "agent.model.caFile", lookup, errors);
     if let Some(effort) = &model.reasoning_effort
         && (effort.is_empty() || !effort.bytes().all(|byte| byte.is_ascii_lowercase()))
     {
-        errors.push(ConfigError::new(
+        errors.add(
             "agent.model.reasoningEffort",
             format!("it is {effort:?}"),
             "write a level that the model knows, such as low, medium or high",
-        ));
+        );
     }
     let mut within = |key: &str, given: Option<u32>, usual: u32, most: u32| {
         let value = given.unwrap_or(usual);
         if !(1..=most).contains(&value) {
-            errors.push(ConfigError::new(
+            errors.add(
                 format!("agent.model.{key}"),
                 format!("it is {value}"),
                 format!("write 1 to {most}; {usual} is usual"),
-            ));
+            );
         }
         value
     };

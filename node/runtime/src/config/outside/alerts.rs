@@ -2,13 +2,12 @@
 //!
 //! Holds: the checks, and [`Secret`], which no log can show.
 
-use std::fmt;
-
 use serde::Deserialize;
 use serde_yaml_ng::Value;
+use skein_model::secret::Secret;
 
 use super::{Lookup, authorities, service_host};
-use crate::config::ConfigError;
+use crate::config::ConfigErrors;
 use crate::config::decode::section;
 
 /// Shorter secrets can be found by trying.
@@ -25,30 +24,6 @@ pub struct AlertConfig {
     pub secret: Secret,
     /// Further certificate authorities, as PEM.
     pub authorities: Option<String>,
-}
-
-/// A text that must not be shown.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Secret(String);
-
-impl Secret {
-    /// Keeps a text from being shown.
-    #[must_use]
-    pub fn new(text: String) -> Self {
-        Self(text)
-    }
-
-    /// The text.
-    #[must_use]
-    pub fn expose(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for Secret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("(secret)")
-    }
 }
 
 #[derive(Deserialize)]
@@ -69,38 +44,44 @@ struct AlertSection {
 pub(in crate::config) fn alerts(
     value: Option<Value>,
     lookup: Lookup<'_>,
-    errors: &mut Vec<ConfigError>,
+    errors: &mut ConfigErrors,
 ) -> Option<AlertConfig> {
     let AlertSection { url, secret, allow_hosts, ca_file } = section(value, "alerts", errors)?;
-    let before = errors.len();
+    let before = errors.0.len();
     let authorities = authorities(ca_file, "alerts.caFile", lookup, errors);
     if secret.len() < MIN_SECRET_BYTES {
         let why = format!("it has less than {MIN_SECRET_BYTES} bytes");
-        errors.push(ConfigError::new("alerts.secret", why, "make one with `openssl rand -hex 32`"));
+        errors.add("alerts.secret", why, "make one with `openssl rand -hex 32`");
     }
     let host = match service_host(&url) {
         Ok(host) => host,
         Err(why) => {
-            errors.push(ConfigError::new("alerts.url", why, "write https://HOST/PATH"));
+            errors.add("alerts.url", why, "write https://HOST/PATH");
             return None;
         }
     };
     if !allow_hosts.iter().any(|allowed| allowed.eq_ignore_ascii_case(&host)) {
         let why = format!("{host}, the host of alerts.url, is not in it");
         let next = "list the hosts that this node may call; a port belongs to it: [hooks.example.com, 10.0.0.7:8443]";
-        errors.push(ConfigError::new("alerts.allowHosts", why, next));
+        errors.add("alerts.allowHosts", why, next);
     }
-    (errors.len() == before).then_some(AlertConfig { url: Secret(url), host, secret: Secret(secret), authorities })
+    (errors.0.len() == before).then_some(AlertConfig {
+        url: Secret::new(url),
+        host,
+        secret: Secret::new(secret),
+        authorities,
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::ConfigError;
 
     fn read(yaml: &str) -> Result<AlertConfig, Vec<ConfigError>> {
-        let mut errors = Vec::new();
+        let mut errors = ConfigErrors::default();
         let config = alerts(Some(serde_yaml_ng::from_str(yaml).unwrap()), &|_| Ok("no PEM".to_owned()), &mut errors);
-        config.ok_or(errors)
+        config.ok_or(errors.0)
     }
 
     #[test]

@@ -13,7 +13,7 @@ use skein_protocol::lineage::open_lineage::LineageSettings;
 
 use super::{Lookup, authorities, service_host};
 use crate::config::decode::{plain_name, section};
-use crate::config::{ConfigError, Reference};
+use crate::config::{ConfigErrors, Reference};
 
 /// DataHub's route for OpenLineage. It would replace the schemas that it has ingested with those of the events.
 const DATAHUB_EVENTS: &str = "/openapi/openlineage/";
@@ -82,14 +82,15 @@ pub(in crate::config) fn data_catalogs(
     value: Option<Value>,
     connections: &Connections,
     lookup: Lookup<'_>,
-    errors: &mut Vec<ConfigError>,
+    errors: &mut ConfigErrors,
 ) -> Vec<DataCatalog> {
     let mut all: Vec<DataCatalog> = Vec::new();
     for (index, item) in section::<Vec<Value>>(value, "dataCatalogs", errors).into_iter().flatten().enumerate() {
         let at = format!("dataCatalogs[{index}]");
         let Some(given) = section::<CatalogSection>(Some(item), &at, errors) else { continue };
-        let wrong = faults(&given, &all, connections).into_iter();
-        errors.extend(wrong.map(|(key, why, next)| ConfigError::new(format!("{at}.{key}"), why, next)));
+        for (key, why, next) in faults(&given, &all, connections) {
+            errors.add(format!("{at}.{key}"), why, next);
+        }
         let kind = match given.kind {
             KindKey::OpenLineage => DataCatalogKind::OpenLineage(LineageSettings {
                 namespace: given.namespace.unwrap_or(LineageSettings::default().namespace),

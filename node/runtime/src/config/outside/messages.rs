@@ -8,14 +8,15 @@ use serde::Deserialize;
 use serde_yaml_ng::Value;
 use skein_ledger::access::groups::TEAM;
 use skein_model::outgoing::destination;
+use skein_model::secret::Secret;
 use skein_node_cluster::host::{MailServer, MailTls};
 use skein_protocol::messages::render::Chat;
 use skein_protocol::messages::{DEFAULT_GATHER_MILLIS, Event, Rule};
 
 use super::{Lookup, authorities, needs_public_url, service_host};
+use crate::config::ConfigErrors;
 use crate::config::decode::{plain_name, section};
 use crate::config::tokens::check_teams;
-use crate::config::{ConfigError, Secret};
 
 const MAX_GATHER_SECONDS: u64 = 3600;
 
@@ -102,13 +103,13 @@ pub(in crate::config) fn messages(
     value: Option<Value>,
     public_url: Option<&str>,
     lookup: Lookup<'_>,
-    errors: &mut Vec<ConfigError>,
+    errors: &mut ConfigErrors,
 ) -> Option<MessagesConfig> {
     let given: MessagesSection = section(value, "messages", errors)?;
     let seconds = given.gather_seconds.unwrap_or(DEFAULT_GATHER_MILLIS / 1000);
     if seconds > MAX_GATHER_SECONDS {
         let next = format!("write at most {MAX_GATHER_SECONDS}");
-        errors.push(ConfigError::new("messages.gatherSeconds", format!("{seconds} seconds are too long"), next));
+        errors.add("messages.gatherSeconds", format!("{seconds} seconds are too long"), next);
     }
     let has_smtp = given.smtp.as_ref().is_some_and(|smtp| !smtp.is_null());
     let authorities = authorities(given.ca_file, "messages.caFile", lookup, errors);
@@ -125,11 +126,11 @@ pub(in crate::config) fn messages(
         let Some(given) = section::<ReceiverSection>(Some(item), &at, errors) else { continue };
         if config.rules.iter().any(|rule| rule.receiver == given.name) {
             let why = format!("{:?} is taken", given.name);
-            errors.push(ConfigError::new(format!("{at}.name"), why, "choose another name"));
+            errors.add(format!("{at}.name"), why, "choose another name");
         }
         if !given.email.is_empty() && !has_smtp {
             let next = "write smtp: { host: HOST, from: ADDRESS }";
-            errors.push(ConfigError::new("messages.smtp", format!("it is missing, and {at} gets e-mail"), next));
+            errors.add("messages.smtp", format!("it is missing, and {at} gets e-mail"), next);
         }
         config.rules.push(rule(&given, &at, errors));
         config
@@ -139,9 +140,9 @@ pub(in crate::config) fn messages(
     Some(config)
 }
 
-fn rule(given: &ReceiverSection, at: &str, errors: &mut Vec<ConfigError>) -> Rule {
+fn rule(given: &ReceiverSection, at: &str, errors: &mut ConfigErrors) -> Rule {
     let ReceiverSection { name, email, teams, events, .. } = given;
-    let mut wrong = |key: &str, why: String, next: &str| errors.push(ConfigError::new(format!("{at}{key}"), why, next));
+    let mut wrong = |key: &str, why: String, next: &str| errors.add(format!("{at}{key}"), why, next);
     if let Err(why) = plain_name(name) {
         wrong(".name", why, "for example `playlists-chat`");
     }
@@ -168,10 +169,9 @@ fn rule(given: &ReceiverSection, at: &str, errors: &mut Vec<ConfigError>) -> Rul
     Rule { receiver: name.clone(), teams: teams.clone(), events, addresses: email.clone() }
 }
 
-fn smtp(given: SmtpSection, authorities: Option<String>, errors: &mut Vec<ConfigError>) -> MailServer {
+fn smtp(given: SmtpSection, authorities: Option<String>, errors: &mut ConfigErrors) -> MailServer {
     let SmtpSection { host, port, tls, user, password, from } = given;
-    let mut wrong =
-        |key: &str, why: String, next: &str| errors.push(ConfigError::new(format!("messages.smtp.{key}"), why, next));
+    let mut wrong = |key: &str, why: String, next: &str| errors.add(format!("messages.smtp.{key}"), why, next);
     let tls = tls.unwrap_or(if port == Some(465) { MailTls::Implicit } else { MailTls::Starttls });
     match destination(&format!("smtp://{host}"), &["smtp"]) {
         Ok(server) if server.port.is_some() || host.contains('/') => {

@@ -3,11 +3,12 @@
 use serde::Deserialize;
 use serde_yaml_ng::Value;
 use skein_ledger::access::identity::Trust;
+use skein_model::secret::Secret;
 
 use super::{Lookup, authorities, needs_public_url, service_host};
+use crate::config::ConfigErrors;
 use crate::config::decode::section;
 use crate::config::groups::{GroupSection, rules};
-use crate::config::{ConfigError, Secret};
 
 /// A working day.
 const DEFAULT_SESSION_MINUTES: u64 = 12 * 60;
@@ -76,20 +77,20 @@ pub(in crate::config) fn sign_in(
     value: Option<Value>,
     public_url: Option<&str>,
     lookup: Lookup<'_>,
-    errors: &mut Vec<ConfigError>,
+    errors: &mut ConfigErrors,
 ) -> Option<SignInConfig> {
     let given: SignInSection = section(value, "signIn", errors)?;
     if let Err(why) = service_host(&given.issuer) {
-        errors.push(ConfigError::new("signIn.issuer", why, "write the provider's issuer: https://HOST/PATH"));
+        errors.add("signIn.issuer", why, "write the provider's issuer: https://HOST/PATH");
     }
     if given.groups.is_empty() {
         let next = "write for example [{ group: data-platform, roles: [admin] }]";
-        errors.push(ConfigError::new("signIn.groups", "it has no rule, so nobody could sign in", next));
+        errors.add("signIn.groups", "it has no rule, so nobody could sign in", next);
     }
     let minutes = given.session_minutes.unwrap_or(DEFAULT_SESSION_MINUTES);
     if !(1..=MAX_SESSION_MINUTES).contains(&minutes) {
         let next = format!("write a number from 1 to {MAX_SESSION_MINUTES}");
-        errors.push(ConfigError::new("signIn.sessionMinutes", format!("{minutes} is out of range"), next));
+        errors.add("signIn.sessionMinutes", format!("{minutes} is out of range"), next);
     }
     let mut scopes = given.scopes.unwrap_or_else(|| vec!["email".to_owned(), "profile".to_owned()]);
     scopes.retain(|scope| scope != "openid");

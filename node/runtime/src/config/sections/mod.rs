@@ -7,7 +7,7 @@ use serde_path_to_error::Segment;
 use serde_yaml_ng::Value;
 use skein_model::expr::nearest::nearest;
 
-use super::{ConfigError, Undecoded};
+use super::{ConfigError, ConfigErrors, Undecoded};
 use deserializer::{DecodeError, YamlDeserializer};
 
 /// Most errors of one part.
@@ -15,10 +15,10 @@ const MAX_ERRORS: usize = 20;
 const SEE_DOCS: &str = "`skein docs configuration` describes every key";
 
 /// Decodes one part; an empty one is the same as none. A key that is wrong is reported and left out, so that the others are checked.
-pub(super) fn section<T: DeserializeOwned>(value: Option<Value>, at: &str, errors: &mut Vec<ConfigError>) -> Option<T> {
+pub(super) fn section<T: DeserializeOwned>(value: Option<Value>, at: &str, errors: &mut ConfigErrors) -> Option<T> {
     let mut value = value.filter(|value| !value.is_null())?;
-    let before = errors.len();
-    while errors.len() - before < MAX_ERRORS {
+    let before = errors.0.len();
+    while errors.0.len() - before < MAX_ERRORS {
         let error = match serde_path_to_error::deserialize(YamlDeserializer(&value)) {
             Ok(section) => return Some(section),
             Err(error) => error,
@@ -30,8 +30,8 @@ pub(super) fn section<T: DeserializeOwned>(value: Option<Value>, at: &str, error
         });
         let error = explained(place, error.inner());
         // A key that was left out here is not missing in the file.
-        if !errors[before..].iter().any(|earlier| earlier.at == error.at) {
-            errors.push(error);
+        if !errors.0[before..].iter().any(|earlier| earlier.at == error.at) {
+            errors.0.push(error);
         }
         remove(&mut value, &path)?;
     }

@@ -45,8 +45,8 @@ fn errors_do_not_depend_on_the_characters_of_a_key_or_value() {
         ("na`me: x", "there is no key `na`me`"),
         ("mode: 1", "it must be one of off, limit"),
     ] {
-        let mut errors = Vec::new();
+        let mut errors = ConfigErrors::default();
         section::<Sample>(Some(serde_yaml_ng::from_str(yaml).unwrap()), "sample", &mut errors);
-        assert_eq!(errors.iter().map(|error| error.why.as_str()).collect::<Vec<_>>(), [why]);
+        assert_eq!(errors.0.iter().map(|error| error.why.as_str()).collect::<Vec<_>>(), [why]);
     }
 }

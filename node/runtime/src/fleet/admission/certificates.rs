@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use skein_ledger::Standing;
 use skein_model::ids::NodeId;
 use skein_protocol::certificates::{CertificateKind, CertificateValidity, expiry_warnings, signer_warning};
 
@@ -60,8 +59,5 @@ pub fn warnings(core: &Core) -> Vec<String> {
 }
 
 fn member_name(core: &Core, node: NodeId) -> Option<String> {
-    core.ledger.read(|state| {
-        let is_member = state.member(node).is_some_and(|member| member.standing != Standing::Removed);
-        is_member.then(|| state.node_label(node))
-    })
+    core.ledger.read(|state| state.is_member(node).then(|| state.node_label(node)))
 }

@@ -6,11 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use skein_ledger::Standing;
 use skein_model::ids::NodeId;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::CallError;
-use skein_node_cluster::ledger::{LedgerError, encode_answer, malformed};
+use skein_node_cluster::ledger::{LedgerError, decode_call, encode_answer};
 use skein_node_cluster::pki::Authority;
 use skein_protocol::rpc::peer::AuthorityKey;
 use skein_wire::Kind;
@@ -35,7 +34,7 @@ pub(crate) async fn prepare_voters(core: &Core, voters: &BTreeSet<NodeId>) -> Re
             // A voter without the key is better than a missing voter, and the status reports too few signers.
             Err(CallError::Refused(problem)) => tracing::warn!(%node, %problem, "a new voter did not get ca.key"),
             Err(error) => {
-                return Err(LedgerError::Unavailable { why: format!("node {node} did not get ca.key: {error}") });
+                return Err(LedgerError::unavailable(format!("node {node} did not get ca.key: {error}")));
             }
         }
     }
@@ -73,7 +72,7 @@ fn may_receive(core: &Core, node: NodeId) -> bool {
     if node == core.node || !core.ledger.is_upgraded() || !core.is_signer() || !core.fleet.config.share_authority_key {
         return false;
     }
-    core.ledger.read(|state| state.member(node).is_some_and(|member| member.standing != Standing::Removed))
+    core.ledger.read(|state| state.is_member(node))
 }
 
 async fn send(core: &Core, node: NodeId) -> Result<(), CallError> {
@@ -91,7 +90,7 @@ async fn send(core: &Core, node: NodeId) -> Result<(), CallError> {
 
 /// Stores the key that another node has sent, unless the configuration forbids it.
 pub(crate) async fn receive(core: &Core, from: NodeId, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-    let key: AuthorityKey = skein_wire::decode(Kind::AuthorityKey, frame).map_err(|error| malformed(&error))?;
+    let key: AuthorityKey = decode_call(Kind::AuthorityKey, frame)?;
     // Several holders can send it at the same moment.
     let _storing = core.certificates.storing.lock().await;
     let stores = core.fleet.config.share_authority_key && !core.is_signer();

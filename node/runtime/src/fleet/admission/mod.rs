@@ -19,7 +19,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::host::Entropy;
-use skein_node_cluster::ledger::{encode_answer, malformed};
+use skein_node_cluster::ledger::{decode_call, encode_answer};
 use skein_node_cluster::pki::{self, ApiNames, Authority, JoinToken, PkiError};
 use skein_protocol::rpc::peer::{ApiSignRequest, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use skein_wire::Kind;
@@ -87,7 +87,7 @@ pub(super) async fn issue_first(core: &Core) {
 
 /// Lets a stranger in.
 pub(super) async fn join(core: &Core, from: IpAddr, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-    let mut request: JoinRequest = skein_wire::decode(Kind::Join, frame).map_err(|error| malformed(&error))?;
+    let mut request: JoinRequest = decode_call(Kind::Join, frame)?;
     let invalid = |why: String| Problem::new(Code::RequestInvalid, "the request to join", why, "correct it");
     request.check().map_err(|error| invalid(error.to_string()))?;
     let Ok(mut address) = request.address.parse::<std::net::SocketAddr>() else {
@@ -101,18 +101,14 @@ pub(super) async fn join(core: &Core, from: IpAddr, frame: &[u8]) -> Result<Vec<
     let (node, token) = (request.node, request.secret.hash());
     check_network(core, token, from).await?;
     let entry = Entry::MemberAdmitted { node, token, address: request.address.clone() };
-    match core.ledger.propose(entry, ACTOR).await {
-        Ok((_, Answer::Refused(problem))) => {
-            tracing::warn!(%node, address = %request.address, code = %problem.code, why = %problem.why, "a node was not let in");
-            return Err(problem);
-        }
-        Ok(_) => {}
-        Err(error) => return Err(error.problem()),
+    if let (_, Answer::Refused(problem)) = core.ledger.propose(entry, ACTOR).await? {
+        tracing::warn!(%node, address = %request.address, code = %problem.code, why = %problem.why, "a node was not let in");
+        return Err(problem);
     }
     let Signed { chain, ca } = signed(core, node, request.csr, Some(token)).await?;
     tracing::info!(%node, address = %request.address, "a node joins");
     let members = core.ledger.read(|state| {
-        let living = state.active().filter(|member| member.node != node);
+        let living = state.active_except(node);
         living.take(TOLD_MEMBERS).map(|member| (member.node, member.seat.address.clone())).collect()
     });
     encode_answer(frame, &Joined { chain, ca, members })
@@ -122,7 +118,7 @@ pub(super) async fn join(core: &Core, from: IpAddr, frame: &[u8]) -> Result<Vec<
 async fn check_network(core: &Core, token: Hash256, from: IpAddr) -> Result<(), Problem> {
     let known = || core.ledger.read(|state| state.join_tokens().get(&token).cloned());
     if known().is_none() {
-        core.ledger.catch_up().await.map_err(|error| error.problem())?;
+        core.ledger.catch_up().await?;
     }
     let Some(PoolLimits { networks, .. }) = known().and_then(|token| token.pool) else { return Ok(()) };
     if networks
@@ -139,7 +135,7 @@ async fn check_network(core: &Core, token: Hash256, from: IpAddr) -> Result<(), 
 
 /// A member asks for its next certificate, or for one under another name because its ledger is lost.
 pub(super) async fn renew(core: &Core, from: NodeId, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-    let request: RenewRequest = skein_wire::decode(Kind::Renew, frame).map_err(|error| malformed(&error))?;
+    let request: RenewRequest = decode_call(Kind::Renew, frame)?;
     request.check().map_err(|error| {
         Problem::new(Code::RequestInvalid, "the request for a certificate", error.to_string(), "correct it")
     })?;
@@ -165,15 +161,15 @@ pub(super) async fn renew(core: &Core, from: NodeId, frame: &[u8]) -> Result<Vec
 
 /// A member asks this node, which has the authority's key, for a signature.
 pub(super) async fn sign(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-    let request: SignRequest = skein_wire::decode(Kind::Sign, frame).map_err(|error| malformed(&error))?;
-    core.ledger.catch_up().await.map_err(|error| error.problem())?;
+    let request: SignRequest = decode_call(Kind::Sign, frame)?;
+    core.ledger.catch_up().await?;
     let allowed = core.ledger.read(|state| match request.token {
         Some(token) => state.join_tokens().get(&token).is_some_and(|token| {
             let waits =
                 || state.pool_members().any(|one| one.node == request.node && one.standing == Standing::Admitted);
             token.used_by == Some(request.node) || token.pool.is_some() && waits()
         }),
-        None => state.member(request.node).is_some_and(|member| member.standing != Standing::Removed),
+        None => state.is_member(request.node),
     });
     if !allowed {
         let why = format!("the ledger does not let node {} in", request.node);
@@ -198,7 +194,7 @@ pub async fn sign_api(core: &Core, csr: Vec<u8>, names: &ApiNames) -> Result<Sig
 /// A member asks this node, which has the authority's key, to sign the certificate of its API.
 pub(super) async fn sign_api_of(core: &Core, from: NodeId, frame: &[u8]) -> Result<Vec<u8>, Problem> {
     let invalid = |why: String| Problem::new(Code::RequestInvalid, "the request for a certificate", why, "correct it");
-    let request: ApiSignRequest = skein_wire::decode(Kind::SignApi, frame).map_err(|error| malformed(&error))?;
+    let request: ApiSignRequest = decode_call(Kind::SignApi, frame)?;
     request.check().map_err(|error| invalid(error.to_string()))?;
     let names = ApiNames::new(request.names).map_err(|error| invalid(error.to_string()))?;
     tracing::info!(%from, names = ?names.to_vec(), "the API of a node gets a certificate");
@@ -232,16 +228,10 @@ async fn with_authority(
     core: &Core,
     sign: impl FnOnce(&Authority, &dyn Entropy, u64) -> Result<Signed, PkiError> + Send + 'static,
 ) -> Result<Signed, Problem> {
-    let failed =
-        |why: String| Problem::new(Code::AuthorityUnavailable, "the certificate", why, "look at the node's log");
-    let Some(authority) = core.certificates.authority() else { return Err(failed("this node cannot sign".to_owned())) };
+    let Some(authority) = core.certificates.authority() else { return Err(failed("this node cannot sign")) };
     let (entropy, now) = (core.env.entropy.clone(), core.env.clock.wall_millis());
     let work = move || sign(&authority, entropy.as_ref(), now);
-    match core.env.blocking.call(work).await {
-        Ok(Ok(signed)) => Ok(signed),
-        Ok(Err(error)) => Err(failed(error.to_string())),
-        Err(error) => Err(failed(error.to_string())),
-    }
+    core.env.blocking.call(work).await.map_err(failed)?.map_err(failed)
 }
 
 /// Renews this node's certificate in time, for as long as the node runs.
@@ -260,10 +250,8 @@ pub(super) async fn keep_certificate(core: Arc<Core>) {
 }
 
 async fn renew_if_due(core: &Core) -> Result<(), Problem> {
-    let failed =
-        |why: String| Problem::new(Code::AuthorityUnavailable, "the certificate", why, "look at the node's log");
     let Some(credentials) = core.identity.present() else { return Ok(()) };
-    let certificate = credentials.certificate().map_err(|error| failed(error.to_string()))?;
+    let certificate = credentials.certificate().map_err(failed)?;
     if !certificate.needs_renewal(core.env.clock.wall_millis()) {
         return Ok(());
     }
@@ -274,13 +262,17 @@ async fn renew_if_due(core: &Core) -> Result<(), Problem> {
     }
     let env = core.env.clone();
     let prepare = move || pki::prepare_key(env.files.as_ref()).and_then(|key| key.request());
-    let csr = core.env.blocking.call(prepare).await.map_err(|error| failed(error.to_string()))?;
-    let csr = csr.map_err(|error| failed(error.to_string()))?;
+    let csr = core.env.blocking.call(prepare).await.map_err(failed)?;
+    let csr = csr.map_err(failed)?;
     let signed = signed(core, core.node, csr, None).await?;
     let (env, node, now) = (core.env.clone(), core.node, core.env.clock.wall_millis());
     let install = move || pki::install(env.files.as_ref(), &signed, node, now);
-    let installed = core.env.blocking.call(install).await.map_err(|error| failed(error.to_string()))?;
-    core.identity.exchange(installed.map_err(|error| failed(error.to_string()))?);
+    let installed = core.env.blocking.call(install).await.map_err(failed)?;
+    core.identity.exchange(installed.map_err(failed)?);
     tracing::info!("the certificate was renewed");
     Ok(())
+}
+
+fn failed(why: impl std::fmt::Display) -> Problem {
+    Problem::new(Code::AuthorityUnavailable, "the certificate", why.to_string(), "look at the node's log")
 }

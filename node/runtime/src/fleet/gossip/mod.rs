@@ -161,7 +161,7 @@ async fn converse(core: &Core, handle: &ChitchatHandle) {
 }
 
 fn is_member(core: &Core, node: NodeId) -> bool {
-    core.ledger.read(|state| state.member(node).is_some_and(|member| member.standing != Standing::Removed))
+    core.ledger.read(|state| state.is_member(node))
 }
 
 /// Talks to members that chitchat cannot reach by itself: one that is not heard, and one that does not know its own IP address.

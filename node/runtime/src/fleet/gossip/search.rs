@@ -86,8 +86,7 @@ pub(super) async fn log_faults(core: &Core, fabric: &dyn Fabric) {
         sleep(SEARCH_PAUSE).await;
         let missing = missing_peers(core);
         logged.retain(|(_, address), _| missing.iter().any(|peer| peer.address == *address));
-        let has_left =
-            |node| core.ledger.read(|state| state.member(node).is_some_and(|one| one.standing == Standing::Left));
+        let has_left = |node| core.ledger.read(|state| state.standing_of(node) == Some(Standing::Left));
         for MissingPeer { address, node } in missing {
             let fault = match (node, &address) {
                 (Some(node), _) if !has_left(node) => core.fleet.peers.fault(node),

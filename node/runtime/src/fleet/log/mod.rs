@@ -10,7 +10,7 @@ use skein_ledger::Standing;
 use skein_model::ids::{MigrationId, NodeId};
 use skein_model::problem::Problem;
 use skein_node_cluster::fabric::CallError;
-use skein_node_cluster::ledger::{encode_answer, malformed};
+use skein_node_cluster::ledger::{decode_call, encode_answer};
 use skein_protocol::api::{MAX_LOG_LINES, MigrationLog, NodeLogLine, SilentNode};
 use skein_protocol::rpc::calls::{LogCall, LogLevel, LogLine};
 use skein_wire::Kind;
@@ -22,7 +22,7 @@ const DEADLINE: Duration = Duration::from_secs(2);
 
 /// Answers another node with this one's lines.
 pub(super) fn answer(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-    let call: LogCall = skein_wire::decode(Kind::LogLines, frame).map_err(|error| malformed(&error))?;
+    let call: LogCall = decode_call(Kind::LogLines, frame)?;
     encode_answer(frame, &core.env.log.of(call.migration, call.most.min(MAX_LOG_LINES) as usize))
 }
 

@@ -19,7 +19,7 @@ use skein_model::data_plane::ProbeRequest;
 use skein_model::ids::{ConnectionName, NodeId};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
-use skein_node_cluster::ledger::{encode_answer, malformed};
+use skein_node_cluster::ledger::{decode_call, encode_answer};
 use skein_protocol::rpc::calls::ProbeCall;
 use skein_wire::Kind;
 use tokio::time::{Instant, sleep, timeout};
@@ -160,7 +160,7 @@ async fn is_own_fault(core: &Core, call: &ProbeCall) -> bool {
 async fn passes_elsewhere(core: &Core, call: &ProbeCall) -> Option<bool> {
     let needs = BTreeSet::from_iter(call.connection.clone().map(Shared::Connection));
     let mut peers: Vec<NodeId> = core.ledger.read(|state| {
-        let others = state.active().map(|member| member.node).filter(|node| *node != core.node);
+        let others = state.active_except(core.node).map(|member| member.node);
         others.filter(|node| state.obstacle(*node, &needs).is_none()).collect()
     });
     peers.sort_by_cached_key(|_| core.random());
@@ -184,7 +184,7 @@ async fn passes_elsewhere(core: &Core, call: &ProbeCall) -> Option<bool> {
 
 /// Repeats another node's probe, unless this node's own fails or hangs.
 pub(in crate::fleet) async fn answer(core: &Core, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-    let call: ProbeCall = skein_wire::decode(Kind::Probe, frame).map_err(|error| malformed(&error))?;
+    let call: ProbeCall = decode_call(Kind::Probe, frame)?;
     let is_failing =
         matches!(core.fleet.health.finding(&call.connection), Some(ProbeFinding::Outage | ProbeFinding::Host(_)));
     let has_passed = !is_failing && core.may_act() && probe(core, &call).await.is_ok();

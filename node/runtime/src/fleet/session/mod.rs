@@ -41,7 +41,7 @@ pub(super) async fn keep(core: Arc<Core>) {
     let _probes = (!session.alone).then(|| Task::start(health::watch_all(core.clone())));
     loop {
         let now = core.env.clock.monotonic();
-        if core.ledger.read(|state| state.member(core.node).is_some_and(|one| one.standing == Standing::Removed)) {
+        if core.ledger.read(|state| state.standing_of(core.node) == Some(Standing::Removed)) {
             tracing::warn!(node = %core.node, "this node was removed from the fleet");
             session.removed(now);
         }
@@ -73,7 +73,7 @@ async fn open(core: &Core) -> Result<(), Problem> {
     let session = &core.fleet.session;
     let sent = core.env.clock.monotonic();
     let attempt = session.count_attempt();
-    let number = core.ledger.boot().session_number(&core.env, attempt).await.map_err(|error| error.problem())?;
+    let number = core.ledger.boot().session_number(&core.env, attempt).await?;
     let entry = Entry::SessionOpened { node: core.node, session: number, seat: core.seat() };
     match core.ledger.propose(entry, ACTOR).await {
         Ok((_, Answer::Refused(problem))) if problem.code == Code::NodeRemoved => {
@@ -105,11 +105,11 @@ async fn open(core: &Core) -> Result<(), Problem> {
 
 /// Writes down where the others are, for a start without a ledger.
 pub(super) async fn remember_peers(core: &Core) {
-    if session_is_alone(core) {
+    if core.fleet.session.alone {
         return;
     }
     let addresses: Vec<String> = core.ledger.read(|state| {
-        let others = state.active().filter(|member| member.node != core.node);
+        let others = state.active_except(core.node);
         let mut lines = Vec::new();
         for member in others {
             lines.push(member.seat.address.clone());
@@ -124,15 +124,9 @@ pub(super) async fn remember_peers(core: &Core) {
     }
     let (env, text) = (core.env.clone(), addresses.join("\n") + "\n");
     let write = move || env.files.write(super::PEERS_FILE, text.as_bytes(), FileMode::Shared);
-    match core.env.blocking.call(write).await {
-        Ok(Ok(())) => {}
-        Ok(Err(error)) => tracing::warn!(%error, "the addresses of the members are not written down"),
-        Err(error) => tracing::warn!(%error, "the addresses of the members are not written down"),
+    if let Err(error) = core.env.blocking.call(write).await.unwrap_or_else(|error| Err(std::io::Error::other(error))) {
+        tracing::warn!(%error, "the addresses of the members are not written down");
     }
-}
-
-fn session_is_alone(core: &Core) -> bool {
-    core.fleet.session.alone
 }
 
 /// Sends one heartbeat, and waits until the next one is due.

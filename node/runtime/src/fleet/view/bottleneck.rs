@@ -79,7 +79,7 @@ pub async fn bottleneck(core: &Core, is_shown: impl Fn(&PolicyRecord) -> bool) -
 
 async fn collect_reports(core: &Core) -> FleetTimes {
     let others: Vec<NodeId> = core.ledger.read(|state| {
-        let others = state.active().filter(|member| member.node != core.node);
+        let others = state.active_except(core.node);
         others.map(|member| member.node).collect()
     });
     let mut times = FleetTimes::default();

@@ -142,7 +142,7 @@ fn migrations_of<'a>(
     let name = original_name(name);
     state.named(&name).filter(move |migration| {
         migration.datasets().any(|dataset| *dataset == name)
-            && state.policies().get(&migration.policy).is_some_and(|one| one.policy.source_connection == *connection)
+            && state.record_of(migration).is_some_and(|one| one.policy.source_connection == *connection)
     })
 }
 
@@ -176,7 +176,7 @@ impl Wording<'_> {
     }
 
     fn migration(&self, state: &State, migration: &Migration) -> String {
-        let owner = state.policies().get(&migration.policy).map(|record| &record.policy.owner);
+        let owner = state.record_of(migration).map(|record| &record.policy.owner);
         if self.rights.teams.as_ref().is_none_or(|teams| owner.is_some_and(|owner| teams.contains(owner))) {
             format!("the migration to {} of policy {}", migration.target, migration.policy)
         } else {
@@ -187,7 +187,7 @@ impl Wording<'_> {
     /// The words of a problem may name any table or folder.
     fn cause(&self, problem: &Problem) -> String {
         match self.rights.teams {
-            None => self.core.secrets.hide(&format!("{}: {}", problem.what, problem.why)),
+            None => self.core.secrets.hide(&problem.brief()),
             Some(_) => format!("{}; an administrator sees the details", problem.code),
         }
     }

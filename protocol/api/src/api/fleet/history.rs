@@ -5,24 +5,23 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::ids::NodeId;
+use skein_model::named_enum;
 
-/// The length of a history.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub enum HistorySpan {
-    /// The last quarter of an hour, in steps of 5 seconds.
-    #[default]
-    Minutes,
-    /// The last 4 hours, in steps of a minute.
-    Hours,
-    /// The last 3 days, in steps of 10 minutes.
-    Days,
+named_enum! {
+    /// The length of a history.
+    #[derive(Default)]
+    pub enum HistorySpan {
+        /// The last quarter of an hour, in steps of 5 seconds.
+        #[default]
+        Minutes = "minutes",
+        /// The last 4 hours, in steps of a minute.
+        Hours = "hours",
+        /// The last 3 days, in steps of 10 minutes.
+        Days = "days",
+    }
 }
 
 impl HistorySpan {
-    /// All of them, from the shortest to the longest.
-    pub const ALL: [Self; 3] = [Self::Minutes, Self::Hours, Self::Days];
-
     /// Seconds of a step, and how many steps there are.
     #[must_use]
     pub fn steps(self) -> (u64, usize) {
@@ -30,16 +29,6 @@ impl HistorySpan {
             Self::Minutes => (5, 180),
             Self::Hours => (60, 240),
             Self::Days => (600, 432),
-        }
-    }
-
-    /// The span as addresses write it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Minutes => "minutes",
-            Self::Hours => "hours",
-            Self::Days => "days",
         }
     }
 }

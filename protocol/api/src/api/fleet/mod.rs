@@ -20,6 +20,7 @@ use skein_model::ids::{NodeId, SessionNo};
 use super::MigrationRow;
 use dial::DialFault;
 use health::FleetCause;
+use skein_model::named_enum;
 
 /// How long a join token is valid unless asked otherwise: long enough to walk to the next machine.
 pub const DEFAULT_TOKEN_SECONDS: u64 = 60 * 60;
@@ -139,31 +140,19 @@ impl NodeRow {
     }
 }
 
-/// A node's role in the ledger.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum NodeRole {
-    /// The leader, which orders the entries.
-    Leader,
-    /// Its copy counts for the majority.
-    Voter,
-    /// It has a copy that does not count.
-    Learner,
-    /// It has no copy.
-    #[default]
-    None,
-}
-
-impl NodeRole {
-    /// The role as people write it.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Leader => "leader",
-            Self::Voter => "voter",
-            Self::Learner => "learner",
-            Self::None => "none",
-        }
+named_enum! {
+    /// A node's role in the ledger.
+    #[derive(Default)]
+    pub enum NodeRole {
+        /// The leader, which orders the entries.
+        Leader = "leader",
+        /// Its copy counts for the majority.
+        Voter = "voter",
+        /// It has a copy that does not count.
+        Learner = "learner",
+        /// It has no copy.
+        #[default]
+        None = "none",
     }
 }
 

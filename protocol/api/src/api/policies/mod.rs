@@ -316,6 +316,7 @@ pub struct PolicyRow {
 }
 
 /// One policy, whole.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PolicyDetail {
@@ -327,16 +328,13 @@ pub struct PolicyDetail {
     /// The document with all defaults: that of the pending version, or else that of the version in force.
     pub document: serde_json::Value,
     /// The version that waits for an approval.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<versions::PendingVersion>,
     /// Who rejected the newest version and why, in sentences.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rejection: Option<String>,
     /// The approvals of the version in force. Releases before 0.6 recorded only those of plans.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub approved_by: Vec<super::GivenApproval>,
     /// The most urgent next step of its tables.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<super::NextStep>,
 }
 

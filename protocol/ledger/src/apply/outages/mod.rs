@@ -33,7 +33,7 @@ pub(super) fn changed(
         OutageChange::Over => BlockedJob::Cleanup,
     };
     let is_present_job = match job {
-        BlockedJob::Batch(id, attempt) if migration.batch(id).and_then(|batch| batch.running) != Some(attempt) => {
+        BlockedJob::Batch(id, attempt) if !migration.is_running(id, attempt) => {
             return Err(stale_attempt(migration, id, attempt));
         }
         BlockedJob::Batch(..) => true,

@@ -381,7 +381,7 @@ pub(super) fn has_open_proposals(state: &State, name: &PolicyName) -> bool {
 }
 
 fn is_open_proposal(migration: &Migration) -> bool {
-    migration.is_proposed && !matches!(migration.phase, Phase::Cancelled | Phase::RolledBack)
+    migration.is_proposed && !migration.phase.is_abandoned()
 }
 
 /// The migrations that stand for a policy's newest generation.

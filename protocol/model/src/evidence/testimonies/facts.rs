@@ -24,6 +24,7 @@ pub struct Facts {
 }
 
 /// Figures of one source column. Those that do not apply to its type are absent.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ColumnFacts {
@@ -32,22 +33,17 @@ pub struct ColumnFacts {
     /// Nulls.
     pub nulls: u64,
     /// The sum of whole numbers and decimals, exact; without the point of decimals.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sum: Option<SignedSum>,
     /// Digits behind the sum's point.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub scale: u8,
     /// The least value; of floating-point numbers NaN is left out.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub least: Option<String>,
     /// The greatest value, likewise.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub greatest: Option<String>,
     /// Sum of Spark's `xxhash64` over the values.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spark: Option<SignedSum>,
     /// Sum of what Hive makes of the values.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive: Option<SignedSum>,
 }
 

@@ -44,7 +44,7 @@ impl Worker {
             Err(BatchError::Failed(Failure { problem, .. }))
                 if problem.code == Code::SourceChanged && self.context.tolerates_change =>
             {
-                let why = format!("{}: {}", problem.what, problem.why);
+                let why = problem.brief();
                 Entry::Replanned { fence: self.context.fence, batch: Some((batch, self.attempt)), why }
             }
             Err(BatchError::Failed(failure)) if outcome::is_of_the_fleet(&failure) => {
@@ -52,7 +52,7 @@ impl Worker {
             }
             Err(BatchError::Later(problem)) => return self.postpone(batch, problem).await,
             Err(BatchError::Failed(Failure { problem, class: Class::Permanent, .. })) if self.may_meet_damage() => {
-                let why = format!("{}: {}", problem.what, problem.why);
+                let why = problem.brief();
                 Entry::Replanned { fence: self.context.fence, batch: Some((batch, self.attempt)), why }
             }
             Err(BatchError::Failed(failure)) => self.batch_failure(batch, &failure),

@@ -44,7 +44,8 @@ impl Worker {
             batches.push(ranges);
         }
         let encode = move || tasks.into_iter().map(|task| Page::of(&task)).collect::<Result<Vec<_>, _>>();
-        let pages = self.core.compute(encode).await?.map_err(|error| DocumentError::Bad(defect(&error.to_string())))?;
+        let pages =
+            self.core.compute(encode).await?.map_err(|error| DocumentError::Bad(defect(&error.to_string()).problem))?;
         let tasks = pages.iter().map(Page::reference).collect();
         self.core.store_pages(pages).await?;
         let fence = self.context.fence;

@@ -25,7 +25,7 @@ impl Worker {
 
     async fn find_files(&self, output: Output, head: &TargetHead) -> Result<Result<(), Problem>, WorkError> {
         let plan = self.load_plan().await?;
-        let table = plan.table(output).ok_or_else(|| Failure::permanent(defect("its plan has no table of rejects")))?;
+        let table = plan.table(output).ok_or_else(|| defect("its plan has no table of rejects"))?;
         let outcome = self.outcome(&plan).await?;
         let is_target = output == Output::Target;
         let delta = if is_target { outcome.target } else { outcome.rejects };

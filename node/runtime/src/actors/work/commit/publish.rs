@@ -39,10 +39,10 @@ impl Worker {
     }
 
     async fn fulfil(&self) -> Result<Entry, WorkError> {
-        let intent = self.context.intent.as_ref().ok_or_else(|| Failure::permanent(defect("it has no intent")))?;
+        let intent = self.context.intent.as_ref().ok_or_else(|| defect("it has no intent"))?;
         let mut record: Option<RoundRecord> = None;
         let (rejects, staged) = match self.context.kind {
-            RunKind::Comparison => return Err(Failure::permanent(defect("a comparison publishes nothing")).into()),
+            RunKind::Comparison => return Err(defect("a comparison publishes nothing").into()),
             RunKind::First if self.context.is_plain => (None, None),
             RunKind::First => {
                 let first: FirstRecord = self.core.document("the table's evidence", intent.evidence).await?;
@@ -70,7 +70,7 @@ impl Worker {
                 self.commit(AfterRejects { rejects, target: OwnSnapshot { staged, is_repeated: false } }).await?
             }
             None if record.is_none() => self.commit(AfterRejects { rejects, target: NewTable(intent) }).await?,
-            None => return Err(Failure::permanent(defect("its round has no snapshot to commit")).into()),
+            None => return Err(defect("its round has no snapshot to commit").into()),
         };
         match (published, record) {
             (Err(entry), _) => Ok(entry),
@@ -284,7 +284,7 @@ impl Goal for GuestSnapshot {
                 return Ok(Verdict::End(Err(worker.overtaken("the table has the mark of a later run")?)));
             }
             Some((GuestState::Closed, _)) => {
-                return Err(Failure::permanent(defect("the table's marker says that its run is over")).into());
+                return Err(defect("the table's marker says that its run is over").into());
             }
             Some((GuestState::Open, _)) | None => {}
         }

@@ -4,7 +4,7 @@ use skein_decisions::lifecycle::SourceTables;
 use skein_decisions::lifecycle::verify::{Findings, comparison_problem};
 use skein_ledger::Entry;
 use skein_ledger::tasks::{Comparison, Depth, Verified};
-use skein_model::data_plane::{Class, CollectRequest, Collected, Failure};
+use skein_model::data_plane::{Class, CollectRequest, Collected};
 use skein_model::ids::Run;
 use skein_model::plan::{PlanKind, source_changes};
 
@@ -16,7 +16,7 @@ impl Worker {
     pub(in crate::actors::work) async fn judge_comparison(&self) -> Result<Entry, WorkError> {
         let plan = self.load_plan().await?;
         let PlanKind::Comparison(planned) = plan.kind() else {
-            return Err(Failure::permanent(defect("its plan is not of a comparison")).into());
+            return Err(defect("its plan is not of a comparison").into());
         };
         let results = self.load_last_results(&plan).await?;
         let testimony = match self.ask_witness(&plan).await? {

@@ -71,7 +71,7 @@ impl Worker {
         match self.change_entry(published, &index.rules.source.connection, EntryChange::PrepareSwap).await {
             Err(Failure { class: Class::Permanent, mut problem, .. }) => {
                 // The cut-over repeats only the cause.
-                problem.why = format!("{}: {}", problem.what, problem.why);
+                problem.why = problem.brief();
                 Ok(Some(self.task_refused(problem)))
             }
             outcome => outcome.map(|_| None),
@@ -102,7 +102,7 @@ impl Worker {
         match published.index_root(&self.core).await {
             Ok(index) => Ok(index.rules.source.connection.clone()),
             Err(error @ DocumentError::Bad(_)) => self.core.ledger.read(|state| {
-                let record = state.policies().get(&migration.policy);
+                let record = state.record_of(migration);
                 record.map(|record| record.policy.source_connection.clone()).ok_or(error)
             }),
             Err(error) => Err(error),
@@ -111,9 +111,7 @@ impl Worker {
 
     pub(super) async fn revert(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
         let core = &self.core;
-        let cutover = self
-            .cutover(migration)
-            .ok_or_else(|| Failure::permanent(defect("it is handed over without a cut-over")))?;
+        let cutover = self.cutover(migration).ok_or_else(|| defect("it is handed over without a cut-over"))?;
         let (index, mut head) = (published.index(core).await?, published.head(core).await?);
         if head.is_none() && cutover.settings.rename {
             head = core.act(|plane| plane.target_head(published.connection.clone(), migration.dataset.clone())).await?;

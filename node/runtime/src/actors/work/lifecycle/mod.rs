@@ -21,7 +21,6 @@ use skein_ledger::following::RecordedRound;
 use skein_ledger::migration::RoundTrigger;
 use skein_ledger::tasks::{Task, TaskEnd};
 use skein_ledger::{Entry, Migration};
-use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::problem::Problem;
 
@@ -49,7 +48,7 @@ impl Worker {
             Some(Task::Restore(wanted)) => Box::pin(self.plan_rollback(migration, published, wanted)),
             Some(Task::CopyLate(names)) => Box::pin(self.plan_late(migration, published, names)),
             Some(Task::Unfollow | Task::Follow) => {
-                return Err(Failure::permanent(defect("its task needs no round")).into());
+                return Err(defect("its task needs no round").into());
             }
             Some(Task::HandOver) => Box::pin(self.hand_over(migration, published)),
             Some(Task::Revert) => Box::pin(self.revert(migration, published)),

@@ -63,7 +63,7 @@ impl Worker {
         let (Some((policy, generation)), Some(following), Some(round)) =
             (version, migration.following.as_deref(), migration.round())
         else {
-            return Err(Failure::permanent(defect("its policy or its round is not there")).into());
+            return Err(defect("its policy or its round is not there").into());
         };
         let index = published.outlined_index(core).await?;
         let (existing, base) = match index.rules.change_mode() {
@@ -152,8 +152,7 @@ impl Worker {
         planner: &mut RoundPlanner,
         others: Others,
     ) -> Result<Option<String>, WorkError> {
-        let verified =
-            migration.verified().ok_or_else(|| Failure::permanent(defect("it is repaired without a verification")))?;
+        let verified = migration.verified().ok_or_else(|| defect("it is repaired without a verification"))?;
         let Verification { suspects, .. } = self.core.document("the last verification", verified.document).await?;
         let again = || Ok(Some("the table has changed again since it was verified".to_owned()));
         let Judgement { survey, accepted } = others.target;

@@ -112,7 +112,7 @@ impl Worker {
                 Ok(self.task_refused(Problem { what: "the repair".to_owned(), next, ..problem }))
             }
             RoundPlanning::Paused(problem) => Ok(self.paused(problem)),
-            RoundPlanning::NeedsAll => Err(Failure::permanent(defect("a complete inspection was not enough")).into()),
+            RoundPlanning::NeedsAll => Err(defect("a complete inspection was not enough").into()),
         }
     }
 

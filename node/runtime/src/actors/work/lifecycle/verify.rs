@@ -49,7 +49,7 @@ impl Worker {
         let (index, Judgement { survey, accepted }) = (&planner.index, &others.target);
         let mut findings = Findings::new(index.clone(), planner.base.version);
         if let Some(problem) = others.misreported(&planner) {
-            findings.add(Comparison::Differs, format!("{}: {}", problem.what, problem.why));
+            findings.add(Comparison::Differs, problem.brief());
             return self.end_verification(migration, findings, depth, Some(problem)).await;
         }
         if let Some(objection) = &survey.objection {
@@ -86,7 +86,7 @@ impl Worker {
         if depth != Depth::Final
             && let Some(problem) = self.unshared_table(&planner, &sources).await?
         {
-            findings.add(Comparison::Unknown, format!("{}: {}", problem.what, problem.why));
+            findings.add(Comparison::Unknown, problem.brief());
             return self.verified(migration, findings, depth).await;
         }
         match list_all(core, &planner.policy.metadata.owner, &sources, PartitionScope::All, None).await {

@@ -112,7 +112,7 @@ impl Worker {
         } else if renames {
             match self.change_entry(published, &planner.index.rules.source.connection, EntryChange::CheckSwap).await {
                 Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {
-                    findings.add(Comparison::Unknown, format!("{}: {}", problem.what, problem.why))
+                    findings.add(Comparison::Unknown, problem.brief())
                 }
                 outcome => drop(outcome?),
             }

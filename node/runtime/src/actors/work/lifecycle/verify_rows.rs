@@ -115,7 +115,7 @@ impl Worker {
         let core = &self.core;
         let plan = self.load_plan().await?;
         let PlanKind::Verification { round, planned } = plan.kind() else {
-            return Err(Failure::permanent(defect("its plan is not of a verification")).into());
+            return Err(defect("its plan is not of a verification").into());
         };
         let mut results = self.load_last_results(&plan).await?;
         let mut index = published.index(core).await?;
@@ -201,7 +201,7 @@ impl Worker {
         }
         if self.is_cutting_over(migration) && !findings.has_difference() {
             let policy = core.ledger.read(|state| core.policy_of(state.migration(migration.id)?, state));
-            let policy = policy.ok_or_else(|| Failure::permanent(defect("its policy is not there")))?;
+            let policy = policy.ok_or_else(|| defect("its policy is not there"))?;
             let sources = published.sources(&index).under(&policy);
             match list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await {
                 Ok(listing) => findings.record_staging(&listing, core.now()),

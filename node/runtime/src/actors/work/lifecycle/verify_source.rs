@@ -123,5 +123,5 @@ pub(super) async fn unreadable_source(
     if may_pass {
         return Err(failure);
     }
-    Ok(format!("{}: {}", failure.problem.what, failure.problem.why))
+    Ok(failure.problem.brief())
 }

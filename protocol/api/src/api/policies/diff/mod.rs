@@ -29,6 +29,7 @@ pub struct PlanDiff {
 }
 
 /// One change.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DiffLine {
@@ -41,13 +42,10 @@ pub struct DiffLine {
     /// The change in words.
     pub text: String,
     /// The column's SQL type in the source.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub type_before: Option<String>,
     /// The column's SQL type in the target.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub type_after: Option<String>,
     /// The expression that computes the column, if `text` only names its rule.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sql: Option<String>,
 }
 

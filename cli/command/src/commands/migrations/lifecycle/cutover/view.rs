@@ -118,7 +118,7 @@ pub(crate) fn readiness(items: &[ReadinessItem]) -> String {
     let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~WHAT TO DO"]);
     for item in shown {
         let name = if item.is_required { format!("{} (required)", item.name) } else { item.name.clone() };
-        table.row(&[&name, &item.state.name(), &item.cure]);
+        table.row(&[&name, &item.state, &item.cure]);
     }
     let mut text = table.render();
     for script in items.iter().flat_map(|item| &item.statements) {

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use skein_ledger::access::Permission::{self, Administer, Operate, Read};
 
-use super::page::MOST_COUNTED;
+use super::MOST_COUNTED;
 use crate::{Visitor, place};
 
 /// A page that every page leads to.

@@ -1,20 +1,22 @@
 //! What pages are made of: the frame, badges, tables of facts, errors.
 
+mod navigation;
+
 use std::cmp::Reverse;
 
 use axum::Extension;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Markup, Render, html};
 use skein_ledger::Phase;
+use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_api::error::ApiError;
-use skein_protocol::api::MigrationRow;
+use skein_protocol::api::{MigrationRow, RefusedAction};
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 use skein_protocol::stage::TableStage;
 
-use super::navigation;
 use super::notice::Notice;
 use crate::{Visitor, assets};
 pub(crate) use skein_protocol::api::encoded;
@@ -143,7 +145,7 @@ pub(crate) fn look(phase: Phase) -> (&'static str, &'static str) {
 /// A phase in words, with a sign and a colour that mean the same.
 pub(crate) fn badge(phase: Phase) -> Markup {
     let (kind, sign) = look(phase);
-    html! { span class={ "badge " (kind) } { span aria-hidden="true" { (sign) " " } (phase.label()) } }
+    signed_badge(kind, sign, phase.label())
 }
 
 /// A table's main badge: its stage once it is published, and its phase while that says more.
@@ -176,7 +178,7 @@ pub(crate) fn readiness(items: &[ReadinessItem]) -> Markup {
         h2 #readiness { "Ready to cut over?" }
         ul {
             @for item in unmet { li {
-                span.badge.(tone(item.state)) { (item.state.name()) }
+                span.badge.(tone(item.state)) { (item.state) }
                 p { strong { (item.name) } @if item.is_required { " (required)" } ": " (prose(&item.cure)) }
             } }
             @if !met.is_empty() { li { span.badge.(tone(ReadinessState::Met)) { "met" } p { (met.join(", ")) } } }
@@ -238,6 +240,33 @@ pub(crate) fn facts(facts: Vec<(&str, Markup)>) -> Markup {
 /// A code, which leads to its page.
 pub(crate) fn code(code: Code) -> Markup {
     html! { a href={ "/console/errors/" (code) } { code { (code) } } }
+}
+
+/// A state in the colour of its `kind`. The sign shows the same to people who cannot tell the colours apart.
+pub(crate) fn signed_badge(kind: &str, sign: &str, word: &str) -> Markup {
+    html! { span.badge.(kind) { span aria-hidden="true" { (sign) " " } (word) } }
+}
+
+/// Code in a box that scrolls, also by keyboard.
+pub(crate) fn script(code: impl Render) -> Markup {
+    html! { pre.script tabindex="0" { code { (code) } } }
+}
+
+pub(crate) fn policy_address(policy: &PolicyName) -> String {
+    format!("/console/policies/{}", encoded(&policy.0))
+}
+
+pub(crate) fn policy_link(policy: &PolicyName) -> Markup {
+    html! { a href=(policy_address(policy)) { (policy) } }
+}
+
+/// The problems of the first refused migrations, and how many others there are.
+pub(crate) fn refusals(refused: &[RefusedAction]) -> Markup {
+    const SHOWN: usize = 20;
+    html! {
+        @for one in refused.iter().take(SHOWN) { (explained(&one.problem)) }
+        @if refused.len() > SHOWN { p { "And " (refused.len() - SHOWN) " more were refused." } }
+    }
 }
 
 #[cfg(test)]
