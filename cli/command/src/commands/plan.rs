@@ -345,7 +345,7 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
     };
     let mut text = output::diff::group(&DiffGroup::of_plan(plan, one.diff.as_ref()), PlanDiff::UNCHANGED) + "\n";
     let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
-    for note in &PlanDiff::further_notes(plan) {
+    for note in &PlanDiff::further_notes(plan, output::is_verbose()) {
         line("note", note);
     }
     // The plan of a later release has another hash once this one has read it.

@@ -377,7 +377,8 @@ pub(super) fn dry_run(
             [] => String::new(),
             [one] => format!("\n{}", plan::whole(one)),
             all => {
-                let notes = plans().map(|plan| (&plan.source.dataset, PlanDiff::further_notes(plan)));
+                let notes =
+                    plans().map(|plan| (&plan.source.dataset, PlanDiff::further_notes(plan, output::is_verbose())));
                 plan::table(all) + &understood::notes(notes)
             }
         })?;

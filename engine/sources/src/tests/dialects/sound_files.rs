@@ -2,7 +2,7 @@
 
 use skein_model::inspection::Inspection;
 use skein_model::note::{NoteKind, TextNote};
-use skein_model::plan::description_entry;
+use skein_model::plan::{PlanSource, description_entry};
 use skein_model::random::Random;
 use skein_model::source::{InspectionPurpose, KnownColumns, PlainFormat, ReadOptions};
 use skein_model::types::DataType;
@@ -142,8 +142,8 @@ fn mixed_json_values_keep_their_kind_also_with_a_saved_description() {
 fn a_round_of_only_strings_keeps_the_quotes_of_a_published_column() {
     let reading = ReadOptions::of_new_table();
     let first = as_new(&table(None, "json", &MIXED));
-    let known =
-        KnownColumns::published(&first.as_source().unwrap(), &first.readings, &reading, InspectionPurpose::Round);
+    let published = PlanSource { reading: reading.clone(), ..first.as_source().unwrap() };
+    let known = KnownColumns::published(&published, &first.readings, &reading, InspectionPurpose::Round);
     let later = table(None, "json", &MIXED[1..]);
     assert_eq!(rows(&later.inspect_with("t", &ReadOptions { known: known.map(Box::new), ..reading })), MIXED_ROWS[2..]);
 }

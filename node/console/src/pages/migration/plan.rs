@@ -64,7 +64,7 @@ pub(crate) async fn plan(Visit(api, visitor): Visit, Path(name): Path<String>) -
 /// A plan's diff, a sample of its rows and its notes. Everything else is folded away.
 pub(crate) fn whole(plan: &Plan, sample: Markup) -> Markup {
     let batches: usize = plan.stages.iter().map(|stage| stage.batches.len()).sum();
-    let notes = PlanDiff::further_notes(plan);
+    let notes = PlanDiff::further_notes(plan, true);
     html! {
         (diff::group(&DiffGroup::of_plan(plan, None), PlanDiff::UNCHANGED))
         (sample)

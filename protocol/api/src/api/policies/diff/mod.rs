@@ -166,9 +166,11 @@ impl PlanDiff {
         Self { lines: changes.iter().filter(|change| !is_repeated(change)).filter_map(DiffLine::of_change).collect() }
     }
 
-    /// The sentences of a plan's notes that say more than its diff.
+    /// The sentences of a plan's notes that say more than its diff. The diff has one hint on string columns, so the reason for each
+    /// is given only if `is_verbose`.
     #[must_use]
-    pub fn further_notes(plan: &Plan) -> Vec<String> {
-        plan.notes.iter().filter(|note| !notes::is_in_diff(plan, note)).map(shown_note).collect()
+    pub fn further_notes(plan: &Plan, is_verbose: bool) -> Vec<String> {
+        let further = plan.notes.iter().filter(|note| !notes::is_in_diff(plan, note));
+        further.filter(|note| is_verbose || !notes::is_on_string_column(note)).map(shown_note).collect()
     }
 }

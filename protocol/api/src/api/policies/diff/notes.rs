@@ -54,6 +54,11 @@ fn quoted(note: &Note) -> Option<DiffLine> {
     }
 }
 
+/// Whether the note only says why a column is a string.
+pub(super) fn is_on_string_column(note: &Note) -> bool {
+    matches!(note.kind().unmerged(), NoteKind::Text(TextNote::StaysString { .. } | TextNote::MoreStayStrings { .. }))
+}
+
 /// Whether the plan's diff says all that the note says.
 pub(super) fn is_in_diff(plan: &Plan, note: &Note) -> bool {
     let has_own_line = matches!(

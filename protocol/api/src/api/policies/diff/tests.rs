@@ -51,7 +51,7 @@ fn each_rule_has_one_line_and_no_note_repeats_it() {
     ] {
         let plan = plan(spec);
         assert_eq!(said(&PlanDiff::of(&plan)), [line]);
-        assert_eq!(PlanDiff::further_notes(&plan), [""; 0], "{spec}");
+        assert_eq!(PlanDiff::further_notes(&plan, true), [""; 0], "{spec}");
     }
 }
 
