@@ -165,6 +165,7 @@ impl Parts {
             absent_columns: Default::default(),
             deferred: None,
             readings: Vec::new(),
+            facts: Default::default(),
             inputs: Default::default(),
             view: None,
             adoption: Default::default(),

@@ -174,8 +174,7 @@ pub fn plain_json(bytes: &[u8]) {
 
 /// The reader finds the rows and bad lines that the survey has counted, whether or not the survey was made in pieces.
 fn read_as_surveyed(bytes: &[u8], settings: PlainSettings, rejects_lines: bool) {
-    let order = vec!["a".to_owned(), "column_1".to_owned()];
-    let rules = RuleInputs { rejects_lines, compares_all: true, order, ..RuleInputs::default() };
+    let rules = RuleInputs { rejects_lines, keeps_spellings: true, ..RuleInputs::default() };
     let settings = PlainSettings { rules, ..settings };
     let stream = || Box::new(Trickle { stream: Cursor::new(bytes.to_vec()), most: 3 }) as Box<dyn Read + Send>;
     let Ok(found) = plain::survey(&|| Ok(stream()), "f", &settings, u64::MAX) else { return };

@@ -10,7 +10,7 @@ use skein_model::ids::TableName;
 use skein_model::note::{Note, Notes, SourceNote};
 use skein_model::omission::{Omission, OmissionKind, Omissions};
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::source::{Notations, ReadOptions};
+use skein_model::source::{Notations, ReadOptions, SourceFacts};
 use skein_model::types::is_same_name;
 
 use super::location;
@@ -47,6 +47,7 @@ pub(crate) struct Findings {
     notes: Notes,
     omissions: Omissions,
     notations: Notations,
+    pub(crate) facts: SourceFacts,
     /// Archived objects, which share one problem.
     archived: usize,
     progress: ReadProgress,
@@ -173,6 +174,13 @@ impl Findings {
     /// compares here, unless the column's type shows it: a round repeats such checks on all files only if it finds a new notation.
     pub(super) fn notation(&mut self, column: &str, notation: &str) {
         self.notations.entry(column.to_lowercase()).or_default().insert(notation.to_owned());
+    }
+
+    /// Records that the integers of a column count in a unit. The planner refuses a mix.
+    pub(crate) fn unit(&mut self, column: &str, unit: &str, file: &str) {
+        self.notation(column, unit);
+        let units = &mut self.facts.entry(column.to_lowercase()).or_default().units;
+        units.entry(unit.to_owned()).or_insert_with(|| file.to_owned());
     }
 
     pub(super) fn notations(&self) -> &Notations {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use skein_model::source::FilePositions;
-use skein_model::source::{DescribedBy, Documentation, OtherFormat, Scales, SourceColumn, SourceFiles, SourceFormat};
+use skein_model::source::{DescribedBy, Documentation, OtherFormat, SourceColumn, SourceFiles, SourceFormat};
 
 /// What an inspection saw, apart from problems and notes.
 #[derive(Default)]
@@ -16,7 +16,6 @@ pub(super) struct Seen {
     pub(super) other_formats: Vec<OtherFormat>,
     pub(super) documentation: Documentation,
     pub(super) absent_columns: BTreeMap<String, FilePositions>,
-    pub(super) scales: Scales,
     pub(super) deferred: Option<String>,
     pub(super) misread: BTreeMap<String, Vec<skein_model::lifecycle::Partition>>,
 }

@@ -136,6 +136,7 @@ pub fn plan(mut target: PlanTarget, warehouse: &Path) -> Plan {
         grants: Default::default(),
         dated_partitions: None,
         only_batch: None,
+        facts: Default::default(),
         readings: Vec::new(),
     }
 }

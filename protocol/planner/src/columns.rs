@@ -8,7 +8,7 @@ use skein_model::note::{IcebergNote, Notes, RuleNote, TargetNote, Warning};
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::{Conversion, IdentifierField, Masking, OrderBy, Origin, SqlCheck, TargetColumn};
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::source::SourceColumn;
+use skein_model::source::{Numerals, SourceColumn};
 use skein_model::types::{DataType, NameIndex, without_suffix};
 use skein_policy::rules::projection::{Absent, ColumnValue, NotLowered, Projected, Projection};
 use skein_policy::{CharRule, IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules, Strategy};
@@ -79,6 +79,7 @@ impl Columns {
                 (Err(not), _) => columns.problems.push(problem(listed.key, listed.rule.column(), not)),
             }
         }
+        columns.problems.extend(projection.parse_numerals().err().map(|not| problem("reading", "numbers", not)));
         let mut all = std::mem::take(&mut projection.columns);
         all.sort_by_key(|column| column.rank.unwrap_or(usize::MAX));
         for column in &all {
@@ -112,6 +113,17 @@ impl Columns {
             columns.sort_by(&policy.spec.target.sort_by);
         }
         columns
+    }
+
+    /// Present if the target has strings at `path`, in lower case, that are numbers in the source.
+    pub(super) fn numerals<'a>(&self, path: &str, inspection: &'a Inspection) -> Option<&'a Numerals> {
+        let mut carried = self.target.iter().filter(|column| !column.data_type.is_number());
+        carried.find_map(|column| {
+            let Origin::Source { column: source } = &column.origin else { return None };
+            let rest = path.strip_prefix(&column.name.to_lowercase())?;
+            let is_part = rest.is_empty() || rest.starts_with(['.', '[']);
+            inspection.numerals(&format!("{}{rest}", source.to_lowercase())).filter(|_| is_part)
+        })
     }
 
     /// Adds what rules have made of a column.

@@ -7,7 +7,7 @@ use skein_model::ids::TableName;
 use skein_model::inspection::{Inspection, PlanInputs};
 use skein_model::lifecycle::TargetFile;
 use skein_model::note::TargetNote;
-use skein_model::plan::change::{ChangeMode, ExistingTable, PlannedChange, TableLayout};
+use skein_model::plan::change::{ChangeMode, DefinedColumn, ExistingTable, PlannedChange, TableLayout};
 use skein_model::plan::{Conversion, Origin, PlanSource, SqlCheck, TargetColumn};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{IcebergField, SourceColumn, SourceFormat};
@@ -22,6 +22,7 @@ impl Columns {
     pub(super) fn fit_into(&mut self, policy: &Policy, inspection: &Inspection, layout: &TableLayout) {
         self.fit_columns(policy, inspection, &layout.columns);
         self.ask_about_padding(policy, inspection);
+        self.check_units(inspection, layout);
         self.partitioning.clone_from(&layout.partitioning);
         let target = &policy.spec.target;
         let shapes = target.partitioning != Partitioning::default()
@@ -29,6 +30,24 @@ impl Columns {
             || !target.table_properties.is_empty();
         if shapes || target.format_version.is_some() {
             self.notes.push(TargetNote::LayoutOfExistingTable);
+        }
+    }
+
+    /// Iceberg has no durations, so a column's comment is the only record of the unit in which an earlier load has counted.
+    fn check_units(&mut self, inspection: &Inspection, layout: &TableLayout) {
+        const COUNTED: &str = "counted in ";
+        for (position, column) in self.target.iter().enumerate() {
+            if let Origin::Source { column: source } = &column.origin
+                && let Some((_, own)) =
+                    inspection.documentation.columns.get(source).and_then(|doc| doc.rsplit_once(COUNTED))
+                && let Some(DefinedColumn { doc: Some(doc), .. }) = layout.definition.columns().get(position)
+                && let Some((_, unit)) = doc.rsplit_once(COUNTED)
+                && own != unit
+            {
+                let why = format!("it is counted in {own}, and the existing table's comment says {unit}");
+                let next = "compute it in the table's unit";
+                self.problems.push(Problem::new(Code::SchemaConflict, format!("Column {:?}", column.name), why, next));
+            }
         }
     }
 

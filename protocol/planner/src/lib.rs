@@ -30,6 +30,7 @@ mod stages;
 #[cfg(test)]
 mod tests;
 pub mod trial;
+pub mod uses;
 mod window;
 pub mod withheld;
 mod witness;
@@ -149,7 +150,7 @@ fn draft(
         return Planned::Refused(Refusal { dataset: dataset.clone(), target, problems, notes: Default::default() });
     }
     let rules = rules::rules(policy, inspection, &columns);
-    let mut checks = checks(policy, dataset, &columns);
+    let mut checks = checks(policy, inspection, &columns);
     checks.0.string_orders.clone_from(&rules.string_orders);
     let mut problems = masked_paths::inspection_problems(&policy.spec.schema_of(dataset), inspection);
     let existing = inspection.inputs.existing.as_deref().zip(policy.spec.target.change_mode());
@@ -240,6 +241,7 @@ fn draft(
         ),
         follow: None,
         readings: inspection.readings.clone(),
+        facts: inspection.facts.clone(),
         masking: columns.masking,
         merged: inspection.inputs.merged.clone(),
         rejects,
@@ -436,14 +438,15 @@ fn strategy(policy: &Policy, inspection: &Inspection, columns: &Columns, has_rul
     }
 }
 
-fn checks(policy: &Policy, dataset: &TableName, columns: &Columns) -> (PlannedChecks, Vec<Problem>) {
+fn checks(policy: &Policy, inspection: &Inspection, columns: &Columns) -> (PlannedChecks, Vec<Problem>) {
+    let dataset = &inspection.dataset;
     let validate = &policy.spec.validate;
     let known: Vec<(&str, &DataType)> =
         columns.target.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
     let mut problems = Vec::new();
     let mut planned = |name: String, sql: &Expression, if_missing: IfMissing| {
         let what = format!("check {name}");
-        match sql.planned(&known) {
+        match sql.with_numbers(|path| columns.numerals(path, inspection)).planned(&known) {
             Ok(sql) => return Some(SqlCheck { name, sql }),
             Err(NotPlanned::Columns(_)) if if_missing == IfMissing::Skip => {}
             Err(NotPlanned::Meaning(objection)) => {

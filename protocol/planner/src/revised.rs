@@ -41,7 +41,7 @@ pub fn revise(policy: &Policy, published: &Plan, masking_keys: BTreeMap<String, 
         plan.target.format_version = policy.spec.target.format_version.unwrap_or(super::FORMAT_VERSION);
     }
     let rules = super::rules::rules(policy, &inspection, &columns);
-    let (checks, unfit_checks) = super::checks(policy, dataset, &columns);
+    let (checks, unfit_checks) = super::checks(policy, &inspection, &columns);
     plan.source.connection = policy.spec.source.connection.clone();
     plan.source.reading = policy.spec.source.reading_of(dataset);
     policy.spec.source.keep_reading(dataset, &published.source.reading, &mut plan.source.reading);
@@ -86,6 +86,7 @@ pub(super) fn as_copied(plan: &Plan, masking_keys: BTreeMap<String, String>) -> 
     let dropped = plan.sources().iter().flat_map(|table| table.reading.dropped.clone()).collect();
     Inspection {
         partitioning,
+        facts: plan.facts.clone(),
         documentation: Documentation { columns: comments.collect(), identifier_fields, ..Documentation::default() },
         inputs: PlanInputs {
             masking_keys,

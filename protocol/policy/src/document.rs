@@ -14,7 +14,6 @@ use skein_model::loss::LossAnswer;
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{ReadOptions, RuleInputs, SourceFormat, SparkReading};
-use skein_model::types::is_same_name;
 
 use super::clean::CleanRule;
 use super::criteria::{Approval, Example, Rejects, Run, Validate};
@@ -170,42 +169,13 @@ impl Spec {
     /// How the files of `dataset` are listed and inspected.
     #[must_use]
     pub fn reading_of(&self, dataset: &TableName) -> ReadOptions {
-        let instants = self.schema_of(dataset).types.timestamp == super::TimestampRule::TimestampTz;
-        let dropped = self.schema_of(dataset).drop.iter().map(|rule| rule.column.clone()).collect();
-        let spark = if self.spark_for(dataset).is_some() { SparkReading::IfUnreadable } else { SparkReading::Never };
-        ReadOptions { instants, spark, dropped, rules: self.rule_inputs(dataset), ..self.source.reading_of(dataset) }
-    }
-
-    fn rule_inputs(&self, dataset: &TableName) -> RuleInputs {
         let schema = self.schema_of(dataset);
-        let mut inputs = RuleInputs {
-            rejects_lines: self.rejects.is_some(),
-            casts: schema.cast.iter().map(|rule| (rule.column.clone(), rule.data_type.clone())).collect(),
-            ..RuleInputs::default()
-        };
-        // The planner judges the order of a computed column, because only the planner knows its type.
-        let is_computed = |name: &String| schema.compute.iter().any(|rule| is_same_name(&rule.name, name));
-        for rule in &self.clean {
-            match rule {
-                CleanRule::DropDuplicates(_) => inputs.compares_all = true,
-                CleanRule::KeepOne(rule) => {
-                    inputs.keys.extend(rule.key.iter().cloned());
-                    let columns = rule.order_by.iter().map(|term| term.column.clone());
-                    inputs.order.extend(columns.filter(|name| !is_computed(name)));
-                }
-            }
-        }
-        if let Some(upsert) = &self.target.upsert {
-            // Its columns are named as in the target.
-            let in_source = |name: &String| {
-                let renamed = schema.rename.iter().find(|rule| is_same_name(&rule.to, name));
-                renamed.map_or(name, |rule| &rule.from).clone()
-            };
-            inputs.keys.extend(upsert.key.iter().map(in_source));
-            let columns = upsert.order_by.iter().map(|term| &term.column);
-            inputs.order.extend(columns.filter(|name| !is_computed(name)).map(in_source));
-        }
-        inputs
+        let instants = schema.types.timestamp == super::TimestampRule::TimestampTz;
+        let dropped = schema.drop.iter().map(|rule| rule.column.clone()).collect();
+        let spark = if self.spark_for(dataset).is_some() { SparkReading::IfUnreadable } else { SparkReading::Never };
+        let casts = schema.cast.iter().map(|rule| (rule.column.clone(), rule.data_type.clone())).collect();
+        let rules = RuleInputs { rejects_lines: self.rejects.is_some(), casts, ..RuleInputs::default() };
+        ReadOptions { instants, spark, dropped, rules, ..self.source.reading_of(dataset) }
     }
 
     /// Whether its tables take their sources' names at the cut-over.

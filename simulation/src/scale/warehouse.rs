@@ -208,6 +208,7 @@ impl Warehouse {
             absent_columns: Default::default(),
             deferred: None,
             readings: Vec::new(),
+            facts: Default::default(),
             inputs: Default::default(),
         }
     }

@@ -42,6 +42,8 @@ fn widened(array: &ArrayRef, to: &ArrowType) -> Result<ArrayRef, ArrowError> {
     Ok(match (array.data_type(), to) {
         (from, to) if from == to => array.clone(),
         (ArrowType::Dictionary(..), ArrowType::Utf8) => array.clone(),
+        // A table without values has no say in the type.
+        _ if array.null_count() == array.len() => new_null_array(to, array.len()),
         (ArrowType::Struct(own), ArrowType::Struct(fields)) => {
             let columns = by_name(own, array.as_struct().columns(), fields, array.len())?;
             Arc::new(StructArray::try_new(fitted_all(fields, &columns), columns, array.nulls().cloned())?)
@@ -56,7 +58,7 @@ fn widened(array: &ArrayRef, to: &ArrowType) -> Result<ArrayRef, ArrowError> {
             let entries = widened(&(Arc::new(entries) as ArrayRef), field.data_type())?.as_struct().clone();
             Arc::new(MapArray::try_new(fitted(field, &entries), offsets, entries, nulls, *sorted)?)
         }
-        (from, to) if from.is_numeric() && to.is_floating() => exact_cast(array, to)?,
+        (from, to) if from.is_numeric() && to.is_numeric() => exact_cast(array, to)?,
         _ => cast_with_options(array, to, &CastOptions { safe: false, ..CastOptions::default() })?,
     })
 }

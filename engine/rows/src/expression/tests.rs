@@ -145,6 +145,8 @@ fn a_strict_expression_fails_where_it_would_lose_a_value() {
         ("big > 0 and s > 0", "converted to double"),
         ("not (none = 'a' and s > 0)", "converted to double"),
         ("nullif(cast(s as int), 0) = 1", "converted to int"),
+        ("concat(big, '') < concat(length(s) + 6, '')", "another order than their numbers"),
+        ("greatest(concat(big, ''), concat(length(s) + 6, '')) = '9'", "another order than their numbers"),
     ] {
         let found = strict(sql).err().unwrap_or_else(|| panic!("{sql} has a value"));
         assert!(found.contains(why), "{sql}: {found}");
@@ -159,6 +161,7 @@ fn a_strict_expression_does_not_fail_on_a_row_that_it_guards() {
         "if(s rlike '^[0-9]+$', cast(s as int), 0) = 0 and case when big > 0 then 1 when s > 0 then big * 100 end = 1",
         "not (big < 0 and s > 0) and not (s > 0 and big < 0) and (s > 0 or big > 0)",
         "if(none = 'a' and s > 0, 1, 2) = 2",
+        "concat(big, '') < '9' and concat(big, '') < s and concat(length(s), '') < concat(big, '')",
         "coalesce(big, cast(s as int)) = big and coalesce(cast(to_date(s, 'dd/MM/yyyy') as string), s) = 'abc'",
         "if(big > 0, 1, year(concat('2024-02-30', substr(s, 9)))) = 1",
         "cast(none as int) <=> null and cast(' ' as int) <=> null and big / 0 <=> null and 1.5 / 0 <=> null",

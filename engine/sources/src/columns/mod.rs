@@ -212,9 +212,9 @@ pub(crate) fn check(
     let read: Vec<_> = columns.iter().filter(|(name, _)| !findings.is_unread(name)).cloned().collect();
     writers::note(format, &groups, &read, reading, findings);
     omit_declared(&findings.unread(), tails, findings);
-    parquet_types::omit_durations(&[], tails, findings);
+    parquet_types::omit_durations(&[], tails, paths, findings);
     for (path, (logical, units)) in &time_units {
-        parquet_types::check_time_units(path, logical, units, findings);
+        parquet_types::omit_time_units(path, logical, units, findings);
     }
     unreadable
 }
@@ -332,7 +332,8 @@ pub(crate) fn unreadable(
         let has_type = types.is_ok_and(|types| match types.split_first() {
             Some((first, others)) => {
                 let wide = others.iter().try_fold(first.clone(), |wide, other| wide.united(other));
-                wide.is_some_and(|wide| survives_plan(&wide))
+                // The planner has numbers read as strings, unless a rule needs them.
+                wide.is_some_and(|wide| survives_plan(&wide)) || types.iter().all(DataType::is_number)
             }
             None => true,
         });
@@ -423,8 +424,7 @@ pub(crate) fn note_stored(
         }
     }
     differences.note(format, tails.iter().map(|tail| tail.files).sum(), findings);
-    parquet_types::check_durations(unread, tails, paths, findings);
-    parquet_types::omit_durations(unread, tails, findings);
+    parquet_types::omit_durations(unread, tails, paths, findings);
     omit_declared(unread, tails, findings);
     writers::note(format, &groups, columns, reading, findings);
 }

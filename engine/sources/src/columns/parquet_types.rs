@@ -11,7 +11,6 @@ use skein_engine_formats::tail::Tail;
 use skein_engine_rows::types::{arrow_type, is_same_name};
 use skein_model::note::{ColumnNote, FILE_TYPES, NameList};
 use skein_model::omission::Omission;
-use skein_model::problem::Code;
 use skein_model::source::{SourceColumn, SourceFiles};
 use skein_model::types::{DataType, StructField};
 
@@ -253,20 +252,11 @@ pub(super) fn unit_name(unit: TimeUnit) -> &'static str {
     }
 }
 
-/// Lists the unit of a `TIME` column that is described as `bigint`. `units` has the first file of each unit, and all must agree.
-pub(super) fn check_time_units(path: &str, logical: &str, units: &BTreeMap<&str, String>, findings: &mut Findings) {
-    for unit in units.keys() {
-        findings.notation(path, &format!("times in {unit}"));
+/// Lists the units of a `TIME` column that is described as `bigint`, each with its first file.
+pub(super) fn omit_time_units(path: &str, logical: &str, units: &BTreeMap<&str, String>, findings: &mut Findings) {
+    for (unit, file) in units {
+        findings.unit(path, &format!("times in {unit}"), file);
         findings.omit(Omission::logical_type(path, logical).with_detail(&format!("counted in {unit}")));
-    }
-    if units.len() > 1 {
-        let units: Vec<String> = units.iter().map(|(unit, file)| format!("{unit} ({file:?})")).collect();
-        findings.problem(
-            Code::SchemaConflict,
-            format!("Column {path:?} has times in {}", units.join(" and in ")),
-            "the table describes it as bigint, which would mix the units",
-            "Rewrite the files with one unit, or describe the table without the column",
-        );
     }
 }
 
@@ -313,27 +303,11 @@ fn duration_columns<'a>(unread: &[String], tails: &'a [Tail]) -> BTreeSet<&'a St
 }
 
 /// Iceberg has no durations, so the plan says what their numbers count.
-pub(super) fn omit_durations(unread: &[String], tails: &[Tail], findings: &mut Findings) {
+pub(super) fn omit_durations(unread: &[String], tails: &[Tail], paths: &[&str], findings: &mut Findings) {
     for name in duration_columns(unread, tails) {
-        for unit in duration_units(name, tails).keys() {
-            findings.notation(name, &format!("durations in {unit}"));
+        for (unit, file) in duration_units(name, tails) {
+            findings.unit(name, &format!("durations in {unit}"), paths[file]);
             findings.omit(Omission::logical_type(name, "duration").with_detail(&format!("counted in {unit}")));
-        }
-    }
-}
-
-/// All files must agree on the unit of a column's durations.
-pub(super) fn check_durations(unread: &[String], tails: &[Tail], paths: &[&str], findings: &mut Findings) {
-    for name in duration_columns(unread, tails) {
-        let units = duration_units(name, tails);
-        let units: Vec<String> = units.iter().map(|(unit, file)| format!("{unit} ({:?})", paths[*file])).collect();
-        if units.len() > 1 {
-            findings.problem(
-                Code::SchemaConflict,
-                format!("Column {name:?} has durations in {}", units.join(" and in ")),
-                "Iceberg has no durations, and a bigint would mix the units",
-                "Rewrite the files with one unit, copy each by itself, or drop the column with schema.drop in the policy",
-            );
         }
     }
 }

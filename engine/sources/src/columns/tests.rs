@@ -224,7 +224,7 @@ fn instants_uuids_and_partitions_keep_their_types_on_request_and_the_notes_name_
 }
 
 #[test]
-fn intervals_and_durations_of_several_units_are_refused_unless_they_are_dropped() {
+fn intervals_are_refused_and_the_units_of_durations_reported_unless_they_are_dropped() {
     use arrow::datatypes::TimeUnit::{Millisecond, Second};
     let file = footer("optional int32 id; optional int64 took; optional fixed_len_byte_array(12) gap (INTERVAL);");
     let tails = [Second, Millisecond].map(|unit| Tail { durations: vec![("took".to_owned(), unit)], ..file.clone() });
@@ -233,11 +233,13 @@ fn intervals_and_durations_of_several_units_are_refused_unless_they_are_dropped(
         let unread = unreadable(SelfDescribing::Parquet, dropped, &[], &tails, Reading::default(), &mut findings);
         let columns =
             from_tails(SelfDescribing::Parquet, &unread, &tails, &["a", "b"], Reading::default(), &mut findings);
+        let units = findings.facts.get("took").map_or(0, |facts| facts.units.len());
         let codes: Vec<Code> = findings.finish().0.iter().map(|problem| problem.code).collect();
-        (columns, codes)
+        (columns, codes, units)
     };
-    assert_eq!(read(&[]).1, [Code::TypeUnsupported, Code::SchemaConflict]);
-    assert_eq!(read(&["id", "took", "GAP"].map(str::to_owned)), (described("id int"), Vec::new()));
+    assert_eq!(read(&[]).1, [Code::TypeUnsupported]);
+    assert_eq!(read(&[]).2, 2);
+    assert_eq!(read(&["id", "took", "GAP"].map(str::to_owned)), (described("id int"), Vec::new(), 0));
 }
 
 #[test]
@@ -257,14 +259,17 @@ fn times_become_durations_in_all_files_if_one_has_a_value_outside_of_a_day() {
 }
 
 #[test]
-fn times_that_are_described_as_bigint_are_listed_with_their_unit_and_must_agree_on_it() {
+fn times_that_are_described_as_bigint_are_listed_with_their_units() {
     let micros = "optional int64 opens (TIME(MICROS,true));";
     let (problems, notes) = against("opens bigint", &[micros, micros]);
     assert_eq!(problems, []);
     assert!(notes.iter().any(|note| note.contains("opens") && note.contains("counted in microseconds")), "{notes:?}");
-    let (problems, _) = against("opens bigint", &[micros, "optional int32 opens (TIME(MILLIS,true));"]);
-    assert_eq!(problems[0].code, Code::SchemaConflict);
-    assert!(problems[0].what.contains(r#"microseconds ("f0") and in milliseconds ("f1")"#), "{problems:?}");
+    let tails = [footer(micros), footer("optional int32 opens (TIME(MILLIS,true));")];
+    let mut findings = Findings::new(&TableName::new("d", "t"));
+    let columns = described("opens bigint");
+    check(SelfDescribing::Parquet, &columns, &[], &tails, &["f0", "f1"], Reading::default(), &mut findings);
+    let units = format!("{:?}", findings.facts["opens"].units);
+    assert_eq!(units, r#"{"times in microseconds": "f0", "times in milliseconds": "f1"}"#);
 }
 
 #[test]

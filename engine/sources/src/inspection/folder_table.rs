@@ -136,7 +136,7 @@ impl Inspector<'_> {
         let files = StoredTypes { inspector: self, format, listing, tails: &tails, by_position };
         let ChosenTypes { mut columns, are_converted } = files.choose(stored, findings);
         stored_types::forget_kept_times(&columns, &mut tails);
-        stored_types::check_avro_time_units(&tails, &self.reading.dropped, findings);
+        stored_types::report_avro_time_units(&tails, &self.reading.dropped, findings);
         columns::note_stored(format, &columns, &unread, &tails.known, &tails.paths(), reading, findings);
         if format == SelfDescribing::Parquet {
             let uncast: Vec<_> =
@@ -152,6 +152,9 @@ impl Inspector<'_> {
             columns::unread::keep_places(&mut columns, &tails.known[0].schema, findings);
         } else if let Some(known) = self.reading.known.as_deref() {
             columns = known_columns::complete(columns, known, &unread, findings);
+        }
+        for (name, _) in &columns {
+            findings.facts.entry(name.to_lowercase()).or_default().is_declared = true;
         }
         let writer_time_zone = if self.ignores_zone(&columns, &tails) { None } else { self.writer_zone(&columns) };
         let keeps_instants = self.keeps_instants(&columns, &tails);

@@ -31,7 +31,6 @@ impl Inspector<'_> {
             settings,
             formats: formats(seen, notes),
             notations,
-            scales: seen.scales.clone(),
         }
     }
 }

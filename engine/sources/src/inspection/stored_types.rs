@@ -1,6 +1,7 @@
-//! Chooses the types of a table that only its Parquet, ORC or Avro files describe.
+//! Infers the types of a table that only its Parquet, ORC or Avro files describe, and reports the facts by which the planner
+//! judges them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::schema::adapter::needs_exact_types;
@@ -87,10 +88,14 @@ impl StoredTypes<'_> {
     ) -> Result<DataType, Problem> {
         let types = || published.into_iter().chain(column.types.iter().map(|stored| &stored.data_type));
         let first = types().next().expect("a column has a type");
-        if types().all(|other| other == first) {
-            return Ok(first.clone());
+        let mut disputed = BTreeSet::new();
+        if types().any(|other| other != first) {
+            disputed = disputed_parts(types());
         }
-        let disputed = disputed_parts(types());
+        let name = column.name.clone();
+        if self.inspector.reading.rules.disputed.contains(&name.to_lowercase()) {
+            disputed.insert(PartPath::new());
+        }
         let mut candidates: Vec<_> =
             published.into_iter().map(|data_type| Candidate { data_type, valueless: BTreeSet::new() }).collect();
         for stored in &column.types {
@@ -98,6 +103,16 @@ impl StoredTypes<'_> {
             candidates.push(Candidate { data_type: &stored.data_type, valueless });
         }
         let of_files = &candidates[usize::from(published.is_some())..];
+        let mut with_values = Vec::new();
+        for (stored, candidate) in column.types.iter().zip(of_files) {
+            if !candidate.valueless.contains(&PartPath::new()) {
+                with_values.push((stored.data_type.clone(), stored.first_file.clone()));
+            }
+        }
+        findings.facts.entry(name.to_lowercase()).or_default().types = with_values;
+        if types().all(|other| other == first) {
+            return Ok(first.clone());
+        }
         // The parts of a logical type such as VARIANT mean something else in another type.
         let declared = self.tails.known.iter().flat_map(|tail| &tail.omissions).filter(|one| one.type_name.is_some());
         if declared
@@ -106,40 +121,11 @@ impl StoredTypes<'_> {
         {
             return Err(self.conflict(column, of_files));
         }
-        let is_certain = |wide: &DataType| types().all(|one| !one.is_number() || one.united(wide).is_some());
-        let cast = self.inspector.reading.rules.cast_of(&column.name);
-        let is_cast = cast.is_some();
-        let is_ordered = self.inspector.reading.rules.orders_by(&column.name);
-        let wide = match united(&candidates).or_else(|| united(of_files)) {
-            // A common type would change the text of some values, as 1 to 1.0.
-            Some(wide)
-                if cast == Some(&DataType::String)
-                    && published != Some(&wide)
-                    && wide.integer_bits().is_none()
-                    && self.is_read_as_text(column) =>
-            {
-                DataType::String
-            }
-            // A cast is the cure for integers that no double holds.
-            Some(DataType::Double)
-                if is_cast && !is_certain(&DataType::Double) && published != Some(&DataType::Double) =>
-            {
-                DataType::String
-            }
-            Some(wide) => wide,
-            None if self.is_read_as_text(column) => DataType::String,
-            None => return Err(self.conflict(column, of_files)),
+        let Some(wide) = united(&candidates).or_else(|| united(of_files)) else {
+            // The planner refuses the column, unless a rule can work with its text.
+            let is_primitive = column.types.iter().all(|stored| stored.data_type.is_primitive());
+            return if is_primitive { Ok(DataType::String) } else { Err(self.conflict(column, of_files)) };
         };
-        let has_numbers = of_files.iter().any(|one| one.data_type.is_number() && one.valueless.is_empty());
-        if wide == DataType::String && is_ordered && has_numbers {
-            return Err(Problem::new(
-                Code::RuleInapplicable,
-                format!("Column {:?} orders duplicates, and its cast needs the text of its values", column.name),
-                "the files have several types for it, and as strings, 10 comes before 9",
-                "Order by another column, or rewrite the files with one type",
-            ));
-        }
-        let name = column.name.clone();
         let stored: Vec<DataType> = column.types.iter().map(|stored| stored.data_type.clone()).collect();
         if stored.len() > 1 && stored.iter().all(|one| one.is_number()) && matches!(wide, DataType::Decimal { .. }) {
             findings.note(ColumnNote::WidenedDecimals { column: name });
@@ -147,21 +133,6 @@ impl StoredTypes<'_> {
             findings.note(ColumnNote::UnitedTypes { column: name, types: stored, to: wide.clone() });
         }
         Ok(wide)
-    }
-
-    /// A cast gets the values of a column without a common type as strings, as it does in a merge.
-    fn is_read_as_text(&self, column: &StoredColumn) -> bool {
-        let has_text = |stored: &StoredType| {
-            stored.data_type.is_primitive()
-                && !matches!(stored.data_type, DataType::Binary | DataType::Uuid | DataType::Time)
-        };
-        let reading = self.inspector.reading;
-        let was_text = reading
-            .known
-            .iter()
-            .flat_map(|known| &known.columns)
-            .any(|known| is_same_name(&known.name, &column.name) && known.data_type == DataType::String);
-        (was_text || reading.rules.cast_of(&column.name).is_some()) && column.types.iter().all(has_text)
     }
 
     /// Reads the files of one type until each `disputed` part has shown a value, and returns the parts that have shown none.
@@ -173,7 +144,7 @@ impl StoredTypes<'_> {
         findings: &Findings,
     ) -> Result<BTreeSet<PartPath>, Problem> {
         // A problem is reported already, or the column has another name in the files.
-        if !self.tails.is_complete() || self.by_position {
+        if disputed.is_empty() || !self.tails.is_complete() || self.by_position {
             return Ok(BTreeSet::new());
         }
         let mut valueless = disputed.clone();
@@ -232,10 +203,6 @@ impl StoredTypes<'_> {
                 ),
                 "Rewrite the files with a plain type for the column, such as a JSON string, or drop it with schema.drop",
             ),
-            None if types.iter().all(|stored| stored.data_type.is_primitive()) => (
-                "both files have values in it, and no type holds all of them exactly".to_owned(),
-                "Cast the column with schema.cast in the policy, which then gets its values as strings; or drop it with schema.drop",
-            ),
             None => (
                 "both files have values in it, and no type holds all of them exactly".to_owned(),
                 "Drop the column with schema.drop in the policy, or rewrite the files",
@@ -285,24 +252,16 @@ pub(super) fn forget_kept_times(columns: &Columns, tails: &mut Tails) {
     }
 }
 
-/// Refuses Avro's times of day that stay integers, if the files count them in different units.
-pub(super) fn check_avro_time_units(tails: &Tails, dropped: &[String], findings: &mut Findings) {
-    let mut units: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
-    for omission in tails.known.iter().filter(|tail| tail.rows > 0).flat_map(|tail| &tail.omissions) {
-        if let (Some(path), Some(unit @ ("time-millis" | "time-micros"))) =
-            (&omission.column, omission.type_name.as_deref())
-            && !dropped.iter().any(|name| is_within(path, name))
-        {
-            findings.notation(path, unit);
-            units.entry(path.to_lowercase()).or_default().insert(unit);
+/// Reports the units of Avro's times of day that stay integers.
+pub(super) fn report_avro_time_units(tails: &Tails, dropped: &[String], findings: &mut Findings) {
+    for (tail, file) in tails.known.iter().zip(tails.paths()).filter(|(tail, _)| tail.rows > 0) {
+        for omission in &tail.omissions {
+            if let (Some(path), Some(unit @ ("time-millis" | "time-micros"))) =
+                (&omission.column, omission.type_name.as_deref())
+                && !dropped.iter().any(|name| is_within(path, name))
+            {
+                findings.unit(path, unit, file);
+            }
         }
-    }
-    for path in units.iter().filter(|(_, units)| units.len() > 1).map(|(path, _)| path) {
-        findings.problem(
-            Code::SchemaConflict,
-            format!("Column {path:?} has times in milliseconds in some files, and in microseconds in others"),
-            "as integers, the values would mix the units",
-            "Keep them as times with --file-types (`source.read.fileTypes` in a policy), or drop the column with schema.drop",
-        );
     }
 }

@@ -72,6 +72,7 @@ impl HiveSource {
             comment_units(&omissions, &mut seen);
         }
         let notations = findings.notations().clone();
+        let facts = std::mem::take(&mut findings.facts);
         let (mut problems, notes) = findings.finish();
         let readings = vec![look.recorded(described, &seen, &notes, notations)];
         // A followed source may drop files that its manifest lists. Only tables with inferred columns are told that they are published.
@@ -99,6 +100,7 @@ impl HiveSource {
             absent_columns: seen.absent_columns,
             deferred: seen.deferred,
             readings,
+            facts,
             adoption: skein_model::inspection::Adoptability {
                 owns_files: described.is_some_and(|table| table.owns_files()),
                 misread: seen.misread,

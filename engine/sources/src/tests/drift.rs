@@ -10,7 +10,7 @@ use skein_engine_rows::types::arrow_type;
 use skein_model::plan::BatchInput;
 use skein_model::problem::Code;
 use skein_model::random::Random;
-use skein_model::source::{InspectionPurpose, KnownColumns, ReadOptions, RuleInputs};
+use skein_model::source::{InspectionPurpose, KnownColumns, ReadOptions};
 use skein_model::types::DataType;
 
 use super::column_types::{rows, write};
@@ -99,8 +99,7 @@ fn an_integer_that_no_double_holds_stops_the_reading() {
     let mut reader = read_input(&disk(), &plan, &BatchInput { file: 0, row_groups: None }, 10).unwrap();
     assert_eq!(reader.next().unwrap().unwrap_err().problem.code, Code::ValueInvalid);
 
-    let rules = RuleInputs { casts: vec![("n".to_owned(), DataType::String)], ..RuleInputs::default() };
-    let found = warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() });
+    let found = warehouse.inspect_under("t", "  schema: { cast: [{ column: n, type: string }] }\n");
     assert_eq!(rows(&found), ["9007199254740993", "0.5"]);
 }
 

@@ -101,13 +101,22 @@ impl Warehouse {
     fn inspect_with(&self, table: &str, reading: &skein_model::source::ReadOptions) -> Inspection {
         let target = TargetState { location: String::new(), occupied_by: None };
         let scope = skein_model::lifecycle::PartitionScope::All;
-        self.source().inspect_part(&TableName::new("music", table), target, (&scope, reading)).unwrap()
+        settled("", self.source().inspect_part(&TableName::new("music", table), target, (&scope, reading)).unwrap())
+    }
+
+    /// The table as a policy with these lines in its `spec` has it read.
+    fn inspect_under(&self, table: &str, spec: &str) -> Inspection {
+        settled(spec, self.source().inspect(&TableName::new("music", table), TargetState::default()).unwrap())
     }
 
     fn inspect_by(&self, table: &str, version: HiveVersion) -> Inspection {
         let target = TargetState { location: "/lake".to_owned(), occupied_by: None };
-        self.source_of(version).inspect(&TableName::new("music", table), target).unwrap()
+        settled("", self.source_of(version).inspect(&TableName::new("music", table), target).unwrap())
     }
+}
+
+fn settled(spec: &str, inspection: Inspection) -> Inspection {
+    skein_planner::uses::settle_table(&skein_planner::samples::policy(spec), inspection, &Default::default())
 }
 
 fn codes(inspection: &Inspection) -> Vec<Code> {

@@ -78,13 +78,13 @@ fn a_first_row_of_strings_needs_an_answer_unless_it_shows_names() {
 
 #[test]
 fn the_scales_of_inferred_numbers_are_recorded() {
-    let scales = |found: Inspection| format!("{:?}", found.readings[0].scales);
-    let found = of_csv("V,price,code\n3.1,1.50,2.1\n7,2.25,2.10\n");
-    assert_eq!(scales(found), r#"{"price": {(1, 2), (2, 2)}, "v": {(0, 0), (1, 1)}}"#);
+    let scales = |found: &Inspection, path: &str| Vec::from_iter(found.facts[path].spellings.scales.clone());
+    let found = of_csv("V,price\n3.1,1.50\n7,2.25\n");
+    assert_eq!(scales(&found, "price"), [(1, 2), (2, 2)]);
+    assert_eq!(scales(&found, "v"), [(0, 0), (1, 1)]);
     let warehouse = Warehouse::new(None);
     warehouse.text("t/a.jsonl", "{\"app\": {\"v\": [3.10]}}\n");
-    assert_eq!(scales(warehouse.inspect_with("t", &strict())), r#"{"app.v": {(1, 2)}}"#);
-    assert_eq!(scales(warehouse.inspect("t")), "{}");
+    assert_eq!(scales(&warehouse.inspect("t"), "app.v[]"), [(1, 2)]);
 }
 
 #[test]
@@ -94,7 +94,6 @@ fn numbers_stay_strings_only_if_two_spellings_would_become_one() {
     let warehouse = Warehouse::new(None);
     warehouse.text("t/a.jsonl", "{\"app\": {\"v\": 3.1, \"n\": 1.5}}\n{\"app\": {\"v\": 3.10, \"n\": 2}}\n");
     assert_eq!(columns(&warehouse.inspect_with("t", &strict())), ["app struct<v:string,n:double>"]);
-    assert_eq!(columns(&warehouse.inspect("t")), ["app struct<v:double,n:double>"]);
 }
 
 #[test]

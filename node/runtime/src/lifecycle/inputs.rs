@@ -20,6 +20,7 @@ use skein_model::plan::{Plan, PlanSource, Planned, Refusal};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::{BatchSurvey, InspectionPurpose, KnownColumns, TextScan};
 use skein_planner::layout::prediction;
+use skein_planner::uses::{self, EarlierColumns};
 use skein_planner::{abilities, inference, merge, trial};
 use skein_policy::{Policy, Strategy};
 
@@ -149,7 +150,7 @@ impl Subject {
             surveys.extend(result.inference.map(|survey| *survey));
         }
         let surveys = &surveys;
-        let inspect = |dataset: TableName| async move {
+        let inspect = |dataset: TableName, disputed: Vec<String>| async move {
             let scope = match reach {
                 Reach::Scope(scope) | Reach::FewFiles(scope) => scope.clone(),
                 Reach::Sample => few_partitions(core, policy, &dataset).await,
@@ -157,6 +158,8 @@ impl Subject {
             let name = original_name(&dataset);
             let known = start.tables().iter().find(|table| table.dataset == dataset || table.dataset == name);
             let mut reading = policy.spec.reading_of(&name);
+            reading.rules.is_merged = !self.merged.is_empty();
+            reading.rules.disputed = disputed;
             if let Some(table) = known {
                 reading.spark = table.reading.spark;
             }
@@ -208,11 +211,27 @@ impl Subject {
                 _ => found,
             })
         };
-        let first = inspect(self.dataset.clone()).await?;
-        let Some((_, others)) = self.merged.split_first() else { return Ok(first) };
-        let others = stream::iter(others.to_vec()).map(inspect).buffered(MERGED_AT_ONCE).try_collect().await?;
+        let earlier = match (start, reach) {
+            (Known::Published(rules, purpose), Reach::Scope(scope)) => {
+                EarlierColumns::published(rules, purpose, Some(scope))
+            }
+            (Known::Published(rules, purpose), _) => EarlierColumns::published(rules, purpose, None),
+            (Known::Compared(columns), _) => EarlierColumns::compared(columns),
+            (Known::Opaque(_), _) => EarlierColumns::default(),
+        };
         let policy = policy.clone();
-        Ok(core.compute(move || merge::unite(&policy, first, others)).await?)
+        let first = inspect(self.dataset.clone(), Vec::new()).await?;
+        let Some((_, others)) = self.merged.split_first() else {
+            return Ok(core.compute(move || uses::settle_table(&policy, first, &earlier)).await?);
+        };
+        let others = stream::iter(others.to_vec()).map(|table| inspect(table, Vec::new())).buffered(MERGED_AT_ONCE);
+        let mut tables = vec![first];
+        tables.extend(others.try_collect::<Vec<_>>().await?);
+        let disputed = uses::disputed(&tables);
+        for table in tables.iter_mut().filter(|table| uses::may_lack_values(table, &disputed)) {
+            *table = inspect(table.dataset.clone(), disputed.clone()).await?;
+        }
+        Ok(core.compute(move || merge::unite(&policy, tables, &earlier)).await?)
     }
 
     /// Completes an inspection of its tables for a first plan.

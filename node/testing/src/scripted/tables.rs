@@ -55,6 +55,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
         absent_columns: Default::default(),
         deferred: None,
         readings: Vec::new(),
+        facts: Default::default(),
         other_formats: Vec::new(),
         partitioning: Vec::new(),
         partitioned_columns: Default::default(),

@@ -80,11 +80,12 @@ pub(crate) fn of(plan: &Plan) -> Plan {
         dated_partitions: None,
         only_batch: None,
         readings: plan.readings.clone(),
+        facts: plan.facts.clone(),
         ..*plan
     }
 }
 
-/// The approval that a plan needs. Its key leaves out comments, properties, readings and the source's location, which change
+/// The approval that a plan needs. Its key leaves out comments, properties, readings, facts and the source's location, which change
 /// with the data.
 pub(super) fn approval(plan: &Plan, are_new: bool, question: Option<String>) -> RulesApproval {
     let mut rules = of(plan);
@@ -98,6 +99,8 @@ pub(super) fn approval(plan: &Plan, are_new: bool, question: Option<String>) -> 
         table.format.set_exact_types(false);
     }
     rules.readings.clear();
+    rules.facts.clear();
+    rules.checks.string_orders.clear();
     rules.target.properties.clear();
     rules.target.columns.iter_mut().for_each(|column| column.doc = None);
     // An approved drop or rewrite is approved for its round alone.
@@ -224,7 +227,7 @@ pub(super) fn evolve_ids(
     let known: Vec<(&TargetColumn, FieldIds)> = approved.columns.iter().zip(approved.field_ids()).collect();
     let names = NameIndex::of(approved.columns.iter().map(|column| &column.name));
     let mut next = last_field_id + 1;
-    let mut existing = new.existing.iter().flat_map(TableDefinition::column_ids);
+    let mut existing = new.existing.iter().flat_map(TableDefinition::columns).map(|column| column.id);
     let ids = new.columns.iter().map(|column| {
         let existing = existing.next().map(|id| FieldIds { id, first_nested: 0, is_added: true });
         let same = names.position(&column.name).and_then(|position| known.get(position));

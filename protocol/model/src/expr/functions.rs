@@ -17,6 +17,13 @@ pub(super) struct Function {
     pub(super) returns: Returns,
 }
 
+impl Function {
+    /// Whether it is a function of texts or a hash. The list begins with those.
+    pub(super) fn takes_text(&self) -> bool {
+        FUNCTIONS.iter().take_while(|one| matches!(one.returns, Returns::Always(_))).any(|one| one.name == self.name)
+    }
+}
+
 /// What a function's value is.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Returns {

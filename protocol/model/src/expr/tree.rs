@@ -174,8 +174,13 @@ impl Node {
 
     /// The tree in which each node is what `change` makes of it, the innermost first.
     pub(super) fn changed(mut self, change: &mut impl FnMut(Self) -> Self) -> Self {
-        let mut part = |node: &mut Self| *node = std::mem::replace(node, Self::Null).changed(change);
-        match &mut self {
+        self.for_each_operand(|node| *node = std::mem::replace(node, Self::Null).changed(change));
+        change(self)
+    }
+
+    /// Shows the nodes directly below this one to `part`.
+    pub(super) fn for_each_operand(&mut self, mut part: impl FnMut(&mut Self)) {
+        match self {
             Self::Column(_) | Self::Null | Self::Boolean(_) | Self::Number(_) | Self::Text(_) => {}
             Self::Field(value, _)
             | Self::Not(value)
@@ -206,6 +211,5 @@ impl Node {
             Self::Call(_, arguments) => arguments.iter_mut().for_each(part),
             Self::Aggregate { argument, .. } => argument.iter_mut().for_each(|argument| part(argument)),
         }
-        change(self)
     }
 }

@@ -83,6 +83,10 @@ pub struct Inspection {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(skip)]
     pub readings: Vec<crate::source::RecordedReading>,
+    /// The facts of the columns whose types are inferred. Once they are judged, only those that a plan keeps.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(skip)]
+    pub facts: crate::source::SourceFacts,
     /// Whether its files can be adopted.
     #[serde(default)]
     pub adoption: Adoptability,
@@ -146,6 +150,12 @@ impl Inspection {
             inputs: PlanInputs { reading: source.reading.clone(), ..PlanInputs::default() },
             ..Self::default()
         }
+    }
+
+    /// Present if the numbers at `path`, in lower case, are read as strings.
+    #[must_use]
+    pub fn numerals(&self, path: &str) -> Option<&crate::source::Numerals> {
+        self.facts.get(path)?.numerals.as_ref()
     }
 
     /// Makes an Iceberg or Delta table one partition.

@@ -48,20 +48,24 @@ pub struct TableDefinition {
 }
 
 impl TableDefinition {
-    /// The field ids of its columns.
+    /// Its columns.
     #[must_use]
-    pub fn column_ids(&self) -> Vec<i32> {
-        #[derive(Deserialize)]
-        struct Field {
-            id: i32,
-        }
+    pub fn columns(&self) -> Vec<DefinedColumn> {
         #[derive(Deserialize)]
         struct Schema {
-            fields: Vec<Field>,
+            fields: Vec<DefinedColumn>,
         }
-        let schema: Schema = serde_json::from_str(&self.schema).expect("the engine wrote it");
-        schema.fields.into_iter().map(|field| field.id).collect()
+        serde_json::from_str::<Schema>(&self.schema).expect("the engine wrote it").fields
     }
+}
+
+/// A column of a [`TableDefinition`].
+#[derive(Debug, Deserialize)]
+pub struct DefinedColumn {
+    /// Its field id.
+    pub id: i32,
+    /// Its comment.
+    pub doc: Option<String>,
 }
 
 /// Asks for the table under a name.

@@ -99,6 +99,7 @@ impl Plan {
             dated_partitions: None,
             only_batch: None,
             readings: Vec::new(),
+            facts: Default::default(),
             checks: self.checks.clone(),
             notes: Default::default(),
             omissions: Default::default(),

@@ -94,6 +94,10 @@ pub struct Plan {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(skip)]
     pub readings: Vec<crate::source::RecordedReading>,
+    /// The facts of its source's columns that their types do not show. Empty before format 11.
+    #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
+    #[schemars(skip)]
+    pub facts: crate::source::SourceFacts,
     /// The values that must appear nowhere, and the keys that hide them.
     #[serde(default, skip_serializing_if = "Masking::is_empty")]
     pub masking: Masking,
@@ -170,7 +174,7 @@ impl PlanTarget {
             return self.evolved_ids.clone();
         }
         let mut next = i32::try_from(self.columns.len() + 1).expect("a table has fewer than 2^31 columns");
-        let mut existing = self.existing.iter().flat_map(change::TableDefinition::column_ids);
+        let mut existing = self.existing.iter().flat_map(change::TableDefinition::columns).map(|column| column.id);
         let ids = (1..).zip(&self.columns).map(|(position, column)| {
             let id = existing.next().unwrap_or(position);
             let first_nested = next;
@@ -513,7 +517,20 @@ impl Plan {
             || self.rules.iter().any(|rule| matches!(rule.rule, Rule::Filter { .. }))
     }
 
-    /// Whether a row fails where a rule would change or remove its values silently. Tables from before format 11 keep their meaning.
+    /// Whether a rule that would change or remove a value silently stops the run. A table from before format 11 may have been
+    /// published with such values, so its verification reads them as they were copied.
+    #[must_use]
+    pub fn checks_rules(&self) -> bool {
+        self.is_strict() || !matches!(self.kind(), PlanKind::Verification { .. })
+    }
+
+    /// Whether its expressions fail such rows. If they were rejected, that verification would miss them in the table.
+    #[must_use]
+    pub fn checks_expressions(&self) -> bool {
+        self.is_strict() || self.checks_rules() && self.rejects.is_none()
+    }
+
+    /// False for a table that was published before format 11.
     #[must_use]
     pub fn is_strict(&self) -> bool {
         self.source.reading.is_strict && self.merged.iter().all(|table| table.reading.is_strict)

@@ -2,6 +2,7 @@
 
 mod deletes;
 mod delta;
+mod facts;
 mod files;
 mod known;
 mod lines;
@@ -26,6 +27,7 @@ use crate::transactional::{AcidState, Deletions};
 use crate::types::DataType;
 pub use deletes::{DeletedRows, DeletionVector};
 pub use delta::DeltaFormat;
+pub use facts::{ColumnFacts, Digits, Numerals, SourceFacts, Spellings};
 pub use files::{FileIter, FilePage, FilePositions, IntoFileIter, LoadedPages, SourceFiles};
 pub(crate) use files::{InlineFiles, PageEntry};
 pub use known::{InspectionPurpose, KnownColumns};
@@ -33,7 +35,7 @@ pub use lines::{LineReader, LinesFormat, OpenXOptions, RegexOptions, SparkCsvOpt
 pub use opaque::{OpaqueFormat, SparkReading};
 pub use pieces::{BatchSurvey, TextScan, even_borders};
 pub use plain::{CsvDialect, PlainFormat, Quoting};
-pub use reading::{Notations, ReadOptions, RecordedReading, RuleInputs, Scales};
+pub use reading::{Notations, ReadOptions, RecordedReading, RuleInputs};
 pub use records::{BinaryFormat, RecordFormat};
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat, TimestampFormats};
 pub use window::{WindowCondition, empty_window, parse_window, window_label, window_problem, with_window};

@@ -61,7 +61,7 @@ pub struct ReadOptions {
     pub exclude_files: Vec<String>,
 }
 
-/// The ways in which a policy's rules use a table's values. Inferred types must not hide from a rule what the files hold.
+/// The facts that a policy's rules need from an inspection, and those that make some notes needless.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct RuleInputs {
@@ -69,15 +69,15 @@ pub struct RuleInputs {
     pub rejects_lines: bool,
     /// The columns that are cast, with their new types.
     pub casts: Vec<(String, DataType)>,
-    /// Whether exact duplicates are removed, which compares every column.
-    pub compares_all: bool,
-    /// The columns by which rows count as duplicates.
-    pub keys: Vec<String>,
-    /// The columns that decide which duplicate is kept.
-    pub order: Vec<String>,
-    /// Whether the spellings of numbers matter in every column, and not only in those that a rule compares.
+    /// Whether the types are inferred, so that the spellings of numbers matter.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub keeps_spellings: bool,
+    /// Whether the table is merged with others, whose spellings must be compared with its own.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_merged: bool,
+    /// The columns, in lower case, for which those tables have other types. It then matters whether this one has any value.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub disputed: Vec<String>,
 }
 
 impl RuleInputs {
@@ -91,18 +91,6 @@ impl RuleInputs {
     #[must_use]
     pub fn cast_of(&self, column: &str) -> Option<&DataType> {
         self.casts.iter().find(|(name, _)| is_same_name(name, column)).map(|(_, data_type)| data_type)
-    }
-
-    /// Whether equal values in a column can make a row a duplicate.
-    #[must_use]
-    pub fn compares(&self, column: &str) -> bool {
-        self.compares_all || self.keys.iter().any(|name| is_same_name(name, column))
-    }
-
-    /// Whether a column decides which duplicate is kept.
-    #[must_use]
-    pub fn orders_by(&self, column: &str) -> bool {
-        self.order.iter().any(|name| is_same_name(name, column))
     }
 }
 
@@ -134,10 +122,6 @@ impl ReadOptions {
 /// The engine names them, and they are only compared with each other.
 pub type Notations = BTreeMap<String, BTreeSet<String>>;
 
-/// For each column or field of inferred numbers, the decimal places that a number needs and those that it is written with.
-/// `3.1` has `(1, 1)`, and `3.10` has `(1, 2)`.
-pub type Scales = BTreeMap<String, BTreeSet<(u16, u16)>>;
-
 /// How the files of a table were read. It lets a round, which inspects only some files, decide as a copy of all would.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -152,9 +136,6 @@ pub struct RecordedReading {
     pub formats: BTreeSet<Hash256>,
     /// The notations that its files have.
     pub notations: Notations,
-    /// The scales of its numbers.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub scales: Scales,
 }
 
 impl RecordedReading {

@@ -59,6 +59,7 @@ pub fn plan(
         dated_partitions: None,
         only_batch: None,
         readings: Vec::new(),
+        facts: Default::default(),
         grants: Vec::new(),
     })
 }

@@ -1,7 +1,5 @@
 //! The policy's rules that remove rows, for one dataset: columns resolved, expressions rendered.
 
-mod duplicates;
-
 use skein_model::expr::typed::NotPlanned;
 use skein_model::expr::{Expression, Kind};
 use skein_model::inspection::Inspection;
@@ -59,9 +57,6 @@ pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns)
     }
     if let Some(upsert) = &policy.spec.target.upsert {
         rules.upsert(upsert, policy, inspection, columns);
-    }
-    if !policy.spec.validate.tolerances.changed_keys {
-        rules.problems.extend(inspection.notes.kinds().filter_map(duplicates::values_compared_as_one));
     }
     let keyed = rules.rules.iter().filter(|rule| matches!(rule.rule, Rule::KeepOne { .. })).count();
     if keyed > 1 {
@@ -146,23 +141,15 @@ impl Rules {
     fn order_by_strings(&mut self, name: &str, source: &str, policy: &Policy, inspection: &Inspection) {
         let schema = policy.spec.schema_of(&inspection.dataset);
         // A cast to a string says that this order is meant.
-        if schema.cast.iter().any(|cast| same_name(&cast.column, source) && cast.data_type.is_text()) {
-            return;
-        }
-        let inputs = &inspection.inputs;
-        let is_strict = inputs.reading.is_strict && inputs.merged.iter().all(|table| table.reading.is_strict);
-        // A table from before format 11 may have been published in such an order, unless the strings are folder names.
-        if is_strict || find(&inspection.columns, source).is_some_and(|column| column.partition) {
+        if !schema.cast.iter().any(|cast| same_name(&cast.column, source) && cast.data_type.is_text()) {
             self.string_orders.push(name.to_owned());
-        } else {
-            self.notes.push(Warning::OrderedByStrings { column: name.to_owned() });
         }
     }
 
     fn filter(&mut self, filter: &Expression, inspection: &Inspection) {
         let columns: Vec<(&str, &DataType)> =
             inspection.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
-        match filter.planned(&columns) {
+        match filter.with_numbers(|path| inspection.numerals(path)).planned(&columns) {
             Ok(sql) => {
                 self.notes.push(RuleNote::Filter { sql: sql.clone() });
                 self.rules.push(PlannedRule { id: "filter".to_owned(), rule: Rule::Filter { sql } });

@@ -64,7 +64,6 @@ pub fn reading() -> skein_model::source::RecordedReading {
         settings: Default::default(),
         formats: Default::default(),
         notations: Default::default(),
-        scales: Default::default(),
     }
 }
 

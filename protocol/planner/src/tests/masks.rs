@@ -77,7 +77,7 @@ fn a_table_that_cannot_be_listed_is_refused_without_its_partition_values() {
 #[test]
 fn a_mask_is_refused_if_one_table_of_a_merge_is_partitioned_by_it() {
     let other = Inspection { dataset: "music.other".parse().unwrap(), ..people(WHO) };
-    let union = merge::unite(&policy(""), other, vec![inspection()]);
+    let union = merge::unite(&policy(""), vec![other, inspection()], &Default::default());
     assert!(union.columns.iter().all(|column| !column.partition));
     assert!(union.partitioned_columns.contains("dt"));
     assert!(is_refused(&mask("dt"), &union));

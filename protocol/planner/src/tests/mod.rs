@@ -3,7 +3,6 @@ mod masks;
 mod padding;
 mod pages;
 
-use skein_model::note::TextNote;
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::{Rule, StageKind};
 use skein_model::source::SourceColumn;
@@ -362,33 +361,15 @@ fn keep_one_orders_by_a_computed_column_only_if_its_expression_just_parses_the_s
 }
 
 #[test]
-fn an_order_of_strings_is_checked_unless_it_is_meant_or_may_be_published() {
+fn an_order_of_strings_is_checked_unless_it_is_meant() {
     let as_string = "  schema: { cast: [{ column: c, type: string }] }\n";
-    for (column, schema, is_strict, is_checked, warns) in [
-        ("c", "", true, true, false),
-        ("c", as_string, true, false, false),
-        ("ts", "", true, false, false),
-        ("c", "", false, false, true),
-        ("dt", "", false, true, false),
-    ] {
-        let mut table = inspection();
-        table.inputs.reading.is_strict = is_strict;
+    for (column, schema, is_checked) in [("c", "", true), ("c", as_string, false), ("ts", "", false), ("dt", "", true)]
+    {
+        let table = inspection();
         let spec = format!("{schema}  clean: [{{ keepOne: {{ key: [i], orderBy: [{{ column: {column} }}] }} }}]\n");
         let Planned::Ready(plan) = planned(&spec, &table) else { panic!("{spec} was refused") };
         assert_eq!(plan.checks.string_orders == [column], is_checked, "{spec}");
-        assert_eq!(plan.notes.iter().any(|note| note.to_string().contains("10 comes before 9")), warns, "{spec}");
     }
-}
-
-#[test]
-fn two_spellings_in_a_published_column_need_a_tolerance() {
-    let mut table = inspection();
-    table.notes.push(TextNote::SpellingsComparedAsNumbers { column: "i".to_owned() });
-    let spec = "  clean: [{ dropDuplicates: exact }]\n";
-    let Planned::Refused(refusal) = planned(spec, &table) else { panic!("it was planned") };
-    assert!(refusal.problems[0].next.contains("changedKeys"));
-    let tolerant = format!("{spec}  validate: {{ tolerances: {{ changedKeys: true }} }}\n");
-    assert!(matches!(planned(&tolerant, &table), Planned::Ready(_)));
 }
 
 #[test]
@@ -431,20 +412,4 @@ fn padding_is_trimmed_in_a_new_table_and_kept_in_one_that_was_published_with_it(
     assert!(!is_trimmed("", false));
     assert!(!is_trimmed("  schema: { types: { char: keepPadding } }\n", true));
     assert!(!is_trimmed("  strategy: copy\n", true));
-}
-
-#[test]
-fn a_merge_asks_about_numbers_that_its_tables_may_spell_differently() {
-    let problems = |spec: &str, scale: (u16, u16)| {
-        let table = |name: &str, scale| {
-            let mut reading = samples::reading();
-            reading.scales.insert("i".to_owned(), [scale].into());
-            Inspection { dataset: TableName::new("music", name), readings: vec![reading], ..inspection() }
-        };
-        merge::unite(&policy(spec), table("a", (1, 2)), vec![table("b", scale)]).problems.len()
-    };
-    assert_eq!(problems("", (1, 1)), 1);
-    assert_eq!(problems("", (1, 2)), 0);
-    assert_eq!(problems("", (2, 2)), 0);
-    assert_eq!(problems("  schema: { cast: [{ column: i, type: double }] }\n", (1, 1)), 0);
 }

@@ -115,7 +115,7 @@ fn each_batch_of_a_merge_finds_its_files_in_their_tables() {
     unsorted.files = unsorted.files.iter().rev().collect();
     // `a-b/` sorts before `a/`, although `a` sorts before `a-b`.
     let others = vec![table("a-b", 101), table("b", 1), unsorted, table("d", 0), table("e", 30)];
-    let union = merge::unite(&policy(""), table("a", 150), others);
+    let union = merge::unite(&policy(""), [vec![table("a", 150)], others].concat(), &Default::default());
     let whole = inline(&union);
     let (root, pages) = stored(&paged(&union));
     assert_eq!(root.merged.iter().filter(|table| table.files.is_paged()).count(), 3);

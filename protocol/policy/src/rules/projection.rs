@@ -1,11 +1,10 @@
 //! The target's columns while rules are lowered: each is a name and a value over the source's columns.
 
 use skein_model::expr::typed::{NotPlanned, Objection};
-use skein_model::expr::{Expression, quote_identifier, quote_text};
+use skein_model::expr::{Expression, Kind, quote_identifier, quote_text};
 use skein_model::inspection::Inspection;
 use skein_model::note::Notes;
 use skein_model::problem::Problem;
-use skein_model::source::SourceColumn;
 use skein_model::types::{DataType, NameIndex};
 
 pub use skein_model::types::is_same_name as same_name;
@@ -181,7 +180,7 @@ impl Projected {
 /// The columns of one table.
 #[derive(Debug)]
 pub struct Projection<'a> {
-    source: &'a [SourceColumn],
+    source: &'a Inspection,
     source_names: NameIndex,
     /// The source's columns in their order, and then the added ones.
     pub columns: Vec<Projected>,
@@ -201,7 +200,7 @@ impl<'a> Projection<'a> {
             )
         });
         let source_names = NameIndex::of(inspection.columns.iter().map(|column| &column.name));
-        Self { source: &inspection.columns, source_names, columns: columns.collect(), notes: Notes::default() }
+        Self { source: inspection, source_names, columns: columns.collect(), notes: Notes::default() }
     }
 
     /// The column that a rule names.
@@ -222,12 +221,30 @@ impl<'a> Projection<'a> {
         }
     }
 
+    /// Makes numbers again of the columns that are read as strings only because a rule needs their text.
+    pub fn parse_numerals(&mut self) -> Result<(), NotLowered> {
+        for position in 0..self.columns.len() {
+            let column = &self.columns[position];
+            let numerals = self.source.numerals(&column.path.to_lowercase());
+            if let (ColumnValue::Source(sql), Some(numerals)) = (&column.value, numerals)
+                && !numerals.stay_strings
+            {
+                let (sql, _) = self.typed(&Expression::of_plan(sql, Kind::Row).expect("it is a quoted name"))?;
+                self.columns[position].compute(sql, numerals.data_type.clone())?;
+            }
+        }
+        Ok(())
+    }
+
     /// The canonical SQL of an expression over the source's columns, and its type unless it is a bare null.
     pub fn typed(&self, expression: &Expression) -> Result<(String, Option<DataType>), NotLowered> {
-        let columns: Vec<_> = self.source.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
-        expression.planned_value(&columns).map_err(|error| match error {
-            NotPlanned::Columns(unknown) => NotLowered::Missing(Absent::Other(unknown.to_string())),
-            NotPlanned::Meaning(objection) => NotLowered::Unfit(objection),
-        })
+        let columns: Vec<_> =
+            self.source.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
+        expression.with_numbers(|path| self.source.numerals(path)).planned_value(&columns).map_err(
+            |error| match error {
+                NotPlanned::Columns(unknown) => NotLowered::Missing(Absent::Other(unknown.to_string())),
+                NotPlanned::Meaning(objection) => NotLowered::Unfit(objection),
+            },
+        )
     }
 }

@@ -1,6 +1,7 @@
 //! Rules that compute and mask, previews, rejects, merges, and changes of tables that exist.
 
 mod appending;
+mod arrivals;
 mod bad_input;
 mod changing;
 mod computing;

@@ -125,7 +125,15 @@ fn a_failure_shows_no_masked_value() {
 }
 
 #[test]
-fn a_table_from_before_format_11_keeps_its_meaning() {
-    let warehouse = Warehouse { is_strict: false, ..warehouse(&[(None, "9"), (None, "10"), (Some(1), "x")], 2) };
-    assert_eq!(outcome(&warehouse, warehouse.plan(&format!("{NEWEST}  filter: v > 0"))), Ok((vec![0], 0)));
+fn a_table_from_before_format_11_is_stopped_too_and_gets_no_new_rejects() {
+    let old = |rows| Warehouse { is_strict: false, ..warehouse(rows, 2) };
+    let rejects = "  rejects: { maxPercent: 100 }\n";
+    for (rows, rules) in [
+        (&[(Some(1), "9"), (Some(1), "10")], NEWEST.to_owned()),
+        (&[(None, "1"), (None, "2")], format!("{NEWEST}{rejects}")),
+        (&[(Some(1), "x"), (Some(2), "1")], "  filter: v > 0\n".to_owned()),
+    ] {
+        let warehouse = old(rows);
+        assert!(outcome(&warehouse, warehouse.plan(&rules)).is_err(), "{rules}");
+    }
 }

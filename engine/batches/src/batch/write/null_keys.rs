@@ -25,7 +25,7 @@ pub(super) fn null_keys(
     let plan = work.plan();
     let question = KeyColumns::of(plan)?;
     let mut broken = BrokenRows::new();
-    if !plan.is_strict() || plan.checks.tolerates_changed_keys {
+    if !plan.checks_rules() || plan.checks.tolerates_changed_keys {
         return Ok(broken);
     }
     let rows = removed.iter().filter(|removed| Some(removed.rule) != question.exact).map(|removed| removed.row);
@@ -52,7 +52,7 @@ pub(super) fn null_keys(
                 continue;
             }
             let error = TransformError::NullKey { column: column.clone(), row };
-            if plan.rejects.is_none() {
+            if plan.rejects.is_none() || !plan.is_strict() {
                 return Err(placed(work, error, place, None));
             }
             broken.entry(row).or_insert(error);

@@ -1,6 +1,8 @@
 //! Converts the columns of a table that no Hive has shown, so that no value changes. A value that would change is an error.
 
-use arrow::array::{Array, ArrayRef, AsArray};
+use std::sync::Arc;
+
+use arrow::array::{Array, ArrayRef, ArrowPrimitiveType, AsArray, StringArray};
 use arrow::compute::cast_with_options;
 use arrow::compute::kernels::cmp::distinct;
 use arrow::datatypes::{DataType as ArrowType, Float32Type, Float64Type, TimeUnit};
@@ -44,8 +46,8 @@ pub(super) fn adapter(from: &ArrowType, to: &DataType, context: &RowsContext<'_>
 pub fn exact_cast(array: &ArrayRef, to: &ArrowType) -> Result<ArrayRef, ArrowError> {
     // Arrow's own errors quote the value.
     let changes = |_| ArrowError::CastError(CHANGES.to_owned());
-    let cast = cast_with_options(array, to, &STRICT).map_err(changes)?;
-    let back = cast_with_options(&cast, array.data_type(), &STRICT).map_err(changes)?;
+    let cast = cast_number(array, to).map_err(changes)?;
+    let back = cast_number(&cast, array.data_type()).map_err(changes)?;
     let is_same = match array.data_type() {
         ArrowType::Float64 => {
             let pairs = array.as_primitive::<Float64Type>().iter().zip(back.as_primitive::<Float64Type>());
@@ -62,6 +64,20 @@ pub fn exact_cast(array: &ArrayRef, to: &ArrowType) -> Result<ArrayRef, ArrowErr
     } else {
         Err(ArrowError::CastError(CHANGES.to_owned()))
     }
+}
+
+/// Arrow converts between floats and decimals by arithmetic, in which 19.99 is not 19.99. Their shortest texts are equal.
+fn cast_number(array: &ArrayRef, to: &ArrowType) -> Result<ArrayRef, ArrowError> {
+    fn texts<T: ArrowPrimitiveType<Native: ToString>>(array: &ArrayRef) -> ArrayRef {
+        Arc::new(array.as_primitive::<T>().iter().map(|value| Some(value?.to_string())).collect::<StringArray>())
+    }
+    let from = match (array.data_type(), to) {
+        (ArrowType::Float64, ArrowType::Decimal128(..)) => texts::<Float64Type>(array),
+        (ArrowType::Float32, ArrowType::Decimal128(..)) => texts::<Float32Type>(array),
+        (ArrowType::Decimal128(..), to) if to.is_floating() => cast_with_options(array, &ArrowType::Utf8, &STRICT)?,
+        _ => Arc::clone(array),
+    };
+    cast_with_options(&from, to, &STRICT)
 }
 
 fn is_same_number(one: f64, other: f64) -> bool {
@@ -103,8 +119,6 @@ pub fn needs_exact_types(stored: &DataType, to: &DataType) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use arrow::array::{Float64Array, Int64Array};
 
     use super::*;
@@ -123,6 +137,8 @@ mod tests {
             (doubles(f64::NAN), ArrowType::Int64, false),
             (doubles(f64::NAN), ArrowType::Float32, true),
             (doubles(0.1), ArrowType::Float32, false),
+            (doubles(19.99), ArrowType::Decimal128(38, 18), true),
+            (doubles(1e-20), ArrowType::Decimal128(38, 18), false),
         ] {
             assert_eq!(exact_cast(&array, &to).is_ok(), is_exact, "{array:?} as {to}");
         }

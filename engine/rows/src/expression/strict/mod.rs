@@ -1,4 +1,5 @@
-//! Finds the rows in which an expression has lost a value: a conversion has failed, or a number has overflowed.
+//! Finds the rows in which an expression has lost a value: a conversion has failed, a number has overflowed, or numbers were
+//! ordered as strings.
 //!
 //! A failure counts only if it can reach the result. Take a row whose `kind` is `text` and whose `v` is `abc`:
 //!
@@ -70,6 +71,7 @@ impl Failed<'_> {
         let to = &self.term.data_type;
         let why = match (self.fault, operation) {
             (Fault::Doubt, _) => format!("versions of Hive read a value{of} as different days; try_cast gives null"),
+            (Fault::Misordered, _) => format!("the strings{of} have another order than their numbers; cast them"),
             (_, Operation::ReadTime(_) | Operation::ParseTime(_)) => format!("a value{of} does not match the format"),
             (_, Operation::Cast | Operation::MakeDate) => format!("a value{of} cannot be converted to {to}"),
             _ => format!("the result for a value{of} overflows {to}"),
@@ -105,8 +107,9 @@ impl<'t> Step<'_, 't> {
     pub(super) fn failures(&self, result: &Value, is_strict: bool) -> Failures<'t> {
         let inherits = self.failures.iter().any(|failures| !failures.0.is_empty());
         let can_fail = results::can_fail(self.operation);
+        let ordered = if is_strict { self.ordered_strings() } else { Vec::new() };
         let mut all = Vec::new();
-        if !inherits && !can_fail {
+        if !inherits && !can_fail && ordered.len() < 2 {
             return Failures(all);
         }
         for row in 0..self.call.rows {
@@ -116,12 +119,29 @@ impl<'t> Step<'_, 't> {
                 let fault = fault.filter(|fault| is_strict || *fault == Fault::Doubt);
                 failed = fault.map(|fault| Failed { term: self.term, fault });
             }
+            if failed.is_none() && results::is_misordered(&ordered, row) {
+                failed = Some(Failed { term: self.term, fault: Fault::Misordered });
+            }
             if failed.is_some() {
                 all.resize(self.call.rows, None);
                 all[row] = failed;
             }
         }
         Failures(all)
+    }
+
+    /// The strings from columns that it orders. A quoted constant says that the order of strings is meant.
+    fn ordered_strings(&self) -> Vec<&Value> {
+        use Operation::{Greatest, Least, Less, LessOrEqual};
+        let mut strings = Vec::new();
+        if matches!(self.operation, Less | LessOrEqual | Greatest | Least) {
+            for (term, value) in self.terms.iter().zip(self.call.arguments) {
+                if term.data_type.is_text() && !columns(term).is_empty() {
+                    strings.push(value);
+                }
+            }
+        }
+        strings
     }
 
     /// The failure of an argument on which the result depends.

@@ -1,6 +1,6 @@
 //! Tells whether the result that Hive gives for one operation has lost its input.
 
-use skein_model::expr::typed::Operation;
+use skein_model::expr::typed::{Operation, numbers};
 use skein_model::types::DataType;
 
 use crate::expression::casts::parsed_time;
@@ -18,6 +18,8 @@ pub(super) enum Fault {
     Changed,
     /// Their versions read the string as different days.
     Doubt,
+    /// They put "10" before "9".
+    Misordered,
 }
 
 pub(super) fn can_fail(operation: &Operation) -> bool {
@@ -46,6 +48,13 @@ pub(super) fn fault(call: &Call<'_>, operation: &Operation, result: &Value, row:
     let is_in_doubt =
         casts_to_time && call.arguments[0].text(row).is_some_and(|text| parsed_time(text, call.to).is_err());
     Some(if is_in_doubt { Fault::Doubt } else { Fault::Null })
+}
+
+/// Whether two of the `strings` spell numbers that have another order.
+pub(super) fn is_misordered(strings: &[&Value], row: usize) -> bool {
+    let texts = strings.iter().filter_map(|value| value.text(row));
+    let numerals: Vec<(&str, f64)> = texts.filter_map(|text| Some((text, numbers::real(text)?))).collect();
+    numerals.iter().any(|one| numerals.iter().any(|other| one.0 < other.0 && one.1 > other.1))
 }
 
 fn is_changed(call: &Call<'_>, operation: &Operation, result: &Value, row: usize) -> bool {

@@ -4,7 +4,7 @@ mod json_text;
 mod names;
 mod quoting;
 mod refusal;
-mod rules;
+mod types;
 mod widths;
 
 use std::collections::BTreeMap;
@@ -12,22 +12,20 @@ use std::path::Path;
 
 use skein_engine_formats::schema::decoding::DecodeFailure;
 use skein_engine_formats::tails::{TAIL_THREADS, read_each};
-use skein_engine_formats::text::plain::{
-    self, FileSurvey, KnownTypes, PlainSettings, SeenFields, SurveyError, TextFile,
-};
+use skein_engine_formats::text::plain::{self, FileSurvey, PlainSettings, SeenFields, SurveyError, TextFile};
 use skein_model::loss::LossKind;
-use skein_model::note::{ListingNote, NameList, StringReason, TextNote};
+use skein_model::note::{ListingNote, NameList, TextNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{
-    InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, RuleInputs, SourceColumn, SourceFile, SourceFiles,
-    SourceFormat, even_borders,
+    InspectionPurpose, OtherFormat, PlainFormat, RuleInputs, SourceColumn, SourceFile, SourceFiles, SourceFormat,
+    even_borders,
 };
 use skein_model::types::{DataType, StructField};
 
 use super::large_text::surveys::{KnownSurvey, KnownSurveys, SurveySettings, unless_unreadable};
 use super::text_table::Columns;
-use super::{Inspector, Seen, known_columns};
+use super::{Inspector, Seen};
 use crate::findings::Findings;
 use crate::listing::{Found, Listing};
 use crate::read::failures::decode_failure;
@@ -35,7 +33,6 @@ use crate::seen_files::source_file;
 use names::{ColumnNames, DESCRIBE, EarlierFiles, FirstRows, MAX_NOTED, check_described};
 use quoting::{BareQuotes, Escapes};
 use refusal::refusal;
-use rules::{has_numbers, omit_spellings, type_for_rules};
 use widths::Widths;
 
 /// Rows of each CSV file that are read where the description leaves nothing to infer.
@@ -82,7 +79,7 @@ impl Inspector<'_> {
         let encoding = self.reading.encoding.clone().or_else(|| settings.encoding.clone());
         let known = self.reading.known.as_deref();
         let detected_encoding = known.and_then(|known| known.detected_encoding.clone());
-        let keeps_spellings = self.reading.is_strict && described.is_empty();
+        let keeps_spellings = described.is_empty();
         let rules = RuleInputs { keeps_spellings, ..self.reading.rules.clone() };
         let keeps_old_reading = !self.reading.is_strict;
         let settings =
@@ -128,23 +125,13 @@ impl Inspector<'_> {
             if header.is_none() && self.reading.is_strict {
                 self.check_first_row(&survey, findings).map_err(|problem| findings.add(problem)).ok()?;
             }
-            let columns = inferred(&survey, known, &listing.keys, &settings.rules, findings);
-            self.record_scales(&survey.fields, &columns, seen);
-            if known.is_none()
-                && let Some(hint) = survey.fields.type_hint(&columns, &settings.rules, survey.is_csv())
-            {
-                findings.note(hint);
-            }
-            columns
+            types::inferred(&survey, known, &listing.keys, &settings.rules, findings)
         } else {
             if settings.header != Some(false) && !survey.fields.names().is_empty() {
                 note_missing(&described, &survey.fields, findings);
             }
             if survey.is_csv() && settings.decimal_comma.is_none() {
                 check_marks(&described, &survey.fields, header != Some(false), findings);
-            }
-            for (name, _) in described.iter().filter(|(_, data_type)| has_numbers(data_type)) {
-                omit_spellings(name, &survey.fields, findings);
             }
             described
         };
@@ -196,24 +183,13 @@ impl Inspector<'_> {
         Ok(())
     }
 
-    /// Lets later rounds, and the other tables of a merge, notice that they may spell one of these numbers differently.
-    fn record_scales(&self, fields: &SeenFields, columns: &Columns, seen: &mut Seen) {
-        let is_copied = self.reading.known.as_ref().is_none_or(|known| known.purpose == InspectionPurpose::Round);
-        for (name, data_type) in columns {
-            if is_copied && self.reading.is_strict && self.reading.rules.cast_of(name).is_none() {
-                fields.record_scales(name, data_type, &mut seen.scales);
-            }
-        }
-    }
-
     fn known_names(&self) -> ColumnNames {
         ColumnNames::of(self.reading.known.iter().flat_map(|known| &known.columns).map(|column| &column.name))
     }
 
     fn most_rows(&self, settings: &PlainSettings, described: &Columns) -> u64 {
         // Any row of JSON can have a key that the description lacks.
-        let compares_numbers = described.iter().any(|(name, of)| of.is_number() && settings.rules.compares(name));
-        let is_described = !described.is_empty() && settings.is_complete_csv() && !compares_numbers;
+        let is_described = !described.is_empty() && settings.is_complete_csv();
         if is_described || self.reading.sampled_files.is_some() { SAMPLED_ROWS } else { u64::MAX }
     }
 
@@ -459,80 +435,6 @@ fn format_note(format: &PlainFormat, files: usize) -> TextNote {
 
 fn as_fields(columns: &Columns) -> Vec<StructField> {
     columns.iter().map(|(name, data_type)| StructField { name: name.clone(), data_type: data_type.clone() }).collect()
-}
-
-/// The known columns that the files are read with; none if the files have none of them, and so are another table.
-fn known_fields(known: &KnownColumns, survey: &TableSurvey, keys: &[String]) -> Vec<StructField> {
-    let mut stored = known_columns::stored(known, keys);
-    if !survey.fields.names().is_empty() && !stored.iter().any(|column| survey.fields.has(&column.name)) {
-        return Vec::new();
-    }
-    // Writers of JSON leave out nulls. A header names every column, so the lack of one is a difference.
-    if known.purpose == InspectionPurpose::Comparison && survey.is_csv() {
-        stored.retain(|column| survey.fields.has(&column.name));
-    }
-    let field = |column: &SourceColumn| StructField { name: column.name.clone(), data_type: column.data_type.clone() };
-    stored.into_iter().map(field).collect()
-}
-
-fn inferred(
-    survey: &TableSurvey,
-    known: Option<&KnownColumns>,
-    keys: &[String],
-    rules: &RuleInputs,
-    findings: &mut Findings,
-) -> Columns {
-    let mut doubts = Vec::new();
-    let start = known.map(|known| known_fields(known, survey, keys)).unwrap_or_default();
-    let mut columns: Columns = match known.filter(|_| !start.is_empty()) {
-        None => survey.fields.columns(&mut doubts),
-        Some(known) => {
-            let fields = KnownTypes { purpose: known.purpose, notes: &mut doubts }.columns(&survey.fields, &start);
-            fields.into_iter().map(|field| (field.name, field.data_type)).collect()
-        }
-    };
-    columns.retain(|(name, _)| !keys.iter().any(|key| key.eq_ignore_ascii_case(name)));
-    doubts.retain(|doubt| !rules::is_settled_by_cast(doubt, rules));
-    let was_published = known.is_some_and(|known| known.purpose != InspectionPurpose::Comparison);
-    // A verification reads the files as they were copied.
-    let is_verified = known.is_some_and(|known| known.purpose == InspectionPurpose::Verification);
-    for (name, data_type) in columns.iter_mut().filter(|_| !is_verified) {
-        let published = start.iter().find(|field| was_published && field.name == *name);
-        // A cast to a number says that the spellings do not matter, and so does a compared table's type.
-        let is_typed = rules.cast_of(name).is_some_and(DataType::is_number)
-            || !was_published && start.iter().any(|field| field.name == *name);
-        if rules.keeps_spellings && !rules.compares(name) && !is_typed {
-            let before = data_type.clone();
-            survey.fields.keep_spellings(name, data_type);
-            if *data_type != before {
-                findings.note(TextNote::StaysString { column: name.clone(), why: StringReason::SeveralSpellings });
-            }
-        }
-        match type_for_rules(name, data_type, published.map(|field| &field.data_type), &survey.fields, rules, findings)
-        {
-            Ok(corrected) => *data_type = corrected,
-            Err(problem) => findings.add(problem),
-        }
-    }
-    if survey.is_csv() {
-        for (name, _) in columns.iter().filter(|(_, data_type)| *data_type != DataType::String) {
-            survey.fields.marks(name).into_iter().for_each(|mark| findings.notation(name, mark));
-        }
-    }
-    let typed: Vec<String> = columns.iter().map(|(name, data_type)| format!("{name} {data_type}")).collect();
-    findings.note(TextNote::TypesInferred {
-        columns: NameList::first(MAX_NOTED, &typed),
-        starts_from_table: !start.is_empty(),
-    });
-    if doubts.len() > MAX_NOTED {
-        let more = doubts.split_off(MAX_NOTED).len();
-        doubts.push(TextNote::MoreStayStrings { columns: more });
-    }
-    doubts.into_iter().for_each(|doubt| findings.note(doubt));
-    let absent: Vec<&str> =
-        start.iter().map(|field| field.name.as_str()).filter(|name| !survey.fields.has(name)).collect();
-    known_columns::note_absent(&absent, findings);
-    columns
 }
 
 /// Tells of columns that only the description has.

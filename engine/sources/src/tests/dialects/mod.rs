@@ -11,7 +11,6 @@ use skein_model::inspection::Inspection;
 use skein_model::plan::BatchInput;
 use skein_model::random::Random;
 use skein_model::source::{ReadOptions, RuleInputs, TextScan};
-use skein_model::types::DataType;
 
 use super::column_types::rows;
 use super::{Warehouse, columns};
@@ -273,16 +272,17 @@ fn rules_get_the_text_where_a_number_would_hide_a_difference() {
     let warehouse = Warehouse::new(None);
     warehouse.text("t/a.csv", "version,price\n2.1,1.005\n2.10,2.500\n");
     warehouse.text("j/a.json", "{\"version\":2.1,\"price\":1.005}\n{\"version\":2.10,\"price\":2.500}\n");
-    let cast = |to: &str| vec![("PRICE".to_owned(), to.parse::<DataType>().unwrap())];
-    for (rules, expected) in [
-        (RuleInputs::default(), "double double"),
-        (RuleInputs { casts: cast("string"), ..RuleInputs::default() }, "double string"),
-        (RuleInputs { casts: cast("decimal(4,2)"), ..RuleInputs::default() }, "double decimal(38,18)"),
-        (RuleInputs { compares_all: true, ..RuleInputs::default() }, "string double"),
-        (RuleInputs { keys: vec!["price".to_owned()], ..RuleInputs::default() }, "double double"),
+    let cast = |to: &str| format!("  schema: {{ cast: [{{ column: PRICE, type: \"{to}\" }}] }}\n");
+    for (spec, expected) in [
+        (String::new(), "string double"),
+        (cast("string"), "string string"),
+        (cast("decimal(4,2)"), "string decimal(38,18)"),
+        ("  schema: { mask: [{ column: price, with: hash }] }\n".to_owned(), "string string"),
+        ("  filter: price like '%0'\n".to_owned(), "string string"),
+        ("  filter: price > 1\n".to_owned(), "string double"),
     ] {
         for table in ["t", "j"] {
-            let found = warehouse.inspect_with(table, &ReadOptions { rules: rules.clone(), ..ReadOptions::default() });
+            let found = warehouse.inspect_under(table, &spec);
             let types: Vec<String> = found.columns.iter().map(|column| column.data_type.to_string()).collect();
             assert_eq!(types.join(" "), expected, "{table}");
         }
@@ -330,13 +330,11 @@ fn random_rows_with_values_that_do_not_fit_are_set_aside_whole() {
 }
 
 #[test]
-fn two_spellings_within_an_object_are_listed() {
+fn two_spellings_within_an_object_are_kept() {
     let warehouse = Warehouse::new(None);
     warehouse.text("t/a.json", r#"{"mixed":{"v":[2.1]},"even":{"v":2.10,"w":2.5}} {"mixed":{"v":[2.10]}}"#);
-    let rules = RuleInputs { compares_all: true, ..RuleInputs::default() };
-    let found = warehouse.inspect_with("t", &ReadOptions { rules, ..ReadOptions::default() });
-    let columns: Vec<_> = found.omissions.entries().iter().map(|omission| omission.column.as_deref()).collect();
-    assert_eq!(columns, [Some("mixed")]);
+    let found = warehouse.inspect("t");
+    assert_eq!(columns(&found), ["mixed struct<v:array<string>>", "even struct<v:double,w:double>"]);
 }
 
 #[test]

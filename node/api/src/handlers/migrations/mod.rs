@@ -93,9 +93,10 @@ pub async fn plan(
         Planned::Ready(root) if inline.is_some() => stored_inline(&api.core, *root).await?,
         other => shown(other),
     };
-    // This field is not part of the API.
+    // These fields are not part of the API.
     if let Planned::Ready(plan) = &mut planned.planned {
         plan.readings.clear();
+        plan.facts.clear();
     }
     serve_plan(&api, &caller, &name, planned).await.map(Json)
 }

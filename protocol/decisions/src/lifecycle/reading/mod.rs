@@ -15,7 +15,6 @@ use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::plan::{Plan, PlanSource};
 use skein_model::source::{PlainFormat, RecordedReading, SourceFormat};
-use skein_planner::merge::respelled;
 
 fn find<'a>(readings: &'a [RecordedReading], table: &TableName) -> Option<&'a RecordedReading> {
     let name = skein_model::lifecycle::original_name(table);
@@ -63,13 +62,10 @@ pub fn reconfigured_tables(rules: &Plan, inspection: &Inspection) -> Vec<TableNa
     tables
 }
 
-/// Whether some partitions show a file format or a notation that the published files are not known to have, or may spell one of
-/// their numbers differently. Only an inspection of all partitions can tell whether they fit together.
+/// Whether some partitions show a file format or a notation that the published files are not known to have.
+/// Only an inspection of all partitions can tell whether they fit together.
 pub(super) fn shows_something_new(approved: &Plan, inspection: &Inspection) -> bool {
     for now in &inspection.readings {
-        if approved.readings.iter().any(|was| respelled(now, was).next().is_some()) {
-            return true;
-        }
         let was = find(&approved.readings, &now.table);
         for (column, found) in &now.notations {
             if was.and_then(|was| was.notations.get(column)).is_none_or(|known| !found.is_subset(known)) {
@@ -107,9 +103,6 @@ pub(super) fn add_published(plan: &mut Plan, approved: &Plan) {
         now.formats.extend(&was.formats);
         for (column, known) in &was.notations {
             now.notations.entry(column.clone()).or_default().extend(known.iter().cloned());
-        }
-        for (path, known) in &was.scales {
-            now.scales.entry(path.clone()).or_default().extend(known);
         }
     }
 }

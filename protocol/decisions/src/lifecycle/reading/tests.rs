@@ -85,20 +85,3 @@ fn a_round_of_some_partitions_keeps_the_notations_of_the_others() {
     add_published(&mut plan, &recorded(units(&["ns"])));
     assert_eq!(plan.readings, [units(&["ns"])]);
 }
-
-#[test]
-fn a_round_inspects_every_partition_only_if_it_may_respell_a_published_number() {
-    let scales = |pairs: &[(u16, u16)]| RecordedReading {
-        scales: [("i".to_owned(), pairs.iter().copied().collect())].into(),
-        ..reading()
-    };
-    let needs_all = |published: &Plan, found| {
-        shows_something_new(published, &Inspection { readings: vec![scales(found)], ..inspection() })
-    };
-    let prices = recorded(scales(&[(2, 2)]));
-    assert!(!needs_all(&prices, &[(0, 2), (1, 2), (2, 2)]));
-    let mut versions = recorded(scales(&[(2, 2)]));
-    add_published(&mut versions, &recorded(scales(&[(1, 1)])));
-    assert!(needs_all(&versions, &[(1, 2)]), "3.10 after 3.1");
-    assert!(needs_all(&recorded(scales(&[(1, 1), (1, 2)])), &[(1, 2)]), "3.10 after 3.1 and 3.20");
-}

@@ -63,7 +63,7 @@ fn rules_of(spec: &str, source: &Inspection) -> Plan {
 }
 
 fn united(first: &Inspection, second: &Inspection) -> Inspection {
-    merge::unite(&policy(""), first.clone(), vec![second.clone()])
+    merge::unite(&policy(""), vec![first.clone(), second.clone()], &Default::default())
 }
 
 fn outdated(before: &Inspection, after: &Inspection) -> Outdated {

@@ -16,9 +16,11 @@ mod term;
 #[cfg(test)]
 mod tests;
 pub mod times;
+mod uses;
 
 pub use aggregate::{AggregateFunction, Aggregated, Parts};
 pub use term::{Constant, Digest, Form, JsonStep, Operation, Term, TimePart};
+pub use uses::ValueUse;
 
 use super::tree::{Node, Operator, Test};
 use super::{Expression, Kind, UnknownColumns};

@@ -23,7 +23,7 @@ pub(super) struct StringOrder<'a> {
 impl<'a> StringOrder<'a> {
     pub(super) fn of(work: &'a Work<'a>, question: &KeyColumns<'a>) -> Result<Option<Self>, Failure> {
         let plan = work.plan();
-        if plan.checks.string_orders.is_empty() {
+        if plan.checks.string_orders.is_empty() || !plan.checks_rules() {
             return Ok(None);
         }
         let transform = work.transform()?;

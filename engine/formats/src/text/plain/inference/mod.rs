@@ -68,7 +68,7 @@ pub(super) struct SeenValues {
     doubtful_marks: u8,
     /// Collected only where [`skein_model::source::RuleInputs`] asks for them.
     #[serde(skip_serializing_if = "stored::is_default")]
-    spellings: spellings::Spellings,
+    spellings: skein_model::source::Spellings,
     #[serde(skip_serializing_if = "stored::is_default")]
     counts: hints::ValueCounts,
     /// The form of the first string. Notes never show values.
@@ -319,15 +319,7 @@ impl SeenValues {
         if self.may_group_thousands() {
             return Err(StringReason::AmbiguousMark);
         }
-        if !self.exceeds_double {
-            return Ok(DataType::Double);
-        }
-        let fits =
-            self.kinds & FLOATING == 0 && self.whole_digits + self.fraction_digits <= MAX_DECIMAL_PRECISION.into();
-        match u8::try_from(self.fraction_digits) {
-            Ok(scale) if fits => Ok(DataType::Decimal { precision: MAX_DECIMAL_PRECISION, scale }),
-            _ => Err(StringReason::TooManyDigits),
-        }
+        self.digits().data_type().ok_or(StringReason::TooManyDigits)
     }
 }
 

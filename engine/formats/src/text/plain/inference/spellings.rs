@@ -1,114 +1,53 @@
-//! Notices columns in which one number may be written in two ways, such as `2.1` and `2.10`.
-//!
-//! As numbers, such values are equal, so the table would lose their difference, and a rule would take them for duplicates. Remembering every
-//! value would take too much memory. But equal numbers have the same magnitude and the same significant digits. If all numbers of
-//! such a class have one shape, equal numbers have equal texts. That holds for `2.10` and `2.50`, and for `2.1`, `2.25` and `7`.
-//! While a column has few different numbers, each is a class of its own, so that `2.50` beside `7.5` raises no doubt.
+//! Collects how the numbers of a column are spelled, and reports the facts of its values.
 
-use std::collections::{BTreeMap, BTreeSet};
+use skein_model::source::{ColumnFacts, Digits, RuleInputs, SourceFacts, Spellings};
+use skein_model::types::DataType;
 
-use serde::{Deserialize, Serialize};
-use skein_model::source::{RuleInputs, Scales};
-use skein_model::types::{DataType, MAX_DECIMAL_PRECISION};
-
-use super::{FLOATING, IRREGULAR_OBJECT, NUMBERS, SeenFields, SeenValues};
+use super::{COMMA, FLOATING, IRREGULAR_OBJECT, NUMBERS, SeenFields, SeenValues};
 use crate::text::json::tree::{Json, Members};
 use crate::text::plain::values::Numeral;
 
-/// Further classes count as mixed. Doubles have fewer than this in practice.
-const MAX_CLASSES: usize = 4_096;
-const MAX_NUMBERS: usize = 256;
-
-#[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Spellings {
-    classes: Shapes,
-    /// By a hash of each number.
-    numbers: Shapes,
-    /// A bit for each number of digits of the integers that are written as such. Most numbers are, so they skip the classes.
-    #[serde(default)]
-    plain_integers: u64,
-    /// The same for integers with a fraction of zeros or an exponent, and for `-0`.
-    #[serde(default)]
-    other_integers: u64,
-    /// The [`Scales`] of the numbers that have a fraction and no exponent.
-    #[serde(default)]
-    scales: BTreeSet<(u16, u16)>,
-}
-
-/// The shape of the numbers in each class. Both are packed into integers, which keeps the stored form short.
-#[derive(Debug, Default, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Shapes {
-    by_class: BTreeMap<i64, u64>,
-    /// Whether a class has two shapes, or there are too many classes to tell.
-    may_differ: bool,
-}
-
-impl Shapes {
-    fn add(&mut self, class: i64, shape: u64, most: usize) {
-        self.may_differ = self.may_differ || *self.by_class.entry(class).or_insert(shape) != shape;
-        if self.may_differ || self.by_class.len() > most {
-            *self = Self { by_class: BTreeMap::new(), may_differ: true };
+fn add_number(spellings: &mut Spellings, numeral: &Numeral<'_>, text: &str) {
+    let is_plain_integer = numeral.fraction.is_empty() && numeral.exponent.is_empty() && text != "-0";
+    if is_plain_integer {
+        spellings.plain_integers |= 1 << numeral.whole.len().min(63);
+        if spellings.numbers.may_differ {
+            return;
         }
     }
-
-    fn merge(&mut self, other: Self, most: usize) {
-        self.may_differ |= other.may_differ;
-        other.by_class.into_iter().for_each(|(class, shape)| self.add(class, shape, most));
-    }
-}
-
-impl Spellings {
-    fn add(&mut self, numeral: &Numeral<'_>, text: &str) {
-        let is_plain_integer = numeral.fraction.is_empty() && numeral.exponent.is_empty() && text != "-0";
-        if is_plain_integer {
-            self.plain_integers |= 1 << numeral.whole.len().min(63);
-            if self.numbers.may_differ {
-                return;
-            }
-        }
-        let digits = || numeral.whole.iter().chain(numeral.fraction);
-        let length = numeral.whole.len() + numeral.fraction.len();
-        let leading_zeros = digits().take_while(|digit| **digit == b'0').count();
-        let significant =
-            (length - leading_zeros).saturating_sub(digits().rev().take_while(|digit| **digit == b'0').count());
-        let exponent: i32 = std::str::from_utf8(numeral.exponent).ok().and_then(|text| text.parse().ok()).unwrap_or(0);
-        let magnitude = numeral.whole.len() as i64 - leading_zeros as i64 + i64::from(exponent);
-        let class = if significant == 0 { 0 } else { magnitude << 16 | significant as i64 & 0xffff };
-        let parts = [
-            numeral.whole.len(),
-            numeral.fraction.len(),
-            leading_zeros,
-            numeral.exponent.len(),
-            usize::from(text.contains('E')) + 2 * usize::from(significant == 0 && numeral.is_negative),
-        ];
-        let shape = parts.into_iter().fold(0, |shape, part| shape << 10 | part as u64 & 0x3ff);
-        if !is_plain_integer && self.classes.by_class.get(&class) != Some(&shape) {
-            self.classes.add(class, shape, MAX_CLASSES);
-            if numeral.exponent.is_empty() {
-                let needed = numeral.fraction.iter().rposition(|digit| *digit != b'0').map_or(0, |last| last + 1);
-                self.scales.insert((needed as u16, numeral.fraction.len() as u16));
-            }
-            if significant == 0 || magnitude >= significant as i64 {
-                self.other_integers |= 1 << if significant == 0 { 1 } else { magnitude.min(63) };
-            }
-        }
-        if !self.numbers.may_differ {
-            // Two numbers with one hash can only raise a needless doubt.
-            let mix = |hash: i64, digit: &u8| hash.wrapping_mul(0x0100_0000_01b3).wrapping_add(i64::from(*digit));
-            self.numbers.add(digits().skip(leading_zeros).take(significant).fold(class, mix), shape, MAX_NUMBERS);
+    let digits = || numeral.whole.iter().chain(numeral.fraction);
+    let length = numeral.whole.len() + numeral.fraction.len();
+    let leading_zeros = digits().take_while(|digit| **digit == b'0').count();
+    let significant =
+        (length - leading_zeros).saturating_sub(digits().rev().take_while(|digit| **digit == b'0').count());
+    let exponent: i32 = std::str::from_utf8(numeral.exponent).ok().and_then(|text| text.parse().ok()).unwrap_or(0);
+    let magnitude = numeral.whole.len() as i64 - leading_zeros as i64 + i64::from(exponent);
+    let class = if significant == 0 { 0 } else { magnitude << 16 | significant as i64 & 0xffff };
+    let is_negative_zero = significant == 0 && numeral.is_negative;
+    let parts = [
+        numeral.whole.len(),
+        numeral.fraction.len(),
+        leading_zeros,
+        numeral.exponent.len(),
+        usize::from(text.contains('E')) + 2 * usize::from(is_negative_zero),
+    ];
+    let shape = parts.into_iter().fold(0, |shape, part| shape << 10 | part as u64 & 0x3ff);
+    if !is_plain_integer && !spellings.classes.has(class, shape) {
+        spellings.classes.add(class, shape);
+        let needed = if significant == 0 { 0 } else { (significant as i64 - magnitude).max(0) };
+        // An exponent or the sign of a zero is a further way to write the same places.
+        let is_plain = numeral.exponent.is_empty() && !is_negative_zero;
+        let written = if is_plain { numeral.fraction.len() as u16 } else { 0x8000 | (shape % 0x7fed) as u16 };
+        spellings.scales.insert((needed as u16, written));
+        if needed == 0 {
+            spellings.other_integers |= 1 << if significant == 0 { 1 } else { magnitude.min(63) };
         }
     }
-
-    fn is_mixed(&self) -> bool {
-        (self.classes.may_differ || self.plain_integers & self.other_integers != 0) && self.numbers.may_differ
-    }
-
-    pub(super) fn merge(&mut self, other: Self) {
-        self.scales.extend(other.scales);
-        self.plain_integers |= other.plain_integers;
-        self.other_integers |= other.other_integers;
-        self.classes.merge(other.classes, MAX_CLASSES);
-        self.numbers.merge(other.numbers, MAX_NUMBERS);
+    if !spellings.numbers.may_differ {
+        // Two numbers with one hash can only raise a needless doubt.
+        let mix = |hash: i64, digit: &u8| hash.wrapping_mul(0x0100_0000_01b3).wrapping_add(i64::from(*digit));
+        let sign = if numeral.is_negative && significant > 0 { !class } else { class };
+        spellings.numbers.add(digits().skip(leading_zeros).take(significant).fold(sign, mix), shape);
     }
 }
 
@@ -116,7 +55,9 @@ impl SeenValues {
     fn add_json_spellings(&mut self, value: &Json<'_>) {
         match (value, &mut self.items) {
             (Json::Number(text), _) => {
-                Numeral::parse(text, b'.').into_iter().for_each(|numeral| self.spellings.add(&numeral, text));
+                if let Some(numeral) = Numeral::parse(text, b'.') {
+                    add_number(&mut self.spellings, &numeral, text);
+                }
             }
             (Json::Array(items), Some(seen)) => items.iter().for_each(|item| seen.add_json_spellings(item)),
             // An irregular object is kept as its text.
@@ -130,60 +71,61 @@ impl SeenValues {
         }
     }
 
-    fn keep_spellings(&self, data_type: &mut DataType) {
-        match (&mut *data_type, &self.items) {
-            (DataType::Array(element), Some(items)) => items.keep_spellings(element),
-            (DataType::Struct(fields), _) => {
-                for field in fields {
-                    self.fields.keep_spellings(&field.name, &mut field.data_type);
-                }
-            }
-            (number, _) if number.is_number() && self.spellings.is_mixed() => *data_type = DataType::String,
-            _ => {}
+    pub(super) fn digits(&self) -> Digits {
+        Digits {
+            whole: self.whole_digits,
+            fraction: self.fraction_digits,
+            is_floating: self.kinds & FLOATING != 0,
+            exceeds_double: self.exceeds_double,
+            has_commas: (self.decimal_marks | self.doubtful_marks) & COMMA != 0,
         }
     }
 
-    fn record_scales(&self, path: &str, data_type: &DataType, scales: &mut Scales) {
-        match (data_type, &self.items) {
-            (DataType::Array(element), Some(items)) => items.record_scales(path, element, scales),
-            (DataType::Struct(fields), _) => {
-                for field in fields {
-                    if let Some(seen) = self.fields.values_of(&field.name) {
-                        seen.record_scales(&format!("{path}.{}", field.name), &field.data_type, scales);
-                    }
-                }
+    /// Adds the facts of `path` and of its parts. `read_as` may be a published type, with fields that these values lack.
+    fn report(&self, path: &str, depth: usize, read_as: &DataType, all: &mut SourceFacts) {
+        let own = self.data_type(path, depth, &mut Vec::new());
+        let no_values = Self::default();
+        match if read_as.is_primitive() { &own } else { read_as } {
+            DataType::Array(element) => {
+                self.items.as_deref().unwrap_or(&no_values).report(&format!("{path}[]"), depth + 1, element, all);
             }
-            (number, _) if number.is_number() => {
-                let own = scales.entry(path.to_lowercase()).or_default();
-                own.extend(&self.spellings.scales);
-                own.extend((self.spellings.plain_integers != 0).then_some((0, 0)));
+            DataType::Struct(fields) => {
+                for field in fields {
+                    let seen = self.fields.values_of(&field.name).unwrap_or(&no_values);
+                    seen.report(&format!("{path}.{}", field.name), depth + 1, &field.data_type, all);
+                }
             }
             _ => {}
         }
-    }
-
-    fn has_mixed_parts(&self) -> bool {
-        let mut parts = self.items.as_deref().into_iter().chain(&self.fields.values);
-        parts.any(|part| part.has_only(NUMBERS) && part.spellings.is_mixed() || part.has_mixed_parts())
+        let mut facts = ColumnFacts { is_spelled: true, ..ColumnFacts::default() };
+        if own.is_number() {
+            facts.digits = self.digits();
+            facts.is_respelled = self.spellings.is_mixed();
+            facts.spellings = self.spellings.clone();
+            facts.spellings.scales.extend((self.spellings.plain_integers != 0).then_some((0, 0)));
+        }
+        if self.kinds != 0 {
+            facts.types.push((own, String::new()));
+        }
+        all.insert(path.to_lowercase(), facts);
     }
 }
 
 impl SeenFields {
-    /// Adds a block of CSV to the columns of numbers whose spellings matter to the `rules`.
+    /// Adds a block of CSV to the columns of numbers, if the `rules` ask for their spellings.
     pub(in crate::text::plain) fn add_spellings<'a, Texts: Iterator<Item = Option<&'a str>>>(
         &mut self,
         rules: &RuleInputs,
         column: impl Fn(usize) -> Texts,
         mark: u8,
     ) {
-        for (position, (name, seen)) in self.names.iter().zip(&mut self.values).enumerate() {
-            if !seen.has_only(NUMBERS) || seen.spellings.is_mixed() || !(rules.keeps_spellings || rules.compares(name))
-            {
+        for (position, seen) in self.values.iter_mut().enumerate() {
+            if !rules.keeps_spellings || !seen.has_only(NUMBERS) || seen.spellings.is_mixed() {
                 continue;
             }
             for text in column(position).flatten() {
                 if let Some(numeral) = Numeral::parse(text, mark) {
-                    seen.spellings.add(&numeral, text);
+                    add_number(&mut seen.spellings, &numeral, text);
                 }
             }
         }
@@ -192,7 +134,7 @@ impl SeenFields {
     /// The same for the members of a JSON object that has been added.
     pub(in crate::text::plain) fn add_member_spellings(&mut self, rules: &RuleInputs, members: &Members<'_>) {
         for (index, (key, value)) in members.iter().enumerate() {
-            if !matches!(value, Json::Text(_)) && (rules.keeps_spellings || rules.compares(key)) {
+            if rules.keeps_spellings && !matches!(value, Json::Text(_)) {
                 let is_in_place = self.names.get(index).is_some_and(|name| name == key);
                 let position = if is_in_place { index } else { self.position(key) };
                 self.values[position].add_json_spellings(value);
@@ -200,36 +142,9 @@ impl SeenFields {
         }
     }
 
-    /// Makes strings of the numbers in a column's type that may have two spellings.
-    pub fn keep_spellings(&self, name: &str, data_type: &mut DataType) {
-        if let Some(seen) = self.values_of(name) {
-            seen.keep_spellings(data_type);
-        }
-    }
-
-    /// Adds the scales of the numbers in a column of this type.
-    pub fn record_scales(&self, name: &str, data_type: &DataType, scales: &mut Scales) {
-        if let Some(seen) = self.values_of(name) {
-            seen.record_scales(name, data_type, scales);
-        }
-    }
-
-    /// Whether the arrays and objects of a compared column may have one number in two spellings.
-    pub fn has_mixed_spellings_within(&self, name: &str) -> bool {
-        self.values_of(name).is_some_and(SeenValues::has_mixed_parts)
-    }
-
-    /// Whether a compared column may have one number in two spellings.
-    pub fn has_mixed_spellings(&self, name: &str) -> bool {
-        self.values_of(name).is_some_and(|seen| seen.spellings.is_mixed())
-    }
-
-    /// A decimal type that holds every digit of a column's numbers, with room for those of later files.
-    pub fn exact_decimal(&self, name: &str) -> Option<DataType> {
-        const SCALE: u8 = 18;
-        let SeenValues { kinds, whole_digits, needed_scale, .. } = self.values_of(name)?;
-        let fits = *whole_digits <= usize::from(MAX_DECIMAL_PRECISION - SCALE) && *needed_scale <= usize::from(SCALE);
-        (fits && kinds & FLOATING == 0).then_some(DataType::Decimal { precision: MAX_DECIMAL_PRECISION, scale: SCALE })
+    /// Adds the facts of the column `name`, which has the type `read_as`, and of its parts.
+    pub fn report(&self, name: &str, read_as: &DataType, all: &mut SourceFacts) {
+        self.values_of(name).unwrap_or(&SeenValues::default()).report(name, 0, read_as, all);
     }
 }
 
@@ -242,7 +157,7 @@ mod tests {
     fn is_mixed<'a>(texts: impl IntoIterator<Item = &'a str>) -> bool {
         let mut spellings = Spellings::default();
         for text in texts {
-            spellings.add(&Numeral::parse(text, b'.').unwrap(), text);
+            add_number(&mut spellings, &Numeral::parse(text, b'.').unwrap(), text);
         }
         spellings.is_mixed()
     }
