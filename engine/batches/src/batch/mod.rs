@@ -45,6 +45,7 @@ pub const BATCH_ROWS: usize = 16 * 1024;
 /// # Errors
 /// As the parts say; the outcome is always that nothing that counts was done: a file that was written is in no result.
 pub fn run_batch(work: &Work<'_>) -> Result<BatchResult, Failure> {
+    work.remove_abandoned_files()?;
     let result = Counters::time(&work.counters.batch_micros, || match work.kind()? {
         BatchKind::Infer { settings } => infer::infer(work, settings),
         BatchKind::Identify { ranges } => identify::identify(work, ranges),

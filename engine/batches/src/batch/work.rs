@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use skein_engine_catalogs::iceberg::collect::remove_abandoned;
 use skein_engine_catalogs::iceberg::names::{Handout, staged_path};
 use skein_engine_rows::transform::Transform;
 use skein_engine_rows::transform::{MaskingKeys, TransformError};
@@ -226,6 +227,23 @@ impl<'a> Work<'a> {
             Handout { epoch, batch, attempt },
             self.first_file.wrapping_add(number),
         )
+    }
+
+    /// Removes the files of the workers that had this hand-out before, if any had.
+    pub(super) fn remove_abandoned_files(&self) -> Result<(), Failure> {
+        let BatchRequest { run, epoch, batch, attempt, .. } = *self.request;
+        if self.first_file > 0 {
+            for table in self.plan().written_tables() {
+                remove_abandoned(
+                    self.files,
+                    &table.location,
+                    self.plan().migration,
+                    run,
+                    Handout { epoch, batch, attempt },
+                )?;
+            }
+        }
+        Ok(())
     }
 
     fn absent(&self) -> Failure {

@@ -29,6 +29,19 @@ fn rewrite(plan: &skein_model::plan::Plan, file: &StagedFile, rows: &RecordBatch
 }
 
 #[test]
+fn a_retry_within_a_hand_out_removes_the_earlier_workers_files() {
+    let warehouse = Warehouse::new();
+    warehouse.add("part-0", &rows());
+    let plan = Arc::new(warehouse.plan(""));
+    warehouse.with(&request(&plan, FIRST, &Arc::default()), |work| {
+        let abandoned = write::write_files(work).unwrap().files;
+        let result = run_batch(&crate::batch::Work { first_file: 100, ..*work }).unwrap();
+        assert!(!fs::exists(&abandoned[0].location).unwrap());
+        assert_eq!(rows_of(&result.files).unwrap().num_rows(), 200);
+    });
+}
+
+#[test]
 fn a_staged_file_with_another_value_is_a_difference_with_the_columns_name() {
     let warehouse = Warehouse::new();
     warehouse.add("part-0", &rows());

@@ -14,9 +14,10 @@ use skein_engine_storage::failure;
 use skein_engine_storage::files::{Files, Listed, Unpublished, try_side_by_side, unfinished_name};
 use skein_model::connection::is_object;
 use skein_model::data_plane::{CollectRequest, Collected, Failure};
+use skein_model::ids::{MigrationId, Run};
 use skein_model::problem::{Code, Problem};
 
-use super::names::{DATA_FOLDER, parse_staged_name, run_folder, table_place};
+use super::names::{DATA_FOLDER, Handout, parse_staged_name, run_folder, table_place};
 
 #[cfg(test)]
 mod tests;
@@ -50,19 +51,7 @@ pub fn collect(
     let scratch = names_in(&folder, &request.scratch);
     let (migration, run) = (request.migration.to_string(), request.run.to_string());
     let failed = |error: io::Error| failure::of_io("removing staged files", &folder, &error);
-    let opened = if is_object(&folder) {
-        None
-    } else {
-        open_folder(table, &[DATA_FOLDER, &migration, &run]).map_err(|errno| failed(errno.into()))?
-    };
-    let mut unused = match &opened {
-        Some(opened) => {
-            regular_files(opened, |name| may_go(name, request, &keep)).map_err(|errno| failed(errno.into()))?
-        }
-        None if is_object(&folder) => files.list_objects(&folder).map_err(failed)?,
-        None => Vec::new(),
-    };
-    unused.retain(|file| may_go(&file.name, request, &keep));
+    let unused = run_files(files, &place, request.migration, request.run, |name| may_go(name, request, &keep))?;
     let candidates = unused.len();
     let (mut unpublished, unrecorded): (Vec<_>, Vec<_>) =
         unused.into_iter().partition(|file| scratch.contains(file.name.as_str()));
@@ -84,6 +73,49 @@ pub fn collect(
         files: unpublished.len() as u64,
         bytes: unpublished.iter().map(|file| file.bytes).sum(),
     })
+}
+
+/// Removes the files that a dead worker has left of a `handout` that is still running. They are in no result, and the ledger
+/// would start no collection for them if the hand-out succeeds.
+///
+/// # Errors
+/// When a file or folder cannot be listed or removed.
+pub fn remove_abandoned(
+    files: &Files,
+    table_location: &str,
+    migration: MigrationId,
+    run: Run,
+    handout: Handout,
+) -> Result<(), Failure> {
+    let folder = run_folder(table_location, migration, run)?;
+    let is_own =
+        |name: &str| parse_staged_name(unfinished_name(name).unwrap_or(name)).is_some_and(|(of, _)| of == handout);
+    let abandoned = run_files(files, &table_place(table_location)?, migration, run, is_own)?;
+    let delete = |file: &Listed| files.delete(&format!("{folder}/{}", file.name), Unpublished::StagedFile(migration));
+    try_side_by_side(&folder, &abandoned, delete)
+        .map_err(|error| failure::of_io("removing staged files", &folder, &error))?;
+    Ok(())
+}
+
+/// The `wanted` files in a run's folder of the table at `place`.
+fn run_files(
+    files: &Files,
+    place: &str,
+    migration: MigrationId,
+    run: Run,
+    wanted: impl Fn(&str) -> bool,
+) -> Result<Vec<Listed>, Failure> {
+    let folder = run_folder(place, migration, run)?;
+    let failed = |error: io::Error| failure::of_io("removing staged files", &folder, &error);
+    if is_object(&folder) {
+        let all = files.list_objects(&folder).map_err(failed)?;
+        return Ok(all.into_iter().filter(|file| wanted(&file.name)).collect());
+    }
+    let opened = open_folder(Path::new(place), &[DATA_FOLDER, &migration.to_string(), &run.to_string()]);
+    match opened.map_err(|errno| failed(errno.into()))? {
+        Some(opened) => regular_files(&opened, wanted).map_err(|errno| failed(errno.into())),
+        None => Ok(Vec::new()),
+    }
 }
 
 /// The names of those `locations` that are in `folder`.
