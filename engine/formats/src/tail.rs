@@ -87,8 +87,8 @@ impl Tail {
     /// The same, if the file holds `events` exactly where they are expected. Hive writes empty buckets as plain files.
     pub fn expecting(self, events: bool) -> Result<Self, DecodeFailure> {
         match (self.events, events) {
-            (true, false) => Err(DecodeFailure::Unsupported(UNEXPECTED_EVENTS.to_owned())),
-            (false, true) if self.rows > 0 => Err(DecodeFailure::Unsupported(MISSING_EVENTS.to_owned())),
+            (true, false) => Err(DecodeFailure::unsupported(UNEXPECTED_EVENTS)),
+            (false, true) if self.rows > 0 => Err(DecodeFailure::unsupported(MISSING_EVENTS)),
             _ => Ok(self),
         }
     }

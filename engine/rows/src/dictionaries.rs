@@ -152,7 +152,8 @@ fn shared_bytes(columns: &[ArrayRef], others: &[ArrayRef]) -> usize {
     columns.iter().zip(others).map(of_column).sum()
 }
 
-fn children(array: &ArrayRef) -> &[ArrayRef] {
+/// The arrays directly within a nested array: a struct's fields, a list's items, or a map's keys and values.
+pub fn children(array: &dyn Array) -> &[ArrayRef] {
     match array.data_type() {
         DataType::Struct(_) => array.as_struct().columns(),
         DataType::List(_) => std::slice::from_ref(array.as_list::<i32>().values()),

@@ -182,6 +182,29 @@ impl Columns {
     }
 }
 
+/// A string above all strings that begin with `start`, if there is one.
+pub fn next_text(start: &str) -> Option<String> {
+    // The last character that has a next one takes it. UTF-8 has the order of its characters.
+    let (at, next) = start.char_indices().rev().find_map(|(at, c)| Some((at, next_char(c)?)))?;
+    Some(format!("{}{next}", &start[..at]))
+}
+
+fn next_char(c: char) -> Option<char> {
+    match c {
+        // Surrogates are no characters.
+        '\u{D7FF}' => Some('\u{E000}'),
+        _ => char::from_u32(u32::from(c) + 1),
+    }
+}
+
+/// A value above all values that begin with `start`, if there is one.
+pub fn next_bytes(start: &[u8]) -> Option<Vec<u8>> {
+    let last = start.iter().rposition(|byte| *byte != u8::MAX)?;
+    let mut next = start[..=last].to_vec();
+    next[last] += 1;
+    Some(next)
+}
+
 #[cfg(test)]
 mod tests {
     use arrow::array::Float64Array;

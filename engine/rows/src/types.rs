@@ -6,6 +6,7 @@
 //! Names and nullability of nested parts are those that iceberg-rust gives its own Arrow schemas, so that
 //! batches need no cast between source and target. One difference: `binary` has 32-bit offsets here.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field, Fields, Schema, SchemaRef, TimeUnit};
@@ -67,12 +68,10 @@ pub fn data_type(arrow: &ArrowType) -> Option<DataType> {
         ArrowType::Decimal128(precision, scale) => {
             DataType::Decimal { precision: *precision, scale: u8::try_from(*scale).ok()? }
         }
-        ArrowType::Utf8 | ArrowType::LargeUtf8 | ArrowType::Utf8View => DataType::String,
+        ArrowType::Utf8 => DataType::String,
         ArrowType::Time64(TimeUnit::Microsecond) => DataType::Time,
         ArrowType::FixedSizeBinary(16) => DataType::Uuid,
-        ArrowType::Binary | ArrowType::LargeBinary | ArrowType::BinaryView | ArrowType::FixedSizeBinary(_) => {
-            DataType::Binary
-        }
+        ArrowType::Binary | ArrowType::FixedSizeBinary(_) => DataType::Binary,
         ArrowType::Date32 => DataType::Date,
         ArrowType::Timestamp(_, None) => DataType::Timestamp,
         ArrowType::Timestamp(_, Some(_)) => DataType::TimestampTz,
@@ -114,6 +113,36 @@ pub fn any_leaf(data_type: &ArrowType, wanted: &dyn Fn(&ArrowType) -> bool) -> b
         ArrowType::Struct(fields) => fields.iter().any(|field| any_leaf(field.data_type(), wanted)),
         leaf => wanted(leaf),
     }
+}
+
+/// The values of an integer type.
+pub fn integer_range(data_type: &DataType) -> RangeInclusive<i64> {
+    match data_type {
+        DataType::TinyInt => i8::MIN.into()..=i8::MAX.into(),
+        DataType::SmallInt => i16::MIN.into()..=i16::MAX.into(),
+        DataType::Int => i32::MIN.into()..=i32::MAX.into(),
+        _ => i64::MIN..=i64::MAX,
+    }
+}
+
+/// The digits that a 64-bit number leaves in a narrower type.
+pub fn narrow(value: i64, to: &DataType) -> i64 {
+    match to {
+        DataType::TinyInt => i64::from(value as i8),
+        DataType::SmallInt => i64::from(value as i16),
+        DataType::Int => i64::from(value as i32),
+        _ => value,
+    }
+}
+
+/// A decimal in plain notation, with all `scale` digits of its fraction.
+pub fn decimal_text(unscaled: impl ToString, scale: u32) -> String {
+    let unscaled = unscaled.to_string();
+    let sign = if unscaled.starts_with('-') { "-" } else { "" };
+    let scale = scale as usize;
+    let digits = format!("{:0>width$}", unscaled.trim_start_matches('-'), width = scale + 1);
+    let (whole, fraction) = digits.split_at(digits.len() - scale);
+    if fraction.is_empty() { format!("{sign}{whole}") } else { format!("{sign}{whole}.{fraction}") }
 }
 
 #[cfg(test)]

@@ -28,7 +28,7 @@ use super::listing::beside::BesideTables;
 use super::listing::{Subfolders, described_partitions};
 use super::location::layout::{FolderLayout, FolderReader};
 use super::location::recent::RecentDatabases;
-use super::location::{self, Located, Roots, unreadable};
+use super::location::{self, Located, OrUnreadable, Roots, unreadable};
 
 /// A connection of kind `hive-files`, `hive-metastore` or `glue`.
 #[derive(Debug)]
@@ -371,7 +371,7 @@ impl HiveSource {
                 &self.databases,
             )
         });
-        match folder.map_err(|error| unreadable(warehouse, &error))? {
+        match folder.or_unreadable(warehouse)? {
             Some(folder) => {
                 let mut located = roots.resolve(&folder)?;
                 located.exists = located.exists || roots.places().single_file(&located.path).is_some();

@@ -6,7 +6,7 @@ use skein_model::ids::TableName;
 use skein_model::problem::Problem;
 
 use super::HiveSource;
-use super::location::unreadable;
+use super::location::{OrUnreadable, unreadable};
 
 /// Folders of a table that are searched for a file.
 const MAX_FOLDERS: usize = 50;
@@ -44,6 +44,6 @@ impl HiveSource {
     /// Reads the beginning of a file; how many bytes came.
     pub fn read_beginning(&self, file: &Path) -> Result<usize, Problem> {
         let read = self.places.open(file).and_then(|opened| opened.read_at(&mut [0; READ_BYTES], 0));
-        read.map_err(|error| unreadable(file, &error))
+        read.or_unreadable(file)
     }
 }

@@ -82,11 +82,11 @@ pub fn of_error(doing: &str, place: &str, error: &(dyn Error + 'static), otherwi
 
 /// A defect of Skein itself: something that cannot happen did.
 #[must_use]
-pub fn internal(doing: &str, why: impl Into<String>) -> Failure {
+pub fn internal(doing: &str, why: impl ToString) -> Failure {
     Failure::permanent(Problem::new(
         Code::Internal,
         format!("{doing} failed"),
-        why,
+        why.to_string(),
         "This is a bug in Skein: please report it with this message",
     ))
 }
@@ -132,6 +132,30 @@ pub fn sentence(error: &(dyn Error + 'static)) -> String {
         current = cause.source();
     }
     text
+}
+
+/// Applies [`of_io`] to the error of a result.
+pub trait OrFailure<T> {
+    /// `doing` and `place` say what failed, and where.
+    fn or_failure(self, doing: &str, place: &str) -> Result<T, Failure>;
+}
+
+impl<T> OrFailure<T> for io::Result<T> {
+    fn or_failure(self, doing: &str, place: &str) -> Result<T, Failure> {
+        self.map_err(|error| of_io(doing, place, &error))
+    }
+}
+
+/// Applies [`internal`] to the error of a result.
+pub trait OrInternal<T> {
+    /// `doing` says what failed.
+    fn or_internal(self, doing: &str) -> Result<T, Failure>;
+}
+
+impl<T, E: ToString> OrInternal<T> for Result<T, E> {
+    fn or_internal(self, doing: &str) -> Result<T, Failure> {
+        self.map_err(|error| internal(doing, error))
+    }
 }
 
 #[cfg(test)]

@@ -33,7 +33,7 @@ use super::write::witness::WitnessRows;
 use super::write::{proof, write};
 
 fn broken(error: ArrowError) -> Failure {
-    internal("adopting a file", error.to_string())
+    internal("adopting a file", error)
 }
 
 /// A file with rows.

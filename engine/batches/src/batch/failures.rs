@@ -51,3 +51,14 @@ pub(crate) fn changed(plan: &Plan, place: &str, why: &str) -> Failure {
             .of(&plan.source.dataset),
     )
 }
+
+/// Applies [`refused`] to the error of a result.
+pub(crate) trait OrRefused<T> {
+    fn or_refused(self, work: &Work<'_>) -> Result<T, Failure>;
+}
+
+impl<T> OrRefused<T> for Result<T, ChecksumError> {
+    fn or_refused(self, work: &Work<'_>) -> Result<T, Failure> {
+        self.map_err(|error| refused(work, error))
+    }
+}

@@ -8,7 +8,7 @@ use std::io::Write;
 use std::ops::Range;
 
 use bytes::Bytes;
-use skein_engine_storage::failure::of_io;
+use skein_engine_storage::failure::{OrFailure, of_io};
 use skein_engine_storage::files::{Opened, StagedWriter, Unsynced};
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use twox_hash::XxHash3_64;
@@ -28,13 +28,13 @@ impl IndexedWriter {
     /// Begins file `number` of the hand-out.
     pub(super) fn new(work: &Work<'_>, number: u32) -> Result<Self, Failure> {
         let place = work.path(number)?;
-        let sink = work.files.create_new(&place).map_err(|error| of_io("writing a scratch file", &place, &error))?;
+        let sink = work.files.create_new(&place).or_failure("writing a scratch file", &place)?;
         Ok(Self { sink, place, position: 0 })
     }
 
     /// Appends a part, and returns its place.
     pub(super) fn write(&mut self, bytes: &[u8]) -> Result<Range<u64>, Failure> {
-        self.sink.write_all(bytes).map_err(|error| of_io("writing a scratch file", &self.place, &error))?;
+        self.sink.write_all(bytes).or_failure("writing a scratch file", &self.place)?;
         let start = self.position;
         self.position += bytes.len() as u64;
         Ok(start..self.position)
@@ -55,7 +55,7 @@ impl IndexedWriter {
             Some(unsynced) => self.sink.finish_into(unsynced),
             None => self.sink.finish(),
         };
-        let (bytes, content) = finished.map_err(|error| of_io("writing a scratch file", &self.place, &error))?;
+        let (bytes, content) = finished.or_failure("writing a scratch file", &self.place)?;
         Counters::add(&work.counters.bytes_written, bytes);
         let location = self.place;
         Ok(StagedFile { location, kind, rows, bytes, content, partition: Vec::new(), adopted: None, layout: None })
@@ -96,7 +96,7 @@ impl<'a> IndexedFile<'a> {
 
     pub(super) fn fetch(&self, bytes: Range<u64>) -> Result<Bytes, Failure> {
         self.work.cancel.check()?;
-        self.opened.range(bytes).map_err(|error| of_io("reading a scratch file", &self.file.location, &error))
+        self.opened.range(bytes).or_failure("reading a scratch file", &self.file.location)
     }
 
     pub(super) fn damaged(&self, why: &str) -> Failure {

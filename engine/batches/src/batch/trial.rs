@@ -20,7 +20,7 @@ use skein_model::plan::{BatchInput, Plan, Rule, SparkRole};
 
 use super::dedup::identify::key_hasher;
 use super::dedup::matching::{KEY_BYTES, KeySet, each_match, request_of_keys};
-use super::failures::{placed, refused};
+use super::failures::{OrRefused, placed};
 use super::input::{Place, Sources};
 use super::verify::values;
 use super::work::Work;
@@ -65,7 +65,7 @@ fn measure(work: &Work<'_>) -> Result<MeasuredBatch, Failure> {
 }
 
 fn broken(error: ArrowError) -> Failure {
-    internal("trying the rules", error.to_string())
+    internal("trying the rules", error)
 }
 
 /// Shows record batches of a source file to `take` until it returns false.
@@ -264,7 +264,7 @@ fn touched(work: &Work<'_>, transform: &mut Transform) -> Result<Option<Touched>
             transform.begin_file(plan, place.file);
             let rows = apply(transform, batch).map_err(|error| placed(work, error, place, None))?.target;
             if let Some(hasher) = &mut hasher {
-                hasher.hash(&rows, &mut hashes).map_err(|error| refused(work, error))?;
+                hasher.hash(&rows, &mut hashes).or_refused(work)?;
                 count += hashes.iter().filter(|hash| keys.insert(**hash)).count() as u64;
                 return Ok(count * KEY_BYTES <= work.request.memory_bytes);
             }

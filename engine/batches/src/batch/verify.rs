@@ -26,7 +26,7 @@ use skein_model::plan::VerifiedSide;
 use skein_model::shown;
 use skein_model::sums::{RowSum, Sum128};
 
-use super::failures::refused;
+use super::failures::{OrRefused, refused};
 use super::input::Readings;
 use super::work::Work;
 use super::write::is_uniform;
@@ -193,8 +193,8 @@ impl<'a> Tally<'a> {
     fn new(work: &'a Work<'a>, probe: Option<&'a Probe>) -> Result<Self, Failure> {
         let target = &work.plan().target;
         let (schema, all): (_, Vec<usize>) = (writer_schema(target), (0..target.columns.len()).collect());
-        let rows = EvolvedHasher::new(&schema, &target.field_ids()).map_err(|error| refused(work, error))?;
-        let columns = RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+        let rows = EvolvedHasher::new(&schema, &target.field_ids()).or_refused(work)?;
+        let columns = RowHasher::new(&schema, &all).or_refused(work)?;
         Ok(Self { work, probe, rows, columns, sums: BTreeMap::new(), details: BTreeMap::new() })
     }
 
@@ -213,7 +213,7 @@ impl<'a> Tally<'a> {
             self.work.cancel.check()?;
             match self.probe {
                 Some(_) => self.add(None, &file.partition, &batch?)?,
-                None => self.rows.add(&batch?, &mut rows).map_err(|error| refused(self.work, error))?,
+                None => self.rows.add(&batch?, &mut rows).or_refused(self.work)?,
             }
         }
         Ok(rows)
@@ -245,7 +245,7 @@ pub(super) fn answer_probe(
     if probe.rows.is_empty() {
         hashes.iter().for_each(|hash| details.sketch.add(*hash));
         details.columns.resize(batch.num_columns(), RowSum::default());
-        return columns.add_each(batch, &mut details.columns).map_err(|error| refused(work, error));
+        return columns.add_each(batch, &mut details.columns).or_refused(work);
     }
     for (row, hash) in hashes.iter().enumerate().filter(|(_, hash)| probe.rows.contains(&Sum128(**hash))) {
         details.rows.insert(Sum128(*hash), values_by(&batch.slice(row, 1), shown::truncated).map_err(broken)?);
@@ -275,5 +275,5 @@ fn values_by(row: &RecordBatch, shorten: fn(&str, usize) -> String) -> Result<Ve
 }
 
 pub(super) fn broken(error: ArrowError) -> Failure {
-    internal("verifying rows", error.to_string())
+    internal("verifying rows", error)
 }

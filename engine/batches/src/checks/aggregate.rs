@@ -221,5 +221,5 @@ fn spill_failed(error: io::Error) -> CheckError {
 }
 
 fn broken(error: impl ToString) -> CheckError {
-    CheckError::Failed(internal("evaluating a check", error.to_string()))
+    CheckError::Failed(internal("evaluating a check", error))
 }

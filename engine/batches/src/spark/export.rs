@@ -6,7 +6,7 @@ use std::io;
 use iceberg::spec::PrimitiveLiteral;
 use serde::{Deserialize, Serialize};
 use skein_engine_catalogs::iceberg::read::ListedFile;
-use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::failure::{OrFailure, OrInternal};
 use skein_model::data_plane::{BatchRequest, Failure, SparkExport, StagingId};
 use skein_model::sums::SignedSum;
 use skein_model::time::zone::Zone;
@@ -72,10 +72,10 @@ impl ExportRecord {
     /// An earlier record stays: a batch may have numbered its rows.
     pub(super) fn store(&self, folder: &StagingFolder<'_>, request: &BatchRequest, file: u32) -> Result<(), Failure> {
         let location = location(folder, request, file);
-        let bytes = serde_json::to_vec(self).map_err(|error| internal("recording an export", error.to_string()))?;
+        let bytes = serde_json::to_vec(self).or_internal("recording an export")?;
         match folder.files.write_new(&location, &bytes) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
-            written => written.map_err(|error| of_io("recording an export", &location, &error)),
+            written => written.or_failure("recording an export", &location),
         }
     }
 

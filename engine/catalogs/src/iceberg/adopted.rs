@@ -14,7 +14,7 @@ use iceberg::spec::{NestedFieldRef, PartitionSpec, PrimitiveLiteral, PrimitiveTy
 use serde_json::Value;
 use skein_engine_rows::extremes::ValueSummary;
 use skein_engine_rows::types::arrow_type;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::{OrInternal, internal};
 use skein_engine_storage::files::Files;
 use skein_model::data_plane::Failure;
 use skein_model::inspection::{AdoptedColumn, AdoptedLayout};
@@ -190,6 +190,6 @@ impl NameMapping {
             }
             _ => return Ok(None),
         };
-        cast(&array, wanted).map(Some).map_err(|error| internal("reading an adopted file", error.to_string()))
+        cast(&array, wanted).map(Some).or_internal("reading an adopted file")
     }
 }

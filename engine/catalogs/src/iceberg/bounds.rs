@@ -7,6 +7,7 @@
 use std::cmp::Ordering;
 
 use iceberg::spec::{PrimitiveLiteral, PrimitiveType};
+use skein_engine_rows::extremes::{next_bytes, next_text};
 
 use super::transform::first_characters;
 
@@ -104,33 +105,6 @@ pub(super) fn upper_within(value: PrimitiveLiteral, length: usize) -> Option<Pri
         }
         other => Some(other),
     }
-}
-
-/// The least text that is greater than every text that begins with `start` and no longer than it.
-fn next_text(start: &str) -> Option<String> {
-    let mut characters: Vec<char> = start.chars().collect();
-    while let Some(last) = characters.pop() {
-        if let Some(next) = next_character(last) {
-            characters.push(next);
-            return Some(characters.into_iter().collect());
-        }
-    }
-    None
-}
-
-fn next_character(character: char) -> Option<char> {
-    match u32::from(character) + 1 {
-        // Half of the pairs of UTF-16, which are no characters.
-        0xD800 => Some('\u{E000}'),
-        next => char::from_u32(next),
-    }
-}
-
-fn next_bytes(start: &[u8]) -> Option<Vec<u8>> {
-    let last = start.iter().rposition(|byte| *byte != 0xff)?;
-    let mut next = start[..=last].to_vec();
-    next[last] += 1;
-    Some(next)
 }
 
 #[cfg(test)]

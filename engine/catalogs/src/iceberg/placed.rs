@@ -11,6 +11,7 @@ use skein_model::ids::TableUuid;
 use uuid::Uuid;
 
 use super::manifest::schema_value;
+use super::metadata::specs::items;
 use super::schema::TableShape;
 
 /// The property that holds a table's reservation.
@@ -164,10 +165,6 @@ fn adopt_schema(present: &Value, schema: &Value, updates: &mut Vec<Value>) -> Va
     updates.push(json!({"action": "add-schema", "schema": schema}));
     updates.push(json!({"action": "set-current-schema", "schema-id": -1}));
     schema["schema-id"].take()
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
 }
 
 /// The item of a table's `list` whose `id` is the table's `chosen`.

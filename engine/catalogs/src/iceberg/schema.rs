@@ -395,6 +395,20 @@ fn refused(target: &PlanTarget, why: String) -> Failure {
     ))
 }
 
+/// The transform as plans name it. Plans have no void or unknown transform.
+pub fn plan_transform(transform: IcebergTransform) -> Option<Transform> {
+    Some(match transform {
+        IcebergTransform::Identity => Transform::Identity,
+        IcebergTransform::Year => Transform::Year,
+        IcebergTransform::Month => Transform::Month,
+        IcebergTransform::Day => Transform::Day,
+        IcebergTransform::Hour => Transform::Hour,
+        IcebergTransform::Bucket(buckets) => Transform::Bucket(buckets),
+        IcebergTransform::Truncate(width) => Transform::Truncate(width),
+        IcebergTransform::Void | IcebergTransform::Unknown => return None,
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

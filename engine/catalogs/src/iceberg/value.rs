@@ -14,6 +14,7 @@ use arrow::datatypes::{
 };
 use iceberg::spec::{PrimitiveLiteral, PrimitiveType};
 use serde_json::Value;
+use skein_engine_rows::types::decimal_text;
 
 use super::calendar;
 
@@ -183,14 +184,6 @@ fn json_float(json: &Value) -> Option<f64> {
         Some("-Infinity") => Some(f64::NEG_INFINITY),
         Some(_) => None,
     }
-}
-
-fn decimal_text(unscaled: i128, scale: u32) -> String {
-    let scale = scale as usize;
-    let sign = if unscaled < 0 { "-" } else { "" };
-    let digits = format!("{:0width$}", unscaled.unsigned_abs(), width = scale + 1);
-    let (whole, fraction) = digits.split_at(digits.len() - scale);
-    if scale == 0 { format!("{sign}{whole}") } else { format!("{sign}{whole}.{fraction}") }
 }
 
 fn decimal_of(text: &str, scale: u32) -> Option<i128> {

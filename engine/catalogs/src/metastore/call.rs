@@ -132,21 +132,12 @@ pub(super) fn result<T>(
         if number == 0 || kind != TType::Struct {
             return Ok(false);
         }
-        let mut message = String::new();
-        wire::fields(input, |input, number, kind| {
-            if (number, kind) != (1, TType::String) {
-                return Ok(false);
-            }
-            message = input.read_string()?;
-            Ok(true)
-        })?;
-        answer = Some(Answer::Exception(number, message));
+        let message = wire::optional_field(input, (1, TType::String), |input| input.read_string())?;
+        answer = Some(Answer::Exception(number, message.unwrap_or_default()));
         Ok(true)
     })?;
     if answer.is_none() && result_type == TType::Void {
         answer = read.take().map(|read| read(input)).transpose()?.map(Answer::Result);
     }
-    let none =
-        || thrift::new_protocol_error(thrift::ProtocolErrorKind::InvalidData, "it has neither result nor exception");
-    answer.ok_or_else(none)
+    answer.ok_or_else(|| wire::invalid("it has neither result nor exception"))
 }

@@ -134,3 +134,9 @@ impl MetastoreError {
         matches!(self, Self::Unreachable { .. } | Self::Kerberos(_) | Self::Locked { .. })
     }
 }
+
+impl From<MetastoreError> for Failure {
+    fn from(error: MetastoreError) -> Self {
+        error.into_failure()
+    }
+}

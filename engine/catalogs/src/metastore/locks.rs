@@ -63,28 +63,23 @@ struct ListedLock {
 }
 
 fn listed_locks(input: &mut dyn TInputProtocol) -> thrift::Result<Vec<ListedLock>> {
-    let mut locks = Vec::new();
+    let locks = wire::optional_field(input, (1, TType::List), |input| wire::list(input, TType::Struct, listed_lock))?;
+    Ok(locks.unwrap_or_default())
+}
+
+fn listed_lock(input: &mut dyn TInputProtocol) -> thrift::Result<ListedLock> {
+    let mut lock = ListedLock::default();
     fields(input, |input, number, kind| {
-        if (number, kind) != (1, TType::List) {
-            return Ok(false);
+        match (number, kind) {
+            (1, TType::I64) => lock.id = input.read_i64()?,
+            (5, TType::I32) => lock.is_held = input.read_i32()? == ACQUIRED,
+            (8, TType::I64) => lock.heartbeat = input.read_i64()?,
+            (13, TType::String) => lock.agent = input.read_string()?,
+            _ => return Ok(false),
         }
-        locks.extend(wire::list(input, TType::Struct, |input| {
-            let mut lock = ListedLock::default();
-            fields(input, |input, number, kind| {
-                match (number, kind) {
-                    (1, TType::I64) => lock.id = input.read_i64()?,
-                    (5, TType::I32) => lock.is_held = input.read_i32()? == ACQUIRED,
-                    (8, TType::I64) => lock.heartbeat = input.read_i64()?,
-                    (13, TType::String) => lock.agent = input.read_string()?,
-                    _ => return Ok(false),
-                }
-                Ok(true)
-            })?;
-            Ok(lock)
-        })?);
         Ok(true)
     })?;
-    Ok(locks)
+    Ok(lock)
 }
 
 /// The locks of nodes that died, as the caller that waits with the lock `own` sees them. A holder sends a heartbeat before each change,

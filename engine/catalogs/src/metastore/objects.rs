@@ -6,9 +6,8 @@
 use std::collections::BTreeMap;
 
 use thrift::protocol::{TInputProtocol, TType};
-use thrift::{ProtocolErrorKind, new_protocol_error};
 
-use super::wire::{fields, list, text_map, texts};
+use super::wire::{fields, invalid, list, optional_field, text_map, texts};
 
 /// A column.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -134,16 +133,7 @@ pub(super) fn table(input: &mut dyn TInputProtocol) -> thrift::Result<Table> {
 
 /// Reads the answer to `get_table_req`, which has the table in a field.
 pub(super) fn found_table(input: &mut dyn TInputProtocol) -> thrift::Result<Table> {
-    let mut found = None;
-    fields(input, |input, number, kind| {
-        if (number, kind) != (1, TType::Struct) {
-            return Ok(false);
-        }
-        found = Some(table(input)?);
-        Ok(true)
-    })?;
-    let none = || new_protocol_error(ProtocolErrorKind::InvalidData, "it has no table");
-    found.ok_or_else(none)
+    optional_field(input, (1, TType::Struct), table)?.ok_or_else(|| invalid("it has no table"))
 }
 
 /// Reads a partition.

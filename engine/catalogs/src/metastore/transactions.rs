@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use skein_model::ids::TableName;
 use skein_model::transactional::{AcidState, ValidIds};
 use thrift::protocol::{TInputProtocol, TType};
-use thrift::{ProtocolErrorKind, new_protocol_error};
 
 use super::tree::{Value, structure, text, texts};
+use super::wire::invalid;
 use super::{MetastoreError, Session, wire};
 
 /// Numbers of the fields that hold a list of valid ids.
@@ -57,10 +57,6 @@ impl Session {
             if found.len() == tables.len() { Ok(found) } else { Err(invalid("it is not about the tables asked for")) }
         })
     }
-}
-
-fn invalid(why: &str) -> thrift::Error {
-    new_protocol_error(ProtocolErrorKind::InvalidData, why)
 }
 
 fn id(input: &mut dyn TInputProtocol) -> thrift::Result<u64> {

@@ -198,10 +198,7 @@ impl Value {
                 Self::Map(begin.clone(), items(input, begin.size, &kinds)?)
             }
             other => {
-                return Err(new_protocol_error(
-                    ProtocolErrorKind::InvalidData,
-                    format!("it has a field of type {other}"),
-                ));
+                return Err(wire::invalid(format!("it has a field of type {other}")));
             }
         })
     }

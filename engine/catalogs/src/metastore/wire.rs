@@ -51,8 +51,17 @@ pub(super) fn fields(
 pub(super) fn one_field<T>(
     input: &mut dyn TInputProtocol,
     wanted: (i16, TType),
-    mut read: impl FnMut(&mut dyn TInputProtocol) -> thrift::Result<T>,
+    read: impl FnMut(&mut dyn TInputProtocol) -> thrift::Result<T>,
 ) -> thrift::Result<T> {
+    optional_field(input, wanted, read)?.ok_or_else(|| invalid(format!("it has no field {}", wanted.0)))
+}
+
+/// Reads one field of a struct, if the struct has it, and skips the others.
+pub(super) fn optional_field<T>(
+    input: &mut dyn TInputProtocol,
+    wanted: (i16, TType),
+    mut read: impl FnMut(&mut dyn TInputProtocol) -> thrift::Result<T>,
+) -> thrift::Result<Option<T>> {
     let mut found = None;
     fields(input, |input, number, kind| {
         if (number, kind) == wanted {
@@ -60,7 +69,7 @@ pub(super) fn one_field<T>(
         }
         Ok((number, kind) == wanted)
     })?;
-    found.ok_or_else(|| new_protocol_error(ProtocolErrorKind::InvalidData, format!("it has no field {}", wanted.0)))
+    Ok(found)
 }
 
 /// Reads a list, element by element.
@@ -72,7 +81,7 @@ pub(super) fn list<T>(
     let begin = input.read_list_begin()?;
     if begin.size > 0 && begin.element_type != of {
         let message = format!("a list of {} where {of} is expected", begin.element_type);
-        return Err(new_protocol_error(ProtocolErrorKind::InvalidData, message));
+        return Err(invalid(message));
     }
     // What is claimed is not allocated: elements are taken as they come.
     let elements = (0..begin.size).map(|_| element(input)).collect::<thrift::Result<_>>()?;
@@ -91,7 +100,7 @@ pub(super) fn text_map(input: &mut dyn TInputProtocol) -> thrift::Result<BTreeMa
     let types = (begin.key_type, begin.value_type);
     if begin.size > 0 && types != (Some(TType::String), Some(TType::String)) {
         let message = format!("a map of {types:?} where texts are expected");
-        return Err(new_protocol_error(ProtocolErrorKind::InvalidData, message));
+        return Err(invalid(message));
     }
     let mut map = BTreeMap::new();
     for _ in 0..begin.size {
@@ -100,4 +109,9 @@ pub(super) fn text_map(input: &mut dyn TInputProtocol) -> thrift::Result<BTreeMa
     }
     input.read_map_end()?;
     Ok(map)
+}
+
+/// The error for an answer that is not what the protocol says.
+pub(super) fn invalid(why: impl Into<String>) -> thrift::Error {
+    new_protocol_error(ProtocolErrorKind::InvalidData, why)
 }

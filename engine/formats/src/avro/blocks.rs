@@ -6,7 +6,7 @@ use std::io::{BufReader, Read};
 
 use super::codec::Codec;
 use super::header::{Counted, Header, SYNC_BYTES};
-use crate::schema::decoding::DecodeFailure;
+use crate::schema::decoding::{DecodeFailure, damaged};
 use crate::watched::{From, Watched};
 
 /// Largest block, packed or plain. Writers close a block at 64 KB to some MB.
@@ -15,10 +15,6 @@ const MAX_BLOCK_BYTES: u64 = 256 << 20;
 const READ_BYTES: usize = 64 << 10;
 /// Longest form of a block's two numbers.
 const COUNTS_BYTES: usize = 20;
-
-fn damaged(why: &str) -> DecodeFailure {
-    DecodeFailure::Damaged(why.to_owned())
-}
 
 /// Rows and packed bytes of the block that `stream` stands before.
 fn counts<R: Read>(stream: &mut Counted<R>) -> Result<(u64, u64), DecodeFailure> {

@@ -2,11 +2,14 @@
 //!
 //! In: the file's first bytes. Out: [`Header`]. Sizes are bounded before anything is allocated.
 
-use std::io::{self, Read};
+use std::io::{self, BufReader, Read};
+
+use skein_engine_storage::files::Opened;
 
 use super::codec::Codec;
 use crate::schema::calendar::WriterCalendar;
-use crate::schema::decoding::DecodeFailure;
+use crate::schema::decoding::{DecodeFailure, damaged};
+use crate::watched::Watched;
 
 /// First bytes of each file.
 const MAGIC: &[u8; 4] = b"Obj\x01";
@@ -33,6 +36,16 @@ pub(super) struct Header {
 }
 
 impl Header {
+    /// Reads the header of `file` and passes it to `read`. If the store failed meanwhile, that is the failure.
+    pub(super) fn with<T>(
+        file: Opened,
+        read: impl FnOnce(&Watched, Self) -> Result<T, DecodeFailure>,
+    ) -> Result<T, DecodeFailure> {
+        let watched = Watched::new(file);
+        let outcome = Self::read(BufReader::new(watched.from(0))).and_then(|header| read(&watched, header));
+        outcome.map_err(|failure| watched.cause_of(failure))
+    }
+
     /// Reads the header at the start of `stream`.
     pub(super) fn read(stream: impl Read) -> Result<Self, DecodeFailure> {
         let mut stream = Counted { stream: stream.take(MAX_HEADER_BYTES), read: 0 };
@@ -72,10 +85,6 @@ impl Header {
     }
 }
 
-fn damaged(why: &str) -> DecodeFailure {
-    DecodeFailure::Damaged(why.to_owned())
-}
-
 /// Writes a number that is not negative.
 pub(super) fn put_long(bytes: &mut Vec<u8>, number: u64) {
     skein_model::varint::put(bytes, number << 1);
@@ -110,16 +119,11 @@ impl<R: Read> Counted<R> {
 
     /// A number in zigzag form.
     pub(super) fn long(&mut self) -> Result<i64, DecodeFailure> {
-        let mut value = 0_u64;
-        for shift in (0..64).step_by(7) {
+        read_long(|| {
             let mut byte = [0];
             self.fill(&mut byte)?;
-            value |= u64::from(byte[0] & 0x7f) << shift;
-            if byte[0] & 0x80 == 0 {
-                return Ok((value >> 1).cast_signed() ^ -((value & 1).cast_signed()));
-            }
-        }
-        Err(damaged("a number is truncated"))
+            Ok(byte)
+        })
     }
 
     fn bytes(&mut self) -> Result<Vec<u8>, DecodeFailure> {
@@ -130,4 +134,18 @@ impl<R: Read> Counted<R> {
         self.read += bytes.len() as u64;
         if (bytes.len() as u64) < length { Err(damaged("it is truncated")) } else { Ok(bytes) }
     }
+}
+
+/// Decodes a zigzag number from the bytes that `next` gives.
+#[inline]
+pub(super) fn read_long(mut next: impl FnMut() -> Result<[u8; 1], DecodeFailure>) -> Result<i64, DecodeFailure> {
+    let mut value = 0_u64;
+    for shift in (0..64).step_by(7) {
+        let [byte] = next()?;
+        value |= u64::from(byte & 0x7f) << shift;
+        if byte & 0x80 == 0 {
+            return Ok((value >> 1).cast_signed() ^ -((value & 1).cast_signed()));
+        }
+    }
+    Err(damaged("a number is truncated"))
 }

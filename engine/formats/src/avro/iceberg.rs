@@ -1,7 +1,6 @@
 //! The columns of an Avro file as Iceberg reads them: with field ids, with maps that are arrays of pairs, and without the aliases
 //! and defaults of Avro. Values are decoded as they are stored, and `by_id` then finds and converts the table's columns.
 
-use std::io::BufReader;
 use std::sync::Arc;
 
 use arrow::datatypes::{DataType as ArrowType, Field as ArrowField, FieldRef, TimeUnit};
@@ -19,16 +18,12 @@ use crate::schema::avro_schema::{Field, Kind, Type};
 use crate::schema::decoding::DecodeFailure;
 use crate::schema::file_schema::FileSchema;
 use crate::tail::{Shapes, Tail};
-use crate::watched::Watched;
 
 pub(crate) fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
-    let watched = Watched::new(file);
-    let mut read = || -> Result<Tail, DecodeFailure> {
-        let header = Header::read(BufReader::new(watched.from(0)))?;
+    Header::with(file, |watched, header| {
         let schema = shapes.shared(StoredRecord::of_file(&header)?.schema());
-        Ok(Tail { rows: rows(&watched, &header)?, ..Tail::of_groups(Vec::new(), schema, by_id::calendar()) })
-    };
-    read().map_err(|failure| watched.cause_of(failure))
+        Ok(Tail { rows: rows(watched, &header)?, ..Tail::of_groups(Vec::new(), schema, by_id::calendar()) })
+    })
 }
 
 /// The fields of a record. Those of the type `null` take no bytes, and are left out.

@@ -3,14 +3,15 @@
 //! In: a file, described columns, the table's own schema. Out: record batches of the described types.
 //! Not here: partition columns and checks for changed files (`read`).
 
-use std::io::{self, BufReader};
+use std::io;
 use std::sync::Arc;
 
-use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
+use arrow::array::{ArrayRef, RecordBatch};
 use arrow::datatypes::{Field, Fields, Schema, SchemaRef};
 use arrow::error::ArrowError;
 use roaring::RoaringTreemap;
 use skein_engine_rows::batch_size::{BatchSizer, MAX_INPUT_BYTES};
+use skein_engine_rows::dictionaries;
 use skein_engine_rows::types::arrow_type;
 use skein_engine_storage::files;
 use skein_model::connection::HiveVersion;
@@ -31,7 +32,7 @@ use crate::parquet::by_id;
 use crate::repeated_names::TableNames;
 use crate::schema::adapted::{Adapted, plain};
 use crate::schema::avro_schema::{Kind, SchemaError, Type};
-use crate::schema::decoding::DecodeFailure;
+use crate::schema::decoding::{DecodeFailure, damaged};
 use crate::schema::file_schema::FileSchema;
 use crate::schema::odd_days::OddDays;
 use crate::schema::reading::Reading;
@@ -77,10 +78,8 @@ impl Shapes {
 
 /// What a file tells.
 pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
-    let watched = Watched::new(file);
-    let mut look = || {
-        let header = Header::read(BufReader::new(watched.from(0)))?;
-        let rows = rows(&watched, &header)?;
+    Header::with(file, |watched, header| {
+        let rows = rows(watched, &header)?;
         let (own, schema) = shapes.shared(header.schema)?;
         Ok(Tail {
             rows,
@@ -88,8 +87,7 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
             avro: Some(own),
             ..Tail::of_groups(Vec::new(), schema, header.calendar)
         })
-    };
-    look().map_err(|failure| watched.cause_of(failure))
+    })
 }
 
 /// Decodes the file's fields that are among the `columns` in the file's own types. Adapters then convert them from
@@ -144,9 +142,7 @@ impl AvroReader {
         counted_rows: Option<u64>,
         batch_rows: usize,
     ) -> Result<Self, DecodeFailure> {
-        let watched = Watched::new(file);
-        let opened = Self::look_at(&watched, columns, format, counted_rows, batch_rows);
-        opened.map_err(|failure| watched.cause_of(failure))
+        Header::with(file, |watched, header| Self::look_at(watched, header, columns, format, counted_rows, batch_rows))
     }
 
     /// The same for the file called `path` of an Iceberg table: its columns are found by their ids.
@@ -157,27 +153,24 @@ impl AvroReader {
         format: &IcebergFormat,
         batch_rows: usize,
     ) -> Result<Self, DecodeFailure> {
-        let watched = Watched::new(file);
-        let open = || -> Result<Self, DecodeFailure> {
-            let header = Header::read(BufReader::new(watched.from(0)))?;
+        Header::with(file, |watched, header| {
             let stored = StoredRecord::of_file(&header)?;
             let (adapted, positions) =
                 by_id::of_iceberg(columns, format, path, &stored.schema(), SelfDescribing::Avro)?;
             let made: Vec<StructField> = positions.iter().map(|position| stored.decoded[*position].clone()).collect();
             let step = stored.step(|position| positions.binary_search(&position).ok());
-            Self::of(&watched, &header, step, &made, adapted, None, batch_rows)
-        };
-        open().map_err(|failure| watched.cause_of(failure))
+            Self::of(watched, &header, step, &made, adapted, None, batch_rows)
+        })
     }
 
     fn look_at(
         watched: &Watched,
+        header: Header,
         columns: &[SourceColumn],
         format: &AvroFormat,
         counted_rows: Option<u64>,
         batch_rows: usize,
     ) -> Result<Self, DecodeFailure> {
-        let header = Header::read(BufReader::new(watched.from(0)))?;
         let own = Type::parse(&header.schema)?;
         if format.exact_types {
             let (step, made, fields) = as_stored(&own, columns)?;
@@ -277,7 +270,7 @@ impl AvroReader {
         while rows < self.sizer.rows() && bytes < MAX_INPUT_BYTES {
             if self.block.rows == 0 {
                 if self.at < self.block.data.len() {
-                    return Err(DecodeFailure::Damaged("a block has bytes behind its last row".to_owned()));
+                    return Err(damaged("a block has bytes behind its last row"));
                 }
                 let Some(block) = self.blocks.next_block()? else { break };
                 (self.at, self.items, self.block) = (0, block.data.len() as u64, block);
@@ -299,8 +292,7 @@ impl AvroReader {
             return Ok(None);
         }
         let arrays: Vec<ArrayRef> = self.row.parts().iter_mut().map(Sink::finish).collect::<Result<_, _>>()?;
-        let options = RecordBatchOptions::new().with_row_count(Some(rows));
-        let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options)?;
+        let batch = dictionaries::batch(&self.schema, arrays, rows)?;
         self.sizer.measure(&batch);
         self.adapted.apply(&batch).map(Some)
     }
@@ -313,20 +305,20 @@ fn arrow_fields(columns: &[StructField]) -> Fields {
 /// The rows of `file` by its blocks' counts, and those that its blocks hold.
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) fn counted_and_given(file: files::Opened) -> Result<(u64, u64), DecodeFailure> {
-    let watched = Watched::new(file);
-    let header = Header::read(BufReader::new(watched.from(0)))?;
-    let counted = rows(&watched, &header)?;
-    let step = super::resolve::same(&*Type::parse(&header.schema)?);
-    let (mut blocks, mut given) = (Blocks::new(&watched, &header), 0);
-    while let Some(block) = blocks.next_block()? {
-        let mut rest = Rest::of(&block.data, block.data.len() as u64);
-        for _ in 0..block.rows {
-            step.read(&mut rest, &mut Sink::Nothing)?;
-            given += 1;
+    Header::with(file, |watched, header| {
+        let counted = rows(watched, &header)?;
+        let step = super::resolve::same(&*Type::parse(&header.schema)?);
+        let (mut blocks, mut given) = (Blocks::new(watched, &header), 0);
+        while let Some(block) = blocks.next_block()? {
+            let mut rest = Rest::of(&block.data, block.data.len() as u64);
+            for _ in 0..block.rows {
+                step.read(&mut rest, &mut Sink::Nothing)?;
+                given += 1;
+            }
+            if rest.length() > 0 {
+                return Err(damaged("a block has bytes behind its last row"));
+            }
         }
-        if rest.length() > 0 {
-            return Err(DecodeFailure::Damaged("a block has bytes behind its last row".to_owned()));
-        }
-    }
-    Ok((counted, given))
+        Ok((counted, given))
+    })
 }

@@ -6,11 +6,7 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use arrow::array::{
-    ArrayRef, BinaryBuilder, BooleanBuilder, Date32Builder, Decimal128Builder, Float32Builder, Float64Builder,
-    Int8Builder, Int16Builder, Int32Builder, Int64Builder, ListArray, MapArray, NullBufferBuilder, StringBuilder,
-    StructArray, TimestampMicrosecondBuilder,
-};
+use arrow::array::{ArrayRef, ListArray, MapArray, NullBufferBuilder, StructArray};
 use arrow::buffer::OffsetBuffer;
 use arrow::datatypes::{DataType as ArrowType, FieldRef, Fields};
 use skein_engine_rows::types::arrow_type;
@@ -19,8 +15,9 @@ use skein_model::types::DataType;
 
 use super::types::Unit;
 use crate::schema::decimals::{Fit, fitted};
-use crate::schema::decoding::DecodeFailure;
+use crate::schema::decoding::{DecodeFailure, damaged};
 use crate::schema::stray_bytes;
+use crate::text::columns::{TextColumn, Values};
 
 /// A value as a file has it.
 #[derive(Debug, Clone, Copy)]
@@ -39,25 +36,8 @@ pub(super) enum Raw<'a> {
 pub(super) enum Sink {
     /// For what nobody wants.
     Nothing,
-    Boolean(BooleanBuilder),
-    TinyInt(Int8Builder),
-    SmallInt(Int16Builder),
-    Int(Int32Builder),
-    BigInt(Int64Builder),
-    Float(Float32Builder),
-    Double(Float64Builder),
-    Decimal {
-        values: Decimal128Builder,
-        precision: u8,
-        scale: u8,
-        lost: ColumnReading,
-    },
-    /// The strings, and how many were not UTF-8.
-    Text(StringBuilder, u64),
-    Binary(BinaryBuilder),
-    Date(Date32Builder),
-    /// The timestamps, and how many lost nanoseconds.
-    Timestamp(TimestampMicrosecondBuilder, u64),
+    /// A primitive type, and what its values lost on the way.
+    Leaf(Box<TextColumn>, ColumnReading),
     List(Items, FieldRef, Box<Sink>),
     Map(Items, FieldRef, Box<[Sink; 2]>),
     Struct(NullBufferBuilder, Fields, Vec<Sink>),
@@ -104,29 +84,7 @@ impl Sink {
 
     /// A sink for values of `data_type`.
     pub(super) fn of(data_type: &DataType) -> Self {
-        let arrow = arrow_type(data_type);
-        match (data_type, arrow) {
-            (DataType::Boolean, _) => Self::Boolean(BooleanBuilder::new()),
-            (DataType::TinyInt, _) => Self::TinyInt(Int8Builder::new()),
-            (DataType::SmallInt, _) => Self::SmallInt(Int16Builder::new()),
-            (DataType::Int, _) => Self::Int(Int32Builder::new()),
-            (DataType::BigInt, _) => Self::BigInt(Int64Builder::new()),
-            (DataType::Float, _) => Self::Float(Float32Builder::new()),
-            (DataType::Double, _) => Self::Double(Float64Builder::new()),
-            (DataType::Decimal { precision, scale }, arrow) => Self::Decimal {
-                values: Decimal128Builder::new().with_data_type(arrow),
-                precision: *precision,
-                scale: *scale,
-                lost: ColumnReading::default(),
-            },
-            (DataType::Binary, _) => Self::Binary(BinaryBuilder::new()),
-            (DataType::Time | DataType::Uuid, _) => {
-                unreachable!("Avro's times and UUIDs are decoded as integers and bytes")
-            }
-            (DataType::Date, _) => Self::Date(Date32Builder::new()),
-            (DataType::Timestamp | DataType::TimestampTz, arrow) => {
-                Self::Timestamp(TimestampMicrosecondBuilder::new().with_data_type(arrow), 0)
-            }
+        match (data_type, arrow_type(data_type)) {
             (DataType::Array(element), ArrowType::List(field)) => {
                 Self::List(Items::new(), field, Box::new(Self::of(element)))
             }
@@ -137,43 +95,43 @@ impl Sink {
                 let parts = parts.iter().map(|part| Self::of(&part.data_type)).collect();
                 Self::Struct(NullBufferBuilder::new(0), fields, parts)
             }
-            (DataType::String | DataType::Char { .. } | DataType::Varchar { .. }, _) => {
-                Self::Text(StringBuilder::new(), 0)
-            }
-            (DataType::Array(_) | DataType::Map(..) | DataType::Struct(_), other) => {
-                unreachable!("nested types are nested in Arrow, too, not {other}")
-            }
+            _ => Self::Leaf(Box::new(TextColumn::new(data_type)), ColumnReading::default()),
         }
     }
 
     /// Takes a value.
     pub(super) fn put(&mut self, raw: Raw<'_>) -> Result<(), DecodeFailure> {
-        match (self, raw) {
-            (Self::Nothing, _) => {}
-            (Self::Boolean(values), Raw::Boolean(value)) => values.append_value(value),
-            (Self::TinyInt(values), Raw::Integer(value)) => values.append_value(within(value)?),
-            (Self::SmallInt(values), Raw::Integer(value)) => values.append_value(within(value)?),
-            (Self::Int(values), Raw::Integer(value)) => values.append_value(within(value)?),
-            (Self::Date(values), Raw::Integer(value)) => values.append_value(within(value)?),
-            (Self::BigInt(values), Raw::Integer(value) | Raw::Time(value, _)) => values.append_value(value),
-            #[expect(clippy::cast_precision_loss, reason = "Avro's own promotion")]
-            (Self::Float(values), Raw::Integer(value)) => values.append_value(value as f32),
-            (Self::Float(values), Raw::Float(value)) => values.append_value(value),
-            #[expect(clippy::cast_precision_loss, reason = "Avro's own promotion")]
-            (Self::Double(values), Raw::Integer(value)) => values.append_value(value as f64),
-            (Self::Double(values), Raw::Float(value)) => values.append_value(value.into()),
-            (Self::Double(values), Raw::Double(value)) => values.append_value(value),
-            (Self::Timestamp(values, cut), Raw::Time(value, unit)) => {
-                *cut += u64::from(matches!(unit, Unit::Nanos) && value % 1_000 != 0);
+        let other_type = || damaged("a value has another type than its schema says");
+        let (column, lost) = match self {
+            Self::Nothing => return Ok(()),
+            Self::Leaf(column, lost) => (column, lost),
+            _ => return Err(other_type()),
+        };
+        match (&mut column.values, raw) {
+            (Values::Boolean(values), Raw::Boolean(value)) => values.append_value(value),
+            (Values::TinyInt(values), Raw::Integer(value)) => values.append_value(within(value)?),
+            (Values::SmallInt(values), Raw::Integer(value)) => values.append_value(within(value)?),
+            (Values::Int(values), Raw::Integer(value)) => values.append_value(within(value)?),
+            (Values::Date(values), Raw::Integer(value)) => values.append_value(within(value)?),
+            (Values::BigInt(values), Raw::Integer(value) | Raw::Time(value, _)) => values.append_value(value),
+            // Avro's own promotion.
+            (Values::Float(values), Raw::Integer(value)) => values.append_value(value as f32),
+            (Values::Float(values), Raw::Float(value)) => values.append_value(value),
+            // Avro's own promotion.
+            (Values::Double(values), Raw::Integer(value)) => values.append_value(value as f64),
+            (Values::Double(values), Raw::Float(value)) => values.append_value(value.into()),
+            (Values::Double(values), Raw::Double(value)) => values.append_value(value),
+            (Values::Timestamp(values), Raw::Time(value, unit)) => {
+                lost.shortened += u64::from(matches!(unit, Unit::Nanos) && value % 1_000 != 0);
                 values.append_value(micros(value, unit)?);
             }
-            (Self::Text(values, replaced), Raw::Bytes(bytes)) => {
+            (Values::Text(values, _), Raw::Bytes(bytes)) => {
                 let text = stray_bytes::decoded(bytes);
-                *replaced += u64::from(matches!(text, Cow::Owned(_)));
+                lost.replaced += u64::from(matches!(text, Cow::Owned(_)));
                 values.append_value(text);
             }
-            (Self::Binary(values), Raw::Bytes(bytes)) => values.append_value(bytes),
-            (Self::Decimal { values, precision, scale, lost }, Raw::Decimal(bytes, from)) => {
+            (Values::Binary(values), Raw::Bytes(bytes)) => values.append_value(bytes),
+            (Values::Decimal(values, precision, scale), Raw::Decimal(bytes, from)) => {
                 match fitted(whole(bytes)?, from, *precision, *scale) {
                     Fit::Same(value) => values.append_value(value),
                     Fit::Rounded(value) => {
@@ -186,7 +144,7 @@ impl Sink {
                     }
                 }
             }
-            _ => return Err(DecodeFailure::Damaged("a value has another type than its schema says".to_owned())),
+            _ => return Err(other_type()),
         }
         Ok(())
     }
@@ -195,18 +153,7 @@ impl Sink {
     pub(super) fn null(&mut self) -> Result<(), DecodeFailure> {
         match self {
             Self::Nothing => {}
-            Self::Boolean(values) => values.append_null(),
-            Self::TinyInt(values) => values.append_null(),
-            Self::SmallInt(values) => values.append_null(),
-            Self::Int(values) => values.append_null(),
-            Self::BigInt(values) => values.append_null(),
-            Self::Float(values) => values.append_null(),
-            Self::Double(values) => values.append_null(),
-            Self::Decimal { values, .. } => values.append_null(),
-            Self::Text(values, _) => values.append_null(),
-            Self::Binary(values) => values.append_null(),
-            Self::Date(values) => values.append_null(),
-            Self::Timestamp(values, _) => values.append_null(),
+            Self::Leaf(column, _) => column.push_null(),
             Self::List(items, ..) | Self::Map(items, ..) => items.end(false)?,
             Self::Struct(nulls, _, parts) => {
                 nulls.append_null();
@@ -265,19 +212,8 @@ impl Sink {
     /// What was gathered since the last call.
     pub(super) fn finish(&mut self) -> Result<ArrayRef, DecodeFailure> {
         Ok(match self {
-            Self::Nothing => return Err(DecodeFailure::Damaged("a column has no values".to_owned())),
-            Self::Boolean(values) => Arc::new(values.finish()),
-            Self::TinyInt(values) => Arc::new(values.finish()),
-            Self::SmallInt(values) => Arc::new(values.finish()),
-            Self::Int(values) => Arc::new(values.finish()),
-            Self::BigInt(values) => Arc::new(values.finish()),
-            Self::Float(values) => Arc::new(values.finish()),
-            Self::Double(values) => Arc::new(values.finish()),
-            Self::Decimal { values, .. } => Arc::new(values.finish()),
-            Self::Text(values, _) => Arc::new(values.finish()),
-            Self::Binary(values) => Arc::new(values.finish()),
-            Self::Date(values) => Arc::new(values.finish()),
-            Self::Timestamp(values, _) => Arc::new(values.finish()),
+            Self::Nothing => return Err(damaged("a column has no values")),
+            Self::Leaf(column, _) => column.finish(),
             Self::List(items, field, inner) => {
                 let (offsets, nulls) = items.finish();
                 Arc::new(ListArray::try_new(Arc::clone(field), offsets, inner.finish()?, nulls)?)
@@ -310,13 +246,11 @@ impl Sink {
             })
         };
         match self {
-            Self::Decimal { lost, .. } => lost.clone(),
-            Self::Text(_, replaced) => ColumnReading { replaced: *replaced, ..ColumnReading::default() },
-            Self::Timestamp(_, cut) => ColumnReading { shortened: *cut, ..ColumnReading::default() },
+            Self::Leaf(_, lost) => lost.clone(),
             Self::List(_, _, inner) => inner.lost(),
             Self::Map(_, _, parts) => sum(parts.as_slice()),
             Self::Struct(_, _, parts) => sum(parts),
-            _ => ColumnReading::default(),
+            Self::Nothing => ColumnReading::default(),
         }
     }
 }

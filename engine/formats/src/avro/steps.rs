@@ -3,10 +3,11 @@
 //! In: a block's plain bytes, [`DecodeOp`]s that were resolved before (`resolve`). Out: values in a [`Sink`].
 //! Lengths and numbers are believed only as far as there are bytes.
 
+use super::header::read_long;
 use super::sink::{Raw, Sink};
 use super::types::Unit;
 use crate::schema::char_length::{limit, pad};
-use crate::schema::decoding::DecodeFailure;
+use crate::schema::decoding::{DecodeFailure, damaged};
 
 /// What is done with the next value.
 #[derive(Debug, Clone, Default)]
@@ -87,20 +88,12 @@ impl<'a> Rest<'a> {
     }
 
     pub(super) fn long(&mut self) -> Result<i64, DecodeFailure> {
-        let mut value = 0_u64;
-        for shift in (0..64).step_by(7) {
-            let [byte] = self.array()?;
-            value |= u64::from(byte & 0x7f) << shift;
-            if byte & 0x80 == 0 {
-                return Ok((value >> 1).cast_signed() ^ -((value & 1).cast_signed()));
-            }
-        }
-        Err(DecodeFailure::Damaged("a number is truncated".to_owned()))
+        read_long(|| self.array())
     }
 
     /// A number that is none if it is negative.
     pub(super) fn index(&mut self) -> Result<usize, DecodeFailure> {
-        usize::try_from(self.long()?).map_err(|_| DecodeFailure::Damaged("a length is negative".to_owned()))
+        usize::try_from(self.long()?).map_err(|_| damaged("a length is negative"))
     }
 
     pub(super) fn bytes(&mut self) -> Result<&'a [u8], DecodeFailure> {
@@ -122,7 +115,7 @@ impl<'a> Rest<'a> {
 }
 
 fn cut_off() -> DecodeFailure {
-    DecodeFailure::Damaged("a block does not hold the rows that it claims".to_owned())
+    damaged("a block does not hold the rows that it claims")
 }
 
 impl DecodeOp {

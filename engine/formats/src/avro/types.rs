@@ -173,13 +173,8 @@ impl Type {
 
     fn decimal_type(&self) -> Result<DataType, String> {
         let precision = self.logical.as_ref().and_then(|logical| logical.precision).unwrap_or(0);
-        format!("decimal({precision},{})", self.decimal().unwrap_or(0))
-            .parse()
-            .map_err(|_| self.decimal_text(precision))
-    }
-
-    fn decimal_text(&self, precision: u64) -> String {
-        format!("decimal({precision},{})", self.decimal().unwrap_or(0))
+        let text = format!("decimal({precision},{})", self.decimal().unwrap_or(0));
+        text.parse().map_err(|_| text)
     }
 
     fn text_type(&self, logical: &str) -> Result<DataType, String> {

@@ -4,7 +4,7 @@ use super::blocks::Blocks;
 use super::header::Header;
 use super::steps::Rest;
 use crate::schema::avro_schema::{Field, Kind, Type};
-use crate::schema::decoding::DecodeFailure;
+use crate::schema::decoding::{DecodeFailure, damaged};
 
 /// Limit for the values in one record. Nulls take no bytes, so the length of a file is no limit.
 const MAX_VALUES: usize = 1 << 22;
@@ -103,7 +103,7 @@ impl<'a> Decoder<'a> {
     fn value(&mut self, of: &'a Type) -> Result<AvroValue<'a>, DecodeFailure> {
         self.values += 1;
         if self.values > MAX_VALUES {
-            return Err(DecodeFailure::Damaged(format!("a record has more than {MAX_VALUES} values")));
+            return Err(damaged(format!("a record has more than {MAX_VALUES} values")));
         }
         Ok(match &of.kind {
             Kind::Null => AvroValue::Null,
@@ -119,7 +119,7 @@ impl<'a> Decoder<'a> {
             Kind::Record(record) => AvroValue::Record(self.record(&record.fields)?),
             Kind::Union(branches) => match branches.get(self.rest.index()?) {
                 Some(branch) => self.value(branch)?,
-                None => return Err(DecodeFailure::Damaged("a union has no such branch".to_owned())),
+                None => return Err(damaged("a union has no such branch")),
             },
         })
     }

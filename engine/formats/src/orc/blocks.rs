@@ -3,6 +3,7 @@
 //! In: packed bytes, the postscript's codec. Out: plain bytes, never more than was asked for. Not here: the data's
 //! blocks (the decoder's own).
 
+use std::error::Error;
 use std::io::Read;
 
 use crate::schema::decoding::DecodeFailure;
@@ -27,7 +28,7 @@ impl Codec {
             0 => Self::None,
             1 => Self::Zlib,
             2 => Self::Snappy,
-            3 => return Err(DecodeFailure::Unsupported("it is compressed with LZO".to_owned())),
+            3 => return Err(DecodeFailure::unsupported("it is compressed with LZO")),
             4 => Self::Lz4,
             5 => Self::Zstd,
             other => {
@@ -68,7 +69,7 @@ pub(super) fn unpacked(packed: &[u8], codec: Codec, most: usize) -> Result<Vec<u
         if header & 1 == 1 {
             plain.extend_from_slice(block);
         } else {
-            unpack(block, codec, room, &mut plain).map_err(|why| damaged(&why))?;
+            unpack(block, codec, room, &mut plain).map_err(|error| damaged(&error.to_string()))?;
         }
         if plain.len() - before > room {
             return Err(damaged("it is too large"));
@@ -78,29 +79,27 @@ pub(super) fn unpacked(packed: &[u8], codec: Codec, most: usize) -> Result<Vec<u
 }
 
 /// Adds the plain bytes of `block`, at most one more than there is `room` for.
-fn unpack(block: &[u8], codec: Codec, room: usize, plain: &mut Vec<u8>) -> Result<(), String> {
+fn unpack(block: &[u8], codec: Codec, room: usize, plain: &mut Vec<u8>) -> Result<(), Box<dyn Error>> {
     let one_more = room as u64 + 1;
     match codec {
         Codec::None => plain.extend_from_slice(block),
         Codec::Zlib => {
-            let read = flate2::read::DeflateDecoder::new(block).take(one_more).read_to_end(plain);
-            read.map_err(|error| error.to_string())?;
+            flate2::read::DeflateDecoder::new(block).take(one_more).read_to_end(plain)?;
         }
         Codec::Zstd => {
-            let decoder = zstd::Decoder::new(block).map_err(|error| error.to_string())?;
-            decoder.take(one_more).read_to_end(plain).map_err(|error| error.to_string())?;
+            zstd::Decoder::new(block)?.take(one_more).read_to_end(plain)?;
         }
         Codec::Snappy => {
-            let length = snap::raw::decompress_len(block).map_err(|error| error.to_string())?;
+            let length = snap::raw::decompress_len(block)?;
             if length > room {
-                return Err("it is too large".to_owned());
+                return Err("it is too large".into());
             }
-            plain.extend(snap::raw::Decoder::new().decompress_vec(block).map_err(|error| error.to_string())?);
+            plain.extend(snap::raw::Decoder::new().decompress_vec(block)?);
         }
         Codec::Lz4 => {
             // A byte of LZ4 stands for 255 plain ones at most.
             let length = block.len().saturating_mul(255).min(room);
-            plain.extend(lz4_flex::block::decompress(block, length).map_err(|error| error.to_string())?);
+            plain.extend(lz4_flex::block::decompress(block, length)?);
         }
     }
     Ok(())

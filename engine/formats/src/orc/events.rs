@@ -13,7 +13,7 @@ use skein_model::transactional::{RowId, ValidIds};
 
 use super::stray_strings::StringBits;
 use super::tail::{HIVE_2_EVENTS, ROW_COLUMN, open};
-use crate::schema::decoding::{DecodeFailure, guarded};
+use crate::schema::decoding::{DecodeFailure, damaged, guarded};
 use crate::tail::MISSING_EVENTS;
 use crate::watched::Watched;
 
@@ -129,7 +129,7 @@ impl RowFilter {
 }
 
 fn miscounted() -> DecodeFailure {
-    DecodeFailure::Damaged("a stripe has other rows than the footer says".to_owned())
+    damaged("a stripe has other rows than the footer says")
 }
 
 /// The batches of a file of events, without the inserted rows, which are nearly all of its bytes.
@@ -137,7 +137,7 @@ fn without_rows(file: Opened) -> Result<impl Iterator<Item = Result<RecordBatch,
     let watched = Watched::new(file);
     let opened = open(watched.clone(), StringBits::All)?;
     if opened.events.is_none() && !opened.stripes.is_empty() {
-        return Err(DecodeFailure::Unsupported(MISSING_EVENTS.to_owned()));
+        return Err(DecodeFailure::unsupported(MISSING_EVENTS));
     }
     let root = opened.builder.file_metadata().root_data_type();
     let columns = root.children().iter().take(ROW_COLUMN).map(|column| column.data_type().column_index());
@@ -153,7 +153,7 @@ fn without_rows(file: Opened) -> Result<impl Iterator<Item = Result<RecordBatch,
 fn events(batch: &RecordBatch, operation: i32) -> Result<Vec<(RowId, u64)>, DecodeFailure> {
     if numbers::<Int32Type>(batch, 0)?.iter().any(|found| *found != operation) {
         let why = if operation == INSERT { HIVE_2_EVENTS } else { "it lies in a delete delta and has other events" };
-        return Err(DecodeFailure::Unsupported(why.to_owned()));
+        return Err(DecodeFailure::unsupported(why));
     }
     let (inserts, buckets) = (numbers::<Int64Type>(batch, 1)?, numbers::<Int32Type>(batch, 2)?);
     let (rows, writes) = (numbers::<Int64Type>(batch, 3)?, numbers::<Int64Type>(batch, 4)?);
@@ -162,11 +162,11 @@ fn events(batch: &RecordBatch, operation: i32) -> Result<Vec<(RowId, u64)>, Deco
         Ok((id, writes[at].try_into()?))
     };
     let events: Result<_, _> = (0..batch.num_rows()).map(event).collect();
-    events.map_err(|_| DecodeFailure::Damaged("an event has a negative id".to_owned()))
+    events.map_err(|_| damaged("an event has a negative id"))
 }
 
 fn numbers<T: ArrowPrimitiveType>(batch: &RecordBatch, column: usize) -> Result<&[T::Native], DecodeFailure> {
     let array = batch.columns().get(column).and_then(AsArray::as_primitive_opt::<T>);
     let whole = array.filter(|array| array.null_count() == 0).map(|array| &array.values()[..]);
-    whole.ok_or_else(|| DecodeFailure::Damaged(format!("column {} of its events is null or no number", column + 1)))
+    whole.ok_or_else(|| damaged(format!("column {} of its events is null or no number", column + 1)))
 }

@@ -81,7 +81,7 @@ impl OrcReader {
     ) -> Result<Self, DecodeFailure> {
         let opened = open(Watched::new(file), StringBits::All)?;
         if opened.events.is_some() && shown.is_none() {
-            return Err(DecodeFailure::Unsupported(UNEXPECTED_EVENTS.to_owned()));
+            return Err(DecodeFailure::unsupported(UNEXPECTED_EVENTS));
         }
         let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
         let reading = Reading::of_orc(format).of_file(&opened.schema);

@@ -8,7 +8,7 @@ use skein_model::transactional::RowId;
 
 use super::events::RowFilter;
 use super::tail::ROW_COLUMN;
-use crate::schema::decoding::DecodeFailure;
+use crate::schema::decoding::{DecodeFailure, damaged};
 
 /// The rows of one file that are still to come.
 pub struct ShownRows {
@@ -33,7 +33,7 @@ impl ShownRows {
             (Some(positions), _) => {
                 let mask = self.filter.of_events(&batch)?;
                 let rows = batch.column(ROW_COLUMN).as_struct_opt().filter(|rows| rows.null_count() == 0);
-                let rows = rows.ok_or_else(|| DecodeFailure::Damaged("an insert has no row".to_owned()))?;
+                let rows = rows.ok_or_else(|| damaged("an insert has no row"))?;
                 RecordBatch::from(rows).project(positions).and_then(|rows| filter_record_batch(&rows, &mask))
             }
             (None, Some(first)) => filter_record_batch(&batch, &self.filter.of_plain(first, stored)),
@@ -52,7 +52,5 @@ impl ShownRows {
 }
 
 fn miscounted(than: &str) -> DecodeFailure {
-    DecodeFailure::Damaged(format!(
-        "it has {than} committed rows than its footer, its folder's name and the deletes say"
-    ))
+    damaged(format!("it has {than} committed rows than its footer, its folder's name and the deletes say"))
 }

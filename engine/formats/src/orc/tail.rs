@@ -25,7 +25,7 @@ use super::stray_strings::StringBits;
 use super::stripe::{StripeFooter, StripePlace};
 use super::timestamps::without_unions;
 use crate::schema::calendar::{WriterCalendar, WriterZone};
-use crate::schema::decoding::{DecodeFailure, guarded};
+use crate::schema::decoding::{DecodeFailure, damaged, guarded};
 use crate::schema::file_schema::FileSchema;
 use crate::tail::{Shapes, Tail};
 use crate::watched::Watched;
@@ -78,7 +78,7 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
             Some(TypeStatistics::Integer { max: 1.., .. })
         )
     {
-        return Err(DecodeFailure::Unsupported(HIVE_2_EVENTS.to_owned()));
+        return Err(DecodeFailure::unsupported(HIVE_2_EVENTS));
     }
     let rows = opened.stripes.iter().map(|stripe| stripe.rows).collect();
     Ok(Tail { events, ..Tail::of_groups(rows, shapes.shared(opened.schema), opened.calendar) })
@@ -144,10 +144,6 @@ pub(super) fn open(watched: Watched, bits: StringBits) -> Result<Opened, DecodeF
     opened.map_err(|failure| watched.cause_of(failure))
 }
 
-fn damaged(why: &str) -> DecodeFailure {
-    DecodeFailure::Damaged(why.to_owned())
-}
-
 /// Looks at the footer before the decoder does.
 fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
     let length = watched.length();
@@ -190,14 +186,12 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
                     if Fields::of(of_type).any(|field| matches!(field, Some((3, Field::Bytes(_))))) {
                         return Err(damaged("the type of its rows has column names, but is no struct"));
                     }
-                    return Err(DecodeFailure::Unsupported(
-                        "its rows are single values without a column name".to_owned(),
-                    ));
+                    return Err(DecodeFailure::unsupported("its rows are single values without a column name"));
                 }
                 // That version stores them in another encoding without saying so.
                 if is_preview && is(&[early::DECIMAL]) {
                     let why = "it has decimals in the unfinished version 2 of the format";
-                    return Err(DecodeFailure::Unsupported(why.to_owned()));
+                    return Err(DecodeFailure::unsupported(why));
                 }
                 times.extend(is(&TIMES).then_some(types.len() as u64));
                 strings.extend(is(&STRINGS).then_some(types.len() as u64));
@@ -209,7 +203,7 @@ fn look_at(watched: &Watched) -> Result<Looked, DecodeFailure> {
                 types.push(children(of_type).ok_or_else(|| damaged("a type is damaged"))?);
             }
             (9, Field::Number(number)) => writer = number,
-            (10, _) => return Err(DecodeFailure::Unsupported("it is encrypted".to_owned())),
+            (10, _) => return Err(DecodeFailure::unsupported("it is encrypted")),
             (11, Field::Number(number)) => calendar = number,
             _ => {}
         }

@@ -13,7 +13,7 @@ use arrow::datatypes::{DECIMAL128_MAX_PRECISION, DataType as ArrowType, Decimal1
 use skein_model::types::union_member;
 
 use super::clock::Clock;
-use crate::schema::decoding::DecodeFailure;
+use crate::schema::decoding::{DecodeFailure, damaged};
 
 /// Digits behind the point of the decimals that stand for seconds.
 const NANO_DIGITS: i8 = 9;
@@ -82,29 +82,32 @@ pub(super) fn settled(
         ArrowType::List(element) => {
             let list = array.as_list_opt::<i32>().ok_or_else(|| unexpected(array, data_type))?;
             let values = settled(list.values(), element.data_type(), clock, cut)?;
-            let made = ListArray::try_new(Arc::clone(element), list.offsets().clone(), values, list.nulls().cloned());
-            Arc::new(made.map_err(|error| DecodeFailure::Damaged(error.to_string()))?)
+            Arc::new(
+                ListArray::try_new(Arc::clone(element), list.offsets().clone(), values, list.nulls().cloned())
+                    .map_err(damaged)?,
+            )
         }
         ArrowType::Map(entries, sorted) => {
             let map = array.as_map_opt().ok_or_else(|| unexpected(array, data_type))?;
             let inner: ArrayRef = Arc::new(map.entries().clone());
             let inner = settled(&inner, entries.data_type(), clock, cut)?;
-            let made = MapArray::try_new(
-                Arc::clone(entries),
-                map.offsets().clone(),
-                inner.as_struct().clone(),
-                map.nulls().cloned(),
-                *sorted,
-            );
-            Arc::new(made.map_err(|error| DecodeFailure::Damaged(error.to_string()))?)
+            Arc::new(
+                MapArray::try_new(
+                    Arc::clone(entries),
+                    map.offsets().clone(),
+                    inner.as_struct().clone(),
+                    map.nulls().cloned(),
+                    *sorted,
+                )
+                .map_err(damaged)?,
+            )
         }
         // The decoder's unions are sparse: a member is null in the rows of the others.
         ArrowType::Struct(fields) if array.as_union_opt().is_some() => {
             let member =
                 |(tag, field): (i8, &FieldRef)| settled(array.as_union().child(tag), field.data_type(), clock, cut);
             let members = (0..=i8::MAX).zip(fields).map(member).collect::<Result<Vec<_>, _>>()?;
-            let made = StructArray::try_new(fields.clone(), members, array.logical_nulls());
-            Arc::new(made.map_err(|error| DecodeFailure::Damaged(error.to_string()))?)
+            Arc::new(StructArray::try_new(fields.clone(), members, array.logical_nulls()).map_err(damaged)?)
         }
         ArrowType::Struct(fields) => {
             let from = array.as_struct_opt().filter(|from| from.num_columns() == fields.len());
@@ -112,15 +115,14 @@ pub(super) fn settled(
             let columns =
                 from.columns().iter().zip(fields).map(|(column, field)| settled(column, field.data_type(), clock, cut));
             let columns = columns.collect::<Result<Vec<_>, _>>()?;
-            let made = StructArray::try_new(fields.clone(), columns, from.nulls().cloned());
-            Arc::new(made.map_err(|error| DecodeFailure::Damaged(error.to_string()))?)
+            Arc::new(StructArray::try_new(fields.clone(), columns, from.nulls().cloned()).map_err(damaged)?)
         }
         _ => return Err(unexpected(array, data_type)),
     })
 }
 
 fn unexpected(array: &ArrayRef, data_type: &ArrowType) -> DecodeFailure {
-    DecodeFailure::Damaged(format!("the decoder gave {} for {data_type}", array.data_type()))
+    damaged(format!("the decoder gave {} for {data_type}", array.data_type()))
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use super::declared::Declared;
 use super::schema::{has_unwrapped_maps, with_wrapped_maps};
 use super::{intact, joined, long_times, old_schema, portable};
 use crate::schema::calendar::{REFORM_DAY, WriterCalendar};
-use crate::schema::decoding::{DecodeFailure, guarded};
+use crate::schema::decoding::{DecodeFailure, conflict, damaged, guarded};
 use crate::schema::file_schema::FileSchema;
 use crate::tail::{MAX_SHARED_SCHEMAS, Tail};
 
@@ -44,7 +44,7 @@ impl Shapes {
             return Ok(Arc::clone(known));
         }
         let columns = guarded(|| FileSchema::of(&schema)).map(|columns| columns.with_marks(&schema));
-        let columns = Arc::new(columns.map_err(|error| DecodeFailure::Conflict(error.to_string()))?);
+        let columns = Arc::new(columns.map_err(conflict)?);
         if self.0.len() < MAX_SHARED_SCHEMAS {
             self.0.push((schema, Arc::clone(&columns)));
         }
@@ -62,12 +62,11 @@ pub fn tail(file: Opened, shapes: &mut Shapes) -> Result<Tail, DecodeFailure> {
         .flat_map(|group| group.columns())
         .any(|chunk| chunk.compression() == Compression::LZO)
     {
-        return Err(DecodeFailure::Unsupported("it is compressed with LZO".to_owned()));
+        return Err(DecodeFailure::unsupported("it is compressed with LZO"));
     }
     let groups = metadata.row_groups().iter().map(|group| u64::try_from(group.num_rows()));
-    let row_groups: Vec<u64> = groups
-        .collect::<Result<_, _>>()
-        .map_err(|_| DecodeFailure::Damaged("a row group has a negative number of rows".to_owned()))?;
+    let row_groups: Vec<u64> =
+        groups.collect::<Result<_, _>>().map_err(|_| damaged("a row group has a negative number of rows"))?;
     let about = metadata.file_metadata();
     let schema = shapes.shared(about.schema_descr_ptr())?;
     let calendar = WriterCalendar::of_footer(about);

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, AsArray, RecordBatch};
 use arrow::datatypes::{FieldRef, Fields, Schema};
 use parquet::arrow::ProjectionMask;
-use parquet::file::metadata::ParquetMetaData;
+use parquet::file::metadata::{FileMetaData, ParquetMetaData};
 use parquet::schema::types::SchemaDescriptor;
 use roaring::RoaringTreemap;
 use skein_engine_rows::decode::{ParquetBatches, ParquetSelection};
@@ -26,7 +26,7 @@ use crate::kind::SelfDescribing;
 use crate::live_rows::LiveRows;
 use crate::schema::adapted::Adapted;
 use crate::schema::calendar::WriterCalendar;
-use crate::schema::decoding::{DecodeFailure, guarded};
+use crate::schema::decoding::{DecodeFailure, damaged, guarded};
 use crate::schema::file_schema::FileSchema;
 use crate::schema::reading::Reading;
 use crate::schema::stray_bytes::{strings, with_strings};
@@ -64,15 +64,11 @@ impl ParquetReader {
         batch_rows: usize,
         texts: TextForm,
     ) -> Result<Self, DecodeFailure> {
-        let watched = Watched::new(file);
-        let metadata = guarded(|| load(watched.file()))?;
-        let about = metadata.file_metadata();
-        let file_schema = guarded(|| FileSchema::of(about.schema_descr()))?;
-        let calendar = WriterCalendar::of_footer(about);
         let names: Vec<&str> = columns.iter().map(|column| column.name.as_str()).collect();
         let reading = Reading::of_parquet(format);
-        let (adapted, positions) = Adapted::find(columns, &file_schema.as_found(&names, reading), &calendar, reading)?;
-        Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows, texts)
+        Self::of(file, row_groups, batch_rows, texts, |file_schema, about| {
+            Adapted::find(columns, &file_schema.as_found(&names, reading), &WriterCalendar::of_footer(about), reading)
+        })
     }
 
     /// The same for the file called `path` of an Iceberg table: its columns are found by their ids.
@@ -85,11 +81,9 @@ impl ParquetReader {
         batch_rows: usize,
         texts: TextForm,
     ) -> Result<Self, DecodeFailure> {
-        let watched = Watched::new(file);
-        let metadata = guarded(|| load(watched.file()))?;
-        let file_schema = guarded(|| FileSchema::of(metadata.file_metadata().schema_descr()))?;
-        let (adapted, positions) = by_id::of_iceberg(columns, format, path, &file_schema, SelfDescribing::Parquet)?;
-        Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows, texts)
+        Self::of(file, row_groups, batch_rows, texts, |file_schema, _| {
+            by_id::of_iceberg(columns, format, path, file_schema, SelfDescribing::Parquet)
+        })
     }
 
     /// The same for the file called `path` of a Delta table.
@@ -102,25 +96,25 @@ impl ParquetReader {
         batch_rows: usize,
         texts: TextForm,
     ) -> Result<Self, DecodeFailure> {
-        let watched = Watched::new(file);
-        let metadata = guarded(|| load(watched.file()))?;
-        let about = metadata.file_metadata();
-        let file_schema = guarded(|| FileSchema::of(about.schema_descr()))?;
-        let calendar = WriterCalendar::of_footer(about);
-        let (adapted, positions) = by_id::of_delta(columns, format, &file_schema, &calendar)?;
-        let adapted = adapted.with_defaults(columns, &format.values_of(path))?;
-        Self::of(watched, metadata, &file_schema, (adapted, positions), row_groups, batch_rows, texts)
+        Self::of(file, row_groups, batch_rows, texts, |file_schema, about| {
+            let (adapted, positions) =
+                by_id::of_delta(columns, format, file_schema, &WriterCalendar::of_footer(about))?;
+            Ok((adapted.with_defaults(columns, &format.values_of(path))?, positions))
+        })
     }
 
+    /// `find_columns` matches the columns of the table with those of the file, and gives the positions to decode.
     fn of(
-        watched: Watched,
-        metadata: Arc<ParquetMetaData>,
-        file_schema: &FileSchema,
-        (adapted, positions): (Adapted, Vec<usize>),
+        file: Opened,
         row_groups: Option<(u32, u32)>,
         batch_rows: usize,
         texts: TextForm,
+        find_columns: impl FnOnce(&FileSchema, &FileMetaData) -> Result<(Adapted, Vec<usize>), DecodeFailure>,
     ) -> Result<Self, DecodeFailure> {
+        let watched = Watched::new(file);
+        let metadata = guarded(|| load(watched.file()))?;
+        let file_schema = guarded(|| FileSchema::of(metadata.file_metadata().schema_descr()))?;
+        let (adapted, positions) = find_columns(&file_schema, metadata.file_metadata())?;
         let groups = selected(&metadata, row_groups)?;
         let batch_rows = skein_engine_rows::batch_size::rows_at_once(&metadata, batch_rows);
         let rows = groups.iter().map(|group| u64::try_from(metadata.row_group(*group).num_rows()).unwrap_or(0)).sum();
@@ -202,7 +196,7 @@ impl ParquetReader {
         self.done += batch.num_rows();
         // Before any conversion, so that a deleted value is neither counted nor refused.
         if let Some(live) = &mut self.live {
-            batch = live.filter(&batch).map_err(|error| DecodeFailure::Damaged(error.to_string()))?;
+            batch = live.filter(&batch).map_err(damaged)?;
         }
         if let Some(fields) = &self.repaired {
             let repair = |(index, (column, field)): (usize, (&ArrayRef, &FieldRef))| {
@@ -216,7 +210,7 @@ impl ParquetReader {
             let columns: Result<Vec<_>, _> = batch.columns().iter().zip(fields).enumerate().map(repair).collect();
             let repaired =
                 columns.and_then(|columns| RecordBatch::try_new(Arc::new(Schema::new(fields.clone())), columns));
-            batch = repaired.map_err(|error| DecodeFailure::Damaged(error.to_string()))?;
+            batch = repaired.map_err(damaged)?;
         }
         if let Some(Ok(audit)) = &mut self.audit
             && let Err(why) = audit.add(&batch)
@@ -265,7 +259,7 @@ impl ParquetReader {
     }
 
     fn decode(&mut self) -> Result<Option<RecordBatch>, DecodeFailure> {
-        let next = guarded(|| self.batches.next_batch().map_err(|error| DecodeFailure::Damaged(error.to_string())));
+        let next = guarded(|| self.batches.next_batch().map_err(damaged));
         next.map_err(|failure| self.watched.cause_of(failure))
     }
 
@@ -294,7 +288,7 @@ fn selected(metadata: &ParquetMetaData, row_groups: Option<(u32, u32)>) -> Resul
     let Some((first, number)) = row_groups else { return Ok((0..all).collect()) };
     let (first, end) = (first as usize, first as usize + number as usize);
     if end > all {
-        return Err(DecodeFailure::Damaged(format!("it has {all} row groups, and {end} were planned")));
+        return Err(damaged(format!("it has {all} row groups, and {end} were planned")));
     }
     Ok((first..end).collect())
 }

@@ -128,11 +128,9 @@ pub(super) fn push(
             builder.append_option(value);
         }
         Values::List(parts, element) => {
-            parts.nulls.append(value.is_some());
             parts.close(value.map(|value| list(element, value, format, tally)).transpose()?);
         }
         Values::Map(parts, children) => {
-            parts.nulls.append(value.is_some());
             parts.close(value.map(|value| map(children, value, format, tally)).transpose()?);
         }
         Values::Struct(parts, children) => {

@@ -6,9 +6,10 @@ use skein_model::evidence::ColumnReading;
 use skein_model::source::BinaryFormat;
 use skein_model::time::zone::Classes;
 
-use super::input::{Numbers, Result, damaged, take};
+use super::input::{Numbers, Result, take};
 use crate::schema::calendar::{day_from_julian, micros_from_julian};
 use crate::schema::decimals::{Fit, fitted};
+use crate::schema::decoding::damaged;
 
 const MICROS: i64 = 1_000_000;
 /// Digits of a second's fraction.

@@ -4,10 +4,10 @@ use std::io::{Cursor, Read};
 
 use skein_model::shown;
 
-use super::input::{Input, Numbers, Result, damaged, length_of};
+use super::input::{Input, Numbers, Result, length_of};
 use crate::kind::Container;
 use crate::magic::{Magic, Packing, magic};
-use crate::schema::decoding::DecodeFailure;
+use crate::schema::decoding::{DecodeFailure, damaged};
 use crate::text::unpacking;
 
 /// Stands in the place of a record's length before a sync marker.
@@ -64,7 +64,7 @@ impl Header {
         let codec = if is_compressed { Some(codec(&name(input)?)?) } else { None };
         if found == Container::RcFile && codec == Some(Packing::Bzip2) {
             let why = "it is an RCFile compressed with bzip2, of which Hive itself shows no rows";
-            return Err(DecodeFailure::Unsupported(why.to_owned()));
+            return Err(DecodeFailure::unsupported(why));
         }
         let mut columns = None;
         for _ in 0..input.int_length()? {

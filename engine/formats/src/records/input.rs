@@ -6,7 +6,7 @@ use std::io::{BufReader, Read};
 
 use skein_engine_storage::files::Opened;
 
-use crate::schema::decoding::DecodeFailure;
+use crate::schema::decoding::{DecodeFailure, damaged};
 
 /// Most bytes of a block's buffer or of a row group, compressed or not. Writers use 1 MB and 4 MiB by default.
 pub(super) const MAX_BLOCK_BYTES: usize = 256 << 20;
@@ -14,10 +14,6 @@ pub(super) const MAX_BLOCK_BYTES: usize = 256 << 20;
 const READ_BYTES: usize = 64 << 10;
 
 pub(super) type Result<T> = std::result::Result<T, DecodeFailure>;
-
-pub(super) fn damaged(why: impl Into<String>) -> DecodeFailure {
-    DecodeFailure::Damaged(why.into())
-}
 
 pub(super) fn too_large() -> DecodeFailure {
     damaged(format!("a block or row group claims more than the limit of {} MiB", MAX_BLOCK_BYTES >> 20))

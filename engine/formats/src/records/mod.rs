@@ -70,7 +70,7 @@ impl RecordReader {
                 RecordFormat::Binary(format) => Rows::BinaryCells(RcFile::new(input, header)?, format),
                 RecordFormat::OpenCsv(_) | RecordFormat::Json(_) | RecordFormat::Lines(_) => {
                     let why = "its SerDe reads whole lines, and RCFile needs ColumnarSerDe or LazyBinaryColumnarSerDe";
-                    return Err(DecodeFailure::Unsupported(why.to_owned()));
+                    return Err(DecodeFailure::unsupported(why));
                 }
             },
         };
@@ -108,7 +108,7 @@ impl RecordReader {
                 let Some(row) = file.next_value()? else { return Ok(None) };
                 if matches!(parser.record(), Record::OpenCsv(_)) && memchr::memchr2(b'\n', b'\r', row).is_some() {
                     let why = "it holds a line break, and only rows of one line are supported with OpenCSVSerde";
-                    return Err(DecodeFailure::Unsupported(why.to_owned()));
+                    return Err(DecodeFailure::unsupported(why));
                 }
                 self.batch.account.lines.found += 1;
                 parser.push(self.row, row, &mut self.batch).map_err(without_line)?;

@@ -6,7 +6,8 @@ use std::ops::Range;
 
 use super::check_row_length;
 use super::header::{COLUMNS_KEY, Header};
-use super::input::{Input, MAX_BLOCK_BYTES, Numbers, Result, damaged, expect_end, length_of, take, too_large};
+use super::input::{Input, MAX_BLOCK_BYTES, Numbers, Result, expect_end, length_of, take, too_large};
+use crate::schema::decoding::damaged;
 
 /// Most columns of a file. Each takes far more memory than the three bytes that describe it.
 const MAX_COLUMNS: usize = 100_000;

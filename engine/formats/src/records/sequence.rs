@@ -4,8 +4,8 @@
 
 use super::check_row_length;
 use super::header::{Header, SYNC_ESCAPE};
-use super::input::{Input, MAX_BLOCK_BYTES, Numbers, Result, damaged, expect_end};
-use crate::schema::decoding::DecodeFailure;
+use super::input::{Input, MAX_BLOCK_BYTES, Numbers, Result, expect_end};
+use crate::schema::decoding::{DecodeFailure, damaged};
 
 /// The classes of values that Hive's SerDes accept. They differ in how they write their length.
 #[derive(Clone, Copy)]

@@ -41,7 +41,22 @@ pub fn guarded<T, E: Into<DecodeFailure>>(decode: impl FnOnce() -> Result<T, E>)
     }
 }
 
+/// [`DecodeFailure::Damaged`], from a sentence or from a decoder's error.
+pub fn damaged(why: impl ToString) -> DecodeFailure {
+    DecodeFailure::Damaged(why.to_string())
+}
+
+/// [`DecodeFailure::Conflict`], from a sentence or from an error.
+pub fn conflict(why: impl ToString) -> DecodeFailure {
+    DecodeFailure::Conflict(why.to_string())
+}
+
 impl DecodeFailure {
+    /// [`Self::Unsupported`], from a sentence.
+    pub fn unsupported(why: &str) -> Self {
+        Self::Unsupported(why.to_owned())
+    }
+
     /// Whether a decoder complains of a string that is not UTF-8.
     pub(crate) fn is_of_stray_bytes(&self) -> bool {
         matches!(self, Self::Damaged(why) if why.to_ascii_lowercase().contains("utf"))

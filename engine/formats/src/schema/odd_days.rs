@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use arrow::array::{Array, AsArray, RecordBatch};
 use arrow::datatypes::{DataType as ArrowType, Date32Type, TimestampMicrosecondType};
+use skein_engine_rows::dictionaries::children;
 
 use super::calendar::REFORM_DAY;
 use super::decoding::DecodeFailure;
@@ -66,10 +67,7 @@ impl OddDays {
                 let micros = array.as_primitive::<TimestampMicrosecondType>().iter().flatten();
                 micros.map(|micros| micros.div_euclid(DAY_MICROS)).find(|day| within(self.timestamps, day))
             }
-            ArrowType::List(_) => self.first(array.as_list::<i32>().values()),
-            ArrowType::Map(..) => self.first(array.as_map().entries()),
-            ArrowType::Struct(_) => array.as_struct().columns().iter().find_map(|field| self.first(field)),
-            _ => None,
+            _ => children(array).iter().find_map(|child| self.first(child)),
         }
     }
 }

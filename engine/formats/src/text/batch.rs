@@ -1,9 +1,8 @@
 //! The columns of a batch while its rows are added.
 
-use std::sync::Arc;
-
-use arrow::array::{ArrayRef, RecordBatch, RecordBatchOptions};
+use arrow::array::{ArrayRef, RecordBatch};
 use arrow::datatypes::SchemaRef;
+use skein_engine_rows::dictionaries;
 use skein_engine_rows::types::source_schema;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::SourceColumn;
@@ -72,8 +71,7 @@ impl BatchBuilder {
         for row in self.faulty_rows.drain(..) {
             self.tallies.iter_mut().zip(&arrays).for_each(|(tally, array)| tally.replaced += count_in(array, row));
         }
-        let options = RecordBatchOptions::new().with_row_count(Some(rows));
-        let batch = RecordBatch::try_new_with_options(Arc::clone(&self.schema), arrays, &options);
+        let batch = dictionaries::batch(&self.schema, arrays, rows);
         batch.expect("each column got one value a row, of the schema's type")
     }
 }

@@ -106,8 +106,9 @@ impl Parts {
         fields.iter().map(|field| field.name().as_str())
     }
 
-    /// Closes a list or map with `items` items.
+    /// Closes a list or map with `items` items. `None` makes it null.
     pub(crate) fn close(&mut self, items: Option<usize>) {
+        self.nulls.append(items.is_some());
         let last = self.offsets[self.offsets.len() - 1];
         let items = i32::try_from(items.unwrap_or(0)).expect("a batch is made of fewer bytes than 32 bits can count");
         self.offsets.push(last + items);
@@ -120,7 +121,7 @@ impl Parts {
 }
 
 impl TextColumn {
-    pub(super) fn new(data_type: &DataType) -> Self {
+    pub(crate) fn new(data_type: &DataType) -> Self {
         let values = match data_type {
             DataType::Boolean => Values::Boolean(BooleanBuilder::new()),
             DataType::TinyInt => Values::TinyInt(PrimitiveBuilder::new()),
@@ -183,7 +184,7 @@ impl TextColumn {
         }
     }
 
-    pub(super) fn push_null(&mut self) {
+    pub(crate) fn push_null(&mut self) {
         static PLAIN: LazyLock<TextFormat> = LazyLock::new(TextFormat::default);
         self.push_value(None, 0, &PLAIN, &mut ColumnReading::default()).expect("every column takes null");
     }
@@ -283,7 +284,7 @@ impl TextColumn {
     }
 
     /// The collected values; the column is empty afterwards.
-    pub(super) fn finish(&mut self) -> ArrayRef {
+    pub(crate) fn finish(&mut self) -> ArrayRef {
         match &mut self.values {
             Values::Boolean(builder) => Arc::new(builder.finish()),
             Values::TinyInt(builder) => Arc::new(builder.finish()),
@@ -446,7 +447,6 @@ fn list(
     format: &TextFormat,
     tally: &mut ColumnReading,
 ) -> Result<(), Unfit> {
-    parts.nulls.append(field.is_some());
     let mut items = 0;
     if let Some(field) = field.filter(|field| !field.is_empty()) {
         split_items(field, level, format, &mut parts.ranges)?;
@@ -455,7 +455,7 @@ fn list(
             child.push(Some(&field[*start..*end]), level + 1, format, tally)?;
         }
     }
-    parts.close(Some(items));
+    parts.close(field.map(|_| items));
     Ok(())
 }
 
@@ -467,9 +467,8 @@ fn map(
     format: &TextFormat,
     tally: &mut ColumnReading,
 ) -> Result<(), Unfit> {
-    parts.nulls.append(field.is_some());
     let Some(field) = field.filter(|field| !field.is_empty()) else {
-        parts.close(None);
+        parts.close(field.map(|_| 0));
         return Ok(());
     };
     split_items(field, level, format, &mut parts.ranges)?;

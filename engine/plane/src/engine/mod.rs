@@ -29,7 +29,7 @@ use skein_engine_catalogs::iceberg::{collect, folder, head, lifecycle, read, sta
 use skein_engine_sources::{ConnectionStorage, HiveSource, IcebergSource, Source};
 use skein_engine_storage::blocking::{blocking, blocking_on};
 use skein_engine_storage::cancel::Cancel;
-use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::failure::{OrFailure, internal, of_io};
 use skein_engine_storage::files::{BESIDE, Files, Hdfs, MetadataSource, ObjectStores, Vended, path_of, table_bucket};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::progress::ReadProgress;
@@ -104,18 +104,14 @@ impl Engine {
         let files = Files::with_objects(Arc::clone(&fsyncs), Arc::new(objects)).with_hdfs(hdfs);
         let (mut sources, mut targets, mut legacy) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for (name, connection) in connections.clone() {
-            match connection {
-                Connection::HiveFiles(config) => {
-                    let source = HiveSource::new(name.clone(), config, files.clone());
-                    sources.insert(name, Ok(Arc::new(Source::Hive(source))));
-                }
+            let hive = |source: HiveSource| Ok(Arc::new(Source::Hive(source)));
+            let source = match connection {
+                Connection::HiveFiles(config) => hive(HiveSource::new(name.clone(), config, files.clone())),
                 Connection::HiveMetastore(config) => {
-                    let source = HiveSource::of_metastore(name.clone(), config, files.clone());
-                    sources.insert(name, Ok(Arc::new(Source::Hive(source))));
+                    hive(HiveSource::of_metastore(name.clone(), config, files.clone()))
                 }
                 Connection::Glue(config) => {
-                    let source = HiveSource::of_glue(name.clone(), config, files.clone(), Arc::clone(&runtime));
-                    sources.insert(name, Ok(Arc::new(Source::Hive(source))));
+                    hive(HiveSource::of_glue(name.clone(), config, files.clone(), Arc::clone(&runtime)))
                 }
                 Connection::Iceberg(config) => {
                     let catalog = catalog::of(&config, &files, &runtime);
@@ -129,14 +125,16 @@ impl Engine {
                         );
                         Arc::new(Source::Iceberg(source))
                     });
-                    sources.insert(name.clone(), source);
                     let warehouse = config.warehouse.trim_end_matches('/').to_owned();
-                    targets.insert(name, catalog.map(|catalog| Arc::new(Target { warehouse, catalog })));
+                    targets.insert(name.clone(), catalog.map(|catalog| Arc::new(Target { warehouse, catalog })));
+                    source
                 }
                 Connection::HiveServer2(config) => {
                     legacy.insert(name, Arc::new(LegacyServer::new(config, Arc::clone(&runtime))));
+                    continue;
                 }
-            }
+            };
+            sources.insert(name, source);
         }
         let (counters, progress) = (Arc::default(), ReadProgress::default());
         Self {
@@ -248,8 +246,7 @@ impl Engine {
         }
         blocking_on(Activity::Catalog, "asking for credentials", move |_| {
             let vended = locations.into_iter().map(|location| {
-                let vended =
-                    files.credentials(&location).map_err(|error| of_io("asking for credentials", &location, &error))?;
+                let vended = files.credentials(&location).or_failure("asking for credentials", &location)?;
                 Ok(vended.map(|vended| (location, vended)))
             });
             vended.filter_map(Result::transpose).collect()
@@ -431,7 +428,7 @@ impl SourceReader for Engine {
     async fn identify_file(&self, location: String) -> Result<Option<StorageIdentity>, Failure> {
         let files = self.files.clone();
         blocking("identifying a file", move |_| {
-            check::identify_file(&files, &location).map_err(|error| of_io("finding a file", &location, &error))
+            check::identify_file(&files, &location).or_failure("finding a file", &location)
         })
         .await
     }

@@ -90,11 +90,7 @@ impl Workers {
         vended: Vec<(String, Vended)>,
         has_tables: bool,
     ) -> (Result<BatchResult, Failure>, EngineMetrics) {
-        let order = BatchOrder::of(request);
-        let limit_bytes = order.limit_bytes;
-        let order = Order::RunBatch { order, has_tables };
-        let dataset = &request.plan.source.dataset;
-        let (outcome, moved) = self.work(dataset, &order, Some((request, vended)), limit_bytes).await;
+        let (outcome, moved) = self.work_on(request, vended, |order| Order::RunBatch { order, has_tables }).await;
         let result = outcome.and_then(|answer| match answer {
             Answer::Batch(result) => Ok(*result),
             _ => Err(internal("running a batch", "the worker answered another question")),
@@ -110,10 +106,7 @@ impl Workers {
         vended: Vec<(String, Vended)>,
         has_tables: bool,
     ) -> Result<CheckResult, Failure> {
-        let order = BatchOrder::of(request);
-        let limit_bytes = order.limit_bytes;
-        let order = Order::Check { order, task, has_tables };
-        match self.work(&request.plan.source.dataset, &order, Some((request, vended)), limit_bytes).await.0? {
+        match self.work_on(request, vended, |order| Order::Check { order, task, has_tables }).await.0? {
             Answer::Check(result) => Ok(*result),
             _ => Err(internal("running a check batch", "the worker answered another question")),
         }
@@ -126,13 +119,21 @@ impl Workers {
         trial: Trial,
         vended: Vec<(String, Vended)>,
     ) -> Result<TrialResult, Failure> {
-        let order = BatchOrder::of(request);
-        let limit_bytes = order.limit_bytes;
-        let order = Order::Try(order, trial);
-        match self.work(&request.plan.source.dataset, &order, Some((request, vended)), limit_bytes).await.0? {
+        match self.work_on(request, vended, |order| Order::Try(order, trial)).await.0? {
             Answer::Trial(result) => Ok(*result),
             _ => Err(internal("trying the rules", "the worker answered another question")),
         }
+    }
+
+    /// Gives a worker an order that concerns the batch of `request`.
+    async fn work_on(
+        self: &Arc<Self>,
+        request: &BatchRequest,
+        vended: Vec<(String, Vended)>,
+        order: impl FnOnce(BatchOrder) -> Order<'static>,
+    ) -> (Result<Answer, Failure>, EngineMetrics) {
+        let batch = BatchOrder::of(request);
+        self.work(&request.plan.source.dataset, &order(batch), Some((request, vended)), batch.limit_bytes).await
     }
 
     /// Has a worker do an order. While that runs out of memory, other workers try it with fewer rows at once.
@@ -197,7 +198,7 @@ impl Workers {
             }
             Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
                 // The order itself has no frame; the worker never saw it.
-                let failure = internal("telling a worker what to do", error.to_string());
+                let failure = internal("telling a worker what to do", error);
                 (Err(Failure { problem: failure.problem.of(dataset), ..failure }), EngineMetrics::default())
             }
             Err(error) => {

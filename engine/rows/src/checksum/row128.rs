@@ -3,7 +3,7 @@
 //! In: batches. Out: a hash a row, or their sum. Holds: [`RowHasher`]. Not here: the encoding
 //! itself (`row_bytes`), the walk over a batch (`row_encoder`).
 
-use arrow::array::{ArrayRef, RecordBatch};
+use arrow::array::RecordBatch;
 use arrow::datatypes::Schema;
 use skein_model::sums::RowSum;
 use twox_hash::XxHash3_128;
@@ -44,24 +44,10 @@ impl RowHasher {
     /// # Errors
     /// A value has no exact logical form (a timestamp with nanoseconds), or the batch has another shape.
     pub fn hash(&mut self, batch: &RecordBatch, out: &mut Vec<u128>) -> Result<(), ChecksumError> {
-        let arrays = self.selection.arrays(batch)?;
-        self.hash_columns(&arrays, batch.num_rows(), out)
-    }
-
-    /// Replaces `out` with the hash of each of `rows` rows of `columns`, which stand for the selected columns
-    /// in their order.
-    ///
-    /// # Errors
-    /// As [`RowHasher::hash`].
-    pub fn hash_columns(
-        &mut self,
-        columns: &[ArrayRef],
-        rows: usize,
-        out: &mut Vec<u128>,
-    ) -> Result<(), ChecksumError> {
+        let (arrays, rows) = (self.selection.arrays(batch)?, batch.num_rows());
         out.clear();
         out.reserve(rows);
-        let values = self.selection.values(columns, rows)?;
+        let values = self.selection.values(&arrays, rows)?;
         hash_rows(&mut self.scratch, &values, rows, |hashes| out.extend_from_slice(hashes));
         Ok(())
     }

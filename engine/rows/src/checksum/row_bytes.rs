@@ -148,13 +148,8 @@ impl Values {
         let varying = match &self.data {
             Data::Bytes(bytes) => match &bytes.store {
                 Store::Small { offsets, .. } => offsets[to].as_usize() - offsets[from].as_usize(),
-                Store::Large { offsets, .. } => offsets[to].as_usize() - offsets[from].as_usize(),
                 Store::Keyed(keyed) => keyed.spans(from).take(to - from).map(|(from, to)| to - from).sum(),
                 Store::Fixed(array) => array.value_length().as_usize() * (to - from),
-                Store::View(array) => {
-                    let valid = |i: &usize| !self.is_null(*i);
-                    (from..to).filter(valid).map(|i| array.views()[i] as u32 as usize).sum()
-                }
             },
             Data::List { offsets, items } => items.bound(offsets.at(from), offsets.at(to)),
             Data::Map { offsets, keys, values } => {

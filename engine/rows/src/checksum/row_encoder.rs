@@ -210,7 +210,7 @@ impl<'a> ColumnEncoder<'a> {
             Store::Small { offsets, .. } => Some(longest(&offsets[rows.start..=rows.end])),
             // Scanning a dictionary is several times quicker, for each string, than measuring a row.
             Store::Keyed(keyed) if keyed.offsets.len() <= 8 * rows.len() => Some(longest(&keyed.offsets)),
-            Store::Keyed(_) | Store::Large { .. } | Store::View(_) | Store::Fixed(_) => None,
+            Store::Keyed(_) | Store::Fixed(_) => None,
         };
         let Some(longest) = longest.filter(|longest| *longest <= MAX_UNMEASURED_BYTES) else {
             return Self { values, room: values.fixed_bound(), is_measured: true, form: Form::Flat };
@@ -368,7 +368,7 @@ fn put_bytes<const QUICK: usize>(column: &Values, bytes: &Bytes, first: usize, v
             slots.put_counted::<QUICK>(validity, tag, spans(offsets, first).map(counted), data);
         }
         Store::Keyed(keyed) => slots.put_counted::<QUICK>(validity, tag, keyed.spans(first).map(counted), &keyed.data),
-        Store::Large { .. } | Store::View(_) | Store::Fixed(_) => put_singly(column, first, slots),
+        Store::Fixed(_) => put_singly(column, first, slots),
     }
 }
 

@@ -70,17 +70,8 @@ impl SparkHasher {
     /// A value has no exact logical form (a timestamp with nanoseconds), or the batch has another shape.
     pub fn hash(&mut self, batch: &RecordBatch, out: &mut Vec<i64>) -> Result<(), ChecksumError> {
         let arrays = self.selection.arrays(batch)?;
-        self.hash_columns(&arrays, batch.num_rows(), out)
-    }
-
-    /// Replaces `out` with the hash of each of `rows` rows of `columns`, which stand for the selected columns
-    /// in their order.
-    ///
-    /// # Errors
-    /// As [`SparkHasher::hash`].
-    pub fn hash_columns(&mut self, columns: &[ArrayRef], rows: usize, out: &mut Vec<i64>) -> Result<(), ChecksumError> {
         out.clear();
-        self.chain(columns, rows)?;
+        self.chain(&arrays, batch.num_rows())?;
         out.extend(self.hashes.iter().map(|hash| hash.cast_signed()));
         Ok(())
     }

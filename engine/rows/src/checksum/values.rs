@@ -6,24 +6,19 @@
 use std::hint::black_box;
 use std::ops::Range;
 
-use arrow::array::{
-    Array, ArrayRef, AsArray, BinaryViewArray, Date32Array, FixedSizeBinaryArray, GenericByteArray,
-    TimestampMicrosecondArray,
-};
+use arrow::array::{Array, ArrayRef, AsArray, FixedSizeBinaryArray, GenericByteArray, TimestampMicrosecondArray};
 use arrow::buffer::{BooleanBuffer, Buffer, NullBuffer, OffsetBuffer, ScalarBuffer};
 use arrow::compute::take;
 use arrow::datatypes::{
-    ArrowNativeType, ByteArrayType, DataType, Date32Type, Date64Type, Decimal32Type, Decimal64Type, Decimal128Type,
-    Float32Type, Float64Type, Int8Type, Int16Type, Int32Type, Int64Type, Time64MicrosecondType, TimeUnit,
-    TimestampMicrosecondType, TimestampMillisecondType, TimestampNanosecondType, TimestampSecondType, UInt8Type,
-    UInt16Type, UInt32Type,
+    ArrowNativeType, ByteArrayType, DataType, Date32Type, Decimal128Type, Float32Type, Float64Type, Int8Type,
+    Int16Type, Int32Type, Int64Type, Time64MicrosecondType, TimeUnit, TimestampMicrosecondType,
+    TimestampMillisecondType, TimestampNanosecondType, TimestampSecondType, UInt8Type, UInt16Type, UInt32Type,
 };
 use arrow::util::bit_chunk_iterator::BitChunks;
 
 use super::error::ChecksumError;
 use crate::dictionaries;
 
-const MILLIS_A_DAY: i64 = 86_400_000;
 /// Dictionaries of up to so many bytes are copied with [`PADDING`] behind them.
 const PADDED_DICTIONARY_BYTES: usize = 4096;
 /// The hashers' quick loops read this many bytes of a text, whatever its length. In a small dictionary most texts are nearer to the end.
@@ -67,9 +62,7 @@ pub(super) struct Bytes {
 /// Where the bytes lie. The hot loops match on this once a column, not once a value.
 pub(super) enum Store {
     Small { offsets: OffsetBuffer<i32>, data: Buffer },
-    Large { offsets: OffsetBuffer<i64>, data: Buffer },
     Keyed(Keyed),
-    View(BinaryViewArray),
     Fixed(FixedSizeBinaryArray),
 }
 
@@ -135,10 +128,7 @@ pub(super) fn spans<O: ArrowNativeType>(
 }
 
 /// Where each list begins and ends in its items.
-pub(super) enum Offsets {
-    Small(OffsetBuffer<i32>),
-    Large(OffsetBuffer<i64>),
-}
+pub(super) struct Offsets(OffsetBuffer<i32>);
 
 impl Offsets {
     /// The items of consecutive `lists`.
@@ -149,10 +139,7 @@ impl Offsets {
 
     /// Begin of list `i`; the end of the one before.
     pub(super) fn at(&self, i: usize) -> usize {
-        match self {
-            Self::Small(offsets) => offsets[i].as_usize(),
-            Self::Large(offsets) => offsets[i].as_usize(),
-        }
+        self.0[i].as_usize()
     }
 }
 
@@ -162,23 +149,12 @@ impl Bytes {
         Data::Bytes(Self { text, store: Store::Small { offsets, data } })
     }
 
-    fn large<T: ByteArrayType<Offset = i64>>(array: &GenericByteArray<T>, text: bool) -> Data {
-        let (offsets, data, _) = array.clone().into_parts();
-        Data::Bytes(Self { text, store: Store::Large { offsets, data } })
-    }
-
-    fn view(array: BinaryViewArray, text: bool) -> Data {
-        Data::Bytes(Self { text, store: Store::View(array) })
-    }
-
     /// The bytes of value `i`; those of a null are unspecified.
     #[inline(always)]
     pub(super) fn get(&self, i: usize) -> &[u8] {
         match &self.store {
             Store::Small { offsets, data } => &data[offsets[i].as_usize()..offsets[i + 1].as_usize()],
-            Store::Large { offsets, data } => &data[offsets[i].as_usize()..offsets[i + 1].as_usize()],
             Store::Keyed(keyed) => keyed.strings()(i),
-            Store::View(array) => array.value(i),
             Store::Fixed(array) => array.value(i),
         }
     }
@@ -222,24 +198,12 @@ impl Values {
             }
             DataType::Float32 => Data::Float32(array.as_primitive::<Float32Type>().values().clone()),
             DataType::Float64 => Data::Float64(array.as_primitive::<Float64Type>().values().clone()),
-            DataType::Decimal32(precision, scale) => {
-                let unscaled = array.as_primitive::<Decimal32Type>().values().iter().map(|v| (*v).into()).collect();
-                Data::Decimal { unscaled, precision: *precision, scale: *scale }
-            }
-            DataType::Decimal64(precision, scale) => {
-                let unscaled = array.as_primitive::<Decimal64Type>().values().iter().map(|v| (*v).into()).collect();
-                Data::Decimal { unscaled, precision: *precision, scale: *scale }
-            }
             DataType::Decimal128(precision, scale) => {
                 let unscaled = array.as_primitive::<Decimal128Type>().values().clone();
                 Data::Decimal { unscaled, precision: *precision, scale: *scale }
             }
             DataType::Utf8 => Bytes::small(array.as_string::<i32>(), true),
-            DataType::LargeUtf8 => Bytes::large(array.as_string::<i64>(), true),
             DataType::Binary => Bytes::small(array.as_binary::<i32>(), false),
-            DataType::LargeBinary => Bytes::large(array.as_binary::<i64>(), false),
-            DataType::Utf8View => Bytes::view(array.as_string_view().clone().to_binary_view(), true),
-            DataType::BinaryView => Bytes::view(array.as_binary_view().clone(), false),
             DataType::FixedSizeBinary(_) => {
                 Data::Bytes(Bytes { text: false, store: Store::Fixed(array.as_fixed_size_binary().clone()) })
             }
@@ -247,7 +211,6 @@ impl Values {
             DataType::Time64(TimeUnit::Microsecond) => {
                 Data::Int64(array.as_primitive::<Time64MicrosecondType>().values().clone())
             }
-            DataType::Date64 => Data::Date(days(column, array)?.values().clone()),
             DataType::Timestamp(unit, _) => Data::Timestamp(micros(column, *unit, array)?.values().clone()),
             other => return Err(unsupported(column, other)),
         };
@@ -259,21 +222,11 @@ impl Values {
         let data = match array.data_type() {
             DataType::List(_) => {
                 let list = array.as_list::<i32>();
-                Data::List { offsets: Offsets::Small(list.offsets().clone()), items: part(list.values())? }
-            }
-            DataType::LargeList(_) => {
-                let list = array.as_list::<i64>();
-                Data::List { offsets: Offsets::Large(list.offsets().clone()), items: part(list.values())? }
-            }
-            DataType::FixedSizeList(_, size) => {
-                let list = array.as_fixed_size_list();
-                // A slice of such a list slices its items too, so they begin at 0.
-                let offsets = OffsetBuffer::<i64>::from_repeated_length(size.as_usize(), list.len());
-                Data::List { offsets: Offsets::Large(offsets), items: part(list.values())? }
+                Data::List { offsets: Offsets(list.offsets().clone()), items: part(list.values())? }
             }
             DataType::Map(..) => {
                 let map = array.as_map();
-                let offsets = Offsets::Small(map.offsets().clone());
+                let offsets = Offsets(map.offsets().clone());
                 Data::Map { offsets, keys: part(map.keys())?, values: part(map.values())? }
             }
             DataType::Struct(_) => {
@@ -362,40 +315,18 @@ pub(super) fn refused_part(data_type: &DataType) -> Option<&DataType> {
         | DataType::UInt32
         | DataType::Float32
         | DataType::Float64
-        | DataType::Decimal32(..)
-        | DataType::Decimal64(..)
         | DataType::Decimal128(..)
         | DataType::Utf8
-        | DataType::LargeUtf8
-        | DataType::Utf8View
         | DataType::Binary
-        | DataType::LargeBinary
-        | DataType::BinaryView
         | DataType::FixedSizeBinary(_)
         | DataType::Date32
-        | DataType::Date64
         | DataType::Time64(TimeUnit::Microsecond)
         | DataType::Timestamp(..) => None,
         DataType::Dictionary(_, values) => refused_part(values),
-        DataType::List(item) | DataType::LargeList(item) | DataType::FixedSizeList(item, _) => {
-            refused_part(item.data_type())
-        }
-        DataType::Map(entries, _) => refused_part(entries.data_type()),
+        DataType::List(item) | DataType::Map(item, _) => refused_part(item.data_type()),
         DataType::Struct(fields) => fields.iter().find_map(|field| refused_part(field.data_type())),
         other => Some(other),
     }
-}
-
-fn days(column: &str, array: &ArrayRef) -> Result<Date32Array, ChecksumError> {
-    array.as_primitive::<Date64Type>().try_unary(|value| {
-        let whole = (value % MILLIS_A_DAY == 0).then_some(value / MILLIS_A_DAY);
-        whole.and_then(|days| i32::try_from(days).ok()).ok_or_else(|| ChecksumError::NotExact {
-            column: column.to_owned(),
-            value,
-            unit: "milliseconds",
-            wanted: "days",
-        })
-    })
 }
 
 fn micros(column: &str, unit: TimeUnit, array: &ArrayRef) -> Result<TimestampMicrosecondArray, ChecksumError> {

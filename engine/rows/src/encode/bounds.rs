@@ -7,6 +7,8 @@ use parquet::data_type::{ByteArray, FixedLenByteArray};
 use parquet::file::statistics::{Statistics, ValueStatistics};
 use parquet::schema::types::ColumnDescriptor;
 
+use crate::extremes::{next_bytes, next_text};
+
 /// Bytes of a text or binary in statistics, as parquet's other writers have it.
 const MAX_BYTES: usize = 64;
 
@@ -166,25 +168,10 @@ fn cut_above(value: &[u8], text: bool) -> Option<Vec<u8>> {
     if end == value.len() {
         return Some(value.to_vec());
     }
-    if !text {
-        let last = value[..end].iter().rposition(|byte| *byte != u8::MAX)?;
-        let mut above = value[..=last].to_vec();
-        above[last] += 1;
-        return Some(above);
-    }
-    // The last character that has a next one takes it. UTF-8 has the order of its characters.
-    let start = std::str::from_utf8(&value[..end]).ok()?;
-    let (at, next) = start.char_indices().rev().find_map(|(at, c)| Some((at, next_char(c)?)))?;
-    let mut above = start[..at].to_owned();
-    above.push(next);
-    Some(above.into_bytes())
-}
-
-fn next_char(c: char) -> Option<char> {
-    match c {
-        // Surrogates are no characters.
-        '\u{D7FF}' => Some('\u{E000}'),
-        _ => char::from_u32(u32::from(c) + 1),
+    if text {
+        next_text(str::from_utf8(&value[..end]).ok()?).map(String::into_bytes)
+    } else {
+        next_bytes(&value[..end])
     }
 }
 

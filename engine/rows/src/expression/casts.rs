@@ -6,8 +6,9 @@ use skein_model::types::DataType;
 
 use super::decimals;
 use super::evaluate::Call;
-use super::numbers::{narrow, rounded_real, scale};
+use super::numbers::{rounded_real, scale};
 use super::values::{Column, Value, Why, binaries, decimals as digits, reals, texts, truths, wholes};
+use crate::types::{integer_range, narrow};
 
 pub(super) fn result(call: &Call<'_>, lenient: bool) -> Result<Column, Why> {
     let (value, from, to) = (call.at(0)?, call.from[0], call.to);
@@ -49,18 +50,8 @@ fn truth(value: &Value, row: usize, lenient: bool) -> Option<bool> {
     }
 }
 
-/// The least and the greatest number of a type.
-fn range(to: &DataType) -> (i64, i64) {
-    match to {
-        DataType::TinyInt => (i64::from(i8::MIN), i64::from(i8::MAX)),
-        DataType::SmallInt => (i64::from(i16::MIN), i64::from(i16::MAX)),
-        DataType::Int => (i64::from(i32::MIN), i64::from(i32::MAX)),
-        _ => (i64::MIN, i64::MAX),
-    }
-}
-
 fn whole(value: &Value, row: usize, (from, to): (&DataType, &DataType), lenient: bool) -> Option<i64> {
-    let (least, greatest) = range(to);
+    let (least, greatest) = integer_range(to).into_inner();
     let within = |value: &i64| (least..=greatest).contains(value);
     match &value.column {
         Column::Truth(_) => value.truth(row).map(i64::from),
@@ -71,10 +62,10 @@ fn whole(value: &Value, row: usize, (from, to): (&DataType, &DataType), lenient:
         Column::Whole(_) => value.whole(row).map(|value| narrow(value, to)),
         Column::Real(_) => {
             let value = value.real(row)?;
-            #[allow(clippy::cast_possible_truncation, reason = "Java saturates in the same way")]
+            // Java saturates in the same way.
             let (long, int) = (value as i64, i64::from(value as i32));
             if lenient {
-                #[allow(clippy::cast_precision_loss, reason = "the bounds are powers of two or far from them")]
+                // The bounds are powers of two or far from them.
                 let fits = value.trunc() >= least as f64 && value.trunc() <= greatest as f64;
                 return fits.then_some(long).filter(within);
             }
@@ -97,7 +88,7 @@ fn whole(value: &Value, row: usize, (from, to): (&DataType, &DataType), lenient:
 }
 
 fn real(value: &Value, row: usize, from: &DataType) -> Option<f64> {
-    #[allow(clippy::cast_precision_loss, reason = "the nearest double is meant")]
+    // The nearest double is meant.
     match &value.column {
         Column::Truth(_) => value.truth(row).map(f64::from),
         Column::Whole(_) if matches!(from, DataType::Timestamp | DataType::TimestampTz) => {

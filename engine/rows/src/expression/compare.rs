@@ -8,18 +8,12 @@ use skein_model::types::DataType;
 
 use super::decimals;
 use super::evaluate::Call;
+use super::numbers::scale;
 use super::values::{Column, Value, Why, truths};
 
 /// Doubles in the order of Hive and Spark.
 pub(super) fn reals(one: f64, other: f64) -> Ordering {
     one.partial_cmp(&other).unwrap_or_else(|| one.is_nan().cmp(&other.is_nan()))
-}
-
-fn scale(data_type: &DataType) -> u8 {
-    match data_type {
-        DataType::Decimal { scale, .. } => *scale,
-        _ => 0,
-    }
 }
 
 /// Compares values of one family; `None` if one is null.

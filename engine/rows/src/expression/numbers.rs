@@ -6,21 +6,11 @@ use skein_model::types::DataType;
 use super::evaluate::Call;
 use super::values::{Column, Value, Why, decimals as digits, reals, truths, wholes};
 use super::{compare, decimals};
-
-/// The digits that a 64-bit number leaves in a narrower type.
-pub(super) fn narrow(value: i64, to: &DataType) -> i64 {
-    #[allow(clippy::cast_possible_truncation, reason = "that is what happens to numbers of these types")]
-    match to {
-        DataType::TinyInt => i64::from(value as i8),
-        DataType::SmallInt => i64::from(value as i16),
-        DataType::Int => i64::from(value as i32),
-        _ => value,
-    }
-}
+use crate::types::narrow;
 
 /// The nearest value of a `float`, for that type.
 pub(super) fn rounded_real(value: f64, to: &DataType) -> f64 {
-    #[allow(clippy::cast_possible_truncation, reason = "the nearest float is meant")]
+    // The nearest float is meant.
     if *to == DataType::Float { f64::from(value as f32) } else { value }
 }
 
@@ -72,7 +62,7 @@ pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, W
             }
             _ if matches!(operation, Operation::Floor | Operation::Ceiling) => wholes(call.rows, |row| {
                 let up = *operation == Operation::Ceiling;
-                #[allow(clippy::cast_possible_truncation, reason = "Java saturates in the same way")]
+                // Java saturates in the same way.
                 Ok(first.real(row).map(|value| if up { value.ceil() } else { value.floor() } as i64))
             }),
             _ => {
@@ -102,9 +92,8 @@ fn whole(operation: &Operation, value: i64, keep: i64) -> i64 {
                 }
                 _ => decimals::truncated(value, 0, keep),
             };
-            #[allow(clippy::cast_possible_truncation, reason = "it wraps round, as in Java")]
-            let cut = cut as i64;
-            cut
+            // It wraps round, as in Java.
+            cut as i64
         }
         _ => value,
     }

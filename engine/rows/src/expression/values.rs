@@ -115,12 +115,10 @@ impl Column {
             ArrowType::Dictionary(..) => {
                 return Self::of(&crate::dictionaries::unpack(array).map_err(|error| error.to_string())?);
             }
-            ArrowType::LargeUtf8 | ArrowType::Utf8View => {
-                Self::Text(casted(array, &ArrowType::Utf8)?.as_string::<i32>().clone())
-            }
+
             ArrowType::Time64(_) | ArrowType::FixedSizeBinary(16) => Self::Nested(Arc::clone(array)),
             ArrowType::Binary => Self::Binary(array.as_binary::<i32>().clone()),
-            ArrowType::LargeBinary | ArrowType::BinaryView | ArrowType::FixedSizeBinary(_) => {
+            ArrowType::FixedSizeBinary(_) => {
                 Self::Binary(casted(array, &ArrowType::Binary)?.as_binary::<i32>().clone())
             }
             ArrowType::Date32 => {

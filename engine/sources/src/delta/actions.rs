@@ -9,7 +9,7 @@ use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ArrowReaderOptions, ParquetRecordBatchReaderBuilder};
 use serde::Deserialize;
 use serde_json::Value;
-use skein_engine_formats::schema::decoding::{DecodeFailure, guarded};
+use skein_engine_formats::schema::decoding::{DecodeFailure, damaged, guarded};
 use skein_engine_formats::watched::Watched;
 use skein_engine_storage::files::Opened;
 
@@ -111,10 +111,6 @@ impl LogDetail {
 
 /// Takes an action; an error says why it is invalid.
 pub(super) type ActionVisitor<'a> = dyn FnMut(LogAction) -> Result<(), String> + 'a;
-
-fn damaged(error: impl ToString) -> DecodeFailure {
-    DecodeFailure::Damaged(error.to_string())
-}
 
 pub(super) fn read_json(file: &Opened, visit: &mut ActionVisitor<'_>) -> Result<(), DecodeFailure> {
     let reader = BufReader::with_capacity(BUFFER_BYTES, file.from(0));

@@ -19,7 +19,7 @@ use super::actions::{self, LogAction, LogDetail, MetadataAction, ProtocolAction}
 use super::segment::Segment;
 use super::vector::{VectorDescriptor, VectorPlace};
 use crate::listing::MAX_DETAILED_FILES;
-use crate::location::{Roots, forbidden, unreadable};
+use crate::location::{OrUnreadable, Roots, forbidden, unreadable};
 
 /// No file system has a longer path, even with every byte percent-encoded.
 const MAX_PATH_BYTES: usize = 32 << 10;
@@ -83,7 +83,7 @@ impl<'a> DeltaLog<'a> {
     pub(super) fn list(roots: &'a Roots, table: &'a Path) -> Result<Self, Problem> {
         let folder = allowed(roots, &table.join(LOG_FOLDER))?;
         let names = || -> Result<Vec<String>, Problem> {
-            let entries = roots.places().entries(&folder).map_err(|error| unreadable(&folder, &error))?;
+            let entries = roots.places().entries(&folder).or_unreadable(&folder)?;
             Ok(entries.into_iter().filter_map(|entry| entry.name.into_string().ok()).collect())
         };
         // It is read before the listing, so a writer cannot make it the newer one.
@@ -108,7 +108,7 @@ impl<'a> DeltaLog<'a> {
     pub(super) fn stamp(&self) -> Result<String, Problem> {
         let newest = self.segment.commits.last().or(self.segment.checkpoint.last());
         let path = self.folder().join(newest.expect("a segment has a commit or a checkpoint"));
-        let identity = self.roots.places().identity(&path).map_err(|error| unreadable(&path, &error))?;
+        let identity = self.roots.places().identity(&path).or_unreadable(&path)?;
         Ok(format!("{} {} {}", path.display(), identity.modified_nanos, identity.version))
     }
 
@@ -144,7 +144,7 @@ impl<'a> DeltaLog<'a> {
         let places = self.roots.places().opening(&resolved);
         for (path, resolved) in paths.iter().zip(&resolved) {
             progress.reading(0, &self.relative(path));
-            let file = places.open(resolved).map_err(|error| unreadable(path, &error))?;
+            let file = places.open(resolved).or_unreadable(path)?;
             self.read(file, path, detail, replay)?;
         }
         Ok(())
@@ -204,7 +204,7 @@ impl<'a> DeltaLog<'a> {
     fn compare_with_checksum(&self, files: &[LiveFile]) -> Result<(), Problem> {
         let Some(name) = &self.segment.checksum else { return Ok(()) };
         let path = allowed(self.roots, &self.folder().join(name))?;
-        let text = self.roots.places().read(&path).map_err(|error| unreadable(&path, &error))?;
+        let text = self.roots.places().read(&path).or_unreadable(&path)?;
         // The file is optional and may be half written, so one that is not JSON counts as absent.
         let Ok(totals) = serde_json::from_slice::<Value>(&text) else { return Ok(()) };
         let bytes = files.iter().map(|file| file.bytes).fold(0, u64::saturating_add);

@@ -38,7 +38,7 @@ use super::findings::{Findings, changed};
 use super::hive::HiveSource;
 use super::listing::{Found, FoundFiles, Listing, MAX_DETAILED_FILES};
 use super::location::names::LOG_FOLDER;
-use super::location::{self, Roots, unreadable};
+use super::location::{self, OrUnreadable, Roots};
 use super::read::deleted::subtract_deleted;
 use super::read::transactional::TableFiles;
 use super::seen::Seen;
@@ -249,7 +249,7 @@ pub(super) fn newest_version(roots: &Roots, table: &Path) -> Result<Option<u64>,
 }
 
 fn has_log(roots: &Roots, table: &Path) -> Result<bool, Problem> {
-    roots.places().has_subfolder(table, LOG_FOLDER).map_err(|error| unreadable(table, &error))
+    roots.places().has_subfolder(table, LOG_FOLDER).or_unreadable(table)
 }
 
 fn labels(definition: &DeltaDefinition, values: &[Option<String>]) -> Partition {
@@ -286,9 +286,7 @@ impl DeltaFiles {
         let places = log.roots.places();
         let mut in_store = HashMap::new();
         if live.len() > 1 {
-            in_store.extend(
-                places.objects_below(log.table, MAX_DETAILED_FILES).map_err(|error| unreadable(log.table, &error))?,
-            );
+            in_store.extend(places.objects_below(log.table, MAX_DETAILED_FILES).or_unreadable(log.table)?);
         }
         if object(log.table).is_some() {
             // A shallow clone has its files elsewhere. The loop below reports those that are missing or not allowed.
@@ -303,7 +301,7 @@ impl DeltaFiles {
             let relative = log.relative(&path);
             let identity = match in_store.remove(&path) {
                 Some(identity) => identity,
-                None => places.identity(&path).map_err(|error| unreadable(&path, &error))?,
+                None => places.identity(&path).or_unreadable(&path)?,
             };
             if identity.bytes != file.bytes {
                 let what = format!("{relative:?} is not the file that the Delta log lists");

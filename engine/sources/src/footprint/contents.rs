@@ -26,7 +26,7 @@ use crate::listing::MAX_OBJECTS;
 use crate::location::names::LOG_FOLDER;
 use crate::location::side_files::SideFile;
 use crate::location::tree::Tree;
-use crate::location::{self, Roots, forbidden, unreadable};
+use crate::location::{self, OrUnreadable, Roots, forbidden, unreadable};
 use crate::opaque::OpaqueTable;
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
@@ -97,7 +97,7 @@ fn list(
     request: &ContentsRequest,
     declared: &[DeclaredFolder],
 ) -> Result<SourceContents, Problem> {
-    let real = |path: &Path| links::resolve(path).map(|found| found.path).map_err(|error| unreadable(path, &error));
+    let real = |path: &Path| links::resolve(path).map(|found| found.path).or_unreadable(path);
     let planned = real(Path::new(&request.location))?;
     let current = declared.first().map_or_else(|| Ok(planned.clone()), |folder| real(&folder.path))?;
     let mut has_manifests = BTreeMap::new();

@@ -19,7 +19,7 @@ use crate::description::known::classes;
 use crate::description::{TableDescription, projection};
 use crate::hive::{HiveSource, Origin, description_file};
 use crate::listing::manifest_text;
-use crate::location::{self, Roots, unreadable};
+use crate::location::{self, OrUnreadable, Roots, unreadable};
 
 /// The property of an Iceberg table's entry that names its metadata file.
 pub(super) const METADATA_LOCATION: &str = "metadata_location";
@@ -125,7 +125,7 @@ impl<'a> TableLocator<'a> {
             Some(warehouse.join(&name.table))
                 .filter(|path| name.table.contains('.') && self.roots.places().is_folder(path))
         };
-        let found = found.map_err(|error| unreadable(warehouse, &error))?.or_else(dotted);
+        let found = found.or_unreadable(warehouse)?.or_else(dotted);
         found.map(|path| location::path_of(&path.to_string_lossy(), Path::new(""))).transpose()
     }
 
@@ -207,7 +207,7 @@ impl<'a> TableLocator<'a> {
             }
             let entries = match self.roots.places().entries(&folder) {
                 Err(error) if is_absent(&error) => continue,
-                listed => listed.map_err(|error| unreadable(&folder, &error))?,
+                listed => listed.or_unreadable(&folder)?,
             };
             if let Err(problem) = table_formats::add_used_files(&self.roots, storage, &folder, &entries, used) {
                 used.fail(problem);
@@ -234,7 +234,7 @@ impl<'a> TableLocator<'a> {
 
     /// The files and folders that a symlink manifest names.
     pub(super) fn named_by_manifest(&self, manifest: &Path) -> Result<Vec<PathBuf>, Problem> {
-        let identity = self.roots.places().identity(manifest).map_err(|error| unreadable(manifest, &error))?;
+        let identity = self.roots.places().identity(manifest).or_unreadable(manifest)?;
         let text = manifest_text(&self.roots, manifest, &identity)?;
         let lines = text.lines().filter(|line| !line.trim().is_empty());
         Ok(lines.map(|line| self.roots.path_of(line, Path::new("/")).unwrap_or_else(|_| line.into())).collect())

@@ -16,7 +16,7 @@ use super::{ConnectionStorage, UsedPaths};
 use crate::delta::footprint::used_files;
 use crate::listing::MAX_DETAILED_FILES;
 use crate::location::names::LOG_FOLDER;
-use crate::location::{Roots, unreadable};
+use crate::location::{OrUnreadable, Roots, unreadable};
 
 /// The folder of an Iceberg table's metadata files.
 pub(super) const ICEBERG_METADATA: &str = "metadata";
@@ -96,7 +96,7 @@ fn newest_iceberg_metadata<'a>(
             }
         }
     } else {
-        let objects = places.objects_below(folder, MAX_DETAILED_FILES).map_err(|error| unreadable(folder, &error))?;
+        let objects = places.objects_below(folder, MAX_DETAILED_FILES).or_unreadable(folder)?;
         for (path, identity) in objects {
             written.extend(files.get(path.as_path()).map(|file| (identity.modified_nanos, version(file), *file)));
         }
@@ -110,7 +110,7 @@ fn newest_iceberg_metadata<'a>(
 /// The folder of the table from which a Hudi table was bootstrapped. Hudi goes on reading the files in there.
 fn hudi_bootstrap_folder(places: &Places, table: &Path) -> Result<Option<String>, Problem> {
     let file = table.join(HUDI_METADATA).join("hoodie.properties");
-    let bytes = places.read(&file).map_err(|error| unreadable(&file, &error))?;
+    let bytes = places.read(&file).or_unreadable(&file)?;
     let text = String::from_utf8_lossy(&bytes);
     let Some(value) = text.lines().find_map(|line| line.strip_prefix("hoodie.bootstrap.base.path=")) else {
         return Ok(None);
@@ -127,7 +127,7 @@ fn hudi_bootstrap_folder(places: &Places, table: &Path) -> Result<Option<String>
 fn paimon_external_folders(places: &Places, table: &Path) -> Result<Vec<String>, Problem> {
     let schemas = table.join("schema");
     let mut folders = Vec::new();
-    for entry in places.entries(&schemas).map_err(|error| unreadable(&schemas, &error))? {
+    for entry in places.entries(&schemas).or_unreadable(&schemas)? {
         if entry.folder || !entry.name.to_string_lossy().starts_with("schema-") {
             continue;
         }

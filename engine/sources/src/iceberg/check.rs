@@ -28,6 +28,8 @@ use crate::listing::Found;
 use crate::location::Roots;
 use crate::seen_files::Tails;
 
+const REWRITE: &str = "Let the engine write the table's files again (rewrite_data_files)";
+
 /// Columns that files lack, by what stands there.
 #[derive(Default)]
 struct Absent {
@@ -158,7 +160,7 @@ fn differences_of(
             let next = if stored_as == SelfDescribing::Orc && by_id::is_imported(schema) {
                 "Keep the Hive table that these files came from, and copy that instead, for example with `skein copy`"
             } else {
-                "Let the engine write the table's files again (rewrite_data_files)"
+                REWRITE
             };
             findings.problem(
                 Code::SchemaConflict,
@@ -242,7 +244,7 @@ fn lacks(
                         Code::TypeUnsupported,
                         format!("{:?} lacks column {name:?}, and its partition's value cannot be used", found.relative),
                         format!("{why}, as {}", column.data_type),
-                        "Let the engine write the table's files again (rewrite_data_files)",
+                        REWRITE,
                     );
                 }
             }
@@ -252,7 +254,7 @@ fn lacks(
                 Code::LayoutUnsupported,
                 format!("{:?} lacks field {name:?}, by which it is partitioned", found.relative),
                 "partitions' values are put into columns only, not into parts of them",
-                "Let the engine write the table's files again (rewrite_data_files)",
+                REWRITE,
             );
         }
         (None, _) if table.unusable_defaults.contains(&id) => {
@@ -260,7 +262,7 @@ fn lacks(
                 Code::TypeUnsupported,
                 format!("{:?} lacks column {name:?}, and the column's default cannot be used", found.relative),
                 "only defaults of booleans, integers, decimals, strings, UUIDs, dates and times are supported",
-                "Let the engine write the table's files again (rewrite_data_files)",
+                REWRITE,
             );
         }
         (None, Some(position)) if table.fields[position].initial_default.is_some() => AbsentValue::Default,
@@ -269,7 +271,7 @@ fn lacks(
                 Code::SchemaConflict,
                 format!("{:?} lacks {name:?}, which must not be null", found.relative),
                 "the table's schema has no default for it",
-                "Let the engine write the table's files again (rewrite_data_files)",
+                REWRITE,
             );
         }
         (None, _) => AbsentValue::Null,

@@ -12,7 +12,7 @@ use iceberg::spec::{DataFile, Datum, PrimitiveLiteral, PrimitiveType};
 use skein_engine_catalogs::iceberg::value::to_bytes;
 use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::parquet::by_id;
-use skein_engine_formats::schema::decoding::DecodeFailure;
+use skein_engine_formats::schema::decoding::{DecodeFailure, conflict};
 use skein_engine_formats::schema::partitions::constant;
 use skein_engine_formats::tails::beside_each_other_numbered;
 use skein_engine_rows::dictionaries::TextForm;
@@ -131,7 +131,7 @@ pub(super) fn replace_differing(
 fn differing(table: &Table, copy: &StoredCopy, opened: Opened) -> Result<u64, DecodeFailure> {
     let column = &table.columns[copy.column];
     let expected = constant(copy.partition_value.as_deref(), &column.data_type, 1)
-        .ok_or_else(|| DecodeFailure::Conflict("the partition's value does not have the column's type".to_owned()))?;
+        .ok_or_else(|| conflict("the partition's value does not have the column's type"))?;
     let expected = Scalar::new(expected);
     let fields = vec![table.fields[copy.column].clone()];
     let format = IcebergFormat { fields, ..IcebergFormat::default() };
@@ -140,8 +140,7 @@ fn differing(table: &Table, copy: &StoredCopy, opened: Opened) -> Result<u64, De
     let mut rows = file.decoder(columns, &format, None, DEFAULT_BATCH_ROWS, TextForm::Plain)?;
     let mut count = 0;
     while let Some(batch) = rows.next_batch(DEFAULT_BATCH_ROWS)? {
-        let differs =
-            distinct(batch.column(0), &expected).map_err(|error| DecodeFailure::Conflict(error.to_string()))?;
+        let differs = distinct(batch.column(0), &expected).map_err(conflict)?;
         count += differs.true_count() as u64;
     }
     Ok(count)

@@ -127,13 +127,7 @@ impl DataFiles {
             PartitionScope::FormerFiles(_) => in_any_snapshot(table, roots, findings),
             _ => in_current_snapshot(table, roots, &mut deletes, findings),
         };
-        let mut named = match named {
-            Ok(named) => named,
-            Err(problem) => {
-                findings.add(problem);
-                return None;
-            }
-        };
+        let mut named = named.map_err(|problem| findings.add(problem)).ok()?;
         if findings.prevented() {
             return None;
         }
@@ -155,13 +149,7 @@ impl DataFiles {
             }
             (_, None) => FilesOutside::default(),
         };
-        let known = match in_store(table, roots, &named) {
-            Ok(known) => known,
-            Err(problem) => {
-                findings.add(problem);
-                return None;
-            }
-        };
+        let known = in_store(table, roots, &named).map_err(|problem| findings.add(problem)).ok()?;
         let ambiguous_labels = ambiguous_labels(&named);
         let mut files = Vec::with_capacity(named.len());
         for Named { labels, mut promised, .. } in named {

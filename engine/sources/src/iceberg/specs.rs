@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use iceberg::spec::{Literal, PrimitiveLiteral, PrimitiveType, TableMetadata, Transform, Type};
 use serde_json::Value;
 use skein_engine_catalogs::iceberg::manifest_reader::ManifestSpec;
+use skein_engine_catalogs::iceberg::schema::plan_transform;
 use skein_model::lifecycle::split_label;
 use skein_model::partitioning::PartitionField;
 use skein_model::plan::comparison::FilesOfSpec;
 
 use super::data_files::Promised;
-use super::table::plan_transform;
 
 /// The label `NAME=VALUE` of a partition field's value. The library panics at dates far beyond the calendar.
 pub(super) fn partition_label(name: &str, value: Option<&Literal>, kind: Option<PrimitiveType>) -> String {

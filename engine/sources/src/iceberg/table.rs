@@ -15,11 +15,11 @@ use serde_json::Value;
 use skein_engine_catalogs::iceberg::metadata::file as metadata_file;
 use skein_engine_catalogs::iceberg::metadata::file::MAX_METADATA_BYTES;
 use skein_engine_catalogs::iceberg::metadata::specs::parse_for_reading;
-use skein_engine_catalogs::iceberg::schema::plan_type;
+use skein_engine_catalogs::iceberg::schema::{plan_transform, plan_type};
 use skein_engine_storage::places::object;
 use skein_model::hash::Hash256;
 use skein_model::note::IcebergNote;
-use skein_model::partitioning::{self, PartitionField};
+use skein_model::partitioning::PartitionField;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{DescribedBy, Documentation, IcebergField, SourceColumn};
 
@@ -97,13 +97,7 @@ impl Table {
             let value = serde_json::from_slice(&bytes).map_err(|error| damaged(location, &error.to_string()))?;
             Ok((value, bytes))
         };
-        let (value, bytes) = match document() {
-            Ok(document) => document,
-            Err(problem) => {
-                findings.add(problem);
-                return None;
-            }
-        };
+        let (value, bytes) = document().map_err(|problem| findings.add(problem)).ok()?;
         let defaults = raw::check(&value, findings);
         if findings.prevented() {
             return None;
@@ -169,20 +163,8 @@ impl Table {
         unsupported: BTreeMap<i64, UnsupportedField>,
         findings: &mut Findings,
     ) -> Option<Self> {
-        let location = match locate(roots, metadata.location()) {
-            Ok(location) => location,
-            Err(problem) => {
-                findings.add(problem);
-                return None;
-            }
-        };
-        let mapping = match name_mapping(&metadata) {
-            Ok(mapping) => mapping,
-            Err(problem) => {
-                findings.add(problem);
-                return None;
-            }
-        };
+        let location = locate(roots, metadata.location()).map_err(|problem| findings.add(problem)).ok()?;
+        let mapping = name_mapping(&metadata).map_err(|problem| findings.add(problem)).ok()?;
         let schema = Arc::clone(metadata.current_schema());
         let (mut columns, mut fields, mut unusable_defaults) = (Vec::new(), Vec::new(), BTreeSet::new());
         let mut documentation = Documentation {
@@ -358,18 +340,4 @@ fn partitioning(metadata: &TableMetadata, findings: &mut Findings) -> Vec<Partit
         kept.push(PartitionField { column: column.to_owned(), transform, name: field.name.clone() });
     }
     kept
-}
-
-/// `None` for an unknown transform, and for that of a field which was removed from its spec.
-pub(super) fn plan_transform(transform: Transform) -> Option<partitioning::Transform> {
-    Some(match transform {
-        Transform::Identity => partitioning::Transform::Identity,
-        Transform::Year => partitioning::Transform::Year,
-        Transform::Month => partitioning::Transform::Month,
-        Transform::Day => partitioning::Transform::Day,
-        Transform::Hour => partitioning::Transform::Hour,
-        Transform::Bucket(buckets) => partitioning::Transform::Bucket(buckets),
-        Transform::Truncate(width) => partitioning::Transform::Truncate(width),
-        Transform::Void | Transform::Unknown => return None,
-    })
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use arrow::array::Scalar;
 use arrow::compute::kernels::cmp::distinct;
-use skein_engine_formats::schema::decoding::DecodeFailure;
+use skein_engine_formats::schema::decoding::{DecodeFailure, conflict};
 use skein_engine_formats::schema::partitions::constant;
 use skein_engine_formats::tails::beside_each_other_numbered;
 use skein_engine_rows::dictionaries::TextForm;
@@ -97,9 +97,7 @@ fn differing(
     let mut count = 0;
     while let Some(batch) = rows.next_batch(DEFAULT_BATCH_ROWS)? {
         count += match &folder {
-            Some(folder) => distinct(batch.column(0), folder)
-                .map_err(|error| DecodeFailure::Conflict(error.to_string()))?
-                .true_count(),
+            Some(folder) => distinct(batch.column(0), folder).map_err(conflict)?.true_count(),
             None => batch.num_rows(),
         };
     }

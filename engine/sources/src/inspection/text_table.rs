@@ -219,16 +219,9 @@ impl Inspector<'_> {
     }
 
     fn in_order(&self, columns: Columns, cut: &Cut<'_>, listing: &Listing, findings: &mut Findings) -> Option<Columns> {
-        match self.order(&columns, cut, listing) {
-            Ok(found) => {
-                findings.note(found.note);
-                Some(found.order.into_iter().map(|column| columns[column].clone()).collect())
-            }
-            Err(problem) => {
-                findings.add(problem);
-                None
-            }
-        }
+        let found = self.order(&columns, cut, listing).map_err(|problem| findings.add(problem)).ok()?;
+        findings.note(found.note);
+        Some(found.order.into_iter().map(|column| columns[column].clone()).collect())
     }
 
     fn order(&self, columns: &Columns, cut: &Cut<'_>, listing: &Listing) -> Result<column_order::Found, Problem> {

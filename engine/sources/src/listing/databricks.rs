@@ -13,9 +13,9 @@ use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::{Code, Problem};
 
 use super::{Walk, path_below};
+use crate::location::OrUnreadable;
 use crate::location::side_files::COMMITTED;
 use crate::location::tree::Kind;
-use crate::location::unreadable;
 
 const STARTED: &str = "_started_";
 /// Longest marker that is read, in bytes: the names of half a million files.
@@ -107,7 +107,7 @@ impl Walk<'_> {
         if identity.bytes > MAX_MARKER_BYTES {
             return Ok(None);
         }
-        let bytes = self.roots.places().read_stated(path).map_err(|error| unreadable(path, &error))?;
+        let bytes = self.roots.places().read_stated(path).or_unreadable(path)?;
         Ok(serde_json::from_slice(&bytes).ok())
     }
 }

@@ -13,10 +13,10 @@ use skein_model::problem::{Code, Problem};
 use skein_model::source::SourceFiles;
 
 use super::{MAX_PARTITION_COLUMNS, Partitions, Walk, path_below};
+use crate::location::OrUnreadable;
 use crate::location::names::{is_document, is_firehose_failures, is_value};
 use crate::location::side_files::{ListedFile, SideFile};
 use crate::location::tree::{FOLDER_MARK, Kind};
-use crate::location::unreadable;
 
 /// Snowflake unloads the rows whose `PARTITION BY` expression is null into this folder, however deep the other partitions are.
 const SNOWFLAKE_NULLS: &str = "_NULL_";
@@ -87,7 +87,7 @@ impl Walk<'_> {
             self.empty_file(path_below(relative, name));
             return Ok(true);
         }
-        let found = SideFile::at(self.roots.places(), &path).map_err(|error| unreadable(&path, &error))?;
+        let found = SideFile::at(self.roots.places(), &path).or_unreadable(&path)?;
         let Some(side_file) = found else { return Ok(false) };
         self.omit_unread(&path_below(relative, name), side_file.detail());
         self.findings.note(ListingNote::ReadAsExport);
@@ -103,7 +103,7 @@ impl Walk<'_> {
 
     /// Refuses to merge the databases of the RDS export in `folder` into one table.
     fn refuse_databases(&mut self, folder: &Path) -> Result<(), Problem> {
-        let names = self.tree.names(folder).map_err(|error| unreadable(folder, &error))?;
+        let names = self.tree.names(folder).or_unreadable(folder)?;
         let is_database = |name: &str| {
             !name.starts_with(['.', '_'])
                 && !name.contains('=')
@@ -174,7 +174,7 @@ impl Walk<'_> {
     fn find_keys(&mut self) -> Result<(), Problem> {
         let mut folder = self.root.to_owned();
         for depth in 0..MAX_PARTITION_COLUMNS {
-            let entries = self.roots.places().entries(&folder).map_err(|error| unreadable(&folder, &error))?;
+            let entries = self.roots.places().entries(&folder).or_unreadable(&folder)?;
             let first = entries.into_iter().filter(|entry| entry.folder).find_map(|entry| {
                 let name = entry.name.to_str().filter(|name| !name.starts_with('.'))?;
                 Some((self.level(name, depth)?.ok()?.key, entry.path))

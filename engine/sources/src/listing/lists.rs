@@ -14,7 +14,7 @@ use skein_model::problem::{Code, Problem};
 
 use super::{MAX_DETAILED_FILES, Walk};
 use crate::description::metastore;
-use crate::location::{self, Roots, unreadable};
+use crate::location::{self, OrUnreadable, Roots, unreadable};
 
 /// Longest list, bytes: the names of half a million files.
 const MAX_BYTES: u64 = 64 << 20;
@@ -93,9 +93,8 @@ impl Walk<'_> {
         let folder = path.parent().unwrap_or(path);
         if !lists.listed.contains_key(folder) {
             let objects = self.roots.places().objects_below(folder, MAX_DETAILED_FILES + 1);
-            let objects = objects
-                .and_then(|found| places::complete(found, MAX_DETAILED_FILES + 1))
-                .map_err(|error| unreadable(folder, &error))?;
+            let objects =
+                objects.and_then(|found| places::complete(found, MAX_DETAILED_FILES + 1)).or_unreadable(folder)?;
             lists.listed.insert(folder.to_owned(), objects.into_iter().collect());
         }
         let objects = &lists.listed[folder];
@@ -148,7 +147,7 @@ pub(crate) fn manifest_text(roots: &Roots, path: &Path, identity: &Identity) -> 
     if identity.bytes > MAX_BYTES {
         return Err(invalid(format!("it has {} bytes; the limit is {MAX_BYTES}", identity.bytes)));
     }
-    let bytes = roots.places().read_stated(path).map_err(|error| unreadable(path, &error))?;
+    let bytes = roots.places().read_stated(path).or_unreadable(path)?;
     String::from_utf8(bytes).map_err(|_| invalid("it is not UTF-8".to_owned()))
 }
 

@@ -19,7 +19,7 @@ use skein_model::source::window_problem;
 use super::{LISTED_BY_LOCATION, MAX_OBJECTS, Partitions, Walk};
 use crate::description::metastore::{self, PlacedPartition};
 use crate::location::tree::{FOLDER_MARK, Tree};
-use crate::location::{Located, Roots, unreadable};
+use crate::location::{Located, OrUnreadable, Roots, unreadable};
 
 /// The folder of a partition with its own tree. None if nothing is there.
 type OwnTree = Result<Option<(Located, Tree)>, Problem>;
@@ -200,8 +200,7 @@ fn own_tree(roots: &Roots, path: &Path) -> OwnTree {
     if !located.exists {
         return Ok(None);
     }
-    let tree = Tree::list(roots.places(), &located.path, MAX_OBJECTS, None)
-        .map_err(|error| unreadable(&located.path, &error))?;
+    let tree = Tree::list(roots.places(), &located.path, MAX_OBJECTS, None).or_unreadable(&located.path)?;
     Ok(Some((located, tree)))
 }
 

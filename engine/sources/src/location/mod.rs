@@ -208,6 +208,17 @@ pub fn location_of(source: &skein_model::plan::PlanSource, file: &skein_model::s
     places::place_of(&source.location, &file.path).to_string_lossy().into_owned()
 }
 
+/// Applies [`unreadable`] to the error of a result.
+pub(super) trait OrUnreadable<T> {
+    fn or_unreadable(self, path: &Path) -> Result<T, Problem>;
+}
+
+impl<T> OrUnreadable<T> for io::Result<T> {
+    fn or_unreadable(self, path: &Path) -> Result<T, Problem> {
+        self.map_err(|error| unreadable(path, &error))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use skein_model::data_plane::Class;

@@ -23,7 +23,7 @@ use crate::listing::{
     self, Coverage, Found, FoundFiles, Listing, MAX_DETAILED_FILES, SINK_LOG, Subfolders, described_partitions,
 };
 use crate::location::tree::{Kind, Tree};
-use crate::location::{self, missing_folder, unreadable};
+use crate::location::{self, OrUnreadable, missing_folder, unreadable};
 use crate::seen_files::source_file;
 
 /// The path of a pseudo file in the table's own folder.
@@ -118,14 +118,13 @@ impl OpaqueTable<'_> {
         if !self.located.exists {
             return Err(missing_folder(root));
         }
-        let tree = Tree::list(self.roots.places(), root, MAX_DETAILED_FILES, None)
-            .map_err(|error| unreadable(root, &error))?;
+        let tree = Tree::list(self.roots.places(), root, MAX_DETAILED_FILES, None).or_unreadable(root)?;
         let mut files = Vec::new();
         let mut open = vec![root.clone()];
         while files.len() <= MAX_DETAILED_FILES
             && let Some(folder) = open.pop()
         {
-            for name in tree.names(&folder).map_err(|error| unreadable(&folder, &error))? {
+            for name in tree.names(&folder).or_unreadable(&folder)? {
                 let path = folder.join(name);
                 match tree.look(&path, &self.roots)? {
                     Kind::Folder => open.push(path),
@@ -139,7 +138,7 @@ impl OpaqueTable<'_> {
                 }
             }
         }
-        places::complete(files, MAX_DETAILED_FILES + 1).map_err(|error| unreadable(root, &error))
+        places::complete(files, MAX_DETAILED_FILES + 1).or_unreadable(root)
     }
 
     /// The values of the pseudo file that a stored partition belongs to. The walk refuses those that do not fit their types.

@@ -104,22 +104,6 @@ pub(crate) fn io_failure(path: &Path, error: &io::Error, dataset: &TableName) ->
     }
 }
 
-/// A decoder's failure. A file that was changed under the decoder looks damaged, so that is looked at first.
-fn decoder_failure(
-    code: Code,
-    why: String,
-    next: &str,
-    places: &Places,
-    path: &Path,
-    file: &SourceFile,
-    dataset: &TableName,
-) -> Failure {
-    if let Err(changed) = verify(places, path, file, dataset) {
-        return changed;
-    }
-    Failure::permanent(Problem::new(code, format!("{:?} cannot be read", file.path), why, next).of(dataset))
-}
-
 /// The failure of a batch whose file could not be decoded.
 pub(crate) fn decode_failure(
     failure: DecodeFailure,
@@ -128,12 +112,12 @@ pub(crate) fn decode_failure(
     file: &SourceFile,
     dataset: &TableName,
 ) -> Failure {
+    // A changed file explains any failure, since a store also refuses to go on with an object that was replaced.
+    if let Err(changed) = verify(places, path, file, dataset) {
+        return changed;
+    }
     let (code, why, next) = match failure {
-        // A store refuses to go on with an object that has become another one.
-        DecodeFailure::Io(error) => {
-            let changed = verify(places, path, file, dataset).err();
-            return changed.unwrap_or_else(|| io_failure(path, &error, dataset));
-        }
+        DecodeFailure::Io(error) => return io_failure(path, &error, dataset),
         DecodeFailure::Damaged(why) => (Code::FileDamaged, why, "Restore the file from its origin and plan again"),
         DecodeFailure::Unsupported(why) => {
             (Code::FormatUnsupported, why, "Rewrite the file in Hive, or move it out of the table's folder")
@@ -149,7 +133,7 @@ pub(crate) fn decode_failure(
             (Code::ValueInvalid, why, "Correct the value in the source, or give the column a type that holds it")
         }
     };
-    decoder_failure(code, why, next, places, path, file, dataset)
+    Failure::permanent(Problem::new(code, format!("{:?} cannot be read", file.path), why, next).of(dataset))
 }
 
 /// The failure of a batch whose file has a value in its path that is none.

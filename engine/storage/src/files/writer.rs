@@ -33,24 +33,26 @@ enum To {
 }
 
 impl StagedWriter {
+    fn new(files: Files, to: To) -> Self {
+        Self { files, to, hasher: Box::new(XxHash3_128::new()), bytes: 0 }
+    }
+
     pub(super) fn file(files: Files, path: PathBuf, file: File) -> Self {
         let file = BufWriter::with_capacity(WRITE_BUFFER_BYTES, file);
-        Self { files, to: To::File { path, file: Some(file) }, hasher: Box::new(XxHash3_128::new()), bytes: 0 }
+        Self::new(files, To::File { path, file: Some(file) })
     }
 
     pub(super) fn object(files: Files, object: Object) -> Self {
         let upload = Upload::new(files.clone(), object);
-        Self { files, to: To::Object(Box::new(upload)), hasher: Box::new(XxHash3_128::new()), bytes: 0 }
+        Self::new(files, To::Object(Box::new(upload)))
     }
 
     pub(super) fn hdfs(files: Files, location: &str, writer: HdfsWriter) -> Self {
-        let to = To::Hdfs { location: location.to_owned(), writer: Box::new(writer) };
-        Self { files, to, hasher: Box::new(XxHash3_128::new()), bytes: 0 }
+        Self::new(files, To::Hdfs { location: location.to_owned(), writer: Box::new(writer) })
     }
 
     pub(super) fn memory(files: Files, location: &str) -> Self {
-        let to = To::Memory { location: location.to_owned(), bytes: Vec::new() };
-        Self { files, to, hasher: Box::new(XxHash3_128::new()), bytes: 0 }
+        Self::new(files, To::Memory { location: location.to_owned(), bytes: Vec::new() })
     }
 
     /// Forces the file and its folder to the disk; its length and the XXH3-128 of its content.

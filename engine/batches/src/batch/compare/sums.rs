@@ -15,7 +15,7 @@ use skein_model::lifecycle::Probe;
 use skein_model::plan::comparison::{FURTHER_PARTITIONS, PlannedComparison, WHOLE_TABLE};
 use skein_model::sums::RowSum;
 
-use crate::batch::failures::refused;
+use crate::batch::failures::OrRefused;
 use crate::batch::verify::{answer_probe, broken};
 use crate::batch::work::Work;
 use crate::batch::write::rows;
@@ -50,7 +50,7 @@ impl<'a> SideSums<'a> {
             probe,
             keys: all.iter().copied().filter(|at| is_key(&planned.columns[*at].name)).collect(),
             partitioner: if is_whole { None } else { Partitioner::of(&table)? },
-            hasher: RowHasher::new(schema, &all).map_err(|error| refused(work, error))?,
+            hasher: RowHasher::new(schema, &all).or_refused(work)?,
             hashes: Vec::new(),
             sums: BTreeMap::new(),
             details: BTreeMap::new(),
@@ -70,7 +70,7 @@ impl<'a> SideSums<'a> {
             }
             return Ok(());
         }
-        self.hasher.hash(batch, &mut self.hashes).map_err(|error| refused(self.work, error))?;
+        self.hasher.hash(batch, &mut self.hashes).or_refused(self.work)?;
         for (partition, positions) in parts {
             let key = match self.sums.len() {
                 ..MOST_FILE_SUMS => (partition, Some(file)),
@@ -102,7 +102,7 @@ impl<'a> SideSums<'a> {
     }
 
     fn add_details(&mut self, probe: &Probe, partition: String, batch: &RecordBatch) -> Result<(), Failure> {
-        self.hasher.hash(batch, &mut self.hashes).map_err(|error| refused(self.work, error))?;
+        self.hasher.hash(batch, &mut self.hashes).or_refused(self.work)?;
         let details = self.details.entry(partition).or_default();
         if probe.rows.is_empty() {
             for (field, values) in batch.schema_ref().fields().iter().zip(batch.columns()) {

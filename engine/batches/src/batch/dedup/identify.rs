@@ -16,7 +16,7 @@ use skein_model::evidence::{BatchEvidence, RuleCheck};
 use super::identity::KeyColumns;
 use super::identity_files::IdentityFiles;
 use super::order::OrderEncoder;
-use crate::batch::failures::refused;
+use crate::batch::failures::{OrRefused, refused};
 use crate::batch::input::{Place, Sources};
 use crate::batch::work::Work;
 use crate::batch::write::{filtered, transformed};
@@ -31,7 +31,7 @@ pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Fail
     // Only the checksums read strings that keep their dictionaries.
     let texts = if is_upsert || transform.filter().is_some() { TextForm::Plain } else { TextForm::Dictionary };
     let mut sources = Sources::new(work, texts)?;
-    let split = |error: ArrowError| internal("filtering rows", error.to_string());
+    let split = |error: ArrowError| internal("filtering rows", error);
     while let Some((mut batch, place)) = sources.next()? {
         let outcome = transform.filter().map(|(_, filter)| filtered(work, filter, &batch, place));
         let mask = outcome.transpose()?.map(|(mask, _)| mask);
@@ -102,7 +102,7 @@ impl<'a> Identifier<'a> {
             work,
             casts: if has_casts { Some(work.transform()?) } else { None },
             question,
-            rows: RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?,
+            rows: RowHasher::new(&schema, &all).or_refused(work)?,
             keys,
             files,
             row_hashes: Vec::new(),
@@ -158,7 +158,7 @@ impl<'a> Identifier<'a> {
         place: Place,
         rows: impl Iterator<Item = (usize, usize)>,
     ) -> Result<(), Failure> {
-        self.rows.hash(batch, &mut self.row_hashes).map_err(|error| refused(self.work, error))?;
+        self.rows.hash(batch, &mut self.row_hashes).or_refused(self.work)?;
         for (at, row) in rows {
             let row128 = self.row_hashes[at];
             // The row's own hash would be that of a key of all columns.
@@ -179,5 +179,5 @@ impl<'a> Identifier<'a> {
 pub(crate) fn key_hasher(work: &Work<'_>, schema: &Schema, key: &[String]) -> Result<RowHasher, Failure> {
     let columns: Result<Vec<usize>, _> = key.iter().map(|name| schema.index_of(name)).collect();
     let columns = columns.map_err(|_| internal("identifying rows", "a column of the key is missing"))?;
-    RowHasher::new(schema, &columns).map_err(|error| refused(work, error))
+    RowHasher::new(schema, &columns).or_refused(work)
 }

@@ -1,7 +1,7 @@
 //! Writes identities by the range of their key's hash: into a file for each range, or into the one file of a shuffle.
 
 use arrow::datatypes::SchemaRef;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::{OrInternal, internal};
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 
 use super::identity::{Identities, Identity, KeyColumns, range_of};
@@ -85,7 +85,7 @@ impl IdentityFiles {
                 Some(writer) => writer,
                 None => writer.insert(ScratchWriter::new(work, number, schema)?),
             };
-            let batch = waiting.take(schema).map_err(|error| internal("writing identities", error.to_string()))?;
+            let batch = waiting.take(schema).or_internal("writing identities")?;
             writer.write(&batch)?;
         }
         Ok(())

@@ -7,7 +7,7 @@ use arrow::compute::take_record_batch;
 use hashbrown::HashTable;
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_rows::types::source_schema;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::{OrInternal, internal};
 use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
 use skein_model::plan::{BatchInput, Reads};
 
@@ -16,7 +16,7 @@ use super::identity::{Identity, KeyColumns};
 use super::identity_files::IdentityFiles;
 use super::scratch;
 use super::shuffle::{Section, incomplete, malformed};
-use crate::batch::failures::refused;
+use crate::batch::failures::OrRefused;
 use crate::batch::input::{Place, Sources};
 use crate::batch::work::Work;
 
@@ -53,7 +53,7 @@ pub(crate) fn identify_matches(work: &Work<'_>, ranges: u32) -> Result<BatchResu
     let identify = |keys: KeySet| {
         each_match(&keyed, &keys, |batch, place, rows| {
             let matched = take_record_batch(batch, &UInt64Array::from_iter_values(rows.iter().map(|row| *row as u64)));
-            let matched = matched.map_err(|error| internal("matching keys", error.to_string()))?;
+            let matched = matched.or_internal("matching keys")?;
             identifier.add(&matched, &matched, place, rows)
         })
     };
@@ -156,7 +156,7 @@ pub(crate) fn each_match(
         key_hasher(keyed, &source_schema(&plan.source.columns), KeyColumns::of(plan)?.key.unwrap_or_default())?;
     let (mut sources, mut hashes) = (Sources::new(keyed, TextForm::Plain)?, Vec::new());
     while let Some((batch, place)) = sources.next()? {
-        hasher.hash(&batch, &mut hashes).map_err(|error| refused(keyed, error))?;
+        hasher.hash(&batch, &mut hashes).or_refused(keyed)?;
         let rows: Vec<usize> = (0..batch.num_rows()).filter(|row| keys.has(hashes[*row])).collect();
         if !rows.is_empty() {
             take(&batch, place, &rows)?;

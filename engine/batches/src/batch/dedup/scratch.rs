@@ -21,7 +21,7 @@ use parquet::file::properties::{EnabledStatistics, WriterProperties};
 use parquet::file::statistics::Statistics;
 use parquet::file::writer::{SerializedFileWriter, SerializedPageWriter, TrackedWrite};
 use parquet::schema::types::ColumnDescPtr;
-use skein_engine_storage::failure::{of_error, of_io};
+use skein_engine_storage::failure::{OrFailure, of_error};
 use skein_engine_storage::files::StagedWriter;
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::problem::Code;
@@ -73,7 +73,7 @@ impl ScratchWriter {
     /// Begins file `number` of the hand-out.
     pub(crate) fn new(work: &Work<'_>, number: u32, schema: &SchemaRef) -> Result<Self, Failure> {
         let place = work.path(number)?;
-        let sink = work.files.create_new(&place).map_err(|error| of_io("writing a scratch file", &place, &error))?;
+        let sink = work.files.create_new(&place).or_failure("writing a scratch file", &place)?;
         let mut properties = WriterProperties::builder()
             .set_dictionary_enabled(false)
             .set_statistics_enabled(EnabledStatistics::None)
@@ -130,7 +130,7 @@ impl ScratchWriter {
     pub(crate) fn finish(self, work: &Work<'_>, kind: StagedKind) -> Result<StagedFile, Failure> {
         let sink = self.writer.into_inner();
         let sink = sink.map_err(|error| of_error("writing a scratch file", &self.place, &error, Code::Internal))?;
-        let (bytes, content) = sink.finish().map_err(|error| of_io("writing a scratch file", &self.place, &error))?;
+        let (bytes, content) = sink.finish().or_failure("writing a scratch file", &self.place)?;
         Counters::add(&work.counters.bytes_written, bytes);
         Ok(StagedFile {
             location: self.place,
@@ -201,7 +201,7 @@ pub(crate) fn read_groups(
 ) -> Result<(), Failure> {
     let place = &staged.location;
     let lost = |why: &str| crate::batch::failures::changed(work.plan(), place, why);
-    let file = work.files.open(place).map_err(|error| of_io("reading a scratch file", place, &error))?;
+    let file = work.files.open(place).or_failure("reading a scratch file", place)?;
     let builder = ParquetRecordBatchReaderBuilder::try_new(file.clone()).map_err(|error| lost(&error.to_string()))?;
     let mut groups = Vec::new();
     let mut rows = 0_u64;
@@ -236,7 +236,7 @@ pub(crate) fn read_groups(
         take(&batch)?;
     }
     // The proof would not notice a damaged hash, row number or bound, because it accounts for any removed row as a duplicate.
-    let found = file.hash().map_err(|error| of_io("reading a scratch file", place, &error))?;
+    let found = file.hash().or_failure("reading a scratch file", place)?;
     if found != (staged.bytes, staged.content) {
         return Err(lost("it has other bytes than were written"));
     }

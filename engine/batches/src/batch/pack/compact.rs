@@ -5,7 +5,7 @@ use skein_engine_catalogs::iceberg::lifecycle::{DataFileReader, reading_data_fil
 use skein_engine_catalogs::iceberg::read::Scan;
 use skein_engine_catalogs::iceberg::table::{metadata_at, spelt};
 use skein_engine_rows::checksum::RowHasher;
-use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::failure::{OrFailure, internal};
 use skein_engine_storage::files::{Unpublished, table_bucket};
 use skein_model::data_plane::{BatchResult, Failure, FileReading};
 use skein_model::evidence::BatchEvidence;
@@ -15,7 +15,7 @@ use skein_model::sums::RowSum;
 
 use super::merge::merge_all;
 use super::runs::RunWriter;
-use crate::batch::failures::refused;
+use crate::batch::failures::OrRefused;
 use crate::batch::work::Work;
 use crate::batch::write::{Sink, evidence_of_files};
 
@@ -50,14 +50,14 @@ pub(in crate::batch) fn compact(work: &Work<'_>) -> Result<BatchResult, Failure>
                     continue;
                 }
                 let removed = work.files.delete(&scratch.location, Unpublished::StagedFile(plan.migration));
-                removed.map_err(|error| of_io("removing a scratch file", &scratch.location, &error))?;
+                removed.or_failure("removing a scratch file", &scratch.location)?;
             }
         }
         sink.close_all()?;
     }
     let (files, unsynced) = sink.finish()?;
     let (found, synced) = unsynced.sync_during(|| evidence_of_files(work, &files));
-    synced.map_err(|error| of_io("writing data files", &plan.target.location, &error))?;
+    synced.or_failure("writing data files", &plan.target.location)?;
     let (found, sums) = found?;
     let shares = files.iter().map(|file| FileShare { partition: Vec::new(), sum: sums[&file.location] }).collect();
     let evidence = BatchEvidence { expected, found: found.found, summed: true, ..BatchEvidence::default() };
@@ -76,12 +76,12 @@ fn read(
     let files = reading_data_files(work.files, bin);
     let scan = Scan::of_files(&files, reader.metadata, locations, Some(&names))?;
     let all: Vec<usize> = (0..names.len()).collect();
-    let mut hasher = RowHasher::new(&scan.schema(), &all).map_err(|error| refused(work, error))?;
+    let mut hasher = RowHasher::new(&scan.schema(), &all).or_refused(work)?;
     let mut sum = RowSum::default();
     for rows in scan {
         work.cancel.check()?;
         let rows = rows?;
-        hasher.add(&rows, &mut sum).map_err(|error| refused(work, error))?;
+        hasher.add(&rows, &mut sum).or_refused(work)?;
         take(&rows)?;
     }
     Ok(sum)

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 use skein_engine_catalogs::iceberg::schema::stored_schema;
 use skein_engine_rows::encode::{Codec, FileFormat, JoinedFile, footer_to_copy};
-use skein_engine_storage::failure::{internal, of_error, of_io};
+use skein_engine_storage::failure::{OrFailure, OrInternal, of_error};
 use skein_engine_storage::files::{Unsynced, WantedFile};
 use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::plan::pack::Pack;
@@ -44,7 +44,7 @@ pub(super) fn join_each(
     let target = &work.plan().target;
     let format =
         Codec::new(target.zstd_level).and_then(|codec| FileFormat::new(&stored_schema(work.plan(), target), &codec, 0));
-    let format = format.map_err(|error| internal("preparing data files", error.to_string()))?.of_table(target);
+    let format = format.or_internal("preparing data files")?.of_table(target);
     let mut files = Vec::new();
     for pieces in all_pieces {
         let number = numbers.take();
@@ -53,7 +53,7 @@ pub(super) fn join_each(
             _ => join(work, &format, pieces, work.path(number)?, unsynced)?,
         });
     }
-    unsynced.await_uploads().map_err(|error| of_io("writing a data file", &target.location, &error))?;
+    unsynced.await_uploads().or_failure("writing a data file", &target.location)?;
     Ok(files)
 }
 
@@ -86,7 +86,7 @@ fn join(
     unsynced: &mut Unsynced,
 ) -> Result<StagedFile, Failure> {
     let unwritten = |error| of_error("writing a data file", &place, &error, Code::Internal);
-    let sink = work.files.create_new(&place).map_err(|error| of_io("writing a data file", &place, &error))?;
+    let sink = work.files.create_new(&place).or_failure("writing a data file", &place)?;
     let mut joined = JoinedFile::new(sink, format).map_err(unwritten)?;
     let reading = work.files.reading(pieces.iter().map(|piece| WantedFile::whole(&piece.location, piece.bytes)));
     for piece in pieces {
@@ -97,7 +97,7 @@ fn join(
         joined.append(&opened.for_range(0..piece.bytes), &footer).map_err(unwritten)?;
     }
     let sink = joined.finish().map_err(unwritten)?;
-    let (bytes, content) = sink.finish_into(unsynced).map_err(|error| of_io("writing a data file", &place, &error))?;
+    let (bytes, content) = sink.finish_into(unsynced).or_failure("writing a data file", &place)?;
     Counters::add(&work.counters.bytes_written, bytes);
     let rows = pieces.iter().map(|piece| piece.rows).sum();
     Ok(StagedFile { location: place, rows, bytes, content, ..pieces[0].clone() })

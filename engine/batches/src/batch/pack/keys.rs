@@ -17,7 +17,7 @@ use super::run_file::{Block, keyed_schema};
 use crate::batch::write::Sorter;
 
 pub(super) fn unsorted(error: ArrowError) -> Failure {
-    internal("sorting rows", error.to_string())
+    internal("sorting rows", error)
 }
 
 /// Rows with their keys, until they are written.

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use arrow::array::RecordBatch;
 use bytes::Bytes;
-use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::failure::{OrFailure, OrInternal};
 use skein_engine_storage::files::Unsynced;
 use skein_engine_storage::threads::map_on_threads;
 use skein_model::connection::is_object;
@@ -72,7 +72,7 @@ pub(super) fn merge(
     let mut all_pieces: Vec<Vec<StagedFile>> = Vec::new();
     for ((_, own), written) in shares.iter().zip(written) {
         let (files, own_unsynced) = written?;
-        unsynced.absorb(own_unsynced).map_err(|error| of_io("writing a data file", &target.location, &error))?;
+        unsynced.absorb(own_unsynced).or_failure("writing a data file", &target.location)?;
         let mut may_continue = !share.file_ends.contains(&own.start);
         for file in files {
             let continues = |pieces: &&mut Vec<StagedFile>| {
@@ -331,8 +331,7 @@ impl Output {
             next_rows[piece] += 1;
             row
         });
-        let rows =
-            gather(&self.pieces, order.collect()).map_err(|error| internal("merging rows", error.to_string()))?;
+        let rows = gather(&self.pieces, order.collect()).or_internal("merging rows")?;
         self.pieces.clear();
         self.bytes = 0;
         self.number += 1;

@@ -15,7 +15,7 @@ pub(super) mod runs;
 mod sequence;
 mod strings;
 
-use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::failure::{OrFailure, internal};
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
 use skein_model::lifecycle::FileShare;
 use skein_model::plan::pack::{Pack, PackMode};
@@ -34,7 +34,7 @@ pub(super) fn pack(work: &Work<'_>) -> Result<BatchResult, Failure> {
     })?;
     let read_back = || unsynced.sync_during(|| evidence_of_files(work, &files));
     let (found, synced) = Counters::time(&work.counters.verify_micros, read_back);
-    synced.map_err(|error| of_io("writing data files", &work.plan().target.location, &error))?;
+    synced.or_failure("writing data files", &work.plan().target.location)?;
     let (evidence, sums) = found?;
 
     let plan = work.plan();

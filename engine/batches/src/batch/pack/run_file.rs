@@ -53,7 +53,7 @@ pub(super) fn keyed_schema(target: &PlanTarget) -> SchemaRef {
 }
 
 fn unencoded(error: ArrowError) -> Failure {
-    internal("encoding scratch rows", error.to_string())
+    internal("encoding scratch rows", error)
 }
 
 pub(super) fn block_decoder(target: &PlanTarget) -> Result<BlockDecoder, Failure> {

@@ -6,7 +6,7 @@ use arrow::error::ArrowError;
 use bytes::Bytes;
 use skein_engine_catalogs::iceberg::schema::writer_schema;
 use skein_engine_rows::encode::encode_file;
-use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::failure::{OrFailure, OrInternal};
 use skein_engine_storage::files::Unsynced;
 use skein_model::data_plane::{Failure, StagedFile};
 
@@ -57,7 +57,7 @@ impl<'a> RunWriter<'a> {
         let mut unsynced = Unsynced::new(self.work.files);
         let file = self.file.map(|file| file.finish(self.work, Some(&mut unsynced))).transpose()?;
         let location = &self.work.plan().target.location;
-        unsynced.await_uploads().map_err(|error| of_io("writing a scratch file", location, &error))?;
+        unsynced.await_uploads().or_failure("writing a scratch file", location)?;
         Ok((Vec::from_iter(file), unsynced))
     }
 
@@ -100,5 +100,5 @@ fn encoded_bytes(work: &Work<'_>, rows: RecordBatch) -> Result<u64, Failure> {
     let size =
         |rows: &[RecordBatch]| encode_file(&writer_schema(target), rows, target.zstd_level).map(|file| file.len());
     let bytes = size(&[rows]).and_then(|whole| Ok(whole.saturating_sub(size(&[])?)));
-    Ok(bytes.map_err(|error| internal("estimating the size of data files", error.to_string()))? as u64)
+    Ok(bytes.or_internal("estimating the size of data files")? as u64)
 }

@@ -18,7 +18,7 @@ use skein_model::problem::{Code, Problem};
 
 use super::gaps::count_after_gaps;
 use super::{folder, open, unreadable};
-use crate::batch::failures::refused;
+use crate::batch::failures::OrRefused;
 use crate::batch::work::Work;
 use crate::spark::ExportRecord;
 
@@ -50,7 +50,7 @@ impl<'a> ExportReader<'a> {
         let all: Vec<usize> = (0..table.columns.len()).collect();
         let mut sums = Vec::new();
         for columns in std::iter::once(&all[..]).chain(all.chunks(1)) {
-            let hasher = SparkHasher::new(&hashed_schema, columns).map_err(|error| refused(work, error))?;
+            let hasher = SparkHasher::new(&hashed_schema, columns).or_refused(work)?;
             sums.push((hasher, SparkSum::default()));
         }
         let unread = record.data_files.clone().into_iter();
@@ -67,7 +67,7 @@ impl<'a> ExportReader<'a> {
                 let rows = rows.map_err(|error| unreadable(location, &error))?;
                 self.rows += rows.num_rows() as u64;
                 for (hasher, sum) in &mut self.sums {
-                    hasher.add(&rows, sum).map_err(|error| refused(self.work, error))?;
+                    hasher.add(&rows, sum).or_refused(self.work)?;
                 }
                 if let Some(zone) = self.record.zone.as_ref().filter(|zone| !zone.is_utc()) {
                     for (count, values) in self.after_gaps.iter_mut().zip(rows.columns()) {

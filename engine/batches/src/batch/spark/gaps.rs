@@ -5,6 +5,7 @@
 
 use arrow::array::{Array, AsArray};
 use arrow::datatypes::{DataType as ArrowType, TimeUnit, TimestampMicrosecondType};
+use skein_engine_rows::dictionaries::children;
 use skein_model::time::zone::{Classes, Zone};
 
 const DAY_SECONDS: i64 = 86_400;
@@ -16,10 +17,7 @@ pub(super) fn count_after_gaps(values: &dyn Array, zone: &Zone) -> u64 {
             let times = values.as_primitive::<TimestampMicrosecondType>().iter().flatten();
             times.filter(|micros| follows_gap(micros.div_euclid(1_000_000), zone)).count() as u64
         }
-        ArrowType::List(_) => count_after_gaps(values.as_list::<i32>().values(), zone),
-        ArrowType::Map(..) => count_after_gaps(values.as_map().entries(), zone),
-        ArrowType::Struct(_) => values.as_struct().columns().iter().map(|field| count_after_gaps(field, zone)).sum(),
-        _ => 0,
+        _ => children(values).iter().map(|child| count_after_gaps(child, zone)).sum(),
     }
 }
 

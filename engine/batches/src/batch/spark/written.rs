@@ -14,7 +14,7 @@ use serde_json::Value;
 use skein_engine_catalogs::iceberg::partition::Partitioner;
 use skein_engine_catalogs::iceberg::schema::writer_schema;
 use skein_engine_rows::dictionaries::unpack_batch;
-use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::failure::{OrFailure, OrInternal, of_io};
 use skein_engine_storage::files::Unsynced;
 use skein_model::data_plane::{Failure, StagedFile, StagedKind, StagingId};
 use skein_model::lifecycle::Partition;
@@ -47,7 +47,7 @@ impl<'a> SparkFiles<'a> {
     pub(crate) fn expect(&mut self, source: &'a Partition, rows: &RecordBatch) -> Result<(), Failure> {
         let Some(mut origins) = self.origins.take() else { return Ok(()) };
         let rows = rows.slice(0, if self.is_uniform { 1 } else { rows.num_rows() });
-        let rows = unpack_batch(&rows).map_err(|error| internal("telling partitions apart", error.to_string()))?;
+        let rows = unpack_batch(&rows).or_internal("telling partitions apart")?;
         let mut partitions = self.partitions(&rows)?.into_iter();
         if partitions.all(|partition| *origins.entry(Value::from(partition).to_string()).or_insert(source) == source) {
             self.origins = Some(origins);
@@ -88,7 +88,7 @@ impl<'a> SparkFiles<'a> {
                 layout: None,
             });
         }
-        unsynced.await_uploads().map_err(|error| of_io("writing a data file", &work.plan().target.location, &error))?;
+        unsynced.await_uploads().or_failure("writing a data file", &work.plan().target.location)?;
         for file in &mut files {
             file.partition = self.proven_partition(&file.location)?;
         }

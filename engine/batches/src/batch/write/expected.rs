@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use skein_engine_rows::checksum::RowHasher;
 use skein_engine_rows::extremes::Columns;
 use skein_engine_rows::types::source_schema;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::OrInternal;
 use skein_model::data_plane::Failure;
 use skein_model::plan::{Origin, Plan};
 use skein_model::sums::RowSum;
 
 use super::layout::Layout;
 use super::rows::{RowPassTotals, add};
-use crate::batch::failures::refused;
+use crate::batch::failures::{OrRefused, refused};
 use crate::batch::work::Work;
 
 /// The table's owner holds the results of all batches at once, so a plain copy of more files gets no sums of single files.
@@ -84,7 +84,7 @@ impl Expecting {
         let expected = &mut self.expected;
         let rows = kept.target.num_rows();
         let columns = expected.columns.add(kept.target.columns());
-        columns.map_err(|error| internal("looking at columns", error.to_string()))?;
+        columns.or_internal("looking at columns")?;
         if !self.summed {
             expected.lossless.rows += rows as u64;
             expected.rows.rows += rows as u64;
@@ -96,18 +96,18 @@ impl Expecting {
             // The pass has hashed these rows already, over the same columns.
             add(&mut expected.lossless, kept.hashes, rows);
         } else {
-            self.lossless.add(kept.source, &mut expected.lossless).map_err(|error| refused(work, error))?;
+            self.lossless.add(kept.source, &mut expected.lossless).or_refused(work)?;
         }
         if self.all_target_is_lossless {
             // Conversions that lose nothing keep a row's hash: what must be found is known before them.
             expected.rows.rows += rows as u64;
             expected.rows.sum.0 = expected.rows.sum.0.wrapping_add(expected.lossless.sum.0.wrapping_sub(before));
         } else {
-            self.target.add(kept.target, &mut expected.rows).map_err(|error| refused(work, error))?;
+            self.target.add(kept.target, &mut expected.rows).or_refused(work)?;
         }
         let of_file = expected.by_file.entry(kept.file).or_default();
         match &mut self.without_origin {
-            Some(hasher) => hasher.add(kept.target, of_file).map_err(|error| refused(work, error))?,
+            Some(hasher) => hasher.add(kept.target, of_file).or_refused(work)?,
             None => of_file.merge(&expected.rows.without(rows_before)),
         }
         Ok(())

@@ -19,7 +19,7 @@ mod sorter;
 pub(super) mod witness;
 
 use arrow::array::RecordBatch;
-use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::failure::{OrInternal, of_io};
 use skein_engine_storage::files::Unsynced;
 use skein_engine_storage::threads::pipeline;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
@@ -135,7 +135,7 @@ pub(super) fn write_files<'a>(work: &'a Work<'a>) -> Result<Written<'a>, Failure
             let partition = plan.source.files.partition_at(kept.file as usize);
             expecting.add(work, kept)?;
             let profiled = profiler.iter_mut().try_for_each(|profiler| profiler.add(partition, kept.target));
-            profiled.map_err(|error| internal("profiling rows", error.to_string()))?;
+            profiled.or_internal("profiling rows")?;
             send((partition, kept.target.clone()))
         };
         pass.run_with_rejects(take, |rows| rejects.iter_mut().try_for_each(|writer| writer.write(rows)))

@@ -29,7 +29,7 @@ pub(super) fn null_keys(
         return Ok(broken);
     }
     let rows = removed.iter().filter(|removed| Some(removed.rule) != question.exact).map(|removed| removed.row);
-    let failed = |error: ArrowError| internal("checking keys", error.to_string());
+    let failed = |error: ArrowError| internal("checking keys", error);
     let mut losers = None;
     if question.is_upsert {
         // Its key is of the target's columns, and only rows that the filter keeps can be transformed.

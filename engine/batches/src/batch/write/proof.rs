@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use arrow::error::ArrowError;
 use skein_engine_rows::extremes::Columns;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::OrInternal;
 use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference, RuleCheck};
 use skein_model::plan::{Origin, Plan, Rule};
@@ -107,8 +107,7 @@ pub(crate) fn evidence(
         lossless_target: found.lossless,
         expected: expected.rows,
         found: found.rows,
-        columns: columns(work, expected, &found, &passed.readings)
-            .map_err(|error| internal("comparing columns", error.to_string()))?,
+        columns: columns(work, expected, &found, &passed.readings).or_internal("comparing columns")?,
         spark: passed.spark,
         sources: passed.sources,
         skipped,

@@ -13,7 +13,7 @@ use skein_engine_catalogs::iceberg::schema::writer_schema;
 use skein_engine_rows::checksum::{EvolvedHasher, RowHasher};
 use skein_engine_rows::decode::{ParquetBatches, ParquetSelection};
 use skein_engine_rows::extremes::Columns;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::OrInternal;
 use skein_engine_storage::files::{Opened, WantedFile};
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::threads::{map_on_threads, pipeline};
@@ -26,7 +26,7 @@ use super::layout::Layout;
 use super::rows::{RowPass, add};
 use super::witness::WitnessRows;
 use crate::batch::dedup::spill::DistinctHashes;
-use crate::batch::failures::{changed, refused};
+use crate::batch::failures::{OrRefused, changed};
 use crate::batch::pack::run_file::RunFile;
 use crate::batch::work::{Counters, Work};
 
@@ -84,8 +84,8 @@ impl<'a> FileSummer<'a> {
     fn new(work: &Work<'_>, layout: &'a Layout, summed: bool) -> Result<Self, Failure> {
         let target = &work.plan().target;
         let schema = writer_schema(target);
-        let hasher = |columns: &[usize]| RowHasher::new(&schema, columns).map_err(|error| refused(work, error));
-        let evolved = EvolvedHasher::new(&schema, &target.field_ids()).map_err(|error| refused(work, error))?;
+        let hasher = |columns: &[usize]| RowHasher::new(&schema, columns).or_refused(work);
+        let evolved = EvolvedHasher::new(&schema, &target.field_ids()).or_refused(work)?;
         Ok(Self {
             layout,
             summed,
@@ -99,7 +99,7 @@ impl<'a> FileSummer<'a> {
     /// Returns what the rows add to their file's own sum.
     fn add(&mut self, work: &Work<'_>, batch: &RecordBatch, found: &mut Found<'_>) -> Result<u128, Failure> {
         let rows = batch.num_rows();
-        found.columns.add(batch.columns()).map_err(|error| internal("looking at columns", error.to_string()))?;
+        found.columns.add(batch.columns()).or_internal("looking at columns")?;
         if !self.summed {
             found.lossless.rows += rows as u64;
             found.rows.rows += rows as u64;
@@ -111,12 +111,12 @@ impl<'a> FileSummer<'a> {
         } else {
             self.lossless.hash(batch, &mut self.hashes).and_then(|()| self.target.add(batch, &mut sum))
         };
-        hashed.map_err(|error| refused(work, error))?;
+        hashed.or_refused(work)?;
         add(&mut found.lossless, &self.hashes, rows);
         found.rows.merge(&sum);
         if let Some(evolved) = &mut self.evolved {
             sum = RowSum::default();
-            evolved.add(batch, &mut sum).map_err(|error| refused(work, error))?;
+            evolved.add(batch, &mut sum).or_refused(work)?;
         }
         Ok(sum.sum.0)
     }
@@ -212,9 +212,7 @@ pub(crate) fn count<'a>(work: &Work<'a>, files: &[StagedFile], expected: &Expect
         lossless: sum,
         rows: sum,
         columns: Columns { extremes: Vec::new(), ..expected.columns.clone() },
-        distinct: None,
-        witness: WitnessRows::of_table(work),
-        file_sums: BTreeMap::new(),
+        ..Found::nothing(work)
     })
 }
 
@@ -226,15 +224,14 @@ pub(crate) fn first_difference(
 ) -> Result<Option<Difference>, Failure> {
     let plan = work.plan();
     let schema = writer_schema(&plan.target);
-    let mut hasher = RowHasher::new(&schema, &layout.target).map_err(|error| refused(work, error))?;
+    let mut hasher = RowHasher::new(&schema, &layout.target).or_refused(work)?;
     let mut expected = vec![RowSum::default(); layout.target.len()];
     let mut found = expected.clone();
     // The same pass again: it keeps the same rows.
-    RowPass::new(work, false)?
-        .run(|kept| hasher.add_each(kept.target, &mut expected).map_err(|error| refused(work, error)))?;
+    RowPass::new(work, false)?.run(|kept| hasher.add_each(kept.target, &mut expected).or_refused(work))?;
     for file in files {
         for batch in rows_of(work, file)? {
-            hasher.add_each(&batch?, &mut found).map_err(|error| refused(work, error))?;
+            hasher.add_each(&batch?, &mut found).or_refused(work)?;
         }
     }
     let column = expected.iter().zip(&found).position(|(expected, found)| expected != found);

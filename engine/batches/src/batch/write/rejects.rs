@@ -8,7 +8,7 @@ use arrow::datatypes::{DataType as ArrowType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
 use skein_engine_rows::checksum::RowHasher;
 use skein_engine_rows::types::arrow_type;
-use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::failure::{OrFailure, OrInternal};
 use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::evidence::RuleCheck;
 use skein_model::lifecycle::{FileShare, Partition};
@@ -19,7 +19,7 @@ use skein_model::types::NameIndex;
 use super::read_back::Reading;
 use super::rows::Rejected;
 use super::sink::Sink;
-use crate::batch::failures::refused;
+use crate::batch::failures::OrRefused;
 use crate::batch::work::Work;
 
 pub(super) struct RejectsWriter<'a> {
@@ -41,7 +41,7 @@ impl<'a> RejectsWriter<'a> {
         let fields: Vec<Field> =
             target.columns.iter().map(|one| Field::new(&one.name, arrow_type(&one.data_type), true)).collect();
         let (all, schema) = ((0..fields.len()).collect::<Vec<_>>(), Arc::new(Schema::new(fields)));
-        let hasher = RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+        let hasher = RowHasher::new(&schema, &all).or_refused(work)?;
         let sink = Sink::new(work, target)?;
         Ok(Some(Self {
             work,
@@ -60,8 +60,8 @@ impl<'a> RejectsWriter<'a> {
         if let Some(ended) = self.open.replace(partition).filter(|open| *open != partition) {
             self.closed.resize(self.sink.close_all()?, ended);
         }
-        let batch = self.batch(rejected).map_err(|error| internal("writing rejected rows", error.to_string()))?;
-        self.hasher.add(&batch, &mut self.expected).map_err(|error| refused(self.work, error))?;
+        let batch = self.batch(rejected).or_internal("writing rejected rows")?;
+        self.hasher.add(&batch, &mut self.expected).or_refused(self.work)?;
         self.sink.write(&batch)
     }
 
@@ -102,12 +102,12 @@ impl<'a> RejectsWriter<'a> {
         let sum = |file: &StagedFile| {
             let mut found = RowSum::default();
             for batch in Reading::of(self.work, self.target, &file.location)?.comparing_with(file) {
-                self.hasher.add(&batch?, &mut found).map_err(|error| refused(self.work, error))?;
+                self.hasher.add(&batch?, &mut found).or_refused(self.work)?;
             }
             Ok(found)
         };
         let (sums, synced) = unsynced.sync_during(|| files.iter().map(sum).collect::<Result<_, Failure>>());
-        synced.map_err(|error| of_io("writing rejected rows", &self.target.location, &error))?;
+        synced.or_failure("writing rejected rows", &self.target.location)?;
         let sums: Vec<RowSum> = sums?;
         let found: RowSum = sums.iter().copied().sum();
         let check = RuleCheck {

@@ -15,7 +15,7 @@ use skein_engine_rows::checksum::{RowComparer, RowHasher, SparkHasher};
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_rows::transform::{BrokenRows, RowFilter, Transform, unbroken};
 use skein_engine_sources::BadLine;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::{OrInternal, internal};
 use skein_engine_storage::threads::pipeline;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::{ChangedKey, Removed, RuleCheck, SourceEvidence, SparkSum};
@@ -30,7 +30,7 @@ use super::changed_keys::ChangedKeys;
 use super::null_keys::null_keys;
 use super::removal::{Removal, RemovedRow};
 use super::witness::WitnessRows;
-use crate::batch::failures::{placed, refused};
+use crate::batch::failures::{OrRefused, placed};
 use crate::batch::input::{Input, Place, Readings, Sources};
 use crate::batch::work::{Counters, Work};
 
@@ -109,16 +109,16 @@ impl<'a> RowPass<'a> {
         let transform = work.transform()?;
         let schema = transform.source_schema().clone();
         let all: Vec<usize> = (0..schema.fields().len()).collect();
-        let hasher = RowHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+        let hasher = RowHasher::new(&schema, &all).or_refused(work)?;
         let spark = if plan.checks.spark64 {
             let padded = |column: &usize| matches!(plan.source.columns[*column].data_type, DataType::Char { .. });
             let padded: Vec<usize> = all.iter().copied().filter(padded).collect();
-            let spark = SparkHasher::new(&schema, &all).map_err(|error| refused(work, error))?;
+            let spark = SparkHasher::new(&schema, &all).or_refused(work)?;
             Some((spark.with_char_columns(&padded), SparkSum::default()))
         } else {
             None
         };
-        let comparer = RowComparer::new(&schema, &all).map_err(|error| refused(work, error))?;
+        let comparer = RowComparer::new(&schema, &all).or_refused(work)?;
         let removal = Removal::of(work, comparer)?;
         Ok(Self {
             work,
@@ -222,7 +222,7 @@ impl<'a> RowPass<'a> {
             Ok(())
         };
         pipeline(work.threads, decode, |(batch, mask)| {
-            self.hasher.hash(&batch, &mut self.hashes).map_err(|error| refused(work, error))?;
+            self.hasher.hash(&batch, &mut self.hashes).or_refused(work)?;
             first.add(&self.hashes, |row| mask.as_ref().is_none_or(|mask| mask.values().value(row)))
         })?;
         files.get(place.file as usize).into_iter().for_each(|file| work.progress.reading(0, &file.path));
@@ -238,11 +238,11 @@ impl<'a> RowPass<'a> {
     ) -> Result<(), Failure> {
         let rows = batch.num_rows();
         if self.summed || matches!(self.removal, Removal::Here(_)) {
-            self.hasher.hash(batch, &mut self.hashes).map_err(|error| refused(self.work, error))?;
+            self.hasher.hash(batch, &mut self.hashes).or_refused(self.work)?;
         }
         add(&mut self.source, &self.hashes, rows);
         if let Some((hasher, sum)) = &mut self.spark {
-            hasher.add(batch, sum).map_err(|error| refused(self.work, error))?;
+            hasher.add(batch, sum).or_refused(self.work)?;
         }
         if let Some(witness) = self.witness.as_mut().filter(|witness| witness.is_of_all_rows()) {
             witness.add_of_file(self.work, batch, place.file)?;
@@ -258,8 +258,7 @@ impl<'a> RowPass<'a> {
             None => batch,
             Some(keep) => {
                 let mask = BooleanArray::new(keep.clone(), None);
-                compacted = filter_record_batch(batch, &mask)
-                    .map_err(|error| internal("leaving rows out", error.to_string()))?;
+                compacted = filter_record_batch(batch, &mask).or_internal("leaving rows out")?;
                 if !self.hashes.is_empty() {
                     retain(&mut self.hashes, keep);
                 }
@@ -283,8 +282,7 @@ impl<'a> RowPass<'a> {
             if !self.hashes.is_empty() {
                 retain(&mut self.hashes, mask.values());
             }
-            unbroken_rows =
-                filter_record_batch(kept, &mask).map_err(|error| internal("rejecting rows", error.to_string()))?;
+            unbroken_rows = filter_record_batch(kept, &mask).or_internal("rejecting rows")?;
             kept = &unbroken_rows;
         }
         add(&mut self.kept, &self.hashes, kept.num_rows());
@@ -308,7 +306,7 @@ impl<'a> RowPass<'a> {
         reject: &mut impl FnMut(&Rejected) -> Result<(), Failure>,
     ) -> Result<BooleanArray, Failure> {
         let mask = unbroken(kept.num_rows(), broken);
-        let split = |error: ArrowError| internal("rejecting rows", error.to_string());
+        let split = |error: ArrowError| internal("rejecting rows", error);
         let reasons =
             broken.iter().map(|(row, error)| (place.row + numbers[*row] as u64 + 1, error.message(self.work.plan())));
         let source = not(&mask).and_then(|others| filter_record_batch(kept, &others)).map_err(split)?;
@@ -333,7 +331,7 @@ impl<'a> RowPass<'a> {
         }
         let is_removed = BooleanArray::new(&!mask.values() & unbroken(mask.len(), broken).values(), None);
         let others = filter_record_batch(batch, &is_removed);
-        let others = others.map_err(|error| internal("filtering rows", error.to_string()))?;
+        let others = others.or_internal("filtering rows")?;
         let again = filter.mask(&others).map_err(|error| placed(self.work, error, place, None))?;
         self.filter_check.removed_passing += again.true_count() as u64;
         let keep = mask.values().clone();

@@ -20,7 +20,7 @@ use skein_engine_catalogs::iceberg::partition::Partitioner;
 use skein_engine_catalogs::iceberg::schema::stored_schema;
 use skein_engine_rows::dictionaries;
 use skein_engine_rows::encode::{Codec, FileEncoder, FileFormat};
-use skein_engine_storage::failure::{internal, of_error, of_io};
+use skein_engine_storage::failure::{OrFailure, OrInternal, internal, of_error};
 use skein_engine_storage::files::{StagedWriter, Unsynced};
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 use skein_model::expr::{Expression, Kind};
@@ -131,7 +131,7 @@ impl<'a> Sink<'a> {
 
     fn for_files_of(work: &'a Work<'a>, target: &'a PlanTarget, expected_rows: u64) -> Result<Self, Failure> {
         let schema: SchemaRef = stored_schema(work.plan(), target);
-        let broken = |error: ParquetError| internal("preparing data files", error.to_string());
+        let broken = |error: ParquetError| internal("preparing data files", error);
         let idle = if is_main_table(work, target) { work.codecs.take(work.request) } else { None };
         let codec =
             idle.map_or_else(|| Codec::with_effort(target.zstd_level, work.request.effort), Ok).map_err(broken)?;
@@ -158,9 +158,7 @@ impl<'a> Sink<'a> {
 
     /// Writes `batch`, or keeps it for later.
     pub(crate) fn write(&mut self, batch: &RecordBatch) -> Result<(), Failure> {
-        let unpack = |batch: &RecordBatch| {
-            dictionaries::unpack_batch(batch).map_err(|error| internal("telling partitions apart", error.to_string()))
-        };
+        let unpack = |batch: &RecordBatch| dictionaries::unpack_batch(batch).or_internal("telling partitions apart");
         // Rows that are taken apart or wait would each hold a whole dictionary.
         let batch = &if self.uniform && self.sorter.is_none() { batch.clone() } else { unpack(batch)? };
         let Some(partitioner) = &self.partitioner else {
@@ -180,8 +178,7 @@ impl<'a> Sink<'a> {
                 self.write_to(name_of(&part.partition), part.partition, &rows)?;
                 continue;
             }
-            let rows = take_record_batch(batch, &part.rows)
-                .map_err(|error| internal("telling partitions apart", error.to_string()))?;
+            let rows = take_record_batch(batch, &part.rows).or_internal("telling partitions apart")?;
             let name = name_of(&part.partition);
             let has_room = self.open.len() < MAX_OPEN && self.waiting.is_empty();
             if self.sorter.is_none() && (has_room || self.open.iter().any(|file| file.name == name)) {
@@ -214,7 +211,7 @@ impl<'a> Sink<'a> {
     /// Ends all files; those that have rows, in the order of their numbers. They can be read, but are not durable yet.
     pub(crate) fn finish(mut self) -> Result<(Vec<StagedFile>, Unsynced), Failure> {
         self.close_all()?;
-        self.unsynced.await_uploads().map_err(|error| of_io("writing a data file", &self.target.location, &error))?;
+        self.unsynced.await_uploads().or_failure("writing a data file", &self.target.location)?;
         self.done.sort_by_key(|(number, _)| *number);
         if is_main_table(self.work, self.target) {
             self.work.codecs.give_back(self.work.request, self.codec);
@@ -247,7 +244,7 @@ impl<'a> Sink<'a> {
             match &sorter {
                 None => batches.iter().try_for_each(|batch| self.write_next(&name, &partition, batch))?,
                 Some(sorter) => {
-                    let unsorted = |error: ArrowError| internal("sorting rows", error.to_string());
+                    let unsorted = |error: ArrowError| internal("sorting rows", error);
                     let sorted = sorter.sorted(batches).map_err(unsorted)?;
                     for piece in sorted {
                         self.write_next(&name, &partition, &piece.map_err(unsorted)?)?;
@@ -310,7 +307,7 @@ impl<'a> Sink<'a> {
     fn create(&mut self, name: String, partition: Vec<Value>) -> Result<OpenFile, Failure> {
         let number = self.numbers.take();
         let place = self.work.path_in(&self.target.location, number)?;
-        let sink = self.work.files.create_new(&place).map_err(|error| of_io("writing a data file", &place, &error))?;
+        let sink = self.work.files.create_new(&place).or_failure("writing a data file", &place)?;
         let encoder = FileEncoder::new(sink, &self.format).map_err(|error| broken(&place, &error))?;
         Ok(OpenFile { number, name, partition, encoder, place })
     }
@@ -319,8 +316,7 @@ impl<'a> Sink<'a> {
         let OpenFile { number, partition, encoder, place, .. } = file;
         let rows = encoder.rows();
         let sink = encoder.finish(&mut self.format, &mut self.codec).map_err(|error| broken(&place, &error))?;
-        let (bytes, content) =
-            sink.finish_into(&mut self.unsynced).map_err(|error| of_io("writing a data file", &place, &error))?;
+        let (bytes, content) = sink.finish_into(&mut self.unsynced).or_failure("writing a data file", &place)?;
         Counters::add(&self.work.counters.rows_written, rows);
         Counters::add(&self.work.counters.bytes_written, bytes);
         self.done.push((

@@ -8,11 +8,11 @@ use arrow::compute::cast;
 use arrow::datatypes::DataType as ArrowType;
 use skein_engine_rows::checksum::ColumnWitness;
 use skein_engine_rows::types::arrow_type;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::{OrInternal, internal};
 use skein_model::data_plane::Failure;
 use skein_model::witness::{Column, Facts, Place, Rows, Scope};
 
-use crate::batch::failures::refused;
+use crate::batch::failures::OrRefused;
 use crate::batch::work::Work;
 
 /// The columns of the scope that are found at one place.
@@ -75,9 +75,9 @@ impl<'a> WitnessRows<'a> {
             let array = if array.data_type() == kind {
                 array.clone()
             } else {
-                cast(array, kind).map_err(|error| internal("comparing with the legacy engine", error.to_string()))?
+                cast(array, kind).or_internal("comparing with the legacy engine")?
             };
-            witness.add(&array).map_err(|error| refused(work, error))?;
+            witness.add(&array).or_refused(work)?;
         }
         Ok(())
     }

@@ -75,8 +75,12 @@ impl GlueEntries<'_> {
         Ok(entry.kind())
     }
 
+    fn pending_swap<'n>(&self, names: &'n Names) -> Result<Option<PendingSwap<'n>>, Failure> {
+        names.pending_swap(self.request).map_err(|why| self.refused(why))
+    }
+
     fn check_swap(&self, names: &Names) -> Result<(), Failure> {
-        let Some(pending) = names.pending_swap(self.request).map_err(|why| self.refused(why))? else { return Ok(()) };
+        let Some(pending) = self.pending_swap(names)? else { return Ok(()) };
         self.check_reusable(&backup_name(&self.request.dataset), names.backup.as_ref())?;
         match self.indexes(pending.source)?.iter().find(|index| index.is_being_built()) {
             Some(index) => Err(self.refused(format!(
@@ -88,7 +92,7 @@ impl GlueEntries<'_> {
     }
 
     fn swap(&self, names: &Names) -> Result<(), Failure> {
-        if let Some(pending) = names.pending_swap(self.request).map_err(|why| self.refused(why))? {
+        if let Some(pending) = self.pending_swap(names)? {
             self.save(names, pending.source)?;
             self.replace(pending.source)?;
         }
@@ -147,9 +151,7 @@ impl GlueEntries<'_> {
     /// Parks the Iceberg table, and puts it in the place of the entry that was `saved`.
     fn replace(&self, saved: &WholeEntry) -> Result<(), Failure> {
         let names = self.names()?;
-        let Some(PendingSwap { source, target, pointer }) =
-            names.pending_swap(self.request).map_err(|why| self.refused(why))?
-        else {
+        let Some(PendingSwap { source, target, pointer }) = self.pending_swap(&names)? else {
             return Ok(());
         };
         if source.table.version_id != saved.table.version_id || names.saved(self.request).is_none() {

@@ -49,7 +49,7 @@ pub(super) fn draft_of(source: &WholeEntry) -> Value {
 impl GlueEntries<'_> {
     pub(super) fn prepare_swap(&self, names: &Names) -> Result<(), Failure> {
         self.check_swap(names)?;
-        let Some(pending) = names.pending_swap(self.request).map_err(|why| self.refused(why))? else { return Ok(()) };
+        let Some(pending) = self.pending_swap(names)? else { return Ok(()) };
         let source = pending.source;
         let dataset = &self.request.dataset;
         let backup = backup_name(dataset);

@@ -2,7 +2,7 @@
 
 use iceberg::spec::TableMetadata;
 use serde_json::Value;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::OrInternal;
 use skein_engine_storage::files::Files;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
@@ -37,8 +37,7 @@ impl TableCommit<'_> {
     /// # Errors
     /// When the store refuses.
     pub fn write_metadata(&self) -> Result<String, Failure> {
-        let bytes =
-            serde_json::to_vec(self.next).map_err(|error| internal("writing table metadata", error.to_string()))?;
+        let bytes = serde_json::to_vec(self.next).or_internal("writing table metadata")?;
         let version = self.base.rsplit('/').next().and_then(|name| name.split('-').next()?.parse::<u64>().ok());
         let (version, uuid) = (version.unwrap_or(0) + 1, Uuid::new_v5(&self.next.uuid(), &bytes));
         let location = format!("{}/{METADATA_FOLDER}/{version:05}-{uuid}.metadata.json", self.next.location());

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 
 use iceberg::spec::TableMetadata;
 use serde_json::{Value, json};
-use skein_engine_storage::failure;
+use skein_engine_storage::failure::{self, OrFailure, OrInternal};
 use skein_engine_storage::files::{Files, MetadataSource, Vendor};
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::threads::lock;
@@ -228,11 +228,8 @@ pub trait Catalog: Send + Sync + std::fmt::Debug {
 fn metadata(files: &Files, location: &str) -> Result<TableMetadata, Failure> {
     const DOING: &str = "reading a table's metadata";
     let files = files.with_metadata_from(MetadataSource::Cache);
-    let bytes =
-        files.read_metadata(&table_place(location)?).map_err(|error| failure::of_io(DOING, location, &error))?;
-    super::metadata::file::parse(&bytes)
-        .inspect_err(|_| files.forget_metadata(location))
-        .map_err(|error| failure::internal(DOING, error.to_string()))
+    let bytes = files.read_metadata(&table_place(location)?).or_failure(DOING, location)?;
+    super::metadata::file::parse(&bytes).inspect_err(|_| files.forget_metadata(location)).or_internal(DOING)
 }
 
 /// The commit of a catalog whose `replace` is one conditional update.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use iceberg::spec::TableMetadata;
 use serde_json::{Value, json};
-use skein_engine_storage::failure::of_io;
+use skein_engine_storage::failure::OrFailure;
 use skein_engine_storage::files::{Files, Unpublished, table_bucket};
 use skein_model::data_plane::{Failure, RegisterRequest, ReplaceRequest};
 use skein_model::ids::TableName;
@@ -136,14 +136,12 @@ impl<'a> ScratchTable<'a> {
         }
         for location in self.metadata_files.iter().filter(|location| location.starts_with(&self.folder)) {
             let removed = self.files.delete(&table_place(location)?, Unpublished::ProbeFile);
-            removed.map_err(|error| of_io("removing a metadata file", location, &error))?;
+            removed.or_failure("removing a metadata file", location)?;
         }
         // Only a disk has folders to remove.
         let folder = table_place(&self.folder)?;
         if std::path::Path::new(&folder).is_dir() {
-            self.files
-                .delete(&folder, Unpublished::ProbeTable)
-                .map_err(|error| of_io("removing a folder", &folder, &error))?;
+            self.files.delete(&folder, Unpublished::ProbeTable).or_failure("removing a folder", &folder)?;
         }
         Ok(())
     }

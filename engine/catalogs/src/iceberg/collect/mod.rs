@@ -10,7 +10,7 @@ use std::path::{Component, Path};
 
 use rustix::fs::{AtFlags, CWD, Dir, FileType, Mode, OFlags, openat, statat};
 use rustix::io::Errno;
-use skein_engine_storage::failure;
+use skein_engine_storage::failure::{self, OrFailure};
 use skein_engine_storage::files::{Files, Listed, Unpublished, try_side_by_side, unfinished_name};
 use skein_model::connection::is_object;
 use skein_model::data_plane::{CollectRequest, Collected, Failure};
@@ -92,8 +92,7 @@ pub fn remove_abandoned(
         |name: &str| parse_staged_name(unfinished_name(name).unwrap_or(name)).is_some_and(|(of, _)| of == handout);
     let abandoned = run_files(files, &table_place(table_location)?, migration, run, is_own)?;
     let delete = |file: &Listed| files.delete(&format!("{folder}/{}", file.name), Unpublished::StagedFile(migration));
-    try_side_by_side(&folder, &abandoned, delete)
-        .map_err(|error| failure::of_io("removing staged files", &folder, &error))?;
+    try_side_by_side(&folder, &abandoned, delete).or_failure("removing staged files", &folder)?;
     Ok(())
 }
 

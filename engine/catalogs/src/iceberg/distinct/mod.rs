@@ -91,7 +91,7 @@ fn counted(
             columns.push((field.id, kind, earlier.remove(&field.id).unwrap_or_default()));
         }
     }
-    let refused = |error: value::NotAValue| internal("counting distinct values", error.to_string());
+    let refused = |error: value::NotAValue| internal("counting distinct values", error);
     for rows in Scan::of_files(files, metadata, locations, Some(&names))? {
         for ((_, kind, sketch), array) in columns.iter_mut().zip(rows?.columns()) {
             for row in 0..array.len() {

@@ -10,7 +10,7 @@
 
 use std::io::{self, ErrorKind};
 
-use skein_engine_storage::failure::of_io;
+use skein_engine_storage::failure::{OrFailure, of_io};
 use skein_engine_storage::files::{DRAFT_SUFFIX, Files, Unpublished, path_of};
 use skein_model::connection::{is_metadata_file, is_object};
 use skein_model::data_plane::{Failure, FolderContents};
@@ -36,19 +36,18 @@ pub fn draft_of(location: &str) -> Option<String> {
 /// When another file stands under one of the names, or the disk refuses.
 pub(super) fn write_metadata_files(files: &Files, set: &[(String, Vec<u8>)]) -> Result<(), Failure> {
     let borrowed: Vec<(&str, &[u8])> = set.iter().map(|(path, bytes)| (path.as_str(), bytes.as_slice())).collect();
-    let place = || set.last().map(|(path, _)| path.clone()).unwrap_or_default();
-    files.write_new_set(&borrowed).map_err(|error| of_io("writing table metadata", &place(), &error))
+    let place = set.last().map_or("", |(path, _)| path.as_str());
+    files.write_new_set(&borrowed).or_failure("writing table metadata", place)
 }
 
 /// Writes a draft to an object store. SeaweedFS's table buckets refuse file names that Iceberg does not use, so there the file
 /// gets its real name, `location`, at once.
 pub(super) fn upload_draft(files: &Files, draft: &str, location: &str, bytes: &[u8]) -> Result<(), Failure> {
-    let failed = |place: &str, error: io::Error| of_io("writing table metadata", place, &error);
     match files.write_new(draft, bytes) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-            files.write_new(location, bytes).map_err(|error| failed(location, error))
+            files.write_new(location, bytes).or_failure("writing table metadata", location)
         }
-        written => written.map_err(|error| failed(draft, error)),
+        written => written.or_failure("writing table metadata", draft),
     }
 }
 
@@ -177,7 +176,7 @@ fn has_table(files: &Files, location: &str) -> Result<bool, Failure> {
     let folder = format!("{location}/{METADATA_FOLDER}");
     let mut names = match names_in(files, &folder) {
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => return Ok(false),
-        names => names.map_err(|error| of_io("listing a table's metadata files", &folder, &error))?,
+        names => names.or_failure("listing a table's metadata files", &folder)?,
     };
     names.retain(|name| is_metadata(name));
     let highest = names.iter().map(|name| version_of(name)).max();

@@ -1,8 +1,6 @@
 //! Reads the form and the live files of a table that a migration is to change.
 
-use iceberg::spec::{
-    DataFileFormat, ManifestContentType, NestedField, PrimitiveType, TableMetadata, Transform as IcebergTransform, Type,
-};
+use iceberg::spec::{DataFileFormat, ManifestContentType, NestedField, PrimitiveType, TableMetadata, Type};
 use skein_engine_storage::files::Files;
 use skein_model::data_plane::{Failure, placed_location};
 use skein_model::partitioning::{PartitionField, Transform};
@@ -13,7 +11,7 @@ use super::survey::target_file;
 use crate::iceberg::catalog::Catalog;
 use crate::iceberg::catalog::folders::writable;
 use crate::iceberg::names::table_place;
-use crate::iceberg::schema::plan_type;
+use crate::iceberg::schema::{plan_transform, plan_type};
 use crate::iceberg::table::{entries_of, manifests_of, parse, parse_for_reading, read, reading_manifests};
 
 /// The table under a name of the connection whose folder is `warehouse`.
@@ -101,16 +99,7 @@ fn layout(files: &Files, metadata: &TableMetadata, warehouse: &str) -> Result<Ta
     };
     let partition = |field: &iceberg::spec::PartitionField| {
         let column = schema.as_struct().fields().iter().find(|column| column.id == field.source_id);
-        let transform = match field.transform {
-            IcebergTransform::Identity => Some(Transform::Identity),
-            IcebergTransform::Year => Some(Transform::Year),
-            IcebergTransform::Month => Some(Transform::Month),
-            IcebergTransform::Day => Some(Transform::Day),
-            IcebergTransform::Hour => Some(Transform::Hour),
-            IcebergTransform::Bucket(count) => Some(Transform::Bucket(count)),
-            IcebergTransform::Truncate(width) => Some(Transform::Truncate(width)),
-            IcebergTransform::Void | IcebergTransform::Unknown => None,
-        };
+        let transform = plan_transform(field.transform);
         let is_bucket = matches!(transform, Some(Transform::Bucket(_)));
         let column = column
             .filter(|column| is_bucket || !plan_type(&column.field_type).is_some_and(|kind| kind.has_time_or_uuid()));

@@ -133,7 +133,7 @@ impl DataFileReader<'_> {
     }
 
     fn each_hash(&self, location: &str, opened: &Opened, mut take: impl FnMut(u128)) -> Result<OrDamage<()>, Failure> {
-        let refused = |error: ChecksumError| internal("summing a data file", error.to_string());
+        let refused = |error: ChecksumError| internal("summing a data file", error);
         let files = self.files.with_open_file(location, opened);
         let mut scan = Scan::of_files(&files, self.metadata, vec![location.to_owned()], None)?;
         let mut hasher = EvolvedHasher::new(&scan.schema(), &self.field_ids()).map_err(refused)?;

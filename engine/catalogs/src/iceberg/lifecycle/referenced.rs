@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 
 use iceberg::spec::TableMetadata;
-use skein_engine_storage::failure::of_io;
+use skein_engine_storage::failure::OrFailure;
 use skein_engine_storage::files::Files;
 use skein_model::data_plane::{CollectRequest, Failure};
 
@@ -64,7 +64,7 @@ impl References {
         let folder = format!("{}/{METADATA_FOLDER}", table_place(table_location)?);
         let mut names = match names_in(files, &folder) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
-            names => names.map_err(|error| of_io("listing a table's metadata files", &folder, &error))?,
+            names => names.or_failure("listing a table's metadata files", &folder)?,
         };
         names.retain(|name| is_metadata(name));
         names.sort_by_key(|name| Reverse(version_of(name)));

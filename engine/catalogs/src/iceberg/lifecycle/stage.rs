@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use iceberg::spec::{Datum, ManifestContentType, ManifestEntry, ManifestFile, PrimitiveLiteral, TableMetadata};
 use serde_json::{Value, json};
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::{OrInternal, internal};
 use skein_engine_storage::files::Files;
 use skein_model::data_plane::{CheckedFiles, Failure, StageRoundRequest, StagedRound, StagedTable};
 use skein_model::hash::Hash256;
@@ -222,7 +222,7 @@ fn carry(
             return Ok(Default::default());
         }
         let bytes = bounds.iter().map(|(id, bound)| Ok((*id, bound.to_bytes()?.into_vec())));
-        bytes.collect::<iceberg::Result<_>>().map_err(|error| internal("rewriting a manifest", error.to_string()))
+        bytes.collect::<iceberg::Result<_>>().or_internal("rewriting a manifest")
     };
     let first_row_id = file.first_row_id().or_else(|| {
         let first = (*next_row_id)?;

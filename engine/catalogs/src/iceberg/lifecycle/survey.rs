@@ -6,7 +6,7 @@ use iceberg::spec::{
     DataFileFormat, ManifestContentType, ManifestEntry, ManifestFile, PrimitiveType, Struct, TableMetadata,
 };
 use serde_json::Value;
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::OrInternal;
 use skein_engine_storage::files::{Files, try_side_by_side};
 use skein_model::data_plane::{DamagedFile, Failure, Survey, SurveyRequest};
 use skein_model::lifecycle::TargetFile;
@@ -139,8 +139,7 @@ impl LiveEntry {
 
 pub(super) fn target_file(entry: &ManifestEntry, kinds: &[PrimitiveType]) -> Result<TargetFile, Failure> {
     let values = kinds.iter().zip(partition_of(entry)).map(|(kind, one)| value::to_json(kind, one.as_ref()));
-    let values: Value =
-        values.collect::<Result<_, _>>().map_err(|error| internal("reading a manifest", error.to_string()))?;
+    let values: Value = values.collect::<Result<_, _>>().or_internal("reading a manifest")?;
     let (rows, bytes, partition) = (entry.record_count(), entry.file_size_in_bytes(), values.to_string());
     Ok(TargetFile { location: entry.file_path().to_owned(), rows, bytes, partition, content: None, sum: None })
 }

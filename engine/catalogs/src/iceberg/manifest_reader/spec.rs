@@ -9,6 +9,7 @@ use iceberg::spec::{
 use uuid::Uuid;
 
 use super::fields::{Fields, FromAvro};
+use crate::iceberg::bounds;
 use crate::iceberg::schema::avro_name;
 use skein_engine_formats::avro::{AvroFile, AvroValue};
 
@@ -110,18 +111,10 @@ fn literal(value: &AvroValue<'_>, kind: Option<&PrimitiveType>) -> Option<Primit
         (AvroValue::Double(number), None | Some(T::Double)) => L::Double((*number).into()),
         (AvroValue::String(_), None | Some(T::String)) => L::String(String::from_avro(value)?),
         (AvroValue::Bytes(bytes), None | Some(T::Binary | T::Fixed(_))) => L::Binary(bytes.to_vec()),
-        (AvroValue::Bytes(bytes), Some(T::Decimal { .. })) => L::Int128(unscaled(bytes)?),
+        (AvroValue::Bytes(bytes), Some(T::Decimal { .. })) => bounds::decimal(bytes, false)?,
         (AvroValue::Bytes(bytes) | AvroValue::String(bytes), Some(T::Uuid)) => {
             L::UInt128(Uuid::from_slice(bytes).or_else(|_| Uuid::try_parse_ascii(bytes)).ok()?.as_u128())
         }
         _ => return None,
     })
-}
-
-/// A decimal's digits from their two's complement, most significant byte first.
-fn unscaled(bytes: &[u8]) -> Option<i128> {
-    let mut wide: [u8; 16] = [if *bytes.first()? >= 0x80 { 0xff } else { 0 }; 16];
-    let start = wide.len().checked_sub(bytes.len())?;
-    wide[start..].copy_from_slice(bytes);
-    Some(i128::from_be_bytes(wide))
 }

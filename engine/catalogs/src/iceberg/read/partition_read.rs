@@ -34,7 +34,7 @@ impl<'a> PartitionReader<'a> {
     /// `None` for a table without partitions.
     pub fn new(target: &'a PlanTarget, partition: &[Value]) -> Result<Option<Self>, Failure> {
         let Some(partitioner) = Partitioner::of(target)? else { return Ok(None) };
-        let invalid = |error: value::NotAValue| failure::internal("reading a partition", error.to_string());
+        let invalid = |error: value::NotAValue| failure::internal("reading a partition", error);
         let mut tuple = Vec::new();
         let mut values = Vec::new();
         for (kind, json) in TableShape::of(target)?.partition_primitives().iter().zip(partition) {

@@ -16,8 +16,8 @@ use iceberg::spec::{NestedFieldRef, TableMetadata, Type};
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ParquetRecordBatchReader, ParquetRecordBatchReaderBuilder};
 use parquet::schema::types::SchemaDescriptor;
-use skein_engine_rows::types;
-use skein_engine_storage::failure;
+use skein_engine_rows::{dictionaries, types};
+use skein_engine_storage::failure::{self, OrFailure};
 use skein_engine_storage::files::{Files, WantedFile};
 use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
@@ -143,8 +143,7 @@ impl Scan {
     }
 
     fn opened(&mut self, location: String) -> Result<Opened, Failure> {
-        let file =
-            self.ahead.open(&location).map_err(|error| failure::of_io("reading a staged file", &location, &error))?;
+        let file = self.ahead.open(&location).or_failure("reading a staged file", &location)?;
         let builder = ParquetRecordBatchReaderBuilder::try_new_with_options(
             file.clone(),
             parquet::arrow::arrow_reader::ArrowReaderOptions::new().with_skip_arrow_metadata(self.mapping.is_some()),
@@ -231,8 +230,7 @@ fn arrange(
             },
         });
     let columns: Vec<ArrayRef> = columns.collect::<Result<_, _>>()?;
-    let options = arrow::array::RecordBatchOptions::new().with_row_count(Some(batch.num_rows()));
-    RecordBatch::try_new_with_options(schema.clone(), columns, &options)
+    dictionaries::batch(schema, columns, batch.num_rows())
 }
 
 /// The Arrow type of a table's column, as [`types::arrow_type`] gives it to columns of plans.

@@ -7,7 +7,7 @@ use std::io::ErrorKind;
 
 use iceberg::spec::TableMetadata;
 use skein_engine_storage::cancel::Cancel;
-use skein_engine_storage::failure;
+use skein_engine_storage::failure::{self, OrFailure};
 use skein_engine_storage::files::{Files, Opened, WantedFile};
 use skein_engine_storage::fingerprint::Identity;
 use skein_model::connection::is_object;
@@ -118,8 +118,7 @@ impl<'a> Footers<'a> {
         if !opened.is_in_memory() || file.content == Sum128::default() {
             return Ok(());
         }
-        let (_, hash) =
-            opened.hash().map_err(|error| failure::of_io("reading a staged file", &file.location, &error))?;
+        let (_, hash) = opened.hash().or_failure("reading a staged file", &file.location)?;
         if hash != file.content {
             self.findings.readings.insert(file.location.clone(), FileReading::Damaged(other_content(file, hash)));
             return Ok(());

@@ -138,7 +138,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<(StagedTable, Chec
 }
 
 fn with_distinct_counts(files: &Files, metadata: &[u8], location: String) -> Result<Vec<u8>, Failure> {
-    let unreadable = |error: serde_json::Error| failure::internal("counting distinct values", error.to_string());
+    let unreadable = |error: serde_json::Error| failure::internal("counting distinct values", error);
     let entry = super::distinct::publish(files, &serde_json::from_slice(metadata).map_err(unreadable)?, location)?;
     let mut document: serde_json::Value = serde_json::from_slice(metadata).map_err(unreadable)?;
     document["statistics"] = vec![entry].into();
@@ -182,7 +182,7 @@ pub(super) fn write_manifest(
     path: &str,
     entries: &[Entry],
 ) -> Result<(Listed, Vec<u8>), Failure> {
-    let refused = |error: value::NotAValue| failure::internal("writing a manifest", error.to_string());
+    let refused = |error: value::NotAValue| failure::internal("writing a manifest", error);
     let marker = names.marker(path);
     let bytes = manifest::manifest(shape, entries, names.snapshot_id(), marker).map_err(refused)?;
     let partitions = manifest::summaries(shape, entries).map_err(refused)?;

@@ -186,7 +186,7 @@ pub fn updated(
     location: &str,
     updates: &[Value],
 ) -> Result<TableMetadataBuildResult, Failure> {
-    let refused = |error: &dyn std::fmt::Display| failure::internal("applying a commit", error.to_string());
+    let refused = |error: &dyn std::fmt::Display| failure::internal("applying a commit", error);
     if !specs::can_build(metadata) {
         // No update of Skein's changes a spec, so the builder need not see this one.
         let unpartitioned = specs::with_partition_fields(metadata, json!([])).map_err(|error| refused(&error))?;

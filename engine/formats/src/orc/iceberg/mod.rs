@@ -25,7 +25,7 @@ pub(crate) fn tail(file: files::Opened, shapes: &mut Shapes) -> Result<Tail, Dec
 /// The file's columns with their ids. Unions stay unions, which fit no type of Iceberg.
 pub(super) fn schema(opened: &Opened) -> Result<FileSchema, DecodeFailure> {
     if opened.events.is_some() {
-        return Err(DecodeFailure::Unsupported(UNEXPECTED_EVENTS.to_owned()));
+        return Err(DecodeFailure::unsupported(UNEXPECTED_EVENTS));
     }
     let columns = opened.builder.file_metadata().root_data_type().children();
     Ok(FileSchema::new(with_ids(&opened.stored, columns.iter().map(NamedColumn::data_type), &opened.field_ids)))

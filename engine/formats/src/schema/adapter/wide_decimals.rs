@@ -5,6 +5,7 @@ use std::sync::Arc;
 use arrow::array::{ArrayRef, AsArray, Decimal128Array, StringArray};
 use arrow::datatypes::{Decimal256Type, i256};
 use arrow::error::ArrowError;
+use skein_engine_rows::types::decimal_text;
 use skein_model::types::DataType;
 
 /// Converts decimals with `from` digits behind the point. Avro's reader gives their bytes, the highest first.
@@ -15,7 +16,8 @@ pub(super) fn convert(array: &ArrayRef, from: i8, to: &DataType) -> Result<Array
     };
     let from = from.unsigned_abs();
     let DataType::Decimal { precision, scale } = *to else {
-        let strings: StringArray = values.iter().map(|value| value.map(|value| text(value, from))).collect();
+        let strings: StringArray =
+            values.iter().map(|value| value.map(|value| decimal_text(value, from.into()))).collect();
         return Ok(Arc::new(strings));
     };
     let fit = |value: i256| {
@@ -49,15 +51,6 @@ fn narrowed(value: i256, from: u8, precision: u8, scale: u8) -> Option<i128> {
     scaled?.to_i128().filter(|scaled| scaled.unsigned_abs() < 10_u128.pow(precision.into()))
 }
 
-/// Arrow's own cast would cut the 77th digit, which `BIGNUMERIC` can have.
-fn text(value: i256, scale: u8) -> String {
-    let sign = if value.is_negative() { "-" } else { "" };
-    let scale = usize::from(scale);
-    let digits = format!("{:0>width$}", value.to_string().trim_start_matches('-'), width = scale + 1);
-    let (whole, fraction) = digits.split_at(digits.len() - scale);
-    if fraction.is_empty() { format!("{sign}{whole}") } else { format!("{sign}{whole}.{fraction}") }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -71,7 +64,7 @@ mod tests {
         assert_eq!(narrowed(twelve_and_a_half, 38, 2, 1), None);
         assert_eq!(narrowed(number("-7"), 0, 5, 2), Some(-700));
         assert_eq!(of_bytes(&[0xff, 0x38]).unwrap(), number("-200"));
-        assert_eq!(text(number("-5"), 3), "-0.005");
-        assert_eq!(text(i256::MAX, 38).replace('.', ""), i256::MAX.to_string());
+        assert_eq!(decimal_text(number("-5"), 3), "-0.005");
+        assert_eq!(decimal_text(i256::MAX, 38).replace('.', ""), i256::MAX.to_string());
     }
 }

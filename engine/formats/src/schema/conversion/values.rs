@@ -1,10 +1,8 @@
 //! One value in another type.
 
-#![expect(clippy::cast_possible_truncation, clippy::cast_precision_loss, reason = "these are Java's casts")]
-#![expect(clippy::float_cmp, reason = "equal means that nothing was lost")]
-
 use std::borrow::Cow;
 
+use skein_engine_rows::types::{self, integer_range};
 use skein_model::connection::HiveVersion;
 use skein_model::time::civil::date_parts;
 use skein_model::types::DataType;
@@ -12,7 +10,7 @@ use skein_model::types::DataType;
 use super::table::{Behaviour, StringParser};
 use crate::schema::decimals::{Fit, fitted};
 use crate::schema::java_numbers::{double_by_text, java_float_text, java_text};
-use crate::schema::scalars::{self, DAY_MICROS, Read, Scalar, integer_range, java_integer, java_value};
+use crate::schema::scalars::{self, DAY_MICROS, Read, Scalar, java_integer, java_value};
 use crate::schema::stray_bytes;
 
 const MICROS: i64 = 1_000_000;
@@ -45,16 +43,11 @@ fn kept(value: Scalar<'_>, is_whole: bool) -> Outcome<'_> {
 
 /// `value` as a `to`. The table has said that the conversion exists.
 pub(super) fn convert<'a>(value: &Scalar<'a>, to: &DataType, how: Behaviour) -> Outcome<'a> {
-    let is_label = matches!(
-        to,
-        DataType::String | DataType::Char { .. } | DataType::Varchar { .. } | DataType::Date | DataType::Timestamp
-    );
+    let is_label = to.is_text() || matches!(to, DataType::Date | DataType::Timestamp);
     let first = if is_label { FIRST_MICROS } else { PLAIN_MICROS.start };
     match (value, to) {
         _ if is_before(value, first) => Outcome::Garbage,
-        (_, DataType::String | DataType::Char { .. } | DataType::Varchar { .. }) => {
-            text(value, how).map_or(Outcome::Null, |text| Outcome::Whole(Scalar::Text(text)))
-        }
+        _ if to.is_text() => text(value, how).map_or(Outcome::Null, |text| Outcome::Whole(Scalar::Text(text))),
         (Scalar::Text(text), DataType::Binary) => Outcome::Whole(Scalar::Bytes(text.as_bytes().to_vec().into())),
         (Scalar::Text(text), _) => parse(text, to, how.strings),
         (Scalar::Date(day), _) => i64::from(*day)
@@ -221,10 +214,8 @@ fn date_text(days: i64) -> String {
 }
 
 fn decimal_text(digits: i128, scale: u8, padded: bool) -> String {
-    let plain = format!("{:0width$}", digits.unsigned_abs(), width = usize::from(scale) + 1);
-    let (whole, fraction) = plain.split_at(plain.len() - usize::from(scale));
-    let fraction = if padded { fraction } else { fraction.trim_end_matches('0') };
-    format!("{}{whole}{}{fraction}", if digits < 0 { "-" } else { "" }, if fraction.is_empty() { "" } else { "." })
+    let text = types::decimal_text(digits, scale.into());
+    if padded || scale == 0 { text } else { text.trim_end_matches('0').trim_end_matches('.').to_owned() }
 }
 
 fn parse(text: &str, to: &DataType, parser: StringParser) -> Outcome<'static> {

@@ -1,8 +1,8 @@
 //! Values as Java's `valueOf` reads them from a string: stricter than LazySimpleSerDe in integers, laxer in decimals.
 
 use std::borrow::Cow;
-use std::ops::RangeInclusive;
 
+use skein_engine_rows::types::integer_range;
 use skein_model::connection::HiveVersion;
 use skein_model::types::DataType;
 
@@ -23,16 +23,6 @@ pub(crate) enum Scalar<'a> {
     Date(i32),
     /// Microseconds since 1970.
     Timestamp(i64),
-}
-
-/// The values of an integer type.
-pub(crate) fn integer_range(data_type: &DataType) -> RangeInclusive<i64> {
-    match data_type {
-        DataType::TinyInt => i8::MIN.into()..=i8::MAX.into(),
-        DataType::SmallInt => i16::MIN.into()..=i16::MAX.into(),
-        DataType::Int => i32::MIN.into()..=i32::MAX.into(),
-        _ => i64::MIN..=i64::MAX,
-    }
 }
 
 /// `text` as a value of the primitive type `to`; none where Java throws. Any text but `true` is false.

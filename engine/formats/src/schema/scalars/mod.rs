@@ -13,7 +13,7 @@ pub(crate) use binary::binary;
 pub use binary::strict_base64;
 pub use decimals::decimal;
 pub(crate) use decimals::is_other_decimal;
-pub(crate) use java::{Scalar, integer_range, java_integer, java_value, trimmed_decimal};
+pub(crate) use java::{Scalar, java_integer, java_value, trimmed_decimal};
 pub(crate) use numbers::plain_integer;
 pub use numbers::{boolean, double, float, integer};
 pub(crate) use times::{

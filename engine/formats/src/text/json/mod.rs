@@ -133,7 +133,6 @@ impl JsonRules {
                 for item in items.into_iter().flatten() {
                     self.push(child, Some(item), element, tally)?;
                 }
-                parts.nulls.append(items.is_some());
                 parts.close(items.map(Vec::len));
             }
             (Values::Map(parts, children), DataType::Map(key_type, value_type)) => {
@@ -147,8 +146,7 @@ impl JsonRules {
                     self.push(&mut children[1], Some(value), value_type, tally)?;
                 }
                 tally.skipped += (members.map_or(0, Vec::len) - entries.len()) as u64;
-                parts.nulls.append(members.is_some());
-                parts.close(Some(entries.len()));
+                parts.close(members.map(|_| entries.len()));
             }
             (Values::Struct(parts, children), DataType::Struct(fields)) => {
                 let members = nested(value, Json::members, data_type)?;
@@ -263,7 +261,7 @@ impl JsonRules {
         let mut own = ColumnReading::default();
         column.push_value(text.as_deref().map(str::as_bytes), 0, &self.plain, &mut own).map_err(unfit)?;
         // The readers of text take an empty field for a null without counting it.
-        let nulled = own.nulled > 0 || (text.as_deref() == Some("") && !is_text(data_type));
+        let nulled = own.nulled > 0 || (text.as_deref() == Some("") && !data_type.is_text());
         // All versions show decimals without room as null, and the last one times that it cannot read.
         let is_known = match data_type {
             DataType::Decimal { .. } => true,
@@ -307,7 +305,7 @@ impl JsonRules {
             (DataType::Double, Json::Number(digits)) => whole_text(Cow::Borrowed(digits)),
             (DataType::Float | DataType::Double, _) => {
                 let number = floating(value, version).ok_or_else(no)?;
-                #[expect(clippy::cast_possible_truncation, reason = "so Hive makes floats of doubles")]
+                // So Hive makes floats of doubles.
                 let value = if *data_type == DataType::Float { f64::from(number.value as f32) } else { number.value };
                 // Any text that reads back will do, and Rust's is made faster.
                 let text = if value.is_finite() { format!("{value:?}") } else { java_text(value) };
@@ -400,10 +398,6 @@ fn misfit(value: &Json<'_>, data_type: &DataType) -> Misfit {
 
 fn unfit(unfit: Unfit) -> Misfit {
     unfit.0.into()
-}
-
-fn is_text(data_type: &DataType) -> bool {
-    matches!(data_type, DataType::String | DataType::Char { .. } | DataType::Varchar { .. })
 }
 
 /// A number's text as Hive 4 prints it: one with a fraction or an exponent has gone through a `double`.

@@ -2,6 +2,7 @@
 //!
 //! In: values. Out: numbers, and whether they are what was written. Not here: the columns that they go to (`json`).
 
+use skein_engine_rows::types::{integer_range, narrow};
 use skein_model::connection::HiveVersion;
 use skein_model::types::DataType;
 
@@ -33,21 +34,20 @@ pub(in crate::text) fn whole(value: &Json<'_>, data_type: &DataType, version: Hi
         Json::Bool(flag) if version == HiveVersion::V4 => Parsed::Wrong(i64::from(*flag)),
         _ => return None,
     };
-    let (low, high) = range(data_type);
-    let within = |value: i128| (low..=high).contains(&value);
+    let within = |value: i128| i64::try_from(value).is_ok_and(|value| integer_range(data_type).contains(&value));
     if let Some(exact) = made.exact().filter(|exact| within(*exact)) {
         return Some(Made { value: i64::try_from(exact).ok()?, kept: true });
     }
     if version == HiveVersion::V4 {
         // Java's casts: the lowest bits count.
         let value = if wide { made.long() } else { i64::from(made.int()) };
-        return Some(Made { value: wrapped(value, data_type), kept: false });
+        return Some(Made { value: narrow(value, data_type), kept: false });
     }
     let near = made.near()?;
-    let byte = *data_type == DataType::TinyInt && (low..=MOST_OF_A_BYTE).contains(&near);
+    let byte = *data_type == DataType::TinyInt && (i128::from(i8::MIN)..=MOST_OF_A_BYTE).contains(&near);
     (within(near) || byte)
         .then(|| i64::try_from(near).ok())?
-        .map(|near| Made { value: wrapped(near, data_type), kept: false })
+        .map(|near| Made { value: narrow(near, data_type), kept: false })
 }
 
 /// A floating-point number; none as with [`whole`].
@@ -65,25 +65,6 @@ pub(in crate::text) fn floating(value: &Json<'_>, version: HiveVersion) -> Optio
         }
         (None, Json::Text(_)) if version == HiveVersion::V4 => Some(Made { value: 0.0, kept: false }),
         _ => None,
-    }
-}
-
-fn range(data_type: &DataType) -> (i128, i128) {
-    match data_type {
-        DataType::TinyInt => (i8::MIN.into(), i8::MAX.into()),
-        DataType::SmallInt => (i16::MIN.into(), i16::MAX.into()),
-        DataType::Int => (i32::MIN.into(), i32::MAX.into()),
-        _ => (i64::MIN.into(), i64::MAX.into()),
-    }
-}
-
-#[expect(clippy::cast_possible_truncation, reason = "so Java casts")]
-fn wrapped(value: i64, data_type: &DataType) -> i64 {
-    match data_type {
-        DataType::TinyInt => i64::from(value as i8),
-        DataType::SmallInt => i64::from(value as i16),
-        DataType::Int => i64::from(value as i32),
-        _ => value,
     }
 }
 
@@ -133,7 +114,7 @@ impl Parsed {
     fn near(&self) -> Option<i128> {
         match self {
             Self::Integer(value) => Some(*value),
-            #[expect(clippy::cast_possible_truncation, reason = "the fraction is truncated")]
+            // The fraction is truncated.
             Self::Fraction(value) if value.is_finite() => {
                 // The first number beyond 64 bits is taken for the last within them.
                 let beyond = *value == 2_f64.powi(63);
@@ -143,7 +124,7 @@ impl Parsed {
         }
     }
 
-    #[expect(clippy::cast_possible_truncation, reason = "so Java casts")]
+    // So Java casts.
     fn int(&self) -> i32 {
         match self {
             Self::Integer(value) => *value as i32,
@@ -152,7 +133,7 @@ impl Parsed {
         }
     }
 
-    #[expect(clippy::cast_possible_truncation, reason = "so Java casts")]
+    // So Java casts.
     fn long(&self) -> i64 {
         match self {
             Self::Integer(value) => *value as i64,

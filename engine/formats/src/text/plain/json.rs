@@ -137,7 +137,6 @@ impl KeyPositions {
                     self.push(item, child, element, tally)?;
                 }
                 parts.close(Some(items.len()));
-                parts.nulls.append_non_null();
             }
             (Json::Object(members), DataType::Struct(fields), Values::Struct(parts, children)) => {
                 self.find(members)?;
@@ -160,7 +159,6 @@ impl KeyPositions {
                     self.push(item, items, value_type, tally)?;
                 }
                 parts.close(Some(members.len()));
-                parts.nulls.append_non_null();
             }
             _ => values::push(column, &value.as_written(), data_type, b'.', tally)?,
         }

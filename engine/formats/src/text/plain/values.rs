@@ -3,11 +3,12 @@
 use std::borrow::Cow;
 
 use arrow::array::{ArrowPrimitiveType, PrimitiveBuilder};
+use skein_engine_rows::types::integer_range;
 use skein_model::evidence::ColumnReading;
 use skein_model::shown::value_like;
 use skein_model::types::DataType;
 
-use crate::schema::scalars::{Read, Scalar, integer_range};
+use crate::schema::scalars::{Read, Scalar};
 use crate::text::columns::{Length, TextColumn, Values};
 
 /// The days from 0000-03-01 to 1970-01-01.

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use hashbrown::HashSet;
+use skein_engine_rows::types::integer_range;
 use skein_model::connection::HiveVersion;
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{OpenXOptions, SourceColumn};
@@ -12,7 +13,7 @@ use skein_model::types::DataType;
 
 use super::openx_syntax::{parse, printed};
 use super::{in_column, java_trim, push_read, push_unread, wall_clock};
-use crate::schema::scalars::{self, Read, Scalar, integer_range, java_value};
+use crate::schema::scalars::{self, Read, Scalar, java_value};
 use crate::text::BatchBuilder;
 use crate::text::account::{Skipped, TakenKeys};
 use crate::text::columns::{TextColumn, Values};
@@ -103,7 +104,6 @@ impl OpenX<'_> {
             (Values::List(parts, child), DataType::Array(element), _) => {
                 let items = value.items().map_or(std::slice::from_ref(value), Vec::as_slice);
                 items.iter().try_for_each(|item| self.push(child, Some(item), element, tally))?;
-                parts.nulls.append(true);
                 parts.close(Some(items.len()));
             }
             (Values::Map(parts, children), DataType::Map(key_type, value_type), Json::Object(members)) => {
@@ -116,7 +116,6 @@ impl OpenX<'_> {
                     children[0].push_scalar(read, tally);
                     self.push(&mut children[1], Some(value), value_type, tally)?;
                 }
-                parts.nulls.append(true);
                 parts.close(Some(members.len()));
             }
             (Values::Struct(parts, children), DataType::Struct(fields), Json::Object(_) | Json::Array(_)) => {
@@ -163,7 +162,7 @@ impl OpenX<'_> {
                 // The SerDe reads only the hours of an offset.
                 whole(Scalar::Timestamp(time.micros - time.offset.unwrap_or(0) / 3_600 * 3_600_000_000))
             }
-            #[expect(clippy::cast_possible_truncation, reason = "so the SerDe makes milliseconds")]
+            // So the SerDe makes milliseconds.
             (DataType::Timestamp, _) if text.contains('.') => instant((scalars::double(text.as_bytes())? * 1e3) as i64),
             (DataType::Timestamp, _) => {
                 instant(text.parse::<i64>().ok()?.checked_mul(if text.len() < MILLIS_LENGTH { 1_000 } else { 1 })?)

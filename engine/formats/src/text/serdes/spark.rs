@@ -140,7 +140,6 @@ impl SparkValues<'_> {
             (_, _, Json::Null) => column.push_null(),
             (Values::List(parts, child), DataType::Array(element), Json::Array(items)) => {
                 items.iter().try_for_each(|item| self.push(child, item, element, true, tally))?;
-                parts.nulls.append(true);
                 parts.close(Some(items.len()));
             }
             (Values::Map(parts, children), DataType::Map(_, value_type), Json::Object(members)) => {
@@ -153,7 +152,6 @@ impl SparkValues<'_> {
                     children[0].push_scalar(Read { value: Scalar::Text(key.clone()), shortened: false }, tally);
                     self.push(&mut children[1], value, value_type, true, tally)?;
                 }
-                parts.nulls.append(true);
                 parts.close(Some(members.len()));
             }
             (Values::Struct(parts, children), DataType::Struct(fields), Json::Object(members)) => {

@@ -11,7 +11,7 @@ use std::time::UNIX_EPOCH;
 
 use skein_engine_catalogs::iceberg::folder::draft_of;
 use skein_engine_storage::blocking::blocking;
-use skein_engine_storage::failure::of_io;
+use skein_engine_storage::failure::{OrFailure, of_io};
 use skein_engine_storage::files::{AwsSigner, Files, path_of, store_address};
 use skein_model::connection::{Connection, HdfsPlace, InodeId, PathIdentity, StorageIdentity, is_hdfs, is_object};
 use skein_model::data_plane::Failure;
@@ -100,8 +100,7 @@ fn add_paths(config: &Connection, identity: &mut StorageIdentity) -> Result<(), 
             // A catalog that places its tables may have a warehouse that is no path.
             let Ok(path) = path_of(place) else { continue };
             let path: PathBuf = path.components().collect();
-            let found =
-                identify_path(&path, usage, &mounts).map_err(|error| of_io("reading a folder", place, &error))?;
+            let found = identify_path(&path, usage, &mounts).or_failure("reading a folder", place)?;
             identity.paths.insert(path.display().to_string(), found);
         }
     }
@@ -112,7 +111,7 @@ fn add_paths(config: &Connection, identity: &mut StorageIdentity) -> Result<(), 
 fn add_stores(config: &Connection, identity: &mut StorageIdentity) -> Result<(), Failure> {
     let (roots, storage) = config.stores();
     for root in roots {
-        let address = store_address(&root, storage).map_err(|error| of_io("finding the store", &root, &error))?;
+        let address = store_address(&root, storage).or_failure("finding the store", &root)?;
         // An address can contain a password.
         identity.services.insert(root, Hash256::of(address.as_bytes()).to_string());
     }

@@ -4,17 +4,15 @@
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, AsArray, BinaryArray, Date32Array, Date64Array, Decimal32Array, Decimal64Array, Decimal128Array,
-    DictionaryArray, FixedSizeBinaryArray, Float32Array, Float64Array, Int8Array, Int16Array, Int32Array, Int64Array,
-    StringArray, TimestampMicrosecondArray, TimestampMillisecondArray, TimestampNanosecondArray, TimestampSecondArray,
-    UInt16Array, UInt64Array,
+    Array, ArrayRef, AsArray, BinaryArray, Decimal128Array, DictionaryArray, FixedSizeBinaryArray, Float32Array,
+    Float64Array, Int8Array, Int16Array, Int32Array, Int64Array, StringArray, TimestampMicrosecondArray,
+    TimestampMillisecondArray, TimestampNanosecondArray, TimestampSecondArray, UInt16Array, UInt64Array,
 };
-use arrow::compute::cast;
 use arrow::datatypes::{DataType, Field, Int32Type, Schema};
 use skein_model::problem::Code;
 use skein_model::sums::RowSum;
 
-use super::look_alikes::{int, list, map, text};
+use super::look_alikes::{int, map, text};
 use super::{all, batch, parquet, row128, spark64};
 use crate::checksum::row_bytes::CODE_SLACK;
 use crate::checksum::values::Values;
@@ -45,8 +43,6 @@ fn lossless_widenings_keep_row128() {
     assert_equal(vec![
         Arc::new(Decimal128Array::from(vec![-123]).with_precision_and_scale(38, 2).unwrap()),
         Arc::new(Decimal128Array::from(vec![-123]).with_precision_and_scale(5, 2).unwrap()),
-        Arc::new(Decimal64Array::from(vec![-123]).with_precision_and_scale(18, 2).unwrap()),
-        Arc::new(Decimal32Array::from(vec![-123]).with_precision_and_scale(9, 2).unwrap()),
     ]);
 }
 
@@ -56,21 +52,9 @@ fn every_way_to_hold_texts_and_binaries_has_one_hash() {
     let values = vec![Some("a"), None, Some(""), Some("twelve bytes"), Some("more than twelve bytes"), Some(&long)];
     let plain: ArrayRef = Arc::new(StringArray::from(values.clone()));
     let dictionary: DictionaryArray<Int32Type> = values.clone().into_iter().collect();
-    let views = cast(&plain, &DataType::Utf8View).unwrap();
-    let texts = vec![
-        plain.clone(),
-        cast(&plain, &DataType::LargeUtf8).unwrap(),
-        views.clone(),
-        Arc::new(dictionary) as ArrayRef,
-    ];
-    assert_eq!(spark64(&batch(vec![views])), spark64(&batch(vec![plain.clone()])));
-    assert_equal(texts);
-    let plain = cast(&plain, &DataType::Binary).unwrap();
-    assert_equal(vec![
-        plain.clone(),
-        cast(&plain, &DataType::LargeBinary).unwrap(),
-        cast(&plain, &DataType::BinaryView).unwrap(),
-    ]);
+    let dictionary: ArrayRef = Arc::new(dictionary);
+    assert_eq!(spark64(&batch(vec![dictionary.clone()])), spark64(&batch(vec![plain.clone()])));
+    assert_equal(vec![plain, dictionary]);
     let fixed = FixedSizeBinaryArray::try_from_iter([b"abc", b"def", b"ghi"].iter()).unwrap().slice(1, 2);
     assert_equal(vec![Arc::new(BinaryArray::from(vec![&b"def"[..], b"ghi"])), Arc::new(fixed)]);
 }
@@ -88,10 +72,6 @@ fn every_unit_of_time_has_one_hash_and_no_zone() {
     assert_equal(vec![
         Arc::new(TimestampMicrosecondArray::from(vec![-1, 7])),
         Arc::new(TimestampNanosecondArray::from(vec![-1_000, 7_000])),
-    ]);
-    assert_equal(vec![
-        Arc::new(Date32Array::from(vec![-1, 5])),
-        Arc::new(Date64Array::from(vec![-86_400_000, 432_000_000])),
     ]);
 }
 
@@ -121,16 +101,6 @@ fn types_without_a_checksum_are_refused_before_any_row() {
     let rows = batch(vec![int(1), Arc::new(UInt64Array::from(vec![1]))]);
     assert!(RowHasher::new(rows.schema_ref(), &[0]).is_ok());
     assert!(matches!(RowHasher::new(rows.schema_ref(), &[2]), Err(ChecksumError::Shape { .. })));
-}
-
-#[test]
-fn every_kind_of_list_has_one_hash() {
-    let small = list(Arc::new(Int32Array::from(vec![1, 2, 3])));
-    let item = Arc::new(Field::new("item", DataType::Int32, true));
-    let large = cast(&small, &DataType::LargeList(item.clone())).unwrap();
-    let fixed = cast(&small, &DataType::FixedSizeList(item, 3)).unwrap();
-    assert_eq!(spark64(&batch(vec![fixed.clone()])), spark64(&batch(vec![small.clone()])));
-    assert_equal(vec![small, large, fixed]);
 }
 
 #[test]

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use arrow::array::{
-    Array, ArrayRef, BooleanArray, DictionaryArray, FixedSizeBinaryArray, Int32Array, LargeListArray, ListArray,
-    MapArray, NullArray, PrimitiveArray, RecordBatch, StringArray, StructArray,
+    Array, ArrayRef, BooleanArray, DictionaryArray, FixedSizeBinaryArray, Int32Array, ListArray, MapArray, NullArray,
+    PrimitiveArray, RecordBatch, StringArray, StructArray,
 };
 use arrow::buffer::{NullBuffer, OffsetBuffer};
 use arrow::compute::cast;
 use arrow::datatypes::{
-    ArrowPrimitiveType, DataType, Date32Type, Decimal64Type, Decimal128Type, Field, Float32Type, Float64Type, Int8Type,
-    Int16Type, Int32Type, Int64Type, TimestampMicrosecondType,
+    ArrowPrimitiveType, DataType, Date32Type, Decimal128Type, Field, Float32Type, Float64Type, Int8Type, Int16Type,
+    Int32Type, Int64Type, TimestampMicrosecondType,
 };
 use skein_model::random::Random;
 use skein_model::sums::RowSum;
@@ -80,13 +80,14 @@ fn flat(random: &mut Random, rows: usize, nulls: Option<NullBuffer>) -> ArrayRef
         6 => numbers::<Float64Type>(random, rows, nulls, |n| f64::from_bits(n.cast_unsigned())),
         7 => numbers::<Date32Type>(random, rows, nulls, |n| n as i32),
         8 => numbers::<TimestampMicrosecondType>(random, rows, nulls, |n| n),
-        9 => numbers::<Decimal64Type>(random, rows, nulls, |n| n / 10),
+        9 => {
+            let numbers = numbers::<Int64Type>(random, rows, nulls, |n| n / 10);
+            cast(&numbers, &DataType::Decimal128(18, 0)).unwrap()
+        }
         10 => numbers::<Decimal128Type>(random, rows, nulls, |n| i128::from(n) * i128::from(n).abs()),
         11 => Arc::new(FixedSizeBinaryArray::new(3, (0..3 * rows).map(|_| random.bits() as u8).collect(), nulls)),
         12 => cast(&strings(random, rows, nulls), &DataType::Binary).unwrap(),
-        13 => cast(&strings(random, rows, nulls), &DataType::LargeUtf8).unwrap(),
-        14 => cast(&strings(random, rows, nulls), &DataType::Utf8View).unwrap(),
-        15..19 => strings(random, rows, nulls),
+        13..19 => strings(random, rows, nulls),
         _ => dictionary(random, rows, nulls),
     }
 }
@@ -117,9 +118,7 @@ fn column(random: &mut Random, rows: usize, depth: usize) -> ArrayRef {
         _ => {
             let items = column(random, count, depth - 1);
             let field = Arc::new(Field::new("item", items.data_type().clone(), true));
-            if random.one_in(4) {
-                return Arc::new(LargeListArray::new(field, OffsetBuffer::from_lengths(lengths), items, nulls));
-            }
+
             Arc::new(ListArray::new(field, OffsetBuffer::from_lengths(lengths), items, nulls))
         }
     }

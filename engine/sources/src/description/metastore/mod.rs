@@ -113,7 +113,7 @@ impl MetastoreTables {
         if let Some(glue) = &self.glue {
             return glue.names(databases);
         }
-        self.read_names(self.session()?, databases, Session::tables).map_err(MetastoreError::into_failure)
+        self.read_names(self.session()?, databases, Session::tables).map_err(Failure::from)
     }
 
     /// Describes those of these tables that it has.
@@ -123,7 +123,7 @@ impl MetastoreTables {
         }
         let (mut session, mut found) = (self.session()?, super::Description::default());
         for name in names {
-            let table = session.table_of(self.config.catalog.as_deref(), name).map_err(MetastoreError::into_failure)?;
+            let table = session.table_of(self.config.catalog.as_deref(), name)?;
             found.tables.extend(table.map(|table| (name.clone(), description(table, Vec::new()))));
         }
         Ok(found)
@@ -134,9 +134,7 @@ impl MetastoreTables {
         if self.glue.is_some() {
             return Ok(self.names()?.into_iter().collect());
         }
-        let names = self
-            .read_names(self.session()?, &DatabaseScope::All, Session::possible_views)
-            .map_err(MetastoreError::into_failure)?;
+        let names = self.read_names(self.session()?, &DatabaseScope::All, Session::possible_views)?;
         Ok(names.into_iter().collect())
     }
 
@@ -147,7 +145,7 @@ impl MetastoreTables {
         }
         let mut session = self.session()?;
         let each = names.iter().map(|name| session.entry_facts(self.config.catalog.as_deref(), name));
-        each.collect::<Result<_, _>>().map_err(MetastoreError::into_failure)
+        each.collect::<Result<_, _>>().map_err(Failure::from)
     }
 
     /// Shows `each` table with all of its partitions, whether or not it can be migrated.
@@ -182,7 +180,7 @@ impl MetastoreTables {
                 session = self.session()?;
                 table = self.with_all_partitions(&mut session, name);
             }
-            if let Some(table) = table.map_err(MetastoreError::into_failure)? {
+            if let Some(table) = table? {
                 tables.push((name.clone(), table));
             }
         }
@@ -207,9 +205,9 @@ impl MetastoreTables {
 
     /// A session with a metastore that has the configured catalog: Hive 2 would ignore its name, and later ones show it as empty.
     fn session(&self) -> Result<Session, Failure> {
-        let mut session = Session::open(self.config.service()).map_err(MetastoreError::into_failure)?;
+        let mut session = Session::open(self.config.service())?;
         let Some(catalog) = &self.config.catalog else { return Ok(session) };
-        let known = session.catalogs().map_err(MetastoreError::into_failure)?;
+        let known = session.catalogs()?;
         if known.contains(catalog) {
             return Ok(session);
         }
@@ -249,7 +247,7 @@ impl MetastoreTables {
         with_attachments: bool,
         asked: AskedPartitions<'_>,
     ) -> Result<Option<Said>, Failure> {
-        let ask = || self.read(self.session()?, dataset, with_attachments, asked).map_err(MetastoreError::into_failure);
+        let ask = || self.read(self.session()?, dataset, with_attachments, asked).map_err(Failure::from);
         let said = match &self.glue {
             Some(glue) => glue.describe(dataset, asked, self.config.hive_version),
             // An unreadable answer stops the table for good, so it counts only if a new connection gives one too.

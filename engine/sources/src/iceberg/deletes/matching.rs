@@ -9,7 +9,7 @@ use roaring::RoaringTreemap;
 use skein_engine_catalogs::iceberg::schema::plan_type;
 use skein_engine_formats::kind::SelfDescribing;
 use skein_engine_formats::parquet::by_id;
-use skein_engine_formats::schema::decoding::DecodeFailure;
+use skein_engine_formats::schema::decoding::{DecodeFailure, conflict, damaged};
 use skein_engine_formats::tails::IcebergTails;
 use skein_engine_formats::vector;
 use skein_engine_rows::dictionaries::TextForm;
@@ -25,7 +25,7 @@ use super::keys::DeletedKeys;
 use super::{COMPACT, DeleteFile, DeleteKind, DeleteScope, EntryFacts};
 use crate::iceberg::data_files::{DataFiles, relative};
 use crate::iceberg::table::{Table, locate};
-use crate::location::{Roots, unreadable};
+use crate::location::{OrUnreadable, Roots};
 use crate::read::deleted::subtract_deleted;
 use crate::read::transactional::TableFiles;
 use crate::read::{DEFAULT_BATCH_ROWS, Decode, IcebergFile};
@@ -146,7 +146,7 @@ impl DeleteMatcher<'_> {
                 let locations = batch.column(0).as_string::<i32>();
                 for (location, position) in locations.iter().zip(batch.column(1).as_primitive::<Int64Type>()) {
                     let (Some(location), Some(Ok(position))) = (location, position.map(u64::try_from)) else {
-                        return Err(DecodeFailure::Damaged("a position delete is null or negative".to_owned()));
+                        return Err(damaged("a position delete is null or negative"));
                     };
                     // It may name a file that has been compacted since.
                     if let Some(file) = by_location.get_mut(location)
@@ -164,7 +164,7 @@ impl DeleteMatcher<'_> {
     fn match_keys(&self, ids: &[i32], deletes: &[DeleteFile], data: &mut [MatchedFile<'_>]) -> Result<(), Problem> {
         let columns = self.key_columns(ids)?;
         let mut keys = DeletedKeys::new(&source_schema(&columns.columns))
-            .map_err(|error| internal("reading equality deletes", error.to_string()).problem)?;
+            .map_err(|error| internal("reading equality deletes", error).problem)?;
         let total = deletes.iter().map(|delete| delete.rows).fold(0, u64::saturating_add);
         let mut held = 0;
         for delete in deletes {
@@ -266,10 +266,10 @@ impl DeleteMatcher<'_> {
         mut each: impl FnMut(&RecordBatch) -> Result<ControlFlow<Problem>, DecodeFailure>,
     ) -> Result<(), Problem> {
         let path = locate(self.roots, &delete.location)?;
-        let opened = self.reader.places.open(&path).map_err(|error| unreadable(&path, &error))?;
+        let opened = self.reader.places.open(&path).or_unreadable(&path)?;
         let identity = match opened.stat() {
             Some(stat) => stat.clone().into(),
-            None => self.reader.places.identity(&path).map_err(|error| unreadable(&path, &error))?,
+            None => self.reader.places.identity(&path).or_unreadable(&path)?,
         };
         let relative = relative(&self.table.location, &path);
         let file = identity.into_file(relative, Vec::new());
@@ -279,7 +279,7 @@ impl DeleteMatcher<'_> {
                 .map_err(DecodeFailure::Damaged)?;
             // The reader would make nulls of it, and those would delete other rows.
             if let Some(id) = found.missing.first() {
-                return Err(DecodeFailure::Damaged(format!("the delete file lacks field {id}, by which it deletes")));
+                return Err(damaged(format!("the delete file lacks field {id}, by which it deletes")));
             }
             let mut reader = columns.open(opened, &file.path, delete.stored_as)?;
             let mut rows = 0;
@@ -290,19 +290,12 @@ impl DeleteMatcher<'_> {
                 }
             }
             if rows != delete.rows {
-                return Err(DecodeFailure::Damaged(format!(
-                    "it has {rows} deletes, the manifest says {}",
-                    delete.rows
-                )));
+                return Err(damaged(format!("it has {rows} deletes, the manifest says {}", delete.rows)));
             }
             Ok(Ok(()))
         };
         self.reader.decode(&file, opened, scan).map_err(|failure| failure.problem)?
     }
-}
-
-fn conflict(error: impl ToString) -> DecodeFailure {
-    DecodeFailure::Conflict(error.to_string())
 }
 
 fn too_many(why: String, next: &str) -> Problem {

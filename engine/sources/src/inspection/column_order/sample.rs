@@ -14,7 +14,7 @@ use skein_model::types::DataType;
 
 use super::plausible::{Strictness, fits};
 use crate::listing::FoundFiles;
-use crate::location::unreadable;
+use crate::location::OrUnreadable;
 
 /// Most files that are looked at, spread over all of them.
 const MAX_FILES: usize = 64;
@@ -87,7 +87,7 @@ fn beginning(places: &Places, path: &Path) -> Result<Vec<u8>, Problem> {
         stream.take(MAX_FILE_BYTES).read_to_end(&mut start)?;
         Ok(start)
     });
-    let mut text = text.map_err(|error| unreadable(path, &error))?;
+    let mut text = text.or_unreadable(path)?;
     if text.len() as u64 == MAX_FILE_BYTES {
         // The last line is probably cut off.
         text.truncate(memchr::memrchr2(b'\n', b'\r', &text).map_or(0, |end| end + 1));

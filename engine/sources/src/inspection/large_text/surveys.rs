@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use skein_engine_formats::schema::decoding::{DecodeFailure, guarded};
 use skein_engine_formats::text::TextError;
 use skein_engine_formats::text::plain::{FileSurvey, PlainSettings, SeenFields, SurveyError, TextFile};
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::{OrInternal, internal};
 use skein_engine_storage::files::Files;
 use skein_engine_storage::places::{Places, place_of};
 use skein_model::data_plane::Failure;
@@ -94,8 +94,7 @@ pub fn survey_inputs(
     inputs: &[BatchInput],
     on_file: &dyn Fn(&SourceFile) -> Result<(), Failure>,
 ) -> Result<String, Failure> {
-    let mut settings: SurveySettings =
-        serde_json::from_str(settings).map_err(|error| internal("inferring types", error.to_string()))?;
+    let mut settings: SurveySettings = serde_json::from_str(settings).or_internal("inferring types")?;
     settings.plain.is_json = settings.is_json;
     settings.plain.rules = settings.rules.clone();
     settings.plain.keeps_old_reading = settings.keeps_old_reading;

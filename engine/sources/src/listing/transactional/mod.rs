@@ -17,7 +17,7 @@ use self::choice::{Uncertain, choose};
 use super::{Found, Walk};
 use crate::description::known::keepers::COPY_TO_PLAIN;
 use crate::location::tree::Tree;
-use crate::location::unreadable;
+use crate::location::{OrUnreadable, unreadable};
 
 /// The file in which a base says how it came about, and its greatest length: it has two short fields.
 const BASE_METADATA: &str = "_metadata_acid";
@@ -104,7 +104,7 @@ impl Walk<'_> {
         for folder in choice.base.into_iter().chain(choice.deltas) {
             let (path, relative) = (path.join(&folder.name), below(relative, &folder.name));
             let names = self.tree.open(self.roots.places(), &path).and_then(|()| self.tree.names(&path));
-            let names = names.map_err(|error| unreadable(&path, &error))?;
+            let names = names.or_unreadable(&path)?;
             if names.iter().any(|name| name.to_string_lossy().ends_with(SIDE_FILE)) {
                 let why =
                     format!("it has a side file (…{SIDE_FILE}), so a streaming writer has not closed its data files");
@@ -126,7 +126,7 @@ impl Walk<'_> {
         if matches!(self.tree, Tree::Store(_)) && !path.to_str().is_some_and(is_hdfs) {
             // An object store's list of files does not show an empty base, which hides all earlier rows.
             let entries = self.acid_entries.remove(path).unwrap_or_else(|| self.roots.places().entries(path));
-            let entries = entries.map_err(|error| unreadable(path, &error))?;
+            let entries = entries.or_unreadable(path)?;
             names.extend(entries.into_iter().map(|entry| entry.name));
         }
         let mut folders: Vec<Folder> = names.iter().filter_map(folder_named).collect();

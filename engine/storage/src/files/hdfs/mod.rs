@@ -122,12 +122,12 @@ impl Hdfs {
     }
 
     pub(super) fn remove(&self, location: &str) -> io::Result<()> {
-        self.runtime.wait(self.own_file(location)?.remove())?
+        self.runtime.wait(self.own_file(location)?.remove(false))?
     }
 
     pub(super) fn remove_folder(&self, location: &str) -> io::Result<()> {
         let folder = self.own_file(location)?;
-        self.runtime.wait(folder.remove_with_contents())?
+        self.runtime.wait(folder.remove(true))?
     }
 }
 
@@ -154,16 +154,9 @@ impl HdfsPath {
         if status.isdir { Err(no_file(&self.path)) } else { Ok(stat_of(&status)) }
     }
 
-    async fn remove_with_contents(&self) -> io::Result<()> {
+    async fn remove(&self, with_contents: bool) -> io::Result<()> {
         self.service
-            .retrying(async |client| self.call(RequestClass::Write, 1, client.delete(&self.path, true)).await)
-            .await
-            .map(drop)
-    }
-
-    async fn remove(&self) -> io::Result<()> {
-        self.service
-            .retrying(async |client| self.call(RequestClass::Write, 1, client.delete(&self.path, false)).await)
+            .retrying(async |client| self.call(RequestClass::Write, 1, client.delete(&self.path, with_contents)).await)
             .await
             .map(drop)
     }

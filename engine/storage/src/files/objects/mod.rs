@@ -89,13 +89,12 @@ impl ObjectStores {
     /// The credentials that a catalog gives out for the table that `location` belongs to; none if the node has its own for that
     /// place.
     pub(super) fn credentials(&self, location: &str) -> io::Result<Option<Vended>> {
-        let vended = in_store(location).and_then(|(root, key)| Some((self.warehouse(&root, key)?, key)));
-        vended.map(|(warehouse, key)| warehouse.credentials(key)).transpose()
+        self.warehouse_of(location).map(|(warehouse, key)| warehouse.credentials(key)).transpose()
     }
 
     /// Takes credentials for the table that `location` belongs to from another process of this node.
     pub(super) fn take_credentials(&self, location: &str, vended: Vended) -> io::Result<()> {
-        match in_store(location).and_then(|(root, key)| Some((self.warehouse(&root, key)?, key))) {
+        match self.warehouse_of(location) {
             Some((warehouse, key)) => warehouse.take(key, vended),
             None => Err(invalid(location, "no catalog gives out credentials for it")),
         }
@@ -104,9 +103,7 @@ impl ObjectStores {
     pub(super) fn note_table(&self, name: &TableName, folder: &str, storage: Option<&StorageOptions>) {
         if let Some((root, storage)) = table_bucket(folder).zip(storage) {
             lock(&self.table_buckets).insert(root, storage.clone());
-        } else if let Some((root, key)) = in_store(folder)
-            && let Some(warehouse) = self.warehouse(&root, key)
-        {
+        } else if let Some((warehouse, key)) = self.warehouse_of(folder) {
             warehouse.note_table(name, key);
         }
     }
@@ -119,6 +116,12 @@ impl ObjectStores {
 
     fn warehouse(&self, root: &str, key: &str) -> Option<&VendedStores> {
         self.vended.iter().find(|warehouse| warehouse.has(root, key))
+    }
+
+    /// The warehouse that holds `location`, and the location's key.
+    fn warehouse_of<'a>(&self, location: &'a str) -> Option<(&VendedStores, &'a str)> {
+        let (root, key) = in_store(location)?;
+        Some((self.warehouse(&root, key)?, key))
     }
 
     /// The object at `location`.

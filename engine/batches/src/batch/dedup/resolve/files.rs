@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::{ArrayRef, AsArray, RecordBatch, UInt32Array, UInt64Array};
 use arrow::datatypes::{SchemaRef, UInt32Type, UInt64Type};
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::OrInternal;
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
 
 use crate::batch::dedup::identity::{HASH_BYTES, Identity, KeyColumns, Loser};
@@ -134,7 +134,7 @@ impl DuplicatesFile {
                 Arc::new(UInt32Array::from_iter_values(losers.iter().map(|(_, loser)| loser.rule))),
             ];
             let batch = RecordBatch::try_new(Arc::clone(&schema), columns);
-            file.write(&batch.map_err(|error| internal("writing duplicate rows", error.to_string()))?)?;
+            file.write(&batch.or_internal("writing duplicate rows")?)?;
         }
         Ok(())
     }

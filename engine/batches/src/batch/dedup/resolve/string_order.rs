@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use skein_engine_storage::failure::internal;
+use skein_engine_storage::failure::{OrInternal, internal};
 use skein_model::data_plane::Failure;
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem, ProblemKind};
@@ -30,8 +30,7 @@ impl<'a> StringOrder<'a> {
         let schema = if question.is_upsert { transform.target_schema() } else { transform.source_schema() };
         let mut parts = Vec::new();
         for term in question.order {
-            let field =
-                schema.field_with_name(&term.column).map_err(|error| internal("ordering rows", error.to_string()))?;
+            let field = schema.field_with_name(&term.column).or_internal("ordering rows")?;
             let checked = plan.checks.string_orders.contains(&term.column).then_some(term.column.as_str());
             parts.extend(CodePart::of(plan, term, field.data_type()).into_iter().map(|part| (part, checked)));
         }

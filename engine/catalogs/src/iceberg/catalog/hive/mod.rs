@@ -63,6 +63,17 @@ enum Standing {
     Other(String),
 }
 
+impl Standing {
+    /// The metadata location, which is empty for a table of another kind.
+    fn location(self) -> Option<String> {
+        match self {
+            Self::Free => None,
+            Self::Iceberg(location) => Some(location),
+            Self::Other(_) => Some(String::new()),
+        }
+    }
+}
+
 impl HiveCatalog {
     /// The metastore that `config` names. Nothing is asked yet.
     pub(super) fn new(files: Files, config: Config, kerberos: Kerberos) -> Self {
@@ -70,11 +81,11 @@ impl HiveCatalog {
     }
 
     fn session(&self) -> Result<Session, Failure> {
-        Session::open(self.config.service(&self.kerberos)).map_err(looked)
+        Session::open(self.config.service(&self.kerberos)).map_err(Failure::from)
     }
 
     fn standing(session: &mut Session, name: &TableName) -> Result<Standing, Failure> {
-        let Some(mut table) = session.table(name).map_err(looked)? else { return Ok(Standing::Free) };
+        let Some(mut table) = session.table(name)? else { return Ok(Standing::Free) };
         let iceberg = table.properties.get(TABLE_TYPE).is_some_and(|kind| kind.eq_ignore_ascii_case(ICEBERG));
         Ok(match table.properties.remove(LOCATION).filter(|_| iceberg) {
             Some(location) => Standing::Iceberg(location),
@@ -84,11 +95,7 @@ impl HiveCatalog {
 
     /// The metadata location that a name points at; what is no table of Iceberg points at nothing that anybody expects.
     fn found(&self, name: &TableName) -> Result<Option<String>, Failure> {
-        Ok(match Self::standing(&mut self.session()?, name)? {
-            Standing::Free => None,
-            Standing::Iceberg(location) => Some(location),
-            Standing::Other(_) => Some(String::new()),
-        })
+        Ok(Self::standing(&mut self.session()?, name)?.location())
     }
 
     /// The table whose name points at the metadata file at `location`, as the metastore wants it.
@@ -131,7 +138,7 @@ impl HiveCatalog {
         if let Some(known) = self.knows_zones.get() {
             return Ok(*known);
         }
-        let catalogs = self.session()?.catalogs().map_err(looked)?;
+        let catalogs = self.session()?.catalogs()?;
         Ok(*self.knows_zones.get_or_init(|| !catalogs.is_empty()))
     }
 
@@ -139,7 +146,7 @@ impl HiveCatalog {
     fn alter(&self, name: &TableName, expected: &str, location: &str) -> Result<Replaced, Failure> {
         let alter = |session: &mut Session| self.alter_locked(session, name, expected, location);
         let without = WithoutLocks::Proceed(self.config.service(&self.kerberos));
-        self.session()?.locked(name, without, alter).map_err(looked)?
+        self.session()?.locked(name, without, alter)?
     }
 
     fn alter_locked(
@@ -151,9 +158,7 @@ impl HiveCatalog {
     ) -> Result<Replaced, Failure> {
         match Self::standing(session, name)? {
             Standing::Iceberg(found) if found == expected => {}
-            Standing::Free => return Ok(Replaced::Differs { found: None }),
-            Standing::Iceberg(found) => return Ok(Replaced::Differs { found: Some(found) }),
-            Standing::Other(_) => return Ok(Replaced::Differs { found: Some(String::new()) }),
+            other => return Ok(Replaced::Differs { found: other.location() }),
         }
         let altered =
             self.table(name, location, Some(expected), |table| session.alter_table_if(table, LOCATION, expected))?;
@@ -193,7 +198,7 @@ impl HiveCatalog {
 impl HiveCatalog {
     /// Points `present` at the next metadata file, and keeps the properties that only the metastore has.
     fn advance(&self, session: &mut Session, commit: &TableCommit<'_>, location: &str) -> Result<bool, Failure> {
-        let Some(present) = session.table(commit.name).map_err(looked)? else { return Ok(false) };
+        let Some(present) = session.table(commit.name)? else { return Ok(false) };
         if present.properties.get(LOCATION).map(String::as_str) != Some(commit.base) {
             return Ok(false);
         }
@@ -257,7 +262,7 @@ impl Catalog for HiveCatalog {
 
     /// A metastore that denies a name raises the same exception as one whose database is down.
     fn probe_read(&self, _: &TableName) -> Result<(), Failure> {
-        self.session()?.databases().map(drop).map_err(looked)
+        self.session()?.databases().map(drop).map_err(Failure::from)
     }
 
     fn tables(&self) -> Result<Vec<Listed>, Failure> {
@@ -267,8 +272,8 @@ impl Catalog for HiveCatalog {
     fn tables_in(&self, scope: &DatabaseScope) -> Result<Vec<Listed>, Failure> {
         let mut session = self.session()?;
         let mut tables = Vec::new();
-        for database in session.databases().map_err(looked)?.into_iter().filter(|name| scope.includes(name)) {
-            for table in session.tables(&database).map_err(looked)? {
+        for database in session.databases()?.into_iter().filter(|name| scope.includes(name)) {
+            for table in session.tables(&database)? {
                 let name = TableName::new(database.clone(), table);
                 if scope.selects(&name)
                     && let Standing::Iceberg(location) = Self::standing(&mut session, &name)?
@@ -281,7 +286,9 @@ impl Catalog for HiveCatalog {
     }
 
     fn prepare(&self, name: &TableName) -> Result<(), Failure> {
-        Known::once(&self.databases, &name.database, || self.session()?.create_database(&name.database).map_err(looked))
+        Known::once(&self.databases, &name.database, || {
+            self.session()?.create_database(&name.database).map_err(Failure::from)
+        })
     }
 
     fn register(&self, request: &RegisterRequest) -> Result<Registered, Failure> {
@@ -292,7 +299,7 @@ impl Catalog for HiveCatalog {
             return Ok(Registered::Now);
         }
         // A database may have been removed since it was known.
-        self.session()?.create_database(&name.database).map_err(looked)?;
+        self.session()?.create_database(&name.database)?;
         self.create(name, location)
     }
 
@@ -311,11 +318,6 @@ impl Catalog for HiveCatalog {
             Err(error) => Err(changing(error).of_drop()),
         }
     }
-}
-
-/// The failure of a look.
-fn looked(error: MetastoreError) -> Failure {
-    error.into_failure()
 }
 
 /// The failure of a change: one that was sent and not answered may have been done.

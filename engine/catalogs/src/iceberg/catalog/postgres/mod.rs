@@ -88,15 +88,12 @@ impl PostgresCatalog {
             {
                 return Err(Failure::transient(self.problem(&connection::sentence(&error))));
             }
-            Ok(Ok(Err(StatementError::NotDone(error)))) => {
-                Failure::transient(self.problem(&connection::sentence(&error)))
-            }
             // A database that says no to a commit has rolled it back; silence says nothing.
-            Ok(Ok(Err(StatementError::Unclear(error)))) if error.as_db_error().is_some() => {
-                Failure::transient(self.problem(&connection::sentence(&error)))
-            }
-            Ok(Ok(Err(StatementError::Unclear(error)))) => {
+            Ok(Ok(Err(StatementError::Unclear(error)))) if error.as_db_error().is_none() => {
                 Failure::unknown(self.problem(&connection::sentence(&error)))
+            }
+            Ok(Ok(Err(StatementError::NotDone(error) | StatementError::Unclear(error)))) => {
+                Failure::transient(self.problem(&connection::sentence(&error)))
             }
             Ok(Err(_)) => Failure::unknown(self.problem("no answer in time")),
             Err(error) => Failure::transient(self.problem(&error.to_string())),

@@ -1,7 +1,7 @@
 //! Publishing in a REST catalog that chooses its tables' locations: create, then commit.
 
 use serde_json::{Value, json};
-use skein_engine_storage::failure::{internal, of_io};
+use skein_engine_storage::failure::{OrFailure, internal};
 use skein_model::data_plane::{Class, Failure, RegisterRequest, Registered, ReserveRequest};
 use skein_model::ids::TableName;
 
@@ -75,7 +75,7 @@ impl RestCatalog {
 
     fn document(&self, location: &str) -> Result<Value, Failure> {
         const DOING: &str = "reading a table's metadata";
-        let bytes = self.files.read(&table_place(location)?).map_err(|error| of_io(DOING, location, &error))?;
+        let bytes = self.files.read(&table_place(location)?).or_failure(DOING, location)?;
         file::parse(&bytes).map_err(|error| internal(DOING, format!("{location}: {error}")))
     }
 }

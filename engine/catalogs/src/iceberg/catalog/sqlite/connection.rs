@@ -8,7 +8,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use rusqlite::{Connection, ErrorCode, OpenFlags};
-use skein_engine_storage::failure;
+use skein_engine_storage::failure::{self, OrFailure};
 use skein_engine_storage::files::Files;
 use skein_model::data_plane::{Failure, Service};
 use skein_model::problem::{Code, Problem};
@@ -61,9 +61,7 @@ impl Open {
         if Self::existing(slot, path)?.is_none() {
             let place = path.display().to_string();
             if let Some(folder) = path.parent() {
-                files
-                    .make_folder(folder)
-                    .map_err(|error| failure::of_io("making the catalog's folder", &place, &error))?;
+                files.make_folder(folder).or_failure("making the catalog's folder", &place)?;
             }
             let flags = OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_CREATE;
             let connection = connect(path, flags).map_err(|error| failed(path, &error))?;

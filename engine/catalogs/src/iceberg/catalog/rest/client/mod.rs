@@ -300,7 +300,7 @@ impl Client {
             }
             StatusCode::TOO_MANY_REQUESTS => Err(self.passing(&said()).outage_of(Service::Target)),
             StatusCode::UNAUTHORIZED => Err(self.passing(&said())),
-            status if status.as_u16() == AUTHENTICATION_TIMEOUT => Err(Failure::transient(self.unavailable(&said()))),
+            status if status.as_u16() == AUTHENTICATION_TIMEOUT => Err(self.passing(&said())),
             // What a catalog does not have, it did not do.
             StatusCode::NOT_IMPLEMENTED => Err(self.refused(&said())),
             // What failed in the catalog or on the way may have been done before it failed.
@@ -341,7 +341,7 @@ impl Client {
                 // Nothing was sent on a connection that was never made.
                 _ if error.is_connect() => self.passing(&why).outage_of(Service::Target),
                 Effect::Changes if !error.is_builder() => Failure::unknown(self.unavailable(&why)),
-                _ => Failure::transient(self.unavailable(&why)),
+                _ => self.passing(&why),
             }
         })?;
         match (body, secrets.filter(|_| !status.is_success())) {
@@ -352,16 +352,16 @@ impl Client {
     }
 
     fn wait<T>(&self, work: impl Future<Output = T>) -> Result<T, Failure> {
-        self.runtime.wait(work).map_err(|error: io::Error| Failure::transient(self.unavailable(&error.to_string())))
+        self.runtime.wait(work).map_err(|error: io::Error| self.passing(&error.to_string()))
     }
 
     fn http(&self) -> Result<&reqwest::Client, Failure> {
-        if self.http.get().is_none() {
-            let authorities = Authorities::with_file(self.config.ca_file.as_ref()).map_err(|why| self.refused(&why))?;
-            let made = outgoing::client(&authorities).build().map_err(|error| self.refused(&sentence(&error)))?;
-            return Ok(self.http.get_or_init(|| made));
+        if let Some(client) = self.http.get() {
+            return Ok(client);
         }
-        Ok(self.http.get().expect("it was just looked at"))
+        let authorities = Authorities::with_file(self.config.ca_file.as_ref()).map_err(|why| self.refused(&why))?;
+        let made = outgoing::client(&authorities).build().map_err(|error| self.refused(&sentence(&error)))?;
+        Ok(self.http.get_or_init(|| made))
     }
 
     /// Whether the catalog has an endpoint.
