@@ -2,12 +2,10 @@
 //!
 //! `cargo run --release -p skein-bench --example ledger_rate [FOLDER]`: the folder decides which disk is measured.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use skein_ledger::fold::{Fold, Proposal};
-use skein_node_cluster::env::NoDataPlane;
 use skein_node_cluster::env::system::SystemEnv;
 use skein_node_cluster::ledger::{Ledger, LedgerConfig, LedgerStats};
 
@@ -74,7 +72,7 @@ fn main() -> anyhow::Result<()> {
     let folder = std::env::args().nth(1).map_or_else(|| temporary.path().to_owned(), Into::into);
     let runtime = tokio::runtime::Runtime::new()?;
     runtime.block_on(async {
-        let env = SystemEnv::open(&folder)?.env(Arc::new(NoDataPlane));
+        let env = SystemEnv::open(&folder)?.env_without_data_plane();
         let ledger = Ledger::<Bytes>::open(&env, LedgerConfig::default()).await?;
         println!(
             "in flight  blobs  proposals/s   fsyncs  proposals/sync  fsync p50us  answer p99us (both since start)"

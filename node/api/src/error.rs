@@ -138,3 +138,6 @@ pub(super) fn explain(response: Response) -> Response {
     };
     error.with_status(status).into_response()
 }
+
+/// What most handlers return.
+pub type JsonResult<T> = Result<Json<T>, ApiError>;

@@ -10,7 +10,7 @@ use skein_ledger::{BatchState, Migration, Phase};
 use skein_model::data_plane::BatchResult;
 use skein_model::evidence::{BatchEvidence, Difference, TableEvidence};
 use skein_model::hash::Hash256;
-use skein_model::ids::BatchId;
+use skein_model::ids::{BatchId, TableName};
 use skein_model::plan::{Batch, Plan, StageKind};
 use skein_model::problem::Code;
 use skein_model::source::window_label;
@@ -19,7 +19,7 @@ use skein_node_runtime::core::{Core, DocumentError};
 use skein_node_runtime::lifecycle::drift;
 use skein_node_runtime::lifecycle::published::documents;
 use skein_planner::script::printable::printable_script;
-use skein_protocol::api::{EvidenceRows, Report, TrafficReport};
+use skein_protocol::api::{EvidenceRows, ReaderHint, Report, TrafficReport};
 
 use super::anomalies::anomalies;
 use super::disclosure::Disclosure;
@@ -111,7 +111,7 @@ async fn comparison(core: &Core, migration: &Migration) -> Result<Option<Verific
     Ok(Some(report))
 }
 
-fn published_name(migration: &Migration) -> &skein_model::ids::TableName {
+fn published_name(migration: &Migration) -> &TableName {
     if migration.handover().is_some_and(|handover| handover.is_renamed) {
         &migration.dataset
     } else {
@@ -131,7 +131,7 @@ fn strategy(plan: &Plan) -> String {
     format!("{}: {}", plan.strategy.kind.as_str(), plan.strategy.reason)
 }
 
-async fn readers(core: &Core, migration: &Migration) -> Vec<skein_protocol::api::ReaderHint> {
+async fn readers(core: &Core, migration: &Migration) -> Vec<ReaderHint> {
     let visible = migration.phase == Phase::Committed;
     let Some(intent) = migration.intent.as_ref().filter(|_| visible) else { return Vec::new() };
     let Some(connection) = iceberg(&core.config, &migration.target_connection) else {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_ledger::definitions::Shared;
 use skein_ledger::entry::AppliedPolicy;
 use skein_ledger::protection::WritingPolicy;
-use skein_model::connection::Connection;
+use skein_model::connection::{Connection, IcebergTarget};
 use skein_model::data_plane::SelectRequest;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::problem::{Code, Problem};
@@ -134,10 +134,7 @@ pub(super) fn check_connection(
 }
 
 /// The iceberg connection of this name, if there is one.
-pub(crate) fn iceberg<'a>(
-    config: &'a Config,
-    name: &ConnectionName,
-) -> Option<&'a skein_model::connection::IcebergTarget> {
+pub(crate) fn iceberg<'a>(config: &'a Config, name: &ConnectionName) -> Option<&'a IcebergTarget> {
     match config.connections.get(name) {
         Some(Connection::Iceberg(target)) => Some(target),
         _ => None,

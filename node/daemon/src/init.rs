@@ -5,13 +5,11 @@ use std::io::Write;
 use std::net::SocketAddr;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use serde_json::json;
 use skein_node::founding::{Founded, found, found_around};
-use skein_node_cluster::env::NoDataPlane;
 use skein_node_cluster::env::system::SystemEnv;
 use skein_node_cluster::fabric::Address;
 use skein_node_cluster::pki::AUTHORITY;
@@ -74,7 +72,7 @@ pub(crate) fn init(arguments: &InitArguments) -> Result<()> {
         .create(&folder)
         .with_context(|| format!("{} cannot be made", folder.display()))?;
     let system = SystemEnv::open(&data).context("the data folder cannot be opened; if its node runs, stop it first")?;
-    let env = system.env(Arc::new(NoDataPlane));
+    let env = system.env_without_data_plane();
     let token_millis = arguments.valid_seconds * 1000;
     let Founded { node, token, expires_at } =
         if existed { found_around(&env, token_millis)? } else { found(&env, token_millis)? };

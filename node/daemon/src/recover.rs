@@ -1,11 +1,9 @@
 //! `recover`: makes a stopped node a fleet of one after a lost quorum.
 
 use std::path::Path;
-use std::sync::Arc;
 
 use anyhow::{Result, bail};
 use skein_node::recovery::{self, Recovered};
-use skein_node_cluster::env::NoDataPlane;
 use skein_node_cluster::env::system::SystemEnv;
 
 use crate::output;
@@ -18,7 +16,7 @@ pub(crate) fn recover(config: &Path, reason: &str, is_confirmed: bool) -> Result
              next: read `skein docs backup`, stop every other node, and add --others-are-gone"
         );
     }
-    let env = SystemEnv::open(Path::new(&config.data_dir))?.env(Arc::new(NoDataPlane));
+    let env = SystemEnv::open(Path::new(&config.data_dir))?.env_without_data_plane();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let Recovered { node, removed, migrations, incomplete, has_new_authority } =
         runtime.block_on(recovery::recover(&env, config.ledger, reason))?;

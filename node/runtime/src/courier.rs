@@ -163,7 +163,7 @@ async fn run<O: Outbox>(core: Arc<Core>, outbox: O, mut stops: watch::Receiver<b
             }
             _ = ticks.tick() => {}
         }
-        let now = core.env.clock.monotonic();
+        let now = core.monotonic();
         leads_since = core.ledger.is_leader().then(|| leads_since.unwrap_or(now));
         let leads = leads_since.is_some_and(|since| core.fleet.session.alone || now >= since + O::TAKEOVER);
         let mut due: BTreeMap<String, Option<Parcel<O::Contents>>> =
@@ -210,7 +210,7 @@ impl Receiver {
         self.refusals = if is_lasting { self.refusals.saturating_add(1) } else { 0 };
         let backoff = Duration::from_millis(retry_after(self.failures, core.random()));
         let pause = backoff.max(asked.unwrap_or_default().min(LONGEST_PAUSE));
-        self.rests_until = core.env.clock.monotonic() + pause;
+        self.rests_until = core.monotonic() + pause;
         let pause_millis = pause.as_millis();
         tracing::warn!(receiver = name, failures = self.failures, pause_millis, %why, "{} was not delivered", O::NOUN);
     }

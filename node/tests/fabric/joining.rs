@@ -30,8 +30,7 @@ async fn a_token_makes_a_stranger_a_node() {
     // The joiner's own files, and nothing but the token of the fleet.
     let joiner = Site::new(2);
     joiner.clock.set_wall_millis(skein_node_cluster::host::Clock::wall_millis(&*site.clock));
-    let files =
-        skein_testing::memory::MemoryHost::new(3).env(std::sync::Arc::new(skein_node_cluster::env::NoDataPlane)).files;
+    let files = skein_testing::memory::MemoryHost::new(3).env_without_data_plane().files;
     let csr = pki::prepare_key(&*files).unwrap().request().unwrap();
     let at = "10.1.2.3:7401".parse().unwrap();
     let joined = join(&joiner.env, one.at(), &token, JOINER, csr, at).await.unwrap();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
-use skein_node_cluster::env::{Env, NoDataPlane};
+use skein_node_cluster::env::Env;
 use skein_node_cluster::host::FileMode;
 use skein_node_cluster::pki::*;
 use skein_testing::memory::MemoryHost;
@@ -13,7 +13,7 @@ const NOW: u64 = 1_800_000_000_000;
 const NODE_NO: NodeId = NodeId(0xff_ffff_ffff);
 
 fn env(seed: u64) -> Env {
-    MemoryHost::new(seed).env(std::sync::Arc::new(NoDataPlane))
+    MemoryHost::new(seed).env_without_data_plane()
 }
 
 /// The files of a fleet's first node: it signs its own certificate.

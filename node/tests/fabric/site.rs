@@ -12,8 +12,8 @@ use quinn::crypto::rustls::QuicClientConfig;
 use rustls::crypto::ring;
 use skein_model::ids::NodeId;
 use skein_model::problem::{Code, Problem};
+use skein_node_cluster::env::Env;
 use skein_node_cluster::env::system::SystemEnv;
-use skein_node_cluster::env::{Env, NoDataPlane};
 use skein_node_cluster::fabric::quic::{QuicFabric, QuicFabrics};
 use skein_node_cluster::fabric::{Answering, CallError, Fabric, FabricSetup, Peer};
 use skein_node_cluster::host::Clock;
@@ -41,22 +41,19 @@ pub(crate) struct Site {
 impl Site {
     pub(crate) fn new(seed: u64) -> Self {
         let folder = TempDir::new().unwrap();
-        let system = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+        let system = SystemEnv::open(folder.path()).unwrap().env_without_data_plane();
         let host = MemoryHost::new(seed);
         host.clock.set_wall_millis(system.clock.wall_millis());
         // Files in memory, sockets and threads of the machine.
-        let env = Env {
-            network: system.network.clone(),
-            blocking: system.blocking.clone(),
-            ..host.env(Arc::new(NoDataPlane))
-        };
+        let env =
+            Env { network: system.network.clone(), blocking: system.blocking.clone(), ..host.env_without_data_plane() };
         let authority = Authority::create(&*env.files, &*env.entropy, env.clock.wall_millis()).unwrap();
         Self { authority: Arc::new(authority), clock: host.clock, env, _folder: folder }
     }
 
     /// Credentials of this fleet for `node`, from now on.
     pub(crate) fn credentials(&self, node: u64) -> Credentials {
-        let files = MemoryHost::new(node).env(Arc::new(NoDataPlane)).files;
+        let files = MemoryHost::new(node).env_without_data_plane().files;
         let request = pki::prepare_key(&*files).unwrap().request().unwrap();
         let now = self.clock.wall_millis();
         let signed = self.authority.sign(&request, NodeId(node), &*self.env.entropy, now).unwrap();

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use skein_ledger::fold::{Fold, Proposal};
 use skein_model::pages::Granularity;
-use skein_node_cluster::env::{Env, NoDataPlane};
+use skein_node_cluster::env::Env;
 use skein_node_cluster::ledger::{Ledger, LedgerConfig, LedgerError};
 use skein_testing::memory::MemoryHost;
 
@@ -44,7 +43,7 @@ impl Fold for Register {
 pub(crate) type Registry = Ledger<Register>;
 
 pub(crate) fn env(host: &MemoryHost) -> Env {
-    host.env(Arc::new(NoDataPlane))
+    host.env_without_data_plane()
 }
 
 /// Snapshots and purges after very few entries, so that short runs have them.

@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 use skein_model::hash::{Hash256, canonical_json};
 use skein_model::ids::{ConnectionName, Epoch, MigrationId, PolicyName, Run, TableName};
-use skein_policy::Policy;
+use skein_policy::{Policy, Strategy};
 
 /// Names the migration, run and epoch that an entry speaks for; it is refused when any of them is over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,9 +87,9 @@ impl AppliedPolicy {
             after: run.after.clone(),
             datasets,
             follows: policy.spec.follow.is_some(),
-            merges: policy.spec.strategy == skein_policy::Strategy::Merge,
+            merges: policy.spec.strategy == Strategy::Merge,
             changes_tables: policy.spec.target.if_exists.is_some(),
-            compares: policy.spec.strategy == skein_policy::Strategy::Compare,
+            compares: policy.spec.strategy == Strategy::Compare,
         })
     }
 

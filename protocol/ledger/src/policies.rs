@@ -22,10 +22,9 @@ struct Document {
 }
 
 #[derive(Default, Deserialize)]
+#[serde(default)]
 struct Spec {
-    #[serde(default)]
     approval: Approval,
-    #[serde(default)]
     validate: Validation,
 }
 

@@ -98,7 +98,7 @@ fn is_flagged(migration: &Migration) -> bool {
         || lag.is_some_and(|lag| lag.behind > 0 || lag.overdue_since.is_some())
         || migration.held() > 0
         || migration.lacks_rows()
-        || migration.handover().is_some_and(|handover| handover.retired.is_none())
+        || migration.awaits_retirement()
 }
 
 impl Tally {

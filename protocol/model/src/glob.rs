@@ -1,7 +1,6 @@
 //! Patterns over table names.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
@@ -14,7 +13,8 @@ use crate::text::BadText;
 pub const MAX_GLOB_CHARS: usize = 513;
 
 /// A pattern over `database.table`: `*` stands for any characters but the dot, `?` for one. Case is ignored, as Hive does.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, derive_more::Display)]
+#[display("{text}")]
 pub struct Glob {
     text: String,
     database: Vec<char>,
@@ -153,12 +153,6 @@ impl FromStr for Glob {
             chars
         };
         Ok(Self { text: text.to_owned(), database: lower(database), table: lower(table) })
-    }
-}
-
-impl fmt::Display for Glob {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
     }
 }
 

@@ -2,7 +2,6 @@
 //!
 //! Not here: content hashes (`hash`).
 
-use std::fmt;
 use std::str::FromStr;
 
 use schemars::JsonSchema;
@@ -15,17 +14,11 @@ const NAMESPACE: Uuid = Uuid::from_u128(0x7b1c_6f0e_53a4_5d4e_9f0a_5e1d_736b_656
 macro_rules! number {
     ($(#[$doc:meta])* $name:ident($inner:ty)) => {
         $(#[$doc])*
-        #[derive(
-            Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema,
-        )]
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
+        #[derive(derive_more::Display)]
         #[serde(transparent)]
         pub struct $name(pub $inner);
 
-        impl fmt::Display for $name {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                self.0.fmt(f)
-            }
-        }
 
         impl $name {
             /// The number that follows.
@@ -40,17 +33,11 @@ macro_rules! number {
 macro_rules! name {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
-        #[derive(
-            Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema,
-        )]
+        #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize, JsonSchema)]
+        #[derive(derive_more::Display)]
         #[serde(transparent)]
         pub struct $name(pub String);
 
-        impl fmt::Display for $name {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str(&self.0)
-            }
-        }
 
         impl From<&str> for $name {
             fn from(text: &str) -> Self {
@@ -72,7 +59,10 @@ name!(/** A policy's name, unique in a fleet. */ PolicyName);
 name!(/** A connection's name in the nodes' configuration. */ ConnectionName);
 
 /// One batch of a plan.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema, derive_more::Display,
+)]
+#[display("{stage}.{batch}")]
 pub struct BatchId {
     /// The stage.
     pub stage: StageNo,
@@ -80,14 +70,9 @@ pub struct BatchId {
     pub batch: BatchNo,
 }
 
-impl fmt::Display for BatchId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.stage, self.batch)
-    }
-}
-
 /// A source or target table: `database.table`, both lower case on the source side as Hive has them.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Default, derive_more::Display)]
+#[display("{database}.{table}")]
 pub struct TableName {
     /// Hive database, or Iceberg namespace.
     pub database: String,
@@ -99,12 +84,6 @@ impl TableName {
     /// Puts the two parts together.
     pub fn new(database: impl Into<String>, table: impl Into<String>) -> Self {
         Self { database: database.into(), table: table.into() }
-    }
-}
-
-impl fmt::Display for TableName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.database, self.table)
     }
 }
 
@@ -130,6 +109,7 @@ macro_rules! uuid_id {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
+        #[derive(derive_more::Display)]
         #[serde(transparent)]
         pub struct $name(pub Uuid);
 
@@ -146,11 +126,6 @@ macro_rules! uuid_id {
             }
         }
 
-        impl fmt::Display for $name {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                self.0.fmt(f)
-            }
-        }
 
         impl FromStr for $name {
             type Err = uuid::Error;

@@ -88,22 +88,19 @@ pub fn is_known_marker(name: &str) -> bool {
 }
 
 /// One thing that the source has and the target lacks.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Omission {
     /// Its kind.
     pub kind: OmissionKind,
     /// The source table, if the target merges several.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub table: Option<TableName>,
     /// The column, or the path of a nested field.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub column: Option<String>,
     /// The name of the logical type.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub type_name: Option<String>,
     /// The reason, or a property of the type such as its unit or coordinate system.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
     /// The number of values for `changedValues`, `overriddenValues` and `skippedText`, and of files or folders otherwise. 0 if not counted.
     #[serde(default)]

@@ -1,6 +1,5 @@
 //! Iceberg's partition fields and transforms, as policies, inspections and plans name them.
 
-use std::fmt;
 use std::str::FromStr;
 
 use schemars::JsonSchema;
@@ -19,36 +18,29 @@ pub struct PartitionField {
 }
 
 /// Iceberg's partition transforms; text form as in Iceberg (`bucket[16]`).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum Transform {
     /// The value itself.
+    #[display("identity")]
     Identity,
     /// Years since 1970.
+    #[display("year")]
     Year,
     /// Months since 1970-01.
+    #[display("month")]
     Month,
     /// Days since 1970-01-01.
+    #[display("day")]
     Day,
     /// Hours since 1970-01-01 00:00.
+    #[display("hour")]
     Hour,
     /// Hash modulo the number.
+    #[display("bucket[{_0}]")]
     Bucket(u32),
     /// Truncated to the width.
+    #[display("truncate[{_0}]")]
     Truncate(u32),
-}
-
-impl fmt::Display for Transform {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Identity => f.write_str("identity"),
-            Self::Year => f.write_str("year"),
-            Self::Month => f.write_str("month"),
-            Self::Day => f.write_str("day"),
-            Self::Hour => f.write_str("hour"),
-            Self::Bucket(n) => write!(f, "bucket[{n}]"),
-            Self::Truncate(w) => write!(f, "truncate[{w}]"),
-        }
-    }
 }
 
 /// A text that is no transform.

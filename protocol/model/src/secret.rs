@@ -11,8 +11,9 @@ use crate::problem::Problem;
 
 /// A text that is not shown: `Debug` and `Display` write a placeholder. It is serialised as it is, because workers of a
 /// node get their connections that way; nothing else ever serialises a connection.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, derive_more::Display)]
 #[serde(transparent)]
+#[display("…")]
 pub struct Secret(String);
 
 impl Secret {
@@ -32,12 +33,6 @@ impl Secret {
 impl fmt::Debug for Secret {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Secret(…)")
-    }
-}
-
-impl fmt::Display for Secret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("…")
     }
 }
 

@@ -7,10 +7,10 @@ use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{Partition, partition_name};
 use skein_model::note::WorkNote;
 use skein_model::partitioning::Transform;
-use skein_model::plan::{Origin, Plan, Stage, StageKind, Strategy, StrategyKind};
+use skein_model::plan::{Origin, Plan, Stage, StageKind, Strategy, StrategyKind, TargetColumn};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
-use skein_model::source::{SourceFile, SourceFiles, SourceFormat};
+use skein_model::source::{SourceColumn, SourceFile, SourceFiles, SourceFormat};
 
 use super::columns::RESERVED;
 use super::stages;
@@ -21,7 +21,7 @@ const NAMED: usize = 10;
 /// Why the table cannot share files with its source at all.
 fn obstacle(plan: &Plan, inspection: &Inspection) -> Option<&'static str> {
     let (source, target) = (&plan.source, &plan.target);
-    let is_same = |(old, new): (&skein_model::source::SourceColumn, &skein_model::plan::TargetColumn)| matches!(&new.origin, Origin::Source { column } if *column == old.name && *column == new.name);
+    let is_same = |(old, new): (&SourceColumn, &TargetColumn)| matches!(&new.origin, Origin::Source { column } if *column == old.name && *column == new.name);
     let keys =
         source.columns.iter().filter(|column| column.partition).map(|column| (&column.name, Transform::Identity));
     let reasons = [

@@ -50,9 +50,9 @@ use skein_model::plan::{
     StrategyKind, TargetColumn,
 };
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::source::{DescribedBy, Documentation};
+use skein_model::source::{DescribedBy, Documentation, SourceFormat};
 use skein_model::types::DataType;
-use skein_policy::{BatchComparison, FinalComparison, IfMissing, Policy};
+use skein_policy::{BatchComparison, FinalComparison, IfMissing, Percent, Policy};
 
 use columns::Columns;
 
@@ -172,7 +172,7 @@ fn draft(
         problems.extend(columns.problems.iter().chain(&rules.problems).chain(&checks.1).cloned());
     }
     let mut notes = inspection.notes.clone();
-    let has_footers = !matches!(inspection.format, Some(skein_model::source::SourceFormat::Plain(_)));
+    let has_footers = !matches!(inspection.format, Some(SourceFormat::Plain(_)));
     if inspection.described_by == DescribedBy::Footers
         && has_footers
         && problems.is_empty()
@@ -488,9 +488,9 @@ fn checks(policy: &Policy, inspection: &Inspection, columns: &Columns) -> (Plann
         spark64: end(FinalComparison::Spark64) && policy.spec.strategy != skein_policy::Strategy::Merge,
         sql,
         rows,
-        removed_rows_percent: validate.tolerances.removed_rows_percent.map(skein_policy::Percent::value),
-        filtered_rows_percent: validate.tolerances.filtered_rows_percent.map(skein_policy::Percent::value),
-        invalid_utf8_percent: validate.tolerances.invalid_utf8_percent.map(skein_policy::Percent::value),
+        removed_rows_percent: validate.tolerances.removed_rows_percent.map(Percent::value),
+        filtered_rows_percent: validate.tolerances.filtered_rows_percent.map(Percent::value),
+        invalid_utf8_percent: validate.tolerances.invalid_utf8_percent.map(Percent::value),
         tolerates_changed_keys: validate.tolerances.changed_keys,
         witness: None,
         only_nulls: columns.target.iter().filter(may_be_null).map(|column| column.name.clone()).collect(),

@@ -114,7 +114,7 @@ impl Decode for KeepOne {
         decoder.object(node, |fields| Self {
             key: fields.some("key"),
             order_by: fields.required("orderBy"),
-            if_missing: fields.or("ifMissing", IfMissing::default()),
+            if_missing: fields.or_default("ifMissing"),
         })
     }
 }
@@ -123,8 +123,8 @@ impl Decode for OrderBy {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         decoder.object(node, |fields| Self {
             column: fields.required("column"),
-            direction: fields.or("direction", Direction::default()),
-            nulls: fields.or("nulls", Nulls::default()),
+            direction: fields.or_default("direction"),
+            nulls: fields.or_default("nulls"),
         })
     }
 }

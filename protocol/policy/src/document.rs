@@ -80,6 +80,7 @@ pub struct Metadata {
 
 /// The policy's source, target, rules and checks. Rows are read, pass `filter`, `clean` and `schema`, are written, and pass
 /// `validate`.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Spec {
@@ -92,7 +93,6 @@ pub struct Spec {
     pub strategy: Strategy,
     /// Lets a Spark cluster write the new tables, or export the tables that Skein cannot read. A change of this section
     /// does not copy published tables again. An exported table needs Spark for every later round and full verification.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spark: Option<super::SparkEngine>,
     /// Rules that change columns. They all apply at once and use the source's column names, so a cast of a renamed
     /// column uses its old name.
@@ -107,7 +107,6 @@ pub struct Spec {
     /// A boolean expression over the source's columns, including partition columns. Rows for which it is false or null
     /// are removed. A table that lacks one of the columns is always refused, because skipping the filter would publish
     /// rows that were meant to be kept out.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filter: Option<Expression>,
     /// Checks that must hold before a table is published.
     #[serde(default)]
@@ -119,23 +118,18 @@ pub struct Spec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accept: Vec<LossAnswer>,
     /// Writes the rows that break a rule to a separate table. Without this section, such a row stops its migration.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rejects: Option<Rejects>,
     /// Tests of the policy's rules, which run when a table is planned. Each has an input row and the expected result.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub examples: Vec<Example>,
     /// Keeps published tables in sync with their sources. Without this section, a source must not change until its
     /// table is published.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow: Option<Follow>,
     /// Verifies each published table on a schedule, until its cut-over.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verify: Option<super::Verify>,
     /// Settings of the cut-over, which moves the writing jobs to the new tables. It needs the same approvals as a plan.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cutover: Option<super::CutoverRules>,
     /// The agent's permission to act without a person.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agent: Option<AgentRules>,
     /// The approvals that a plan needs.
     #[serde(default)]
@@ -251,7 +245,7 @@ impl Decode for Metadata {
         decoder.object(node, |fields| Self {
             name: fields.required("name"),
             owner: fields.with("owner", owner).unwrap_or_else(|| fields.required("owner")),
-            labels: fields.or("labels", BTreeMap::new()),
+            labels: fields.or_default("labels"),
             description: fields.with("description", description).flatten(),
         })
     }
@@ -263,22 +257,22 @@ impl Decode for Spec {
         decoder.object(node, |fields| Self {
             source: fields.required("source"),
             target: fields.required("target"),
-            strategy: fields.or("strategy", Strategy::default()),
+            strategy: fields.or_default("strategy"),
             spark: fields.optional("spark"),
-            schema: fields.or("schema", SchemaRules::default()),
-            exceptions: fields.or("exceptions", Vec::new()),
-            clean: fields.or("clean", Vec::new()),
+            schema: fields.or_default("schema"),
+            exceptions: fields.or_default("exceptions"),
+            clean: fields.or_default("clean"),
             filter: fields.with("filter", filter).flatten(),
-            validate: fields.or("validate", Validate::default()),
-            accept: fields.or("accept", Vec::new()),
+            validate: fields.or_default("validate"),
+            accept: fields.or_default("accept"),
             rejects: fields.optional("rejects"),
-            examples: fields.or("examples", Vec::new()),
+            examples: fields.or_default("examples"),
             follow: fields.optional("follow"),
             verify: fields.optional("verify"),
             cutover: fields.optional("cutover"),
             agent: fields.optional("agent"),
-            approval: fields.or("approval", Approval::default()),
-            run: fields.or("run", Run::default()),
+            approval: fields.or_default("approval"),
+            run: fields.or_default("run"),
         })
     }
 }

@@ -199,8 +199,9 @@ impl Decode for TimeLimit {
 }
 
 /// A share of 0 to 100 percent, exact to four digits behind the point.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display)]
 #[serde(into = "f64", try_from = "f64")]
+#[display("{} %", self.value())]
 pub struct Percent {
     millionths: u32,
 }
@@ -242,15 +243,8 @@ impl TryFrom<f64> for Percent {
             )));
         }
         // Between 0 and 1,000,000 by the check above.
-        #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
         let millionths = millionths as u32;
         Ok(Self { millionths })
-    }
-}
-
-impl fmt::Display for Percent {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} %", self.value())
     }
 }
 

@@ -203,7 +203,7 @@ impl Decode for Source {
             exclude: fields.set("exclude").unwrap_or_default(),
             matching: fields.optional("match"),
             partitions: fields.with("partitions", window).flatten(),
-            read: fields.or("read", Vec::new()),
+            read: fields.or_default("read"),
         })
     }
 }

@@ -68,7 +68,7 @@ impl Decode for SparkEngine {
         decoder.object(node, |fields| Self {
             connection: fields.required("connection"),
             tables: fields.set("tables").unwrap_or_default(),
-            only_unreadable: fields.or("onlyUnreadable", false),
+            only_unreadable: fields.or_default("onlyUnreadable"),
             range_size: fields.or("rangeSize", range_size()),
             time_limit: fields.or("timeLimit", time_limit()),
         })

@@ -104,7 +104,7 @@ impl Decode for Witness {
                 .unwrap_or_else(partitions_at_a_time),
             sample: fields.or("sample", sample()),
             time_limit: fields.or("timeLimit", time_limit()),
-            if_unavailable: fields.or("ifUnavailable", IfUnavailable::default()),
+            if_unavailable: fields.or_default("ifUnavailable"),
         })
     }
 }

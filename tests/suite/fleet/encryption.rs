@@ -1,11 +1,10 @@
 //! The API over TLS: whom the command line trusts, what it says when it does not, and certificates that are renewed.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use skein_node_cluster::env::Env;
 use skein_node_cluster::env::system::SystemEnv;
-use skein_node_cluster::env::{Env, NoDataPlane};
 use skein_node_cluster::pki::{ApiNames, Authority, api_request};
 use skein_testing::memory::MemoryHost;
 use skein_tests::{Answer, Cli, Program, until};
@@ -88,7 +87,7 @@ fn a_fleet_is_trusted_by_its_authority_and_by_nothing_else() {
 #[test]
 fn a_given_certificate_is_checked_by_callers_and_read_again_when_it_is_replaced() {
     let scratch = Scratch::new("given-certificate");
-    let env = MemoryHost::new(1).env(Arc::new(NoDataPlane));
+    let env = MemoryHost::new(1).env_without_data_plane();
     let company = Authority::create(env.files.as_ref(), env.entropy.as_ref(), now() - 400 * DAY).expect("it is made");
     let (file, authority) = (scratch.path().join("api.pem"), scratch.path().join("company.pem"));
     let write = |file: &Path, text: &str| std::fs::write(file, text).expect("it can be written");
@@ -120,7 +119,7 @@ fn a_node_renews_its_own_certificate() {
     node.terminate();
     assert_eq!(node.ended(), Some(0), "{}", node.log());
     let old = {
-        let env = SystemEnv::open(&data).expect("the node has ended").env(Arc::new(NoDataPlane));
+        let env = SystemEnv::open(&data).expect("the node has ended").env_without_data_plane();
         let authority = Authority::load(env.files.as_ref()).expect("it reads").expect("this node founded the fleet");
         certificate(&env, &authority, "localhost", 80)
     };

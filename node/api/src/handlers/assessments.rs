@@ -31,9 +31,10 @@ use skein_protocol::readiness::{ReadinessItem, ReadinessTable, shares_names};
 use skein_protocol::usage::{UsageEvidence, UsageImportRow, day};
 use tokio::sync::watch;
 
-use super::{connections, reports};
+use super::connections;
+use super::reports::{self, or_empty};
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody};
 
@@ -220,7 +221,7 @@ impl Job {
         let config = &self.core.config;
         let source = config.connections.get(&self.connection);
         let shares_names = shares_names(source, config.connections.get(&self.target));
-        let may_rename = config.rules_of(&self.connection).cutover.as_ref().is_some_and(|rights| rights.rename);
+        let may_rename = config.rules_of(&self.connection).allows_rename();
         WaveSettings {
             source: self.connection.clone(),
             target: self.target.clone(),
@@ -262,7 +263,7 @@ impl Job {
 
     /// A table's row, and the microseconds that it took.
     async fn inspect(&self, name: TableName, now: u64) -> (AssessedTable, u64) {
-        let (core, began) = (&self.core, self.core.env.clock.monotonic());
+        let (core, began) = (&self.core, self.core.monotonic());
         let assessed = match core.act(|plane| plane.inspect_alone(self.connection.clone(), name.clone())).await {
             Ok(inspection) => core
                 .compute(move || AssessedTable::of(&inspection, now))
@@ -277,7 +278,7 @@ impl Job {
                 *text = rules.without_foreign_names(&team, &table.name, text);
             }
         }
-        (table, u64::try_from(core.env.clock.monotonic().saturating_sub(began).as_micros()).unwrap_or(u64::MAX))
+        (table, u64::try_from(core.monotonic().saturating_sub(began).as_micros()).unwrap_or(u64::MAX))
     }
 
     /// Copies samples in memory, as many at once as batches would run. One that fails is logged and left out.
@@ -321,31 +322,30 @@ pub fn csv(assessment: &Assessment) -> Result<String, ApiError> {
     let columns = "database,table,owner,status,wave,format,bytes,files,small_files,partitions,rows,last_write,written_every_seconds,\
                    active,shares_folder_with,reads,location,problem,why,cure,recent_readers,read_count,last_read";
     let line = |table: &AssessedTable| {
-        let number = |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
         let problem = |part: fn(&Problem) -> String| table.problem.as_ref().map(part).unwrap_or_default();
         [
             table.name.database.clone(),
             table.name.table.clone(),
-            table.owner.clone().unwrap_or_default(),
+            or_empty(table.owner.as_ref()),
             table.status.label().to_owned(),
-            number(table.wave.map(u64::from)),
-            table.format.clone().unwrap_or_default(),
+            or_empty(table.wave),
+            or_empty(table.format.as_ref()),
             table.bytes.to_string(),
             table.files.to_string(),
             table.small_files.to_string(),
             table.partitions.to_string(),
-            number(table.rows),
+            or_empty(table.rows),
             table.last_write_millis.map(|at| shown::time(at).replace(' ', "T")).unwrap_or_default(),
-            number(table.written_every_seconds),
+            or_empty(table.written_every_seconds),
             if table.is_active { "yes" } else { "no" }.to_owned(),
-            table.shares_folder_with.as_ref().map(ToString::to_string).unwrap_or_default(),
+            or_empty(table.shares_folder_with.as_ref()),
             table.reads.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "),
             table.location.clone(),
             problem(|problem| problem.code.to_string()),
             problem(|problem| problem.brief()),
             problem(|problem| problem.next.clone()),
-            number(table.usage.map(|usage| usage.recent_readers)),
-            number(table.usage.map(|usage| usage.reads)),
+            or_empty(table.usage.map(|usage| usage.recent_readers)),
+            or_empty(table.usage.map(|usage| usage.reads)),
             table.usage.and_then(|usage| usage.last_read_millis).map(day).unwrap_or_default(),
         ]
         .map(|cell| reports::harmless(&cell))
@@ -357,14 +357,11 @@ pub(crate) async fn post(
     Call(api, caller): Call,
     Path(name): Path<String>,
     JsonBody(request): JsonBody<AssessRequest>,
-) -> Result<Json<AssessProgress>, ApiError> {
+) -> JsonResult<AssessProgress> {
     start(&api, &caller, ConnectionName(name), request).await.map(Json)
 }
 
-pub(crate) async fn progress(
-    Call(api, caller): Call,
-    Path(name): Path<String>,
-) -> Result<Json<AssessProgress>, ApiError> {
+pub(crate) async fn progress(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<AssessProgress> {
     last(&api, &caller, &name.as_str().into()).map(|(progress, _)| Json(progress)).ok_or_else(|| missing(&name))
 }
 

@@ -22,7 +22,7 @@ use skein_protocol::api::{AuditFilter, AuditHeadQuery, AuditPage};
 use skein_protocol::report::period;
 
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::extract::{Call, Params};
 use crate::request::headers::JSON_LINES;
 use crate::request::paging;
@@ -102,7 +102,7 @@ impl Wanted {
 }
 
 fn action(text: &str) -> Result<Action, ApiError> {
-    Action::ALL.into_iter().find(|action| action.as_str() == text).ok_or_else(|| {
+    Action::from_name(text).ok_or_else(|| {
         let known: Vec<&str> = Action::ALL.iter().map(|action| action.as_str()).collect();
         let next = format!("write one of {}", known.join(", "));
         paging::wrong("action", format!("{text:?} is not an action"), &next)
@@ -168,10 +168,7 @@ fn cursor(sequence: u64) -> String {
     paging::cursor(&sequence.to_string())
 }
 
-pub(crate) async fn list(
-    Call(api, caller): Call,
-    Params(filter): Params<AuditFilter>,
-) -> Result<Json<AuditPage>, ApiError> {
+pub(crate) async fn list(Call(api, caller): Call, Params(filter): Params<AuditFilter>) -> JsonResult<AuditPage> {
     page(&api.core, &caller.rights, &Wanted::new(filter)?).await.map(Json)
 }
 
@@ -202,10 +199,7 @@ pub fn lines(api: &Api, rights: Rights, filter: AuditFilter) -> Result<Response,
     Ok(([(header::CONTENT_TYPE, JSON_LINES)], Body::from_stream(pages)).into_response())
 }
 
-pub(crate) async fn head(
-    State(api): State<Arc<Api>>,
-    Params(query): Params<AuditHeadQuery>,
-) -> Result<Json<Head>, ApiError> {
+pub(crate) async fn head(State(api): State<Arc<Api>>, Params(query): Params<AuditHeadQuery>) -> JsonResult<Head> {
     head_at(&api.core, query.at).await.map(Json)
 }
 

@@ -22,7 +22,7 @@ use skein_policy::Looked;
 use skein_protocol::api::{ConnectionRow, Page, SourceTable, TableFilter, TableSize};
 
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::JsonResult;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody, Params};
 use crate::request::paging;
@@ -48,7 +48,7 @@ pub(crate) async fn tables(
     Call(api, caller): Call,
     Path(name): Path<String>,
     Params(filter): Params<TableFilter>,
-) -> Result<Json<Page<SourceTable>>, ApiError> {
+) -> JsonResult<Page<SourceTable>> {
     let connection = ConnectionName(name);
     let limit = paging::limit(filter.limit)?;
     let after = paging::place(filter.cursor.as_deref(), |place| place.parse::<TableName>().ok())?;
@@ -87,7 +87,7 @@ pub(crate) async fn check(
     State(api): State<Arc<Api>>,
     Path(name): Path<String>,
     JsonBody(options): JsonBody<CheckOptions>,
-) -> Result<Json<Vec<CheckStep>>, ApiError> {
+) -> JsonResult<Vec<CheckStep>> {
     if let Some(database) = &options.database {
         let scratch = TableName::new(database.clone(), "skein_check");
         check_target_name(&scratch, &scratch)
@@ -160,7 +160,7 @@ pub(super) async fn whole_listing(api: &Api, connection: &ConnectionName) -> Res
     let core = &api.core;
     core.require_connection(connection).await?;
     check_connection(&core.config, connection, "source", &SOURCE_KINDS)?;
-    let now = core.env.clock.monotonic();
+    let now = core.monotonic();
     {
         let known = api.listings.0.lock();
         if let Some((_, listing)) = known.get(connection).filter(|(at, _)| now < *at + FRESH) {

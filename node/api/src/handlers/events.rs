@@ -60,7 +60,7 @@ pub fn selection(api: &Api, rights: &Rights, filter: &EventFilter) -> Result<Sel
 
 fn kinds(given: &str) -> Result<BTreeSet<EventKind>, ApiError> {
     let named = |name: &str| {
-        let found = EventKind::ALL.into_iter().find(|kind| kind.as_str() == name);
+        let found = EventKind::from_name(name);
         found.ok_or_else(|| {
             let known: Vec<&str> = EventKind::ALL.iter().map(|kind| kind.as_str()).collect();
             paging::wrong("kind", format!("{name:?} is none"), &format!("write some of {}", known.join(", ")))

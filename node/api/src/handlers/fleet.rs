@@ -19,7 +19,7 @@ use skein_protocol::api::{
 };
 
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody, Params, reason};
 use crate::request::visibility::sees;
@@ -37,12 +37,12 @@ pub(crate) async fn history(State(api): State<Arc<Api>>, Params(query): Params<H
 }
 
 /// An autoscaler must not act on the numbers of a node that is cut off, so this asks the leader first.
-pub(crate) async fn demand(State(api): State<Arc<Api>>) -> Result<Json<FleetDemand>, ApiError> {
+pub(crate) async fn demand(State(api): State<Arc<Api>>) -> JsonResult<FleetDemand> {
     source::read_current(&api.core).await?;
     Ok(Json(source::demand(&api.core)))
 }
 
-pub(crate) async fn node(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<NodeDetail>, ApiError> {
+pub(crate) async fn node(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<NodeDetail> {
     Ok(Json(detail(&api, &caller.rights, &name)?))
 }
 
@@ -65,7 +65,7 @@ pub(crate) async fn drain(
     Call(api, caller): Call,
     Path(name): Path<String>,
     JsonBody(request): JsonBody<DrainRequest>,
-) -> Result<Json<NodeRow>, ApiError> {
+) -> JsonResult<NodeRow> {
     Ok(Json(drain_node(&api, &caller, &name, request).await?))
 }
 
@@ -80,7 +80,7 @@ pub(crate) async fn remove(
     Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<RemoveQuery>,
-) -> Result<Json<NodeRow>, ApiError> {
+) -> JsonResult<NodeRow> {
     let (node, reason) = (find(&api, &name)?.node, reason(&query.reason)?);
     source::remove(&api.core, node, &reason, &caller.name).await?;
     Ok(Json(find(&api, &node.to_string())?))
@@ -89,7 +89,7 @@ pub(crate) async fn remove(
 pub(crate) async fn issue_token(
     Call(api, caller): Call,
     JsonBody(request): JsonBody<TokenRequest>,
-) -> Result<Json<JoinToken>, ApiError> {
+) -> JsonResult<JoinToken> {
     let seconds = request.valid_seconds.unwrap_or(DEFAULT_TOKEN_SECONDS);
     if seconds == 0 || seconds > MAX_TOKEN_SECONDS {
         let why = format!("the validity is {seconds} seconds; expected 1 to {MAX_TOKEN_SECONDS}");
@@ -131,7 +131,7 @@ pub(crate) async fn revoke_token(
     Call(api, caller): Call,
     Path(token): Path<String>,
     Params(query): Params<RevokeQuery>,
-) -> Result<Json<RevokedToken>, ApiError> {
+) -> JsonResult<RevokedToken> {
     let reason = reason(&query.reason)?;
     let token: Hash256 = token.parse().map_err(|_| {
         let next = "name it by the SHA-256 of its secret; `skein fleet revoke TOKEN` computes it";
@@ -141,7 +141,7 @@ pub(crate) async fn revoke_token(
     Ok(Json(RevokedToken { token }))
 }
 
-pub(crate) async fn digest(State(api): State<Arc<Api>>) -> Result<Json<Digest>, ApiError> {
+pub(crate) async fn digest(State(api): State<Arc<Api>>) -> JsonResult<Digest> {
     let core = api.core.clone();
     let (index, digest) = api.core.compute(move || source::digest(&core)).await??;
     Ok(Json(Digest { index, digest }))

@@ -27,7 +27,7 @@ use skein_protocol::api::{FleetBottleneck, FleetCause, FleetCauseKind, Status};
 use skein_protocol::lake::LakeCounter;
 
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, Params};
 use crate::request::visibility::{seen_policy, sees, sees_policy};
@@ -51,7 +51,7 @@ fn check_policy(api: &Api, caller: &Caller, query: &StatusQuery) -> Result<(), A
 pub(crate) async fn bottleneck(
     Call(api, caller): Call,
     Params(query): Params<StatusQuery>,
-) -> Result<Json<FleetBottleneck>, ApiError> {
+) -> JsonResult<FleetBottleneck> {
     check_policy(&api, &caller, &query)?;
     Ok(Json(bottleneck_of(&api.core, query.policy.as_ref(), &caller.rights).await))
 }
@@ -64,10 +64,7 @@ pub async fn bottleneck_of(core: &Core, policy: Option<&PolicyName>, rights: &Ri
     .await
 }
 
-pub(crate) async fn status(
-    Call(api, caller): Call,
-    Params(query): Params<StatusQuery>,
-) -> Result<Json<Status>, ApiError> {
+pub(crate) async fn status(Call(api, caller): Call, Params(query): Params<StatusQuery>) -> JsonResult<Status> {
     check_policy(&api, &caller, &query)?;
     let status = status_of(&api.core, query.policy.as_ref(), &caller.rights);
     let next = api.core.ledger.read(|state| {
@@ -80,7 +77,7 @@ pub(crate) async fn status(
 
 /// The node at a glance; of one policy's migrations, or of all that `rights` let one see.
 pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> Status {
-    let up = core.env.clock.monotonic().saturating_sub(core.started);
+    let up = core.monotonic().saturating_sub(core.started);
     let mut status = Status {
         node: core.node,
         version: core.config.version.clone(),
@@ -135,10 +132,7 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
                 let seen = state.migrations().values().filter(|one| sees(state, rights, one));
                 seen.for_each(count);
             }
-            Some(name) => {
-                let ids = state.policies().get(name).into_iter().flat_map(|record| &record.migrations);
-                ids.filter_map(|id| state.migration(*id)).for_each(count);
-            }
+            Some(name) => state.migrations_of_policy(name).for_each(count),
         }
         status.lake = Some(lake.total());
         let workers = state.active().filter(|member| !member.draining);
@@ -233,7 +227,7 @@ fn add(status: &mut Status, failing: &mut Failing, state: &LedgerState, migratio
     }
     let has_open_sync = migration.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
     status.cut_over += u32::from(migration.handover().is_some());
-    status.retired += u32::from(migration.handover().is_some_and(|handover| handover.retired.is_some()));
+    status.retired += u32::from(migration.has_retired_source());
     status.windows.extend(migration.published_window().map(str::to_owned));
     status.rows_removed_from_tables += migration.removed_rows();
     status.held += u32::from(migration.held() > 0);

@@ -25,7 +25,7 @@ use skein_protocol::api::{
 use skein_protocol::next_step;
 
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::handlers::migrations::versions;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody, Params, idempotency_key, reason, text};
@@ -34,7 +34,7 @@ use crate::request::visibility::{hidden_tables, seen_policy, sees_policy};
 use crate::rows::{generations, policy_row};
 use crate::selecting::{applied, targets};
 
-pub(crate) async fn lint(body: Body) -> Result<Json<LintAnswer>, ApiError> {
+pub(crate) async fn lint(body: Body) -> JsonResult<LintAnswer> {
     Ok(Json(LintAnswer::of(&text(body, MAX_DOCUMENT_BYTES).await?)))
 }
 
@@ -54,7 +54,7 @@ pub(crate) async fn apply(
     Params(query): Params<ApplyQuery>,
     headers: HeaderMap,
     body: Body,
-) -> Result<Json<ApplyAnswer>, ApiError> {
+) -> JsonResult<ApplyAnswer> {
     let reason = reason(&query.reason)?;
     let key = idempotency_key(&headers)?;
     let (policy, hash) = document(&api.core, body).await?;
@@ -90,7 +90,7 @@ pub(crate) async fn accept(
     Call(api, caller): Call,
     Path(name): Path<String>,
     JsonBody(request): JsonBody<AcceptLossRequest>,
-) -> Result<Json<ApplyAnswer>, ApiError> {
+) -> JsonResult<ApplyAnswer> {
     accept_loss(&api, &caller, &PolicyName(name), request).await.map(Json)
 }
 
@@ -139,10 +139,7 @@ pub(crate) async fn select(core: &Core, caller: &Caller, policy: &Policy) -> Res
     Ok(applied)
 }
 
-pub(crate) async fn list(
-    Call(api, caller): Call,
-    Params(filter): Params<PolicyFilter>,
-) -> Result<Json<Page<PolicyRow>>, ApiError> {
+pub(crate) async fn list(Call(api, caller): Call, Params(filter): Params<PolicyFilter>) -> JsonResult<Page<PolicyRow>> {
     Ok(Json(page(&api.core, &caller.rights, filter)?))
 }
 
@@ -176,7 +173,7 @@ pub fn page(core: &Core, rights: &Rights, filter: PolicyFilter) -> Result<Page<P
     }))
 }
 
-pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<PolicyDetail>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<PolicyDetail> {
     let name = PolicyName(name);
     let detail = detail(&api.core, &caller.rights, &name)?;
     let pending = api.core.ledger.read(|state| versions::of_policy(state, &caller, state.policies().get(&name)?));

@@ -18,7 +18,7 @@ use skein_protocol::api::{PreviewQuery, RowsPreview};
 use super::migrations::{named, none, unplanned};
 use super::policies::{document, may_apply, select};
 use crate::disclosure::{Disclosure, check_rows};
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, Params};
 
@@ -29,7 +29,7 @@ pub(crate) async fn post(
     Call(api, caller): Call,
     Params(query): Params<PreviewQuery>,
     body: Body,
-) -> Result<Json<RowsPreview>, ApiError> {
+) -> JsonResult<RowsPreview> {
     of_policy(&api.core, &caller, document(&api.core, body).await?.0, &query).await.map(Json)
 }
 
@@ -37,7 +37,7 @@ pub(crate) async fn get(
     Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<PreviewQuery>,
-) -> Result<Json<RowsPreview>, ApiError> {
+) -> JsonResult<RowsPreview> {
     of_migration(&api.core, &caller, &name, &query).await.map(Json)
 }
 

@@ -28,7 +28,7 @@ use skein_protocol::api::{
 use super::{policies, preview};
 use crate::Api;
 use crate::disclosure::{self, Disclosure, check_rows};
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
 use crate::request::extract::{self, Call, JsonBody, Params};
 
@@ -314,14 +314,11 @@ pub(crate) async fn list(Call(api, caller): Call, Params(filter): Params<Proposa
 pub(crate) async fn post(
     Call(api, caller): Call,
     JsonBody(request): JsonBody<AgentRequest>,
-) -> Result<Json<Vec<ProposalRow>>, ApiError> {
+) -> JsonResult<Vec<ProposalRow>> {
     ask(&api, &caller, request).await.map(Json)
 }
 
-pub(crate) async fn show(
-    Call(api, caller): Call,
-    Path(number): Path<String>,
-) -> Result<Json<ProposalDetail>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(number): Path<String>) -> JsonResult<ProposalDetail> {
     detail(&api.core, &caller, &number).await.map(Json)
 }
 
@@ -329,7 +326,7 @@ pub(crate) async fn accept(
     Call(api, caller): Call,
     Path(number): Path<String>,
     JsonBody(decision): JsonBody<ProposalDecision>,
-) -> Result<Json<ApplyAnswer>, ApiError> {
+) -> JsonResult<ApplyAnswer> {
     accept_as(&api, &caller, &number, decision).await.map(Json)
 }
 
@@ -337,6 +334,6 @@ pub(crate) async fn dismiss(
     Call(api, caller): Call,
     Path(number): Path<String>,
     JsonBody(decision): JsonBody<ProposalDecision>,
-) -> Result<Json<ProposalRow>, ApiError> {
+) -> JsonResult<ProposalRow> {
     dismiss_as(&api, &caller, &number, decision).await.map(Json)
 }

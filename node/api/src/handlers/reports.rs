@@ -18,7 +18,7 @@ use skein_model::plan::Plan;
 use skein_model::problem::Problem;
 use skein_model::shown;
 use skein_node_runtime::core::Core;
-use skein_protocol::api::{DatasetLine, Proofs, ReportQuery, Summary};
+use skein_protocol::api::{DatasetLine, Moved, Proofs, ReportQuery, Summary};
 use skein_protocol::report::period;
 use skein_protocol::report::proofs::Adding;
 use skein_protocol::report::summary::{Wanted, summary};
@@ -183,10 +183,7 @@ fn cells(line: &DatasetLine) -> [String; 24] {
     // The totals leave out a paused table that was not published in the period.
     let is_left_out = line.phase == Phase::Paused && line.published_at.is_none();
     let (moved, rows) = if is_left_out { (None, None) } else { (line.moved, line.rows) };
-    let moved = |value: fn(&skein_protocol::api::Moved) -> u64| {
-        moved.as_ref().map(value).map_or_else(String::new, |value| value.to_string())
-    };
-    let text = |value: Option<&dyn std::fmt::Display>| value.map(ToString::to_string).unwrap_or_default();
+    let moved = |value: fn(&Moved) -> u64| or_empty(moved.as_ref().map(value));
     [
         harmless(&line.dataset.to_string()),
         harmless(&line.target.to_string()),
@@ -195,7 +192,7 @@ fn cells(line: &DatasetLine) -> [String; 24] {
         harmless(&line.team),
         line.phase.to_string(),
         shown::time(line.since).replace(' ', "T"),
-        line.seconds.map_or_else(String::new, |seconds| seconds.to_string()),
+        or_empty(line.seconds),
         moved(|moved| moved.rows_read),
         moved(|moved| moved.rows_removed),
         moved(|moved| moved.rows_written),
@@ -205,13 +202,13 @@ fn cells(line: &DatasetLine) -> [String; 24] {
         moved(|moved| moved.batches),
         moved(|moved| moved.repeated),
         line.differences.to_string(),
-        text(line.problem.as_ref().map(|code| code as _)),
+        or_empty(line.problem),
         harmless(line.approved_by.as_deref().unwrap_or_default()),
         line.migration.to_string(),
-        text(line.plan.as_ref().map(|hash| hash as _)),
-        text(line.evidence.as_ref().map(|hash| hash as _)),
+        or_empty(line.plan),
+        or_empty(line.evidence),
         if line.published_at.is_some() && line.evidence.is_some() { "yes" } else { "no" }.to_owned(),
-        text(rows.as_ref().map(|rows| rows as _)),
+        or_empty(rows),
     ]
 }
 
@@ -219,6 +216,11 @@ fn cells(line: &DatasetLine) -> [String; 24] {
 pub(super) fn harmless(text: &str) -> String {
     let formula = text.starts_with(['=', '+', '-', '@', '\t', '\r', '\n']);
     if formula { format!("'{text}") } else { text.to_owned() }
+}
+
+/// A cell that is empty without a value.
+pub(super) fn or_empty(value: Option<impl ToString>) -> String {
+    value.map(|value| value.to_string()).unwrap_or_default()
 }
 
 #[cfg(test)]

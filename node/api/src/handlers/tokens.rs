@@ -15,7 +15,7 @@ use skein_protocol::api::{
 };
 
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::auth::{self, Caller};
 use crate::request::extract::{Call, JsonBody, Params, reason};
 
@@ -38,7 +38,7 @@ pub(crate) async fn portals(Call(api, caller): Call) -> Json<Vec<PortalRow>> {
 pub async fn issue(
     Call(api, caller): Call,
     JsonBody(request): JsonBody<AccessTokenRequest>,
-) -> Result<Json<IssuedAccessToken>, ApiError> {
+) -> JsonResult<IssuedAccessToken> {
     let (core, name) = (&api.core, request.name.clone());
     let rights = checked(&request)?;
     if name == NODE_TOKEN_NAME || core.config.tokens.iter().any(|token| token.name == name) {
@@ -136,7 +136,7 @@ pub async fn revoke(
     Call(api, caller): Call,
     Path(named): Path<String>,
     Params(query): Params<RevokeQuery>,
-) -> Result<Json<AccessTokenRow>, ApiError> {
+) -> JsonResult<AccessTokenRow> {
     let reason = reason(&query.reason)?;
     let none = || {
         let next = "list them: skein token list; tokens of the configuration are taken out of it";

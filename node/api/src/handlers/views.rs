@@ -9,7 +9,7 @@ use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{Filter, MAX_VIEW_NAME_CHARS, MAX_VIEW_QUERY_CHARS, ViewRequest, ViewRow};
 
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::lists::listing::Wanted;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody};
@@ -40,10 +40,7 @@ fn row(id: ViewId, view: &View, caller: &Caller) -> ViewRow {
     }
 }
 
-pub(crate) async fn save(
-    Call(api, caller): Call,
-    JsonBody(request): JsonBody<ViewRequest>,
-) -> Result<Json<ViewRow>, ApiError> {
+pub(crate) async fn save(Call(api, caller): Call, JsonBody(request): JsonBody<ViewRequest>) -> JsonResult<ViewRow> {
     save_as(&api, &caller, request).await.map(Json)
 }
 
@@ -80,7 +77,7 @@ pub fn understood(caller: &Caller, query: &str) -> Result<(Filter, String), ApiE
     Ok((filter, query))
 }
 
-pub(crate) async fn delete(Call(api, caller): Call, Path(id): Path<String>) -> Result<Json<ViewRow>, ApiError> {
+pub(crate) async fn delete(Call(api, caller): Call, Path(id): Path<String>) -> JsonResult<ViewRow> {
     let number =
         id.parse().map_err(|_| ApiError::invalid(format!("view {id}"), "it is not a number", "list the views"))?;
     delete_one(&api, &caller, number).await.map(Json)

@@ -132,7 +132,7 @@ fn insists_on_tls(api: &Api, request: &Request) -> bool {
 
 /// Bounds and counts a call.
 pub(crate) async fn handle(State(api): State<Arc<Api>>, request: Request, next: Next) -> Response {
-    let since = api.core.env.clock.monotonic();
+    let since = api.core.monotonic();
     let insists = insists_on_tls(&api, &request);
     let (method, path) = (request.method().clone(), request.uri().path().to_owned());
     let answer = async {
@@ -153,7 +153,7 @@ pub(crate) async fn handle(State(api): State<Arc<Api>>, request: Request, next: 
             ApiError::from(Problem::new(Code::LedgerUnavailable, format!("{method} {path}"), why, next)).into_response()
         }
     };
-    let (status, took) = (response.status(), api.core.env.clock.monotonic().saturating_sub(since));
+    let (status, took) = (response.status(), api.core.monotonic().saturating_sub(since));
     api.core.metrics.request_took(took);
     api.core.metrics.count(|stats| {
         stats.requests_good += u64::from(status.is_success());

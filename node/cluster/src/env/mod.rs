@@ -5,7 +5,6 @@
 //!
 //! Timers are not in here: they are tokio's, on the runtime of the caller, who may pause its time.
 
-mod no_data_plane;
 pub mod system;
 
 use std::fmt;
@@ -16,7 +15,6 @@ use skein_model::data_plane::DataPlane;
 use crate::fabric::Fabrics;
 use crate::fabric::quic::QuicHost;
 use crate::host::{Blocking, Clock, Entropy, LedgerDisk, LogLines, Network, NodeFiles, Outbound, Processors, Provider};
-pub use no_data_plane::NoDataPlane;
 
 /// What a node has of the world. Cheap to clone; clones are the same world.
 #[derive(Clone)]
@@ -45,8 +43,8 @@ pub struct Env {
     pub programs: Option<Arc<dyn crate::host::Programs>>,
     /// The node's own log.
     pub log: Arc<dyn LogLines>,
-    /// Moves the bytes of migrations.
-    pub data_plane: Arc<dyn DataPlane>,
+    /// Moves the bytes of migrations. A program that only founds or recovers a ledger has none.
+    pub data_plane: Option<Arc<dyn DataPlane>>,
 }
 
 impl fmt::Debug for Env {

@@ -1,8 +1,8 @@
 //! The addresses of nodes as people write them, and how DNS names become the IP addresses that a fabric dials.
 
+use std::io;
 use std::net::SocketAddr;
 use std::str::FromStr;
-use std::{fmt, io};
 
 use futures::future::join_all;
 use rustls::pki_types::DnsName;
@@ -10,11 +10,14 @@ use rustls::pki_types::DnsName;
 use crate::host::Network;
 
 /// Where a node can be reached.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, derive_more::Display, derive_more::From)]
 pub enum Address {
     /// An IP address and a port.
+    #[display("{_0}")]
+    #[from]
     Ip(SocketAddr),
     /// A DNS name and a port.
+    #[display("{host}:{port}")]
     Name {
         /// The name, in lower case.
         host: String,
@@ -108,12 +111,6 @@ pub async fn resolve_all(network: &dyn Network, addresses: &[Address], local: So
     all
 }
 
-impl From<SocketAddr> for Address {
-    fn from(address: SocketAddr) -> Self {
-        Self::Ip(address)
-    }
-}
-
 impl FromStr for Address {
     type Err = InvalidAddress;
 
@@ -128,15 +125,6 @@ impl FromStr for Address {
             return Ok(Self::Name { host: host.to_ascii_lowercase(), port });
         }
         Err(InvalidAddress(text.to_owned()))
-    }
-}
-
-impl fmt::Display for Address {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Ip(address) => write!(f, "{address}"),
-            Self::Name { host, port } => write!(f, "{host}:{port}"),
-        }
     }
 }
 

@@ -7,7 +7,7 @@ use skein_node_api::request::extract::Params;
 use skein_protocol::api::{Event, EventFilter, EventKind, EventPage};
 
 use crate::live::{About, live};
-use crate::parts::form::hidden;
+use crate::parts::form::{hidden, search_field};
 use crate::parts::page::{badge, inside, time};
 use crate::parts::with_query;
 use crate::{Page, Visit};
@@ -93,7 +93,7 @@ fn search(filter: &EventFilter) -> Markup {
     html! {
         form.filter method="get" action=(AT) role="search" {
             @if let Some(kind) = &filter.kind { (hidden("kind", kind)) }
-            div { label for="policy" { "Policy" } input #policy name="policy" value=[filter.policy.as_ref().map(|policy| policy.0.as_str())]; }
+            (search_field("Policy", "policy", filter.policy.as_ref().map(|policy| policy.0.as_str())))
             div {
                 label for="migration" { "Migration" }
                 input #migration name="migration" placeholder="database.table" value=[filter.migration.as_deref()];

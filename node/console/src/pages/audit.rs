@@ -10,6 +10,7 @@ use skein_node_api::handlers::audit::{self, Wanted};
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{AuditFilter, AuditPage};
 
+use crate::parts::form::search_field;
 use crate::parts::page::{ErrorPage, inside, local_time, policy_address, signed_badge};
 use crate::parts::table::Table;
 use crate::parts::with_query;
@@ -88,7 +89,7 @@ fn search(filter: &AuditFilter) -> Markup {
     html! {
         form.filter method="get" action=(PLACE) role="search" {
             div { label for="text" { "Subject or reason" } input #text type="search" name="text" value=[text.as_deref()]; }
-            div { label for="actor" { "Who" } input #actor name="actor" value=[actor.as_deref()]; }
+            (search_field("Who", "actor", actor.as_deref()))
             div {
                 label for="action" { "What" }
                 select #action name="action" {

@@ -97,7 +97,7 @@ pub(crate) fn bar(visitor: &Visitor, total: u64) -> Markup {
 
 fn action(fields: &Fields) -> Result<BulkAction, ApiError> {
     let name = fields.one("action");
-    let found = BulkAction::ALL.into_iter().find(|action| action.as_str() == name);
+    let found = BulkAction::from_name(name);
     found.ok_or_else(|| invalid(format!("{name:?} is not a known action")))
 }
 
@@ -264,7 +264,7 @@ fn read(text: &str) -> Option<Vec<Seen>> {
         let mut parts = text.split('-');
         let migration = MigrationId::from_str(parts.next()?).ok()?;
         let (run, phase) = (Run(parts.next()?.parse().ok()?), parts.next()?);
-        let phase = Phase::ALL.into_iter().find(|known| known.as_str() == phase)?;
+        let phase = Phase::from_name(phase)?;
         let plan = parts.next().map(Hash256::from_str).transpose().ok()?;
         parts.next().is_none().then_some(Seen { migration, run, phase, plan })
     };

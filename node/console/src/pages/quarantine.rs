@@ -5,7 +5,7 @@ use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_ledger::entry::Request;
-use skein_model::ids::MigrationId;
+use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
@@ -20,7 +20,7 @@ use skein_protocol::next_step::OpenFixes;
 use super::bulk::words;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
-use crate::parts::form::{Fields, hidden, invalid, return_key_sends_nothing};
+use crate::parts::form::{Fields, hidden, invalid, return_key_sends_nothing, search_field};
 use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
@@ -114,9 +114,9 @@ fn filled(filter: QuarantineFilter) -> QuarantineFilter {
 fn search(filter: &QuarantineFilter) -> Markup {
     html! {
         form.filter method="get" action=(AT) role="search" {
-            div { label for="text" { "Table" } input #text name="text" value=[filter.text.as_deref()]; }
-            div { label for="policy" { "Policy" } input #policy name="policy" value=[filter.policy.as_ref().map(|policy| policy.0.as_str())]; }
-            div { label for="code" { "Code" } input #code name="code" value=[filter.code.as_deref()]; }
+            (search_field("Table", "text", filter.text.as_deref()))
+            (search_field("Policy", "policy", filter.policy.as_ref().map(|policy| policy.0.as_str())))
+            (search_field("Code", "code", filter.code.as_deref()))
             button type="submit" { "Search" }
             a href=(AT) { "Clear" }
         }
@@ -289,7 +289,7 @@ fn asked(fields: &Fields, all: bool) -> Result<QuarantineRequest, ApiError> {
     if all {
         let given = |name| Some(fields.one(name).to_owned()).filter(|value: &String| !value.is_empty());
         let filter = QuarantineFilter {
-            policy: given("policy").map(skein_model::ids::PolicyName),
+            policy: given("policy").map(PolicyName),
             code: given("code"),
             cause: Some(given("cause").ok_or_else(|| invalid("it names no cause".to_owned()))?),
             label: given("label"),

@@ -89,6 +89,11 @@ pub(crate) fn reason_input(label: &str) -> Markup {
     html! { label for="reason" { (label) } input #reason name="reason" maxlength="1000"; }
 }
 
+/// A labelled input of a search form. Its id is its name.
+pub(crate) fn search_field(label: &str, name: &str, value: Option<&str>) -> Markup {
+    html! { div { label for=(name) { (label) } input id=(name) name=(name) value=[value]; } }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

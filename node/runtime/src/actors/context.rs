@@ -14,7 +14,7 @@ use skein_ledger::migration::{Intent, RunKind, Tombstone};
 use skein_ledger::{Migration, State};
 use skein_model::data_plane::{HashFile, StagedFile};
 use skein_model::hash::Hash256;
-use skein_model::ids::{BatchId, ConnectionName, MigrationId, StageNo, TableName};
+use skein_model::ids::{Attempt, BatchId, BatchNo, ConnectionName, MigrationId, StageNo, TableName};
 use skein_model::plan::{Plan, Reads};
 use tokio::sync::OnceCell;
 
@@ -85,8 +85,8 @@ pub(super) struct JobContext {
     pub(super) plan: Option<Hash256>,
     /// Most working memory of a batch, by its policy, bytes.
     pub(super) memory_bytes: u64,
-    pub(super) next_attempt: skein_model::ids::Attempt,
-    pub(super) work_attempt: skein_model::ids::Attempt,
+    pub(super) next_attempt: Attempt,
+    pub(super) work_attempt: Attempt,
     /// Failures of this batch or of this work.
     pub(super) failures: u32,
     pub(super) staged_at: u64,
@@ -128,7 +128,7 @@ impl JobContext {
             target_connection: migration.target_connection.clone(),
             target: migration.working_name().clone(),
             has_swapped_names: migration.works_under_swapped_names(),
-            plan: migration.plan.as_ref().map(|plan| plan.hash),
+            plan: migration.plan_hash(),
             memory_bytes: policy.map_or(u64::MAX, |policy| policy.batch_memory_bytes),
             next_attempt: migration.next_attempt,
             work_attempt: migration.work.attempt,
@@ -157,7 +157,7 @@ impl JobContext {
 /// The blobs of the results of one stage, in the order of its batches.
 pub(super) fn results_of(migration: &Migration, stage: StageNo) -> Vec<(BatchId, Hash256)> {
     let batches = migration.stages.get(stage.0 as usize).into_iter().flatten();
-    let numbered = (0_u32..).map(|batch| BatchId { stage, batch: skein_model::ids::BatchNo(batch) });
+    let numbered = (0_u32..).map(|batch| BatchId { stage, batch: BatchNo(batch) });
     let done = numbered.zip(batches).filter_map(|(id, batch)| batch.done.as_ref().map(|(blob, _)| (id, *blob)));
     done.collect()
 }

@@ -59,7 +59,7 @@ impl DeathCounts {
 pub(super) async fn stop_migration(core: &Core, id: MigrationId, problem: Problem) -> bool {
     let problem = core.secrets.hide_in(problem);
     let entries = core.ledger.read(|state| {
-        let migration = state.migration(id).filter(|migration| migration.owner == core.node)?;
+        let migration = core.owned(state, id)?;
         Some(machine::give_up(migration, problem, core.now()))
     });
     let Some(entries) = entries else { return false };

@@ -119,7 +119,7 @@ impl MigrationState {
         let now = self.core.now();
         let context = |state: &skein_ledger::State| {
             // The table may have left this node since the job was handed out.
-            let migration = state.migration(self.id).filter(|migration| migration.owner == self.core.node)?;
+            let migration = self.core.owned(state, self.id)?;
             if state.obstacle_for(self.core.node, migration).is_some() {
                 return None;
             }
@@ -246,7 +246,7 @@ impl MigrationState {
 
     async fn count_panic(&self, panicked: BatchId) -> Result<(), ActorProcessingErr> {
         let open = self.core.ledger.read(|state| {
-            let migration = state.migration(self.id).filter(|migration| migration.owner == self.core.node)?;
+            let migration = self.core.owned(state, self.id)?;
             let open = migration.running_batches().into_iter().find(|(batch, ..)| *batch == panicked)?;
             Some((migration.fence(), open))
         });
@@ -258,7 +258,7 @@ impl MigrationState {
     }
 
     fn is_wanted(&self, precondition: Precondition) -> bool {
-        self.core.ledger.read(|state| state.migration(self.id).is_some_and(|migration| precondition.holds(migration)))
+        self.core.migration_is(self.id, |migration| precondition.holds(migration))
     }
 
     /// A batch that cannot begin may be open already, from a hand-out that was recorded after its actor's death: an actor
@@ -296,7 +296,7 @@ impl MigrationState {
     /// ledger for a while, which says nothing about the table.
     async fn close_orphans(&mut self) -> Result<(), ActorProcessingErr> {
         let orphans = self.core.ledger.read(|state| {
-            let Some(migration) = state.migration(self.id).filter(|migration| migration.owner == self.core.node) else {
+            let Some(migration) = self.core.owned(state, self.id) else {
                 return Vec::new();
             };
             let all = migration.running_batches().into_iter();

@@ -67,6 +67,7 @@ struct Child {
 
 pub(super) struct SupervisorState {
     core: Arc<Core>,
+    myself: ActorRef<SupervisorMessage>,
     awake: Arc<AtomicBool>,
     _listener: Task,
     _session: Task,
@@ -94,9 +95,10 @@ impl Actor for Supervisor {
         let awake = Arc::new(AtomicBool::new(false));
         // It subscribes before the first look at the state, so that nothing is missed in between.
         let listener = Task::start(listen(core.ledger.subscribe(), myself.clone(), awake.clone()));
-        let session = Task::start(follow_session(core.fleet.session.watch(), myself));
+        let session = Task::start(follow_session(core.fleet.session.watch(), myself.clone()));
         Ok(SupervisorState {
             core,
+            myself,
             awake,
             _listener: listener,
             _session: session,
@@ -112,28 +114,28 @@ impl Actor for Supervisor {
         })
     }
 
-    async fn post_start(&self, myself: ActorRef<Self::Msg>, state: &mut Self::State) -> Result<(), ActorProcessingErr> {
-        state.start_dispatcher(&myself).await
+    async fn post_start(&self, _: ActorRef<Self::Msg>, state: &mut Self::State) -> Result<(), ActorProcessingErr> {
+        state.start_dispatcher().await
     }
 
     async fn handle(
         &self,
-        myself: ActorRef<Self::Msg>,
+        _: ActorRef<Self::Msg>,
         message: Self::Msg,
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         match message {
             SupervisorMessage::Wake => state.tell(DispatcherMessage::Wake),
-            SupervisorMessage::Hand(id, job, runner) => state.hand(&myself, id, job, runner).await?,
-            SupervisorMessage::Ended(id, job, end) => state.ended(&myself, id, job, end),
+            SupervisorMessage::Hand(id, job, runner) => state.hand(id, job, runner).await?,
+            SupervisorMessage::Ended(id, job, end) => state.ended(id, job, end),
             SupervisorMessage::Changed(ids) => ids.into_iter().for_each(|id| state.look(id)),
             SupervisorMessage::AllChanged => state.look_all(),
-            SupervisorMessage::Started(id, batch) => state.check_started(&myself, id, batch).await?,
-            SupervisorMessage::Released(id) => state.released(&myself, id).await?,
-            SupervisorMessage::RestartDispatcher => state.start_dispatcher(&myself).await?,
+            SupervisorMessage::Started(id, batch) => state.check_started(id, batch).await?,
+            SupervisorMessage::Released(id) => state.released(id).await?,
+            SupervisorMessage::RestartDispatcher => state.start_dispatcher().await?,
 
             SupervisorMessage::Steal(thief, response) => state.tell(DispatcherMessage::Steal(thief, response)),
-            SupervisorMessage::Session(session) => state.session(&myself, session).await?,
+            SupervisorMessage::Session(session) => state.session(session).await?,
             SupervisorMessage::Drain(idle) => {
                 if let Some(dispatcher) = state.dispatcher.take() {
                     dispatcher.stop(None);
@@ -148,7 +150,7 @@ impl Actor for Supervisor {
 
     async fn handle_supervisor_evt(
         &self,
-        myself: ActorRef<Self::Msg>,
+        _: ActorRef<Self::Msg>,
         event: SupervisionEvent,
         state: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
@@ -161,10 +163,10 @@ impl Actor for Supervisor {
         };
         let who = who.get_id();
         if state.dispatcher.as_ref().is_some_and(|dispatcher| dispatcher.get_id() == who) {
-            state.dispatcher_died(&myself, &why);
+            state.dispatcher_died(&why);
         } else if let Some(id) = state.children.iter().find(|(_, child)| child.actor.get_id() == who).map(|(id, _)| *id)
         {
-            state.child_died(&myself, id, &why);
+            state.child_died(id, &why);
         }
         // Others were stopped by us.
         Ok(())
@@ -179,7 +181,7 @@ impl SupervisorState {
         }
     }
 
-    async fn start_dispatcher(&mut self, myself: &ActorRef<SupervisorMessage>) -> Result<(), ActorProcessingErr> {
+    async fn start_dispatcher(&mut self) -> Result<(), ActorProcessingErr> {
         if self.draining {
             return Ok(());
         }
@@ -191,19 +193,19 @@ impl SupervisorState {
         }
         let state = DispatcherState {
             core: self.core.clone(),
-            supervisor: myself.clone(),
+            supervisor: self.myself.clone(),
             awake: self.awake.clone(),
             running,
             held: self.held.keys().copied().collect(),
             circuit_breakers: Default::default(),
             nap: None,
         };
-        let (dispatcher, _) = Dispatcher::spawn_linked(None, Dispatcher, state, myself.get_cell()).await?;
+        let (dispatcher, _) = Dispatcher::spawn_linked(None, Dispatcher, state, self.myself.get_cell()).await?;
         self.dispatcher = Some(dispatcher);
         Ok(())
     }
 
-    fn dispatcher_died(&mut self, myself: &ActorRef<SupervisorMessage>, why: &ActorProcessingErr) {
+    fn dispatcher_died(&mut self, why: &ActorProcessingErr) {
         if self.deaths.count(ActorName::Dispatcher, why).is_some() {
             deaths::show_in_status(&self.core);
         }
@@ -212,16 +214,10 @@ impl SupervisorState {
         tracing::error!(%why, pause_millis = pause.as_millis(), "the dispatcher died");
         self.dispatcher = None;
         self.dispatcher_deaths += 1;
-        self.dispatcher_pause = Some(later(myself, pause, SupervisorMessage::RestartDispatcher));
+        self.dispatcher_pause = Some(later(&self.myself, pause, SupervisorMessage::RestartDispatcher));
     }
 
-    async fn hand(
-        &mut self,
-        myself: &ActorRef<SupervisorMessage>,
-        id: MigrationId,
-        job: Job,
-        runner: Option<NodeId>,
-    ) -> Result<(), ActorProcessingErr> {
+    async fn hand(&mut self, id: MigrationId, job: Job, runner: Option<NodeId>) -> Result<(), ActorProcessingErr> {
         if runner.is_none() {
             // The dispatcher works: its next death is the first again.
             self.dispatcher_deaths = 0;
@@ -231,7 +227,7 @@ impl SupervisorState {
             self.tell(DispatcherMessage::Ended(id, job));
             return Ok(());
         }
-        let child = self.child(myself, id).await?;
+        let child = self.child(id).await?;
         child.jobs.insert(job, runner);
         // If it died a moment ago, its death is told next, and takes the job back.
         let _ = child.actor.cast(MigrationMessage::Hand(job, runner));
@@ -239,13 +235,9 @@ impl SupervisorState {
     }
 
     /// Without a session everything under way is given up: others may take over any time.
-    async fn session(
-        &mut self,
-        myself: &ActorRef<SupervisorMessage>,
-        session: SessionState,
-    ) -> Result<(), ActorProcessingErr> {
+    async fn session(&mut self, session: SessionState) -> Result<(), ActorProcessingErr> {
         if session == SessionState::Acting {
-            self.close_given_up(myself).await?;
+            self.close_given_up().await?;
             self.tell(DispatcherMessage::Wake);
             return Ok(());
         }
@@ -264,34 +256,37 @@ impl SupervisorState {
     }
 
     /// Closes what was given up if nobody took over: the session goes on, and the ledger has these batches as running.
-    async fn close_given_up(&mut self, myself: &ActorRef<SupervisorMessage>) -> Result<(), ActorProcessingErr> {
+    async fn close_given_up(&mut self) -> Result<(), ActorProcessingErr> {
         let open: Vec<MigrationId> = self.core.ledger.read(|state| {
             let ours = state.migrations().values().filter(|one| one.owner == self.core.node && one.running() > 0);
             ours.map(|migration| migration.id).collect()
         });
         for id in open {
-            let child = self.child(myself, id).await?;
-            // One that is there already may know better: it closes only what no task of it works on.
-            let _ = child.actor.cast(MigrationMessage::Look);
+            // An actor that is there already closes only the batches that none of its tasks works on.
+            self.review(id).await?;
         }
         Ok(())
     }
 
     /// The actor of a migration, built if there is none.
-    async fn child(
-        &mut self,
-        myself: &ActorRef<SupervisorMessage>,
-        id: MigrationId,
-    ) -> Result<&mut Child, ActorProcessingErr> {
+    async fn child(&mut self, id: MigrationId) -> Result<&mut Child, ActorProcessingErr> {
         if !self.children.contains_key(&id) {
-            let arguments = (self.core.clone(), myself.clone(), id);
-            let (actor, _) = MigrationActor::spawn_linked(None, MigrationActor, arguments, myself.get_cell()).await?;
+            let arguments = (self.core.clone(), self.myself.clone(), id);
+            let (actor, _) =
+                MigrationActor::spawn_linked(None, MigrationActor, arguments, self.myself.get_cell()).await?;
             self.children.insert(id, Child { actor, jobs: BTreeMap::new() });
         }
         Ok(self.children.get_mut(&id).expect("it was inserted if it was not there"))
     }
 
-    fn ended(&mut self, myself: &ActorRef<SupervisorMessage>, id: MigrationId, job: Job, end: End) {
+    /// Has the migration's actor, which is started if need be, compare its jobs with the ledger.
+    async fn review(&mut self, id: MigrationId) -> Result<(), ActorProcessingErr> {
+        // Ignore send errors: the death of the actor is handled when it is reported.
+        let _ = self.child(id).await?.actor.cast(MigrationMessage::Look);
+        Ok(())
+    }
+
+    fn ended(&mut self, id: MigrationId, job: Job, end: End) {
         if let Some(child) = self.children.get_mut(&id) {
             child.jobs.remove(&job);
         }
@@ -302,7 +297,7 @@ impl SupervisorState {
             }
             End::Later(problem) => {
                 tracing::warn!(migration = %id, code = %problem.code, why = %problem.why, "tried again later");
-                self.hold(myself, id, None);
+                self.hold(id, None);
             }
         }
         self.tell(DispatcherMessage::Ended(id, job));
@@ -310,11 +305,11 @@ impl SupervisorState {
         self.tell_if_idle();
     }
 
-    fn child_died(&mut self, myself: &ActorRef<SupervisorMessage>, id: MigrationId, why: &ActorProcessingErr) {
+    fn child_died(&mut self, id: MigrationId, why: &ActorProcessingErr) {
         self.core.metrics.count(|stats| stats.migration_restarts += 1);
         tracing::error!(migration = %id, %why, "the migration's actor died");
         let problem = self.deaths.count(ActorName::Migration(id), why);
-        self.hold(myself, id, problem);
+        self.hold(id, problem);
         for job in self.children.remove(&id).map(|child| child.jobs).unwrap_or_default().into_keys() {
             self.tell(DispatcherMessage::Ended(id, job));
         }
@@ -322,13 +317,13 @@ impl SupervisorState {
     }
 
     /// Lets a migration rest after a failure that no entry records. With `stop`, it is stopped with that problem instead.
-    fn hold(&mut self, myself: &ActorRef<SupervisorMessage>, id: MigrationId, stop: Option<Problem>) {
+    fn hold(&mut self, id: MigrationId, stop: Option<Problem>) {
         let setbacks = self.setbacks.entry(id).or_default();
         let before = *setbacks;
         *setbacks += 1;
         let pause = self.pause(before);
         let core = self.core.clone();
-        let supervisor = myself.clone();
+        let supervisor = self.myself.clone();
         let rest = Task::start(async move {
             let is_stopped = match stop {
                 Some(problem) => deaths::stop_migration(&core, id, problem).await,
@@ -348,18 +343,13 @@ impl SupervisorState {
         Duration::from_millis(outcome::backoff_millis(failures, self.core.random()))
     }
 
-    async fn released(
-        &mut self,
-        myself: &ActorRef<SupervisorMessage>,
-        id: MigrationId,
-    ) -> Result<(), ActorProcessingErr> {
+    async fn released(&mut self, id: MigrationId) -> Result<(), ActorProcessingErr> {
         self.held.remove(&id);
         // A hand-out that its actor left open holds up its batch: an actor closes it.
-        let open = self.core.ledger.read(|state| state.migration(id).is_some_and(|migration| migration.running() > 0));
+        let open = self.core.migration_is(id, |migration| migration.running() > 0);
         if open {
-            let child = self.child(myself, id).await?;
-            // One that was there before may have been built before the hand-out was applied.
-            let _ = child.actor.cast(MigrationMessage::Look);
+            // An actor that was there before may have been built before the hand-out was applied.
+            self.review(id).await?;
         }
         self.tell(DispatcherMessage::Release(id));
         Ok(())
@@ -378,20 +368,14 @@ impl SupervisorState {
     }
 
     /// A hand-out that nobody here works on (its actor died while it was being recorded) is closed by an actor.
-    async fn check_started(
-        &mut self,
-        myself: &ActorRef<SupervisorMessage>,
-        id: MigrationId,
-        batch: BatchId,
-    ) -> Result<(), ActorProcessingErr> {
-        let ours = self.core.ledger.read(|state| state.migration(id).is_some_and(|one| one.owner == self.core.node));
+    async fn check_started(&mut self, id: MigrationId, batch: BatchId) -> Result<(), ActorProcessingErr> {
+        let ours = self.core.migration_is(id, |one| one.owner == self.core.node);
         if !ours {
             return Ok(());
         }
         let known = self.children.get(&id).is_some_and(|child| child.jobs.contains_key(&Job::Batch(batch)));
         if !known && !self.held.contains_key(&id) {
-            let child = self.child(myself, id).await?;
-            let _ = child.actor.cast(MigrationMessage::Look);
+            self.review(id).await?;
         }
         Ok(())
     }
@@ -399,7 +383,7 @@ impl SupervisorState {
     fn stop_if_at_rest(&mut self, id: MigrationId) {
         let Some(child) = self.children.get(&id) else { return };
         let now = self.core.now();
-        let stays = || self.core.ledger.read(|state| state.migration(id).is_some_and(|one| has_next(one, now)));
+        let stays = || self.core.migration_is(id, |one| has_next(one, now));
         if child.jobs.is_empty() && !stays() {
             child.actor.stop(None);
             self.children.remove(&id);

@@ -30,11 +30,7 @@ impl Present {
     pub fn of(core: &Core, name: &PolicyName) -> Result<Self, Problem> {
         let read = |state: &State| {
             let record = state.policies().get(name)?;
-            let current = record
-                .migrations
-                .iter()
-                .filter_map(|id| state.migration(*id))
-                .filter(|one| one.stands_for == record.generation);
+            let current = state.all_migrations_of(record).filter(|one| one.stands_for == record.generation);
             let mut datasets: Vec<_> =
                 current.flat_map(|one| one.datasets().map(|dataset| (dataset.clone(), one.target.clone()))).collect();
             let version = record.newest();
@@ -60,13 +56,8 @@ impl Present {
     /// How many tables besides a proposal's own the changed policy would plan again.
     pub fn replanned(&self, core: &Core, record: &ProposalRecord, changed: &AppliedPolicy) -> u32 {
         let count = core.ledger.read(|state| {
-            let (kept, all) =
-                (state.kept_by_proposal(changed), state.policies().get(&changed.name).map(|policy| &policy.migrations));
-            let current = all
-                .into_iter()
-                .flatten()
-                .filter_map(|id| state.migration(*id))
-                .filter(|one| one.stands_for == self.generation);
+            let kept = state.kept_by_proposal(changed);
+            let current = state.migrations_of_policy(&changed.name).filter(|one| one.stands_for == self.generation);
             current
                 .filter(|one| !kept.contains_key(&one.id) && !record.made.runs.iter().any(|(id, _)| *id == one.id))
                 .count()

@@ -11,7 +11,6 @@ use ring::hmac;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
 use skein_model::secret::Secret;
-use skein_node_cluster::env::NoDataPlane;
 use skein_node_cluster::env::system::SystemEnv;
 use skein_node_cluster::host::{Mail, MailError, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError};
 use skein_protocol::alert::{Event, Incident, IncidentKind, Message, signed_text};
@@ -78,7 +77,7 @@ fn delivery(outbound: Arc<dyn Outbound>, address: &str) -> Delivery {
 
 fn system() -> (tempfile::TempDir, Arc<dyn Outbound>) {
     let folder = tempfile::tempdir().unwrap();
-    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let env = SystemEnv::open(folder.path()).unwrap().env_without_data_plane();
     (folder, env.outbound)
 }
 

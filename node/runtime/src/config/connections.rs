@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_yaml_ng::{Mapping, Value};
 use skein_ledger::access::tables::{ConnectionRules, EVERY_TEAM};
 use skein_ledger::definitions::SharedSettings;
-use skein_model::connection::{Connection, Connections, HdfsPlace, MovedLocation, StorageOptions, Wrong, in_store};
+use skein_model::connection::{Connection, Connections, HdfsPlace, MovedLocation, StorageOptions, in_store};
 use skein_model::ids::ConnectionName;
 use skein_policy::MAX_APPROVALS;
 
@@ -13,7 +13,7 @@ use super::Config;
 use super::decode::{check_absolute, plain_name, section};
 use super::reference::{Lookup, Reference};
 use super::tokens::check_teams;
-use super::{ConfigErrors, hadoop};
+use super::{ConfigErrors, hadoop, services};
 
 impl Config {
     /// The settings of a connection on which the nodes must agree.
@@ -43,11 +43,7 @@ pub(super) fn connections(
         if let Some(connection) = of_kind(value, &at, errors) {
             check_azure_account(&at, &connection, lookup, errors);
             check_paths(&at, &connection, errors);
-            for (key, why) in connection.unfit_addresses() {
-                let is_server = matches!(connection, Connection::HiveServer2(_));
-                let next = if is_server { "write HOST:PORT" } else { "write https://HOST:PORT, or http" };
-                errors.add(format!("{at}.{key}"), why.to_string(), next);
-            }
+            services::check_addresses(&at, &connection, errors);
             connections.insert(ConnectionName(name), connection);
         } else if errors.0.len() == before {
             errors.add(
@@ -143,7 +139,7 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut ConfigErrors) {
             paths.extend(allowed_roots(&metastore.allowed_roots));
             paths.extend(keyed("caFile", metastore.ca_file.as_deref()));
             paths.extend(moved_to(&metastore.locations));
-            add_wrong(at, metastore.wrong(), errors);
+            services::check_metastore_source(at, metastore, errors);
         }
         Connection::Glue(glue) => {
             paths.extend(allowed_roots(&glue.allowed_roots));
@@ -178,7 +174,7 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut ConfigErrors) {
             ));
             if let Some(hive) = connection.metastore() {
                 paths.extend(keyed("hive.caFile", hive.ca_file));
-                add_wrong(&format!("{at}.hive"), hive.wrong(), errors);
+                services::check_metastore(&format!("{at}.hive"), &hive, errors);
             }
             let vended = iceberg.rest.as_ref().is_some_and(|rest| rest.vended_credentials);
             if vended && !in_store(&iceberg.warehouse).is_some_and(|(root, _)| root.starts_with("s3://")) {
@@ -194,12 +190,12 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut ConfigErrors) {
         }
         Connection::HiveServer2(server) => {
             paths.extend(keyed("caFile", server.ca_file.as_deref()));
-            add_wrong(at, server.wrong(), errors);
+            services::check_server(at, server, errors);
         }
     }
     let section = if matches!(connection, Connection::Glue(_)) { "" } else { ".glue" };
     if let Some(glue) = connection.glue() {
-        add_wrong(&format!("{at}{section}"), glue.wrong(), errors);
+        services::check_glue(&format!("{at}{section}"), &glue, errors);
     }
     let hadoop = connection.hadoop();
     for (key, path) in [
@@ -208,17 +204,11 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut ConfigErrors) {
         ("kerberos.keytab", &hadoop.kerberos.keytab),
         ("kerberos.krb5Conf", &hadoop.kerberos.krb5_conf),
     ] {
-        paths.extend(path.as_deref().map(|path| (format!("hadoop.{key}"), path)));
+        paths.extend(keyed(&format!("hadoop.{key}"), path.as_deref()));
     }
-    add_wrong(at, hadoop.wrong(&connection.places()), errors);
+    services::check_hadoop(at, hadoop, &connection.places(), errors);
     for (key, path) in paths {
         check_absolute(&format!("{at}.{key}"), path, errors);
-    }
-}
-
-fn add_wrong(at: &str, settings: Vec<Wrong>, errors: &mut ConfigErrors) {
-    for wrong in settings {
-        errors.add(format!("{at}.{}", wrong.key), wrong.why, wrong.next);
     }
 }
 

@@ -93,16 +93,14 @@ struct NodeSection {
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[serde(deny_unknown_fields, rename_all = "camelCase", default)]
 struct LimitsSection {
     /// The most batches that use a connection at once, such as `{ legacy: 8 }`. Nodes that start work at the same
     /// moment may briefly exceed it.
-    #[serde(default)]
     connections: BTreeMap<ConnectionName, u32>,
     /// The read rate of a source, such as `{ legacy: 200MiB }`, at least 64KiB. It is divided equally among the batches
     /// that `connections` allows, even while fewer run. Without that limit, the source gets one batch for each 16 MiB
     /// of the rate. Listings and the reads of planning do not count.
-    #[serde(default)]
     bytes_per_second: BTreeMap<ConnectionName, Bytes>,
 }
 

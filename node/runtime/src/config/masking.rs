@@ -11,6 +11,7 @@ use super::sections::section;
 use super::{Config, ConfigErrors};
 
 /// Plans show a key's fingerprint, against which a shorter key could be guessed.
+/// RFC 7518 requires a key of at least the hash's size for HS256, with which portals sign.
 const MIN_SECRET_BYTES: usize = 32;
 
 /// A key of keyed hashes.
@@ -36,10 +37,7 @@ pub(super) fn masking_keys(value: Option<Value>, errors: &mut ConfigErrors) -> B
     let keys = items.into_iter().filter_map(|(name, item)| {
         let at = format!("maskingKeys.{name}");
         let KeySection { secret, teams } = section(Some(item), &at, errors)?;
-        if secret.len() < MIN_SECRET_BYTES {
-            let why = format!("it has {} bytes; expected at least {MIN_SECRET_BYTES}", secret.len());
-            errors.add(format!("{at}.secret"), why, "make one with `openssl rand -hex 32`");
-        }
+        check_secret(format!("{at}.secret"), &secret, errors);
         Some((name, MaskingKey { secret: Secret::new(secret), teams }))
     });
     keys.collect()
@@ -57,5 +55,13 @@ impl Config {
             .filter(allowed)
             .map(|(name, key)| (name.clone(), Masking::fingerprint(&key.secret)))
             .collect()
+    }
+}
+
+/// Refuses a secret that is too short for a keyed hash.
+pub(super) fn check_secret(at: String, secret: &str, errors: &mut ConfigErrors) {
+    if secret.len() < MIN_SECRET_BYTES {
+        let why = format!("it has {} bytes; expected at least {MIN_SECRET_BYTES}", secret.len());
+        errors.add(at, why, "make one with `openssl rand -hex 32`");
     }
 }

@@ -17,6 +17,7 @@ mod portals;
 mod reference;
 mod scaling;
 mod sections;
+mod services;
 #[cfg(test)]
 mod tests;
 mod tokens;
@@ -24,7 +25,6 @@ mod tokens;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use skein_decisions::machine::publishing::TOMBSTONE_MILLIS;
 use skein_ledger::access::Rights;
 use skein_ledger::access::groups::GroupRule;
 use skein_ledger::access::tables::ConnectionRules;
@@ -202,40 +202,15 @@ impl Config {
     /// A configuration without connections, for a data plane that needs none: two slots, any free port, plain HTTP.
     #[must_use]
     pub fn for_tests() -> Self {
+        let usual = decode::parse("node: {dataDir: /nowhere}", 2, &|_| Err(String::new())).expect("it is valid");
         Self {
-            name: None,
             listen: SocketAddr::from(([127, 0, 0, 1], 0)),
             api: Listening::default(),
-            data_dir: "/nowhere".to_owned(),
-            slots: 2,
             small_tables: 0,
-            outage_patience_millis: None,
-            batch_memory_bytes: DEFAULT_BATCH_MEMORY_BYTES,
             packs_files: false,
             granularity: Granularity::TINY,
-            poll_cache_bytes: POLL_CACHE_BYTES,
-            tombstone_millis: TOMBSTONE_MILLIS,
-            connections: Connections::new(),
-            connection_rules: BTreeMap::new(),
-            tokens: Vec::new(),
-            portals: Vec::new(),
-            masking_keys: BTreeMap::new(),
-            sign_in: None,
-            messages: None,
-            connection_limits: BTreeMap::new(),
-            batch_read_rates: BTreeMap::new(),
-            fleet: None,
-            scaling: None,
-            alerts: None,
-            outgoing_proxy: None,
-            row_samples: true,
-            data_catalogs: Vec::new(),
             agent: AgentConfig::default(),
-            checks: Checks::default(),
-            engine: EngineConfig::default(),
-            ledger: LedgerConfig::default(),
-            version: PROGRAM_VERSION.to_owned(),
-            reads: Format::NEWEST,
+            ..usual
         }
     }
 

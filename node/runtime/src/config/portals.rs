@@ -10,9 +10,6 @@ use super::ConfigErrors;
 use super::decode::{plain_name, section};
 use super::groups::{GroupSection, rules};
 
-/// RFC 7518 requires a key of at least the hash's size for HS256.
-const MIN_SECRET_BYTES: usize = 32;
-
 /// A portal that this node trusts to say who calls.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Portal {
@@ -47,10 +44,7 @@ pub(super) fn portals(value: Option<Value>, errors: &mut ConfigErrors) -> Vec<Po
         if portals.iter().any(|other| other.name == name) {
             errors.add(format!("{at}.name"), format!("{name:?} is taken"), "choose another name");
         }
-        if signing_secret.len() < MIN_SECRET_BYTES {
-            let why = format!("it has {} bytes; expected at least {MIN_SECRET_BYTES}", signing_secret.len());
-            errors.add(format!("{at}.signingSecret"), why, "make one with `openssl rand -hex 32`");
-        }
+        super::masking::check_secret(format!("{at}.signingSecret"), &signing_secret, errors);
         let groups = rules(groups, &at, errors);
         // Otherwise a stolen signing secret could create tokens that outlive it.
         for (index, _) in groups.iter().enumerate().filter(|(_, rule)| rule.roles.contains(&Role::Admin)) {

@@ -42,8 +42,7 @@ impl Core {
 
     async fn run_steps(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
         let migration = request.plan.migration;
-        let is_renamed =
-            self.ledger.read(|state| state.migration(migration).is_some_and(Migration::works_under_swapped_names));
+        let is_renamed = self.migration_is(migration, Migration::works_under_swapped_names);
         let Some(statements) = spark::request(&request, is_renamed) else {
             return self.act(|plane| plane.run_batch(request)).await;
         };

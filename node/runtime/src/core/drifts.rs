@@ -23,9 +23,9 @@ impl DriftKey {
     pub(crate) fn of(migration: &Migration, document: Hash256) -> Self {
         Self {
             document,
-            plan: migration.plan.as_ref().map(|plan| plan.hash),
+            plan: migration.plan_hash(),
             phase: migration.phase,
-            rounds: migration.following.as_ref().map_or(0, |following| following.rounds),
+            rounds: migration.round_count(),
             is_retired: migration.handover().map(|handover| handover.retired.is_some()),
         }
     }

@@ -34,7 +34,7 @@ use skein_ledger::{Answer, Entry, Migration, Seat, State};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{CompressionEffort, DataPlane, Failure};
 use skein_model::hash::{Hash256, canonical_json};
-use skein_model::ids::{NodeId, PolicyName};
+use skein_model::ids::{MigrationId, NodeId, PolicyName, SessionNo};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_model::secret::Secrets;
@@ -237,7 +237,7 @@ impl Core {
     }
 
     /// The number of the open session.
-    pub(crate) fn session_number(&self) -> Option<skein_model::ids::SessionNo> {
+    pub(crate) fn session_number(&self) -> Option<SessionNo> {
         self.fleet.session.number()
     }
 
@@ -330,6 +330,39 @@ impl Core {
         }
     }
 
+    pub(crate) fn data_plane(&self) -> Result<&dyn DataPlane, Failure> {
+        self.env.data_plane.as_deref().ok_or_else(|| {
+            let next = "start it with an engine, or with a script";
+            Failure::permanent(Problem::new(
+                Code::Internal,
+                "the data plane",
+                "this node was started without one",
+                next,
+            ))
+        })
+    }
+
+    /// The time of the clock that never goes back.
+    #[must_use]
+    pub fn monotonic(&self) -> Duration {
+        self.env.clock.monotonic()
+    }
+
+    /// The migration, if this node owns it.
+    pub(crate) fn owned<'a>(&self, state: &'a State, id: MigrationId) -> Option<&'a Migration> {
+        state.migration(id).filter(|migration| migration.owner == self.node)
+    }
+
+    /// Whether the ledger has this migration, and `holds` is true of it.
+    pub(crate) fn migration_is(&self, id: MigrationId, holds: impl FnOnce(&Migration) -> bool) -> bool {
+        self.ledger.read(|state| state.migration(id).is_some_and(holds))
+    }
+
+    /// The [policy](Self::policy_of) of a migration as the ledger has it now.
+    pub fn present_policy(&self, id: MigrationId) -> Option<Arc<Policy>> {
+        self.ledger.read(|state| self.policy_of(state.migration(id)?, state))
+    }
+
     /// Lets the data plane do something. A panic in there is a failure like others, of unknown outcome.
     pub async fn act<'a, T, F>(&'a self, act: impl FnOnce(&'a dyn DataPlane) -> F) -> Result<T, Failure>
     where
@@ -346,7 +379,7 @@ impl Core {
             )));
         }
         let _call = self.fleet.health.begin_call(self.env.clock.monotonic());
-        let acting = AssertUnwindSafe(act(self.env.data_plane.as_ref())).catch_unwind();
+        let acting = AssertUnwindSafe(act(self.data_plane()?)).catch_unwind();
         match acting.await {
             Ok(Err(failure)) => {
                 let mut problem = self.secrets.hide_in(failure.problem);

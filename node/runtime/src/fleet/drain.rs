@@ -10,7 +10,7 @@ use std::time::Duration;
 use skein_ledger::entry::{Fence, TransferReason};
 use skein_ledger::fitness::Fitness;
 use skein_ledger::placement::SeatLoad;
-use skein_ledger::{Entry, Migration, Phase, State};
+use skein_ledger::{Entry, Member, Migration, Phase, State};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::{MigrationId, NodeId};
 use skein_node_cluster::ledger::LedgerError;
@@ -84,7 +84,7 @@ fn takers(core: &Core, state: &State) -> Vec<SeatLoad> {
     let others = state
         .active()
         .filter(|member| member.takes_work() && member.node != core.node && !core.fleet.gossip.is_leaving(member.node));
-    let seat = |member: &skein_ledger::Member| SeatLoad {
+    let seat = |member: &Member| SeatLoad {
         node: member.node,
         slots: member.seat.slots,
         backlog_seconds: state

@@ -126,7 +126,7 @@ impl Answering for FrameRouter {
 
     fn was_removed(&self) {
         if let Some(core) = self.core() {
-            core.fleet.session.removed(core.env.clock.monotonic());
+            core.fleet.session.removed(core.monotonic());
         }
     }
 }

@@ -10,7 +10,7 @@ use crate::core::Core;
 
 /// Looks at what is heard, if it is time to.
 pub(super) fn look(core: &Core) {
-    let now = core.env.clock.monotonic();
+    let now = core.monotonic();
     if !core.fleet.history.is_due(now) {
         return;
     }
@@ -23,6 +23,6 @@ pub(super) fn look(core: &Core) {
 
 /// How busy the fleet was.
 pub fn history(core: &Core, span: HistorySpan) -> FleetHistory {
-    let now = (core.env.clock.monotonic(), core.now());
+    let now = (core.monotonic(), core.now());
     core.fleet.history.summary(core.node, span, now)
 }

@@ -89,7 +89,7 @@ pub(super) async fn serve(core: Arc<Core>) {
             leadership = None;
             continue;
         }
-        let now = core.env.clock.monotonic();
+        let now = core.monotonic();
         if leadership.as_ref().is_none_or(|leadership| leadership.term != raft.term) {
             core.fleet.heard.clear();
             tracing::info!(term = raft.term, "this node leads");

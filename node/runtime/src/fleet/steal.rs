@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use skein_decisions::fleet::load::PeerLoad;
 use skein_decisions::fleet::stealing;
-use skein_ledger::entry::TransferReason;
+use skein_ledger::entry::{Fence, TransferReason};
 use skein_ledger::{Answer, Entry};
 use skein_model::ids::NodeId;
 use skein_model::problem::Problem;
@@ -90,7 +90,7 @@ pub(super) async fn answer(core: &Core, from: Peer, frame: &[u8]) -> Result<Vec<
 }
 
 /// Lets the ledger say that migrations belong to another node; how many do.
-async fn give(core: &Core, to: NodeId, items: Vec<skein_ledger::entry::Fence>) -> u32 {
+async fn give(core: &Core, to: NodeId, items: Vec<Fence>) -> u32 {
     if items.is_empty() {
         return 0;
     }

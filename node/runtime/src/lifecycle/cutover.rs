@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt};
 use skein_decisions::lifecycle::cutover::{Next, next, sync_millis};
-use skein_ledger::Entry;
 use skein_ledger::cutover::{Cutover, CutoverStep};
+use skein_ledger::{Entry, State};
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_node_cluster::host::ProgramCall;
@@ -71,7 +71,7 @@ pub(super) async fn drive(core: Arc<Core>) {
     }
 }
 
-fn pause(state: &skein_ledger::State) -> Duration {
+fn pause(state: &State) -> Duration {
     let open = state.cutovers().values().filter(|cutover| !cutover.step.is_end());
     let tables: usize = open.map(|cutover| cutover.tables.len()).sum();
     TICK * u32::try_from(1 + tables / TABLES_PER_TICK).unwrap_or(u32::MAX)

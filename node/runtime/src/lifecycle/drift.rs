@@ -113,10 +113,9 @@ pub async fn of_migration(core: &Core, id: MigrationId) -> Option<PublishedTable
 
 /// The published tables of a policy that get a warning: under the version `proposed`, or else under the applied one.
 pub async fn of_policy(core: &Core, name: &PolicyName, proposed: Option<&Arc<Policy>>) -> Vec<PublishedTable> {
-    let settled: Vec<MigrationId> = core.ledger.read(|state| {
-        let all = state.policies().get(name).into_iter().flat_map(|record| &record.migrations);
-        all.copied().filter(|id| state.migration(*id).is_some_and(Migration::is_settled)).collect()
-    });
+    let settled: Vec<MigrationId> = core
+        .ledger
+        .read(|state| state.migrations_of_policy(name).filter(|one| one.is_settled()).map(|one| one.id).collect());
     let one = |id: MigrationId| async move {
         let Some(policy) = proposed else { return of_migration(core, id).await };
         let selected = |state: &State| state.migration(id).filter(|one| is_under(one, policy)).cloned();

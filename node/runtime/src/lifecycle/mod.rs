@@ -31,7 +31,7 @@ use skein_ledger::State;
 use skein_model::data_plane::Failure;
 use skein_model::defects::{self, Defect};
 use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing, original_name};
-use skein_model::problem::{Code, ProblemKind};
+use skein_model::problem::{Code, Problem, ProblemKind};
 use tokio::time::sleep;
 
 use crate::core::{Core, DocumentError};
@@ -83,7 +83,7 @@ impl FollowError {
     }
 
     /// The problem to show, without the class that decides about retries.
-    pub fn into_problem(self) -> skein_model::problem::Problem {
+    pub fn into_problem(self) -> Problem {
         match self {
             Self::Failed(Failure { problem, .. }) | Self::Document(DocumentError::Bad(problem)) => problem,
             Self::Document(DocumentError::Ledger(error)) => error.problem(),

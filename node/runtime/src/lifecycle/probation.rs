@@ -89,7 +89,7 @@ fn has_handed_over(cutover: &Cutover) -> bool {
 
 /// Whether this node lists the table: it is handed over, and is not retired or still lacks rows.
 fn is_watched(core: &Core, state: &State, table: &Migration) -> bool {
-    let is_on_probation = table.handover().is_some_and(|handover| handover.retired.is_none()) || table.lacks_rows();
+    let is_on_probation = table.awaits_retirement() || table.lacks_rows();
     let is_idle = table.round().is_none() && table.task().is_none();
     table.owner == core.node
         && is_on_probation
@@ -148,7 +148,7 @@ async fn check(core: &Core, table: &Migration) -> Result<(), FollowError> {
 
 /// Whether an alert can pause the table. Of a paused or retired table, only the late files are recorded.
 fn may_be_alerted(table: &Migration) -> bool {
-    table.step() == Phase::Committed && table.handover().is_some_and(|handover| handover.retired.is_none())
+    table.step() == Phase::Committed && table.awaits_retirement()
 }
 
 /// The result of one listing.

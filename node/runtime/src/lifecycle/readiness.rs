@@ -46,7 +46,7 @@ impl Freshness {
 
 /// The views of a connection, or why they cannot be read.
 pub async fn views(core: &Core, connection: &ConnectionName, freshness: Freshness) -> Result<Arc<SourceViews>, String> {
-    let now = core.env.clock.monotonic();
+    let now = core.monotonic();
     let known = core.readiness.lock().views.get(connection).cloned();
     if let Some((_, views)) = known.filter(|(at, _)| freshness == Freshness::Recent && now < *at + FACTS_KEPT) {
         return Ok(views);
@@ -79,7 +79,7 @@ pub async fn commits(core: &Core, ids: Vec<MigrationId>, freshness: Freshness) -
 
 async fn takes_commits(core: &Core, id: MigrationId, freshness: Freshness) -> Option<Ability> {
     let table = core.ledger.read(|state| Published::of(state.migration(id)?))?;
-    let now = core.env.clock.monotonic();
+    let now = core.monotonic();
     let known = core.readiness.lock().commits.get(&id).cloned();
     if let Some((_, commits)) = known.filter(|(at, _)| freshness == Freshness::Recent && now < *at + FACTS_KEPT) {
         return Some(commits);
@@ -144,7 +144,7 @@ async fn types_under_trino_views(
 /// The types are those of the table's index, because rounds may have added columns since the first plan.
 async fn column_types(core: &Core, id: MigrationId, freshness: Freshness) -> Option<Arc<ColumnTypes>> {
     let table = core.ledger.read(|state| Published::of(state.migration(id)?))?;
-    let now = core.env.clock.monotonic();
+    let now = core.monotonic();
     let known = core.readiness.lock().column_types.get(&id).cloned();
     if let Some((_, types)) = known.filter(|(at, _)| freshness == Freshness::Recent && now < *at + FACTS_KEPT) {
         return Some(types);

@@ -229,7 +229,6 @@ impl Text {
     }
 
     fn latency(&mut self, name: &str, help: &str, latency: &Latency) {
-        #[allow(clippy::cast_precision_loss, reason = "times of a day in microseconds fit")]
         let seconds = |micros: u64| micros as f64 / 1e6;
         self.head(name, "summary", help);
         self.line(name, "{quantile=\"0.5\"}", seconds(latency.p50_micros));

@@ -79,6 +79,12 @@ impl MemoryHost {
     /// The world of one start of the node. After a crash the worlds of earlier starts only fail.
     #[must_use]
     pub fn env(&self, data_plane: Arc<dyn DataPlane>) -> Env {
+        Env { data_plane: Some(data_plane), ..self.env_without_data_plane() }
+    }
+
+    /// The same for a program that runs no migrations.
+    #[must_use]
+    pub fn env_without_data_plane(&self) -> Env {
         Env {
             clock: self.clock.clone(),
             entropy: self.entropy.clone(),
@@ -92,7 +98,7 @@ impl MemoryHost {
             programs: None,
             outbound: Arc::new(self.outbound.clone()),
             log: Arc::new(self.log.clone()),
-            data_plane,
+            data_plane: None,
         }
     }
 }

@@ -1,4 +1,3 @@
-use skein_node_cluster::env::NoDataPlane;
 use skein_node_cluster::host::{FileMode, LedgerDisk, NodeFiles};
 
 use super::*;
@@ -254,7 +253,7 @@ async fn work_that_syncs_takes_as_long_as_a_slow_disk_one_after_the_other() {
 
     use tokio::time::Instant;
     let host = MemoryHost::new(1);
-    let env = host.env(Arc::new(NoDataPlane));
+    let env = host.env_without_data_plane();
     host.storage.set_sync_takes(Duration::from_millis(40));
     let opened: Arc<dyn redb::StorageBackend> = Arc::from(disk(&host.storage));
     let sync = || {

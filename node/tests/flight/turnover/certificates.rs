@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skein_node_cluster::env::NoDataPlane;
 use skein_node_cluster::host::NodeFiles;
 use skein_node_cluster::pki;
 use skein_testing::memory::MemoryHost;
@@ -15,7 +14,7 @@ use crate::support::site::simulate;
 const AFTER_RENEWAL_IS_DUE: Duration = Duration::from_secs(65 * 24 * 3600);
 
 fn files(host: &MemoryHost) -> Arc<dyn NodeFiles> {
-    host.env(Arc::new(NoDataPlane)).files
+    host.env_without_data_plane().files
 }
 
 fn holders(company: &Company) -> Vec<bool> {

@@ -120,7 +120,6 @@ pub struct ActionAnswer {
     pub versions: Vec<DecidedVersion>,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes it so")]
 fn is_zero(number: &u32) -> bool {
     *number == 0
 }

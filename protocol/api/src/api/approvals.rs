@@ -28,6 +28,7 @@ pub struct ApprovalFilter {
 }
 
 /// A plan that waits.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ApprovalRow {
@@ -42,21 +43,20 @@ pub struct ApprovalRow {
     /// The approvals so far.
     pub given: Vec<GivenApproval>,
     /// Why the caller may not approve it; absent where it waits for the caller.
+    #[serialize_always]
     pub refused: Option<Problem>,
     /// Whether the caller may reject it: who has approved a plan may still change their mind.
     pub may_reject: bool,
     /// The plan of this dataset that was approved last, if one was: `GET /v1/migrations/{id}/difference` tells what changed since.
+    #[serialize_always]
     pub approved_before: Option<Hash256>,
     /// Losses, widenings and assumptions that the plan tells.
     pub notes: u32,
     /// How the target will differ from the source; absent if the node cannot read the plan.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diff: Option<PlanDiff>,
     /// How the plan differs from the one that was approved last; absent if there is none, or if the node cannot read it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since_approval: Option<PlanDiff>,
     /// The pending version of the policy that an approval of this plan also approves.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<Generation>,
 }
 

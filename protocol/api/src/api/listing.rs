@@ -254,7 +254,7 @@ impl FromStr for Sort {
 
     fn from_str(text: &str) -> Result<Self, NotASort> {
         let (name, descending) = text.strip_prefix('-').map_or((text, false), |name| (name, true));
-        let key = SortKey::ALL.into_iter().find(|key| key.as_str() == name);
+        let key = SortKey::from_name(name);
         Ok(Self { key: key.ok_or_else(|| NotASort(text.to_owned()))?, descending })
     }
 }

@@ -17,6 +17,7 @@ use skein_model::problem::{Code, Problem};
 
 use crate::usage::{UsageImportRow, UsageTotals};
 use estimate::Estimate;
+use std::cmp::Reverse;
 pub use table::{AssessedTable, SMALL_FILE_BYTES, TableStatus, plain_copy};
 pub use waves::{Wave, WavePolicy, WaveSettings};
 
@@ -180,7 +181,7 @@ impl Assessment {
     pub fn most_read(&self) -> Vec<(&TableName, UsageTotals)> {
         let known = self.tables.iter().filter_map(|table| Some((&table.name, table.usage?)));
         let mut read: Vec<_> = known.filter(|(_, usage)| usage.recent_readers > 0).collect();
-        read.sort_by_key(|(_, usage)| std::cmp::Reverse(usage.reads));
+        read.sort_by_key(|(_, usage)| Reverse(usage.reads));
         read
     }
 
@@ -188,7 +189,7 @@ impl Assessment {
     #[must_use]
     pub fn fragmented(&self) -> Vec<&AssessedTable> {
         let mut fragmented: Vec<_> = self.tables.iter().filter(|table| table.small_files > 0).collect();
-        fragmented.sort_by_key(|table| std::cmp::Reverse(table.small_files));
+        fragmented.sort_by_key(|table| Reverse(table.small_files));
         fragmented
     }
 
@@ -217,7 +218,7 @@ fn groups(tables: &[AssessedTable], name: impl Fn(&AssessedTable) -> Option<&str
         groups.entry(name).or_insert_with(|| TableGroup { name: name.to_owned(), ..TableGroup::default() }).add(table);
     }
     let mut groups: Vec<_> = groups.into_values().collect();
-    groups.sort_by_key(|group| std::cmp::Reverse(group.bytes));
+    groups.sort_by_key(|group| Reverse(group.bytes));
     groups
 }
 
@@ -232,7 +233,7 @@ fn causes(tables: &[AssessedTable]) -> Vec<AssessedCause> {
         cause.tables.extend((cause.tables.len() < NAMED_TABLES).then(|| table.name.clone()));
     }
     let mut causes: Vec<_> = causes.into_values().collect();
-    causes.sort_by_key(|cause| std::cmp::Reverse(cause.count));
+    causes.sort_by_key(|cause| Reverse(cause.count));
     causes
 }
 

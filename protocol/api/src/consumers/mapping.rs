@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::partitioning::Transform;
 use skein_model::plan::{Conversion, Origin, Plan};
-use skein_model::source::SourceColumn;
+use skein_model::source::{SourceColumn, ViewDefinition};
 use skein_model::types::DataType;
 use skein_planner::script::parts;
 
@@ -125,7 +125,7 @@ pub struct ViewMapping {
     /// Its name in the target.
     pub new: TableName,
     /// Its definition.
-    pub definition: skein_model::source::ViewDefinition,
+    pub definition: ViewDefinition,
 }
 
 impl TableMapping {

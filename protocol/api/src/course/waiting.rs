@@ -94,7 +94,7 @@ fn again(migration: &Migration, now: u64) -> Option<String> {
 
 fn approvals(state: &State, migration: &Migration) -> String {
     let rule = state.record_of(migration).and_then(|record| record.approval().ok()).unwrap_or_default();
-    let hash = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
+    let hash = migration.plan_hash().unwrap_or_default();
     let given: Vec<&str> = state.approvals_of(migration, &hash).map(|approval| approval.actor.as_str()).collect();
     match (rule.count, given.is_empty()) {
         (..=1, _) => "an approval of its plan".to_owned(),

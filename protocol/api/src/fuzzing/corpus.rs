@@ -10,7 +10,7 @@ use skein_ledger::{Entry, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Run, SessionNo, StageNo};
 use skein_model::problem::{Code, Problem};
-use skein_wire::{HEADER_BYTES, Kind};
+use skein_wire::{HEADER_BYTES, Kind, VERSION};
 
 use crate::fuzzing::TARGETS;
 use crate::rpc::calls::{
@@ -141,17 +141,14 @@ fn write_seeds() {
         if kept(target).iter().any(|(_, kept)| *kept == bytes) {
             continue;
         }
-        let file = |name: &str| folder.join(format!("{name}-{number}-format-{}", skein_wire::VERSION));
+        let file = |name: &str| folder.join(format!("{name}-{number}-format-{}", VERSION));
         let write = |name: &str, bytes: &[u8]| std::fs::write(file(name), bytes).unwrap();
         write("whole", &bytes);
         write("cut", &bytes[..bytes.len() / 2]);
         // A length of 2^64 - 1, of 4 GiB, and of 30 MiB where the first number is.
         write("endless", &[&[253][..], &[255; 8], &bytes].concat());
         write("four-gib", &[&[252][..], &u32::MAX.to_le_bytes(), &bytes].concat());
-        write(
-            "bomb",
-            &[&[skein_wire::VERSION, Kind::Propose as u8, 1][..], &(30_u32 << 20).to_le_bytes(), &bytes].concat(),
-        );
+        write("bomb", &[&[VERSION, Kind::Propose as u8, 1][..], &(30_u32 << 20).to_le_bytes(), &bytes].concat());
         write("nothing", &[]);
     }
 }

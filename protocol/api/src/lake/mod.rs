@@ -99,8 +99,8 @@ impl LastCommit {
 }
 
 fn is_doubted(migration: &Migration) -> bool {
-    let rounds = migration.following.as_ref().map_or(0, |following| following.rounds);
-    migration.problem.as_ref().is_some_and(|problem| problem.code == Code::TargetModified)
+    let rounds = migration.round_count();
+    migration.has_problem(Code::TargetModified)
         || migration.verified().is_some_and(|one| one.result == Comparison::Differs && one.rounds == rounds)
 }
 

@@ -12,7 +12,7 @@ use skein_ledger::tasks::{Comparison, Depth, Handover, Task};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
-use skein_policy::{CutoverRules, ReadinessKey};
+use skein_policy::{CutoverRules, Policy, ReadinessKey};
 
 use crate::stage::{PolicyScans, is_in_step};
 use crate::usage::UsageEvidence;
@@ -112,7 +112,7 @@ pub(super) fn cutover_rules(record: &PolicyRecord) -> Option<CutoverRules> {
     }
     let document: Document = serde_json::from_str(&record.policy.document).ok()?;
     let mut rules = document.spec.and_then(|spec| spec.cutover).unwrap_or_default();
-    if let Ok(policy) = serde_json::from_str::<skein_policy::Policy>(&record.policy.document) {
+    if let Ok(policy) = serde_json::from_str::<Policy>(&record.policy.document) {
         rules.require = Some(policy.spec.cutover_gates());
     }
     Some(rules)

@@ -438,7 +438,7 @@ impl StepSubject<'_> {
     }
 
     fn done(&self, scope: Scope) -> NextStep {
-        let is_retired = |table: &&Migration| table.handover().is_some_and(|handover| handover.retired.is_some());
+        let is_retired = |table: &&Migration| table.has_retired_source();
         let ended: Vec<&Migration> = self.tables.iter().copied().filter(|table| table.phase.is_abandoned()).collect();
         let summary = if self.tables.iter().all(is_retired) {
             format!("{} retired.", self.says("is", "are"))
@@ -461,7 +461,7 @@ fn is_reached_by_policy(kind: NextKind, table: &Migration) -> bool {
     let is_included = table.left_out().is_none() || table.is_handed_over();
     match kind {
         _ if table.phase.is_abandoned() => false,
-        NextKind::Retire => table.handover().is_some_and(|handover| handover.retired.is_none()),
+        NextKind::Retire => table.awaits_retirement(),
         NextKind::CopyLate => table.lacks_rows() || table.problem_code() == Some(Code::LateWrite),
         NextKind::Resume => table.phase == Phase::Paused,
         NextKind::Sync => is_included && table.is_published(),

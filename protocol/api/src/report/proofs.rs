@@ -9,7 +9,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, PolicyName};
 use skein_model::inspection::ADOPTION_RULE;
 use skein_model::plan::{Plan, PlannedRule, Rule, SparkRole};
-use skein_model::sums::Sum128;
+use skein_model::sums::{REJECTS, Sum128};
 
 use crate::api::{CheckedTables, NulledValues, Proofs, RemovedRows, SkippedComparisons};
 
@@ -164,7 +164,7 @@ impl Adding {
             let name = planned.map(|planned| planned.rule.name().to_owned());
             let what = match planned {
                 Some(planned) => Some(words(&planned.rule)),
-                None => (rule == skein_model::sums::REJECTS).then(|| "rows that break a rule".to_owned()),
+                None => (rule == REJECTS).then(|| "rows that break a rule".to_owned()),
             };
             RemovedRows { policy, generation, rule, name, what, tables, rows }
         });

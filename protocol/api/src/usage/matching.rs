@@ -38,7 +38,7 @@ impl KnownTables {
         let mut known = Self::default();
         listing.iter().for_each(|table| known.add(table));
         let records = state.policies().values().filter(|record| record.policy.source_connection == *connection);
-        for migration in records.flat_map(|record| &record.migrations).filter_map(|id| state.migration(*id)) {
+        for migration in records.flat_map(|record| state.all_migrations_of(record)) {
             for source in migration.datasets() {
                 known.add(source);
                 if migration.is_handed_over() {

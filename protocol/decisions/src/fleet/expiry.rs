@@ -47,8 +47,6 @@ pub struct Verdict {
     pub expire: Vec<NodeId>,
     /// Many at once: none of them is to blame for what it ran.
     pub mass: bool,
-    /// When to look again; `None` when nobody is silent.
-    pub look_again_in_millis: Option<u64>,
 }
 
 /// Decides whose sessions are over. `now` is monotonic, milliseconds; to be asked at least every half session.
@@ -65,7 +63,7 @@ pub fn decide(fleet: &[SessionView], session_millis: u64, mass: &mut MassDeath, 
     if over.is_empty() {
         // A look that was begun because of a mass death has found that it was none; one after a stall goes on.
         mass.waits_until = mass.waits_until.filter(|until| stalled || now < *until);
-        return Verdict { look_again_in_millis: next_end(fleet, session_millis), ..Verdict::default() };
+        return Verdict::default();
     }
     let is_mass = is_mass(fleet, session_millis, &mass.expired);
     let may_end_at = match mass.waits_until {
@@ -79,8 +77,7 @@ pub fn decide(fleet: &[SessionView], session_millis: u64, mass: &mut MassDeath, 
     let expire: Vec<NodeId> =
         over.iter().filter(|node| !waits || node.draining && !stalled).map(|node| node.node).collect();
     mass.expired.extend(over.iter().filter(|node| !waits && !node.draining).map(|node| (node.node, now)));
-    let again = [waits.then(|| may_end_at - now), next_end(fleet, session_millis)].into_iter().flatten().min();
-    Verdict { mass: is_mass && !expire.is_empty(), expire, look_again_in_millis: again }
+    Verdict { mass: is_mass && !expire.is_empty(), expire }
 }
 
 /// Whether so many are silent, or were expired a moment ago, that it is no coincidence. Those count already that would be expired
@@ -92,12 +89,6 @@ fn is_mass(fleet: &[SessionView], session_millis: u64, expired: &[(NodeId, u64)]
     let size = counted().filter(|node| !gone(node.node)).count() + expired.len();
     let share = (size * MASS_PERCENT).div_ceil(100);
     silent + expired.len() >= share.max(MASS_NODES)
-}
-
-/// How long until the next session may end.
-fn next_end(fleet: &[SessionView], session_millis: u64) -> Option<u64> {
-    let silent = fleet.iter().filter(|node| node.silent_millis > 0 && node.silent_millis < session_millis);
-    silent.map(|node| session_millis - node.silent_millis).min()
 }
 
 /// Whether a node stops acting by itself: nobody has acknowledged its session for so long that others may soon take over what it
@@ -127,12 +118,12 @@ mod tests {
     }
 
     #[test]
-    fn who_is_silent_for_a_session_is_expired_and_the_others_are_looked_at_in_time() {
+    fn who_is_silent_for_a_session_is_expired() {
         let mut mass = MassDeath::default();
         let verdict = decide(&fleet(&[0, 4_000, 100, 0, 0]), SESSION, &mut mass, 10_000);
-        assert_eq!(verdict, Verdict { look_again_in_millis: Some(1_000), ..Verdict::default() });
+        assert_eq!(verdict, Verdict::default());
         let verdict = decide(&fleet(&[0, 5_000, 100, 0, 0]), SESSION, &mut mass, 11_000);
-        assert_eq!(verdict, Verdict { expire: nodes(&[2]), mass: false, look_again_in_millis: Some(4_900) });
+        assert_eq!(verdict, Verdict { expire: nodes(&[2]), mass: false });
     }
 
     #[test]
@@ -142,11 +133,7 @@ mod tests {
         let mut mass = MassDeath::default();
         let three = fleet(&[0, 5_000, 5_100, 4_200, 0]);
         let verdict = decide(&three, SESSION, &mut mass, 0);
-        assert_eq!(
-            verdict,
-            Verdict { look_again_in_millis: Some(800), ..Verdict::default() },
-            "the third counts already"
-        );
+        assert_eq!(verdict, Verdict::default(), "the third counts already");
         let later = fleet(&[0, 10_000, 10_100, 100, 0]);
         assert_eq!(decide(&later, SESSION, &mut mass, 2_000).expire, nodes(&[]));
         assert_eq!(decide(&later, SESSION, &mut mass, 4_000).expire, nodes(&[]));

@@ -323,7 +323,6 @@ fn rejects(plan: &Plan, evidence: &TableEvidence, totals: &RowCounts) -> Option<
 }
 
 fn exceeded(tolerance: Tolerance, most: f64, count: u64, all: u64) -> Option<Difference> {
-    #[allow(clippy::cast_precision_loss, reason = "a share is compared with a limit that people write")]
     let share = count as f64 * 100.0 / all.max(1) as f64;
     let (unit, which) = match tolerance {
         Tolerance::Removed => ("rows", "that cleaning removes"),

@@ -17,6 +17,7 @@ use skein_model::source::with_window;
 
 use super::TableIndex;
 use super::verify::target_name;
+use crate::lifecycle::sources::can_share_rows;
 
 const BY_HAND: &str = "the table stays as it is. Write the missing rows to it yourself, and resume it if it is paused";
 
@@ -125,7 +126,7 @@ fn removal(
 fn moved_rows(index: &TableIndex, listing: &SourceListing, late: &BTreeMap<Partition, Fingerprint>) -> Option<Problem> {
     let source = index.source_as_listed(listing);
     index.shrunk_labels(listing, |_| true).into_iter().find_map(|from| {
-        let to = late.keys().find(|to| source.can_share_rows(from, to))?;
+        let to = late.keys().find(|to| can_share_rows(&source, from, to))?;
         let (from, to) = (index.name(from), index.shown_name(to));
         Some(partial_refusal(format!(
             "files of {from} are gone, and {to} may have their rows under another partition spec"

@@ -29,8 +29,7 @@ impl PolicyOutputs {
         if policy.spec.strategy == Strategy::Compare {
             return outputs;
         }
-        let ids = state.policies().get(&policy.metadata.name).into_iter().flat_map(|record| &record.migrations);
-        for migration in ids.filter_map(|id| state.migration(*id)) {
+        for migration in state.migrations_of_policy(&policy.metadata.name) {
             outputs.uuids.insert(PlannedRejects::uuid(migration.id));
             // Without a plan, the table under the target's name may be a stranger's.
             let is_planned = migration.claims_target() && migration.first_plan().is_some();

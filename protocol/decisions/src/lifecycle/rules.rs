@@ -12,7 +12,7 @@ use skein_model::lifecycle::{
 use skein_model::note::RoundNote;
 use skein_model::plan::change::{PlannedChange, TableDefinition};
 use skein_model::plan::merge::united_path;
-use skein_model::plan::{Plan, PlanSource, PlanTarget, TargetColumn};
+use skein_model::plan::{Plan, PlanSource, PlanTarget, SparkRole, Strategy, TargetColumn};
 use skein_model::source::{
     DescribedBy, IcebergFormat, OtherFormat, SourceColumn, SourceFile, SourceFiles, SourceFormat,
 };
@@ -66,7 +66,7 @@ pub(crate) fn of(plan: &Plan) -> Plan {
         script: String::new(),
         policy: plan.policy.clone(),
         target: plan.target.clone(),
-        strategy: skein_model::plan::Strategy { adopting_batches: 0, ..plan.strategy.clone() },
+        strategy: Strategy { adopting_batches: 0, ..plan.strategy.clone() },
         rules: plan.rules.clone(),
         undo: plan.undo.clone(),
         masking: plan.masking.clone(),
@@ -141,7 +141,7 @@ pub(super) fn mark(
 
 /// Makes a [marked](mark) plan, or the approved rules, the plan of `round`.
 pub(super) fn into_round(plan: &mut Plan, round: PlannedRound) {
-    plan.strategy.spark.take_if(|spark| spark.role == skein_model::plan::SparkRole::Writes);
+    plan.strategy.spark.take_if(|spark| spark.role == SparkRole::Writes);
     plan.change.iter_mut().for_each(|change| change.base = round.base.clone());
     plan.follow.get_or_insert_default().round = Some(Box::new(round));
 }

@@ -4,10 +4,10 @@ use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::{ListRequest, Partition, PartitionScope, SourceListing, Writer};
+use skein_model::lifecycle::{ListRequest, Partition, PartitionScope, SourceListing, Writer, overlap_key, split_label};
 use skein_model::plan::merge::{add_contexts, partition_positions, united_file, united_partition};
 use skein_model::plan::{Plan, PlanSource};
-use skein_model::source::{ReadOptions, SparkReading};
+use skein_model::source::{ReadOptions, SourceColumn, SparkReading};
 use skein_policy::Policy;
 
 use super::TableIndex;
@@ -206,7 +206,7 @@ impl SourceTables {
 }
 
 impl SourceTable {
-    fn of(table: &PlanSource, united: &[skein_model::source::SourceColumn]) -> Self {
+    fn of(table: &PlanSource, united: &[SourceColumn]) -> Self {
         let positions = partition_positions(united, &table.columns);
         let keys = table.columns.iter().filter(|column| column.partition).count();
         Self {
@@ -221,4 +221,18 @@ impl SourceTable {
 /// The identity of one table within that of a merge.
 pub(super) fn identity_of<'a>(united: &'a str, dataset: &TableName) -> &'a str {
     united.lines().find_map(|line| line.strip_prefix(&format!("{dataset} "))).unwrap_or_default()
+}
+
+/// Whether a row of one partition can also be in the other, or move there without changing. For example, `dt=2` and
+/// `dt=2/region=eu` can share rows, and `dt=1` and `dt=2/region=eu` cannot.
+pub(crate) fn can_share_rows(source: &PlanSource, one: &[Option<String>], other: &[Option<String>]) -> bool {
+    if overlap_key(&source.columns, one) != overlap_key(&source.columns, other) {
+        return false;
+    }
+    let separates = |label: &String| {
+        let (field, value) = split_label(label);
+        let mut others = other.iter().flatten().map(|label| split_label(label));
+        !source.is_reused_field(field) && others.any(|(name, theirs)| name == field && theirs != value)
+    };
+    one == other || !one.iter().flatten().any(separates)
 }

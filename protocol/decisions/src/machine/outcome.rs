@@ -3,7 +3,7 @@
 use skein_ledger::entry::{Entry, Fence, PlanSummary, Request, RulesApproval, Work};
 use skein_model::data_plane::{BatchResult, Class, Failure, StagedTable};
 use skein_model::defects::{self, Defect};
-use skein_model::evidence::TableEvidence;
+use skein_model::evidence::{BatchEvidence, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId};
 use skein_model::plan::{BatchTotals, KeptBatch, Plan, PlanKind, Planned, source_changes};
@@ -123,7 +123,7 @@ pub fn batch_ended(
 #[must_use]
 pub fn totals(result: &BatchResult) -> BatchTotals {
     // The rows of an upsert's target are not the migration's.
-    let (own, none) = (result.replaced.is_none(), skein_model::evidence::BatchEvidence::default());
+    let (own, none) = (result.replaced.is_none(), BatchEvidence::default());
     let evidence = if own { &result.evidence } else { &none };
     BatchTotals {
         rows_in: evidence.source.rows,

@@ -75,7 +75,7 @@ impl FromStr for Role {
     type Err = NotARole;
 
     fn from_str(text: &str) -> Result<Self, NotARole> {
-        Self::ALL.into_iter().find(|role| role.as_str() == text).ok_or_else(|| NotARole(text.to_owned()))
+        Self::from_name(text).ok_or_else(|| NotARole(text.to_owned()))
     }
 }
 

@@ -70,6 +70,12 @@ impl ConnectionRules {
         self.access.as_ref().is_none_or(|rules| rules.iter().any(fits))
     }
 
+    /// Whether a cut-over may rename the tables of this connection.
+    #[must_use]
+    pub fn allows_rename(&self) -> bool {
+        self.cutover.as_ref().is_some_and(|rights| rights.rename)
+    }
+
     /// Whether a rule is for particular teams.
     #[must_use]
     pub fn names_teams(&self) -> bool {

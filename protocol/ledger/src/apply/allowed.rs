@@ -223,7 +223,7 @@ fn waits_for(migration: &Migration, hash: &Hash256, what: &str) -> Result<(), Pr
     if migration.phase != Phase::Approval {
         return Err(wrong_phase(migration, what));
     }
-    let present = migration.plan.as_ref().map(|plan| plan.hash);
+    let present = migration.plan_hash();
     if present == Some(*hash) || defects::is(Defect::ApprovalNotBound) {
         return Ok(());
     }

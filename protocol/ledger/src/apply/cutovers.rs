@@ -7,7 +7,7 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::window_of_document;
 use skein_wire::Format;
 
-use super::{Applied, Stamp, rounds, tasks, unknown, wrong_phase};
+use super::{Applied, Stamp, rounds, tasks, wrong_phase};
 use crate::access::forbidden;
 use crate::access::tables::is_same_person;
 use crate::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
@@ -114,7 +114,7 @@ pub(super) fn requested(
 ) -> Applied {
     let (tables, mut policies): (BTreeSet<MigrationId>, _) = (migrations.iter().copied().collect(), BTreeSet::new());
     for id in &tables {
-        let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
+        let migration = state.existing(*id)?;
         state.allows_cutover(migration)?;
         policies.insert(migration.policy.clone());
     }

@@ -25,7 +25,7 @@ mod views;
 
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
-use skein_model::ids::{Epoch, MigrationId, Run};
+use skein_model::ids::{Attempt, Epoch, MigrationId, Run};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_wire::Format;
 
@@ -334,7 +334,7 @@ fn next_run(migration: &mut Migration) {
     migration.plan = None;
     migration.refusal = None;
     migration.stages = Vec::new();
-    migration.next_attempt = skein_model::ids::Attempt(1);
+    migration.next_attempt = Attempt(1);
     migration.work = WorkState::default();
     migration.intent = None;
     migration.difference = None;
@@ -400,9 +400,7 @@ fn wrong_phase(migration: &Migration, what: &str) -> Problem {
 impl State {
     /// The migration that a fence names, if the fence is not over.
     fn fenced(&self, fence: Fence) -> Result<&Migration, Problem> {
-        let Some(migration) = self.migrations.get(&fence.migration) else {
-            return Err(unknown(fence.migration));
-        };
+        let migration = self.existing(fence.migration)?;
         let run_is_over = migration.run != fence.run && !defects::is(Defect::SkipRunCheck);
         let epoch_is_over = migration.epoch != fence.epoch && !defects::is(Defect::SkipEpochCheck);
         if run_is_over || epoch_is_over {
@@ -416,6 +414,16 @@ impl State {
             .of(&migration.dataset));
         }
         Ok(migration)
+    }
+
+    /// The [fenced](Self::fenced) migration, if it is at `step`. The refusal calls the entry `what`.
+    fn fenced_at(&self, fence: Fence, step: Phase, what: &str) -> Result<&Migration, Problem> {
+        let migration = self.fenced(fence)?;
+        if migration.step() == step { Ok(migration) } else { Err(wrong_phase(migration, what)) }
+    }
+
+    fn existing(&self, id: MigrationId) -> Result<&Migration, Problem> {
+        self.migrations.get(&id).ok_or_else(|| unknown(id))
     }
 
     /// Changes one migration and keeps indexes, times and history in step. The closure says what happened; `None`

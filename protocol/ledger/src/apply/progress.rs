@@ -39,10 +39,7 @@ pub(super) fn planned(
     plan: &PlanSummary,
     kept: &[KeptBatch],
 ) -> Applied {
-    let migration = state.fenced(fence)?;
-    if migration.step() != Phase::Preparation {
-        return Err(wrong_phase(migration, "plan"));
-    }
+    let migration = state.fenced_at(fence, Phase::Preparation, "plan")?;
     let of_version = state.policies.get(&migration.policy).and_then(|record| record.approvals.last()).cloned();
     state.change(fence.migration, stamp, |migration| {
         migration.stages = plan.batches.iter().copied().map(Batches::new).collect();
@@ -138,10 +135,7 @@ pub(super) fn replanned(
 }
 
 pub(super) fn postponed(state: &mut State, stamp: Stamp<'_>, fence: Fence, until: u64, why: &str) -> Applied {
-    let migration = state.fenced(fence)?;
-    if migration.step() != Phase::Preparation {
-        return Err(wrong_phase(migration, "postponement"));
-    }
+    state.fenced_at(fence, Phase::Preparation, "postponement")?;
     state.change(fence.migration, stamp, |migration| {
         migration.outage = None;
         let is_first = std::mem::replace(&mut migration.work.not_before, until) == 0;
@@ -166,10 +160,7 @@ pub(super) fn refused(
     refusal: Hash256,
     problem: &Problem,
 ) -> Applied {
-    let migration = state.fenced(fence)?;
-    if migration.step() != Phase::Preparation {
-        return Err(wrong_phase(migration, "refusal"));
-    }
+    state.fenced_at(fence, Phase::Preparation, "refusal")?;
     state.change(fence.migration, stamp, |migration| {
         migration.refusal = Some(refusal);
         quarantine(migration, problem.clone());
@@ -217,10 +208,7 @@ pub(super) fn batch_returned(
     id: BatchId,
     attempt: Attempt,
 ) -> Applied {
-    let migration = state.fenced(fence)?;
-    if !migration.is_running(id, attempt) {
-        return Err(stale_attempt(migration, id, attempt));
-    }
+    require_running(state.fenced(fence)?, id, attempt)?;
     state.change(fence.migration, stamp, |migration| {
         migration.update_batch(id, BatchState::close);
         // It may have begun to write all the same.
@@ -238,10 +226,7 @@ pub(super) fn batch_done(
     attempt: Attempt,
     done: (Hash256, BatchTotals),
 ) -> Applied {
-    let migration = state.fenced(fence)?;
-    if migration.step() != Phase::Execution {
-        return Err(wrong_phase(migration, "batch end"));
-    }
+    let migration = state.fenced_at(fence, Phase::Execution, "batch end")?;
     let of_another = migration.batch(id).is_some() && defects::is(Defect::StaleBatchEnd);
     if !migration.is_running(id, attempt) && !of_another {
         return Err(stale_attempt(migration, id, attempt));
@@ -282,10 +267,7 @@ pub(super) fn batch_failed(
     class: Class,
     retry_at: u64,
 ) -> Applied {
-    let migration = state.fenced(fence)?;
-    if !migration.is_running(id, attempt) {
-        return Err(stale_attempt(migration, id, attempt));
-    }
+    require_running(state.fenced(fence)?, id, attempt)?;
     state.change(fence.migration, stamp, |migration| {
         migration.uncollected = true;
         migration.outage = None;
@@ -371,14 +353,12 @@ pub(super) fn differs(
 ) -> Applied {
     let migration = state.fenced(fence)?;
     match batch {
-        Some((id, attempt)) if !migration.is_running(id, attempt) => {
-            return Err(stale_attempt(migration, id, attempt));
-        }
+        Some((id, attempt)) => require_running(migration, id, attempt)?,
         None if migration.step() == Phase::Preparation && migration.round().is_some() => {}
         None if !matches!(migration.step(), Phase::Validation | Phase::Commit) => {
             return Err(wrong_phase(migration, "difference"));
         }
-        _ => {}
+        None => {}
     }
     state.change(fence.migration, stamp, |migration| {
         migration.difference = evidence;
@@ -424,4 +404,8 @@ pub(super) fn stale_attempt(migration: &Migration, id: BatchId, attempt: Attempt
         "nothing: the present owner goes on",
     )
     .of(&migration.dataset)
+}
+
+fn require_running(migration: &Migration, id: BatchId, attempt: Attempt) -> Result<(), Problem> {
+    if migration.is_running(id, attempt) { Ok(()) } else { Err(stale_attempt(migration, id, attempt)) }
 }

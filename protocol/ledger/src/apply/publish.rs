@@ -44,7 +44,7 @@ pub(super) fn intent(
     if migration.step() != Phase::Validation || migration.intent.is_some() || !publishes {
         return Err(wrong_phase(migration, "publish intent"));
     }
-    if migration.plan.as_ref().map(|plan| plan.hash) != Some(plan) {
+    if migration.plan_hash() != Some(plan) {
         return Err(Problem::new(Code::PlanChanged, "publish intent", "it names another plan", "nothing")
             .of(&migration.dataset));
     }

@@ -23,7 +23,7 @@ pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationI
     // Thousands of plans of one policy may be approved at once: what it wants is read once.
     let mut rules: BTreeMap<PolicyName, Approval> = BTreeMap::new();
     let answer = each(state, items, |state, (id, hash)| {
-        let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
+        let migration = state.existing(*id)?;
         let record = state.policies.get(&migration.policy).ok_or_else(|| unknown(*id))?;
         let rule = match rules.get(&migration.policy) {
             Some(rule) => *rule,
@@ -79,7 +79,7 @@ pub(super) fn rejected(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationI
     let mut with_rounds = BTreeSet::new();
     let mut with_first_copies = BTreeSet::new();
     let answer = each(state, items, |state, (id, hash)| {
-        let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
+        let migration = state.existing(*id)?;
         state.allows_rejection(migration, hash)?;
         if migration.is_proposed && migration.is_published() {
             with_rounds.insert(migration.policy.clone());
@@ -117,7 +117,7 @@ pub(super) fn requested(
     reason: &str,
 ) -> Answer {
     each(state, migrations, |state, id| {
-        let migration = state.migrations.get(id).ok_or_else(|| unknown(*id))?;
+        let migration = state.existing(*id)?;
         state.allows(migration, request)?;
         // A table that starts again may have been created under an earlier version.
         let starts_again =
@@ -184,7 +184,7 @@ pub(super) fn requested(
 
 pub(super) fn sync_requested(state: &mut State, stamp: Stamp<'_>, migrations: &[MigrationId]) -> Answer {
     each(state, migrations, |state, id| {
-        state.allows_sync(state.migrations.get(id).ok_or_else(|| unknown(*id))?)?;
+        state.allows_sync(state.existing(*id)?)?;
         state.change(*id, stamp, |migration| {
             rounds::request_sync(migration, stamp);
             None
@@ -195,12 +195,12 @@ pub(super) fn sync_requested(state: &mut State, stamp: Stamp<'_>, migrations: &[
 }
 
 fn is_paused_by_source(migration: &Migration) -> bool {
-    migration.phase == Phase::Paused && migration.problem.as_ref().is_some_and(|why| why.code == Code::SourceChanged)
+    migration.phase == Phase::Paused && migration.has_problem(Code::SourceChanged)
 }
 
 /// Whether its held partitions keep it from following. Only nodes of format 8 pause a table for that.
 fn is_held_back(migration: &Migration) -> bool {
-    migration.phase == Phase::Paused && migration.problem.as_ref().is_some_and(|why| why.code == Code::Lagging)
+    migration.phase == Phase::Paused && migration.has_problem(Code::Lagging)
 }
 
 pub(super) fn resume(migration: &mut Migration) -> RequestOutcome {

@@ -9,7 +9,6 @@ mod settings;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use skein_model::connection::StorageIdentity;
@@ -20,11 +19,13 @@ use crate::members::{Member, Standing};
 pub use settings::{DifferentKey, SharedSettings};
 
 /// A part of the configuration on which the nodes must agree.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display)]
 pub enum Shared {
     /// A connection with its rules.
+    #[display("connection {_0}")]
     Connection(ConnectionName),
     /// A key of keyed hashes.
+    #[display("masking key {_0}")]
     MaskingKey(String),
 }
 
@@ -43,15 +44,6 @@ impl Shared {
             all.extend(masked.chain(computed).map(|key| Self::MaskingKey(key.to_owned())));
         }
         all
-    }
-}
-
-impl fmt::Display for Shared {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Connection(name) => write!(f, "connection {name}"),
-            Self::MaskingKey(name) => write!(f, "masking key {name}"),
-        }
     }
 }
 

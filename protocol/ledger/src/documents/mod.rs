@@ -137,7 +137,7 @@ impl State {
 
     /// Whether a table does without its missing documents, and passed a verification that began after `millis`.
     fn is_proved_after(&self, migration: &Migration, millis: u64) -> bool {
-        let is_stopped = migration.problem.as_ref().is_some_and(|problem| problem.code == Code::DocumentMissing);
+        let is_stopped = migration.has_problem(Code::DocumentMissing);
         let is_verified =
             migration.verified().is_some_and(|last| last.result <= Comparison::Behind && last.at_millis > millis);
         is_verified && !is_stopped && !self.lacks_essential_documents(migration)

@@ -20,7 +20,7 @@ use skein_model::ids::{
 };
 use skein_model::named_enum;
 use skein_model::plan::BatchTotals;
-use skein_model::problem::Problem;
+use skein_model::problem::{Code, Problem};
 use skein_wire::Format;
 
 use super::following::{EarlierRun, Following};
@@ -324,6 +324,36 @@ pub struct Migration {
 }
 
 impl Migration {
+    /// Whether its problem has this code.
+    #[must_use]
+    pub fn has_problem(&self, code: Code) -> bool {
+        self.problem.as_ref().is_some_and(|problem| problem.code == code)
+    }
+
+    /// Whether it is cut over, and its source is retired.
+    #[must_use]
+    pub fn has_retired_source(&self) -> bool {
+        self.handover().is_some_and(|handover| handover.retired.is_some())
+    }
+
+    /// Whether it is cut over, and its source is not retired yet.
+    #[must_use]
+    pub fn awaits_retirement(&self) -> bool {
+        self.handover().is_some_and(|handover| handover.retired.is_none())
+    }
+
+    /// The hash of its present plan.
+    #[must_use]
+    pub fn plan_hash(&self) -> Option<Hash256> {
+        self.plan.as_ref().map(|plan| plan.hash)
+    }
+
+    /// How many rounds have been recorded since its first copy.
+    #[must_use]
+    pub fn round_count(&self) -> u64 {
+        self.following.as_ref().map_or(0, |following| following.rounds)
+    }
+
     /// What its owner puts on its entries.
     #[must_use]
     pub fn fence(&self) -> Fence {

@@ -1,7 +1,6 @@
 //! What the ledger keeps of outages: which migrations wait for what, and since when.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use skein_model::ids::{Attempt, BatchId, ConnectionName, MigrationId, NodeId};
@@ -14,21 +13,14 @@ use crate::parts::Work;
 pub const LONG_OUTAGE_MILLIS: u64 = 2 * 60_000;
 
 /// Something that can be down, full or read-only.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display)]
 pub enum Resource {
     /// The store, catalog or metastore of a connection.
+    #[display("connection {_0}")]
     Connection(ConnectionName),
     /// The disk that has a node's temporary files.
+    #[display("the disk of node {_0}")]
     NodeDisk(NodeId),
-}
-
-impl fmt::Display for Resource {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Connection(name) => write!(f, "connection {name}"),
-            Self::NodeDisk(node) => write!(f, "the disk of node {node}"),
-        }
-    }
 }
 
 /// Why work has to wait.

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 
 use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 use skein_model::problem::Problem;
-use skein_policy::{Approval, Approver};
+use skein_policy::{Approval, Approver, Policy};
 use skein_wire::Format;
 
 use crate::access::forbidden;
@@ -41,7 +41,7 @@ pub struct WritingPolicy<'a> {
 impl<'a> WritingPolicy<'a> {
     /// A policy as it is written, whether or not it is applied.
     #[must_use]
-    pub fn of(policy: &'a skein_policy::Policy) -> Self {
+    pub fn of(policy: &'a Policy) -> Self {
         Self { name: &policy.metadata.name, team: &policy.metadata.owner, approval: policy.spec.approval }
     }
 

@@ -2,7 +2,7 @@
 
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
-use skein_model::ids::Generation;
+use skein_model::ids::{Generation, PolicyName};
 use skein_model::problem::Problem;
 use skein_wire::Format;
 
@@ -41,6 +41,11 @@ impl State {
     /// A policy's migrations of all generations.
     pub fn all_migrations_of<'a>(&'a self, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
         record.migrations.iter().filter_map(|id| self.migrations.get(id))
+    }
+
+    /// All migrations of the policy with this name, of every generation.
+    pub fn migrations_of_policy<'a>(&'a self, name: &PolicyName) -> impl Iterator<Item = &'a Migration> + use<'a> {
+        self.policies.get(name).into_iter().flat_map(move |record| self.all_migrations_of(record))
     }
 
     /// Whether `policy` would be a pending version if it were applied now.
@@ -116,7 +121,7 @@ impl State {
     /// The plan of a migration's dataset that was approved last under its policy, the present one left out.
     #[must_use]
     pub fn approved_before(&self, migration: &Migration) -> Option<Hash256> {
-        let present = migration.plan.as_ref().map(|plan| plan.hash);
+        let present = migration.plan_hash();
         // The plans of rounds are not kept, and the run before needs no approval to be worth comparing with.
         let first = migration.first_publication().map(|first| first.plan.hash);
         if let Some(before) = first.or(migration.earlier.as_ref().map(|earlier| earlier.plan)) {

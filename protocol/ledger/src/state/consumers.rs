@@ -1,6 +1,6 @@
 //! The code that uses the tables of a policy, by the last scans, and the imported usage.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 
@@ -52,7 +52,7 @@ impl State {
     /// Files that were not understood may write any table, so they count too.
     #[must_use]
     pub fn unmoved_writers(&self, policy: &PolicyName, migrations: &[MigrationId]) -> Vec<String> {
-        let tables: std::collections::BTreeSet<&TableName> =
+        let tables: BTreeSet<&TableName> =
             migrations.iter().filter_map(|id| self.migration(*id)).flat_map(Migration::datasets).collect();
         let mut writers = Vec::new();
         for ScannedRepository { repository, scan, .. } in self.repositories(policy) {

@@ -37,7 +37,7 @@ impl State {
     pub fn outage_of<'a>(&self, migration: &'a Migration) -> Option<&'a Outage> {
         let outage = migration.outage.as_deref()?;
         let has_job = migration.step().is_active() || migration.collects() || migration.tombstone.is_some();
-        let is_on_probation = migration.handover().is_some_and(|handover| handover.retired.is_none());
+        let is_on_probation = migration.awaits_retirement();
         (has_job || is_on_probation || self.follows(migration)).then_some(outage)
     }
 

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use super::{HiveMetastore, HiveVersion, MovedLocation, StorageOptions, Wrong, ZoneOfTables};
+use super::{HiveMetastore, HiveVersion, MovedLocation, StorageOptions, ZoneOfTables};
 use crate::glob::Glob;
 use crate::time::zone::Zone;
 
@@ -76,15 +76,24 @@ impl GlueSource {
     /// How its files are read, as the settings of a metastore without an address.
     #[must_use]
     pub fn reading(self) -> HiveMetastore {
-        let Self { allowed_roots, storage, locations, writer_time_zone, writer_time_zones, .. } = self;
+        let Self {
+            allowed_roots,
+            storage,
+            locations,
+            writer_time_zone,
+            writer_time_zones,
+            hive_version,
+            subfolders,
+            ..
+        } = self;
         HiveMetastore {
             allowed_roots,
             storage,
             locations,
             writer_time_zone,
             writer_time_zones,
-            hive_version: self.hive_version,
-            subfolders: self.subfolders,
+            hive_version,
+            subfolders,
             ..HiveMetastore::default()
         }
     }
@@ -101,17 +110,5 @@ impl GlueCatalog {
     #[must_use]
     pub fn is_same_catalog(&self, other: &Self) -> bool {
         self.region == other.region && self.catalog_id == other.catalog_id && self.endpoint == other.endpoint
-    }
-
-    /// Everything that is wrong with it, apart from its endpoint.
-    #[must_use]
-    pub fn wrong(&self) -> Vec<Wrong> {
-        let region = self.region.iter().filter(|region| !is_region(region));
-        let wrong = |region| Wrong {
-            key: "region".to_owned(),
-            why: format!("{region:?} is not a region"),
-            next: "for example eu-north-1",
-        };
-        region.map(wrong).collect()
     }
 }

@@ -10,7 +10,6 @@ use serde::{Deserialize, Serialize};
 
 use super::kerberos::Kerberos;
 use super::location::{in_store, is_hdfs, rest_below};
-use super::metastore::Wrong;
 use crate::outgoing::destination;
 
 /// The port of a name node whose address has none.
@@ -145,18 +144,6 @@ impl Hadoop {
             (None, None) => Err(format!("the mount table {table} has no link for {path}")),
         }
     }
-
-    /// Everything that is wrong with it, for a connection that uses `places`.
-    #[must_use]
-    pub fn wrong(&self, places: &[String]) -> Vec<Wrong> {
-        let reachable = |place: &String| match self.resolve(place)? {
-            HdfsPlace::Path { service, .. } => self.name_nodes(&service).map(drop),
-            HdfsPlace::Links(_) => Ok(()),
-        };
-        let next = "write hdfs://NAME/path, and name the folder of the cluster's XML files in hadoop.confDir";
-        let unreachable = places.iter().filter(|place| is_hdfs(place)).filter_map(|place| reachable(place).err());
-        unreachable.map(|why| Wrong { key: "hadoop".to_owned(), why, next }).chain(self.kerberos.wrong()).collect()
-    }
 }
 
 #[cfg(test)]
@@ -192,19 +179,5 @@ mod tests {
         }
         assert_eq!(cluster().resolve("viewfs://v/data"), Ok(HdfsPlace::Links(["cloud".into(), "hive".into()].into())));
         assert_eq!(cluster().name_nodes("prod"), Ok(vec![("one".into(), 8020), ("two".into(), 9000)]));
-    }
-
-    #[test]
-    fn a_place_that_leads_nowhere_is_refused_with_the_reason() {
-        for (place, reason) in [
-            ("hdfs:///w", "names no name service"),
-            ("hdfs://half/w", "dfs.namenode.rpc-address.half.a is missing"),
-            ("viewfs://v/other", "no link for /other"),
-            ("viewfs://v/data/cloud/t", "not HDFS"),
-            ("viewfs://f/data", "holds both"),
-        ] {
-            let wrong = cluster().wrong(&[place.to_owned()]);
-            assert!(wrong[0].why.contains(reason), "{place}: {wrong:?}");
-        }
     }
 }

@@ -7,10 +7,10 @@ use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::de::Error as _;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer};
 
 /// The version of Hive by whose rules text and ORC are read.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde_with::SerializeDisplay)]
 pub enum HiveVersion {
     /// Nobody said which: what the versions agree on, and a value where only some of them show one.
     #[default]
@@ -24,10 +24,6 @@ pub enum HiveVersion {
 }
 
 impl HiveVersion {
-    /// The texts that name one, as they are written back.
-    const NAMES: [(Self, &'static str); 4] =
-        [(Self::Any, "any"), (Self::V2, "2.3"), (Self::V3, "3.1"), (Self::V4, "4.0")];
-
     /// Whether nobody said which.
     #[must_use]
     pub fn is_any(&self) -> bool {
@@ -37,8 +33,12 @@ impl HiveVersion {
     /// The version as it is written.
     #[must_use]
     pub fn name(self) -> &'static str {
-        let (_, name) = Self::NAMES.iter().find(|(version, _)| *version == self).expect("each version has a name");
-        name
+        match self {
+            Self::Any => "any",
+            Self::V2 => "2.3",
+            Self::V3 => "3.1",
+            Self::V4 => "4.0",
+        }
     }
 }
 
@@ -69,12 +69,6 @@ impl FromStr for HiveVersion {
             [4] | [4, 0, ..] => Ok(Self::V4),
             _ => Err(refused()),
         }
-    }
-}
-
-impl Serialize for HiveVersion {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.name())
     }
 }
 

@@ -3,7 +3,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::metastore::Wrong;
 use crate::named_enum;
 
 /// The section `hadoop.kerberos` of a connection. If it is empty, the ticket cache of the node's user counts.
@@ -18,20 +17,6 @@ pub struct Kerberos {
     pub ticket_cache: Option<String>,
     /// The path of `krb5.conf`, which must be the same in all connections.
     pub krb5_conf: Option<String>,
-}
-
-impl Kerberos {
-    pub(super) fn wrong(&self) -> Option<Wrong> {
-        let (why, next) = match (self.principal.as_deref().unwrap_or_default(), &self.keytab, &self.ticket_cache) {
-            (_, Some(_), Some(_)) => ("it has both a keytab and a ticketCache", "write one of them"),
-            ("", Some(_), _) | ("", _, Some(_)) => ("it names no principal", "write principal: NAME@REALM"),
-            (principal, ..) if principal.contains("_HOST") => {
-                ("the node's own principal has _HOST in it", "write the host's name, or ${env:HOSTNAME}")
-            }
-            _ => return None,
-        };
-        Some(Wrong { key: "hadoop.kerberos".to_owned(), why: why.to_owned(), next })
-    }
 }
 
 named_enum! {
@@ -70,13 +55,4 @@ impl<'a> KerberosService<'a> {
     pub fn principal_on(&self, host: &str) -> String {
         self.principal.replace("_HOST", &host.to_ascii_lowercase())
     }
-}
-
-/// Refuses keys that promise a protection which a service without Kerberos does not give.
-pub(super) fn unused_keys(principal: Option<&str>, qop: Qop) -> Option<Wrong> {
-    (principal.is_some() || qop != Qop::Auth).then(|| Wrong {
-        key: "authentication".to_owned(),
-        why: "servicePrincipal and qop apply only to Kerberos".to_owned(),
-        next: "write authentication: kerberos, or leave them out",
-    })
 }

@@ -9,20 +9,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
-use super::kerberos::unused_keys;
 use super::{
     Hadoop, HiveVersion, Kerberos, KerberosService, MovedLocation, Qop, StorageOptions, WriterZones, ZoneOfTables,
 };
 use crate::glob::Glob;
 use crate::time::zone::Zone;
 
-/// How long a connection may take to come about, unless the configuration says otherwise: another address is tried then.
-const CONNECT_SECONDS: u64 = 10;
-/// How long one call may take, unless the configuration says otherwise: a metastore that looks up hundreds of partitions in
-/// a busy database needs some seconds.
-const CALL_SECONDS: u64 = 120;
-/// Longest wait that can be configured: whoever waits for longer does not notice that nobody answers.
-const MOST_SECONDS: u64 = 3_600;
 /// What an address begins with.
 const SCHEME: &str = "thrift://";
 
@@ -84,12 +76,15 @@ pub struct HiveMetastore {
     pub subfolders: Vec<Glob>,
 }
 
+/// How long a connection may take to come about, unless the configuration says otherwise: another address is tried then.
 fn connect_seconds() -> u64 {
-    CONNECT_SECONDS
+    10
 }
 
+/// How long one call may take, unless the configuration says otherwise: a metastore that looks up hundreds of partitions in
+/// a busy database needs some seconds.
 fn call_seconds() -> u64 {
-    CALL_SECONDS
+    120
 }
 
 /// A Hive Metastore as the catalog of Iceberg tables. How it is called is said as in [`HiveMetastore`], field by field: serde
@@ -128,11 +123,15 @@ pub struct HiveCatalog {
 /// How a metastore is reached, whatever it is asked for.
 #[derive(Debug, Clone, Copy)]
 pub struct MetastoreService<'a> {
-    uris: &'a [String],
-    authentication: Authentication,
+    /// The addresses, as they are configured.
+    pub uris: &'a [String],
+    /// How the client logs in.
+    pub authentication: Authentication,
     client: &'a Kerberos,
-    service_principal: Option<&'a str>,
-    qop: Qop,
+    /// The metastore's Kerberos principal, if it is configured.
+    pub service_principal: Option<&'a str>,
+    /// The least protection of messages under Kerberos.
+    pub qop: Qop,
     /// Whether the connection is encrypted.
     pub tls: bool,
     /// PEM file of authorities that are trusted besides the system's.
@@ -201,26 +200,14 @@ impl FromStr for MetastoreAddress {
     }
 }
 
-/// Something that is wrong with a metastore's configuration.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wrong {
-    /// The key.
-    pub key: String,
-    /// What is wrong.
-    pub why: String,
-    /// What to write in its place.
-    pub next: &'static str,
-}
-
 impl HiveMetastore {
     /// How it is reached.
     #[must_use]
     pub fn service(&self) -> MetastoreService<'_> {
-        let client = &self.hadoop.kerberos;
         MetastoreService {
             uris: &self.uris,
             authentication: self.authentication,
-            client,
+            client: &self.hadoop.kerberos,
             service_principal: self.service_principal.as_deref(),
             qop: self.qop,
             tls: self.tls || self.ca_file.is_some(),
@@ -235,21 +222,6 @@ impl HiveMetastore {
     #[must_use]
     pub fn writer_zones(&self) -> WriterZones<'_> {
         WriterZones::new(self.writer_time_zone.as_ref(), &self.writer_time_zones)
-    }
-
-    /// Everything that is wrong with it, apart from paths.
-    #[must_use]
-    pub fn wrong(&self) -> Vec<Wrong> {
-        let mut found = self.service().wrong();
-        if self.allowed_roots.is_empty() {
-            let why = "without a root no location may be read".to_owned();
-            found.push(Wrong {
-                key: "allowedRoots".to_owned(),
-                why,
-                next: "name the folders under which the tables lie",
-            });
-        }
-        found
     }
 }
 
@@ -280,33 +252,6 @@ impl<'a> MetastoreService<'a> {
             .then(|| KerberosService::of_hive(self.client, self.service_principal, self.qop))
     }
 
-    /// Everything that is wrong with it.
-    #[must_use]
-    pub fn wrong(&self) -> Vec<Wrong> {
-        let mut found = Vec::new();
-        let mut wrong = |key: &str, why: String, next| found.push(Wrong { key: key.to_owned(), why, next });
-        if self.uris.is_empty() {
-            wrong("uris", "there is no address".to_owned(), "write at least one: thrift://host:9083");
-        }
-        for (index, uri) in self.uris.iter().enumerate() {
-            if let Err(error) = uri.parse::<MetastoreAddress>() {
-                wrong(&format!("uris[{index}]"), error.to_string(), "for example thrift://metastore.example.com:9083");
-            }
-        }
-        if self.authentication == Authentication::Kerberos && self.framed {
-            wrong("framed", "a metastore with Kerberos has no framed transport".to_owned(), "write framed: false");
-        }
-        if let Some(unused) = unused_keys(self.service_principal, self.qop).filter(|_| self.kerberos().is_none()) {
-            wrong(&unused.key, unused.why, unused.next);
-        }
-        for (key, seconds) in [("connectSeconds", self.connect_seconds), ("callSeconds", self.call_seconds)] {
-            if !(1..=MOST_SECONDS).contains(&seconds) {
-                wrong(key, format!("{seconds} is not between 1 and {MOST_SECONDS}"), "write a number of seconds");
-            }
-        }
-        found
-    }
-
     /// The addresses that can be read; [`MetastoreService::wrong`] tells of the others.
     #[must_use]
     pub fn addresses(&self) -> Vec<MetastoreAddress> {
@@ -327,17 +272,5 @@ mod tests {
         for text in ["ms:9083", "http://ms:9083", "thrift://ms", "thrift://:9083", "thrift://u@ms:1", "thrift://ms:0"] {
             assert_eq!(address(text), Err(NotAnAddress(text.to_owned())));
         }
-    }
-
-    #[test]
-    fn a_qop_without_kerberos_missing_addresses_and_missing_roots_are_refused_by_name() {
-        let text = r#"{"uris": ["ms"], "allowedRoots": [], "qop": "auth-conf", "callSeconds": 0}"#;
-        let config: HiveMetastore = serde_json::from_str(text).unwrap();
-        let keys: Vec<String> = config.wrong().into_iter().map(|wrong| wrong.key).collect();
-        assert_eq!(keys, ["uris[0]", "authentication", "callSeconds", "allowedRoots"]);
-        let text = r#"{"uris": ["thrift://ms:9083"], "allowedRoots": ["/wh"]}"#;
-        let config: HiveMetastore = serde_json::from_str(text).unwrap();
-        assert_eq!(config.wrong(), []);
-        assert!(!config.framed);
     }
 }

@@ -26,7 +26,6 @@ use serde_with::skip_serializing_none;
 
 use crate::glob::Glob;
 use crate::ids::ConnectionName;
-use crate::outgoing::{Unfit, destination};
 use crate::secret::Secret;
 use crate::time::zone::Zone;
 pub use abilities::{AbilitiesRequest, Ability, CatalogAbilities, HostedCatalog};
@@ -39,9 +38,7 @@ pub use identity::{InodeId, PathIdentity, StorageIdentity};
 pub use kerberos::{Kerberos, KerberosService, Qop};
 pub use location::{in_store, is_hdfs, is_metadata_file, is_object, published};
 pub use lookup::{CatalogTable, SourceLookup};
-pub use metastore::{
-    Authentication, HiveCatalog, HiveMetastore, MetastoreAddress, MetastoreService, NotAnAddress, Wrong,
-};
+pub use metastore::{Authentication, HiveCatalog, HiveMetastore, MetastoreAddress, MetastoreService, NotAnAddress};
 pub use moved::{MovedLocation, Relocation};
 pub use writer_zone::{WriterZones, ZoneOfTables};
 
@@ -67,6 +64,7 @@ pub enum Connection {
 }
 
 /// A folder of databases (`NAME.db/`), tables and partitions (`key=value/`).
+#[skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HiveFiles {
@@ -74,6 +72,7 @@ pub struct HiveFiles {
     pub warehouse: String,
     /// A table description file (JSON); locations in it are relative to its own folder.
     #[serde(default)]
+    #[serialize_always]
     pub description: Option<String>,
     /// The folders that must contain every table, after links are resolved; by default only the warehouse.
     #[serde(default)]
@@ -88,7 +87,6 @@ pub struct HiveFiles {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub locations: Vec<MovedLocation>,
     /// The time zone of the machines that wrote the tables, for files that do not record it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
     /// Tables that were written in another zone.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -105,13 +103,11 @@ pub struct HiveFiles {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub detect_layout: bool,
     /// The contents of `warehouse`. It overrides `detectLayout`, which goes by folders alone.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub layout: Option<FolderKind>,
     /// The columns of partition folders that are named by a value alone, the outermost first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub folder_columns: Vec<String>,
     /// Whether the first row of CSV files is a header, for tables without a description; by default it is detected.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub csv_header: Option<bool>,
     /// How CSV files are read where no description says so; by default that is detected.
     #[serde(default, skip_serializing_if = "CsvSettings::is_empty")]
@@ -119,8 +115,8 @@ pub struct HiveFiles {
     /// Files and folders that keep their table's name when another one has a name like theirs, such as `Orders.csv` beside
     /// `orders.csv`. A path outside of `warehouse` must be in `allowedRoots`, and no new policy selects it. It applies with
     /// `layout` or `detectLayout`.
-    #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
-    pub table_paths: std::collections::BTreeMap<crate::ids::TableName, String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub table_paths: BTreeMap<crate::ids::TableName, String>,
     /// Patterns of files and folders to leave out, such as `*.log`. Unlike those of a policy, they also apply to layout detection.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub exclude_files: Vec<String>,
@@ -450,42 +446,13 @@ impl Connection {
         }
     }
 
-    /// Everything that is wrong with the addresses of web services that it names, each with its key.
-    #[must_use]
-    pub fn unfit_addresses(&self) -> Vec<(String, Unfit)> {
-        const SPOKEN: [&str; 2] = ["http", "https"];
-        let storage = self.storage();
-        // Where a cloud gives out credentials is an address that nothing else may have.
-        let is_service = |name: &str| {
-            name.contains("endpoint")
-                && !["metadata", "msi", "identity", "use_fabric"].iter().any(|of| name.contains(of))
-        };
-        let stores = storage.iter().filter(|(name, _)| is_service(&name.to_ascii_lowercase()));
-        let stores = stores.map(|(name, value)| (format!("storage.{name}"), value.expose()));
-        let rest = match self {
-            Self::Iceberg(IcebergTarget { rest: Some(rest), .. }) => Some(rest),
-            _ => None,
-        };
-        let catalog = rest.map(|rest| ("rest.uri".to_owned(), rest.uri.as_str()));
-        let tokens = rest.and_then(|rest| Some(("rest.oauth2Uri".to_owned(), rest.oauth2_uri.as_deref()?)));
-        let glue = self.glue().and_then(|glue| glue.endpoint);
-        let key = if matches!(self, Self::Glue(_)) { "endpoint" } else { "glue.endpoint" };
-        let all = stores.chain(catalog).chain(tokens).chain(glue.as_deref().map(|address| (key.to_owned(), address)));
-        let unfit = all.filter_map(|(key, address)| Some((key, destination(address, &SPOKEN).err()?)));
-        let engine = match self {
-            Self::HiveServer2(server) => server.destination().err().map(|unfit| ("address".to_owned(), unfit)),
-            _ => None,
-        };
-        unfit.chain(engine).collect()
-    }
-
     /// The texts in it that nobody may see.
     #[must_use]
     pub fn secrets<'a>(&'a self) -> Vec<&'a str> {
-        let storage = self.storage();
         let is_secret =
             |name: &str| ["key", "secret", "token", "password", "credential", "sas"].iter().any(|of| name.contains(of));
-        let stores = storage.iter().filter(|(name, _)| is_secret(&name.to_ascii_lowercase())).map(|(_, value)| value);
+        let stores =
+            self.storage().iter().filter(|(name, _)| is_secret(&name.to_ascii_lowercase())).map(|(_, value)| value);
         if let Self::HiveServer2(server) = self {
             return server.password.iter().map(Secret::expose).collect();
         }

@@ -30,7 +30,7 @@ use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, Tabl
 use crate::lifecycle::{FileShare, Partition, PartitionScope};
 use crate::plan::Plan;
 use crate::problem::{Code, Problem};
-use crate::sums::RowCounts;
+use crate::sums::{RowCounts, RowSum, Sum128};
 pub use availability::{ProbeRequest, Service};
 pub use check_batches::{CheckPiece, CheckResult, CheckTask, CheckedFiles, HashFile, RangeCount, smallest_partition};
 pub use checks::{Aggregates, CheckAnswer, CheckFile, CheckPart, CheckRequest, PartialChecks, TableView};
@@ -217,7 +217,7 @@ pub struct StagedFile {
     /// Length in bytes.
     pub bytes: u64,
     /// XXH3-128 of all bytes, 32 hexadecimal digits.
-    pub content: crate::sums::Sum128,
+    pub content: Sum128,
     /// Iceberg partition values in the order of the plan's partition fields (Iceberg's JSON single-value form); data files only.
     pub partition: Vec<serde_json::Value>,
     /// Present if it is a file of the source. Its `content` is 0 then: its identity in the plan vouches for it.
@@ -240,7 +240,7 @@ pub struct BatchResult {
     pub verified: Option<Box<VerifiedBatch>>,
     /// The sum of the rows' hashes of each adopted file, by location. Empty without checksums.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub adopted_sums: BTreeMap<String, crate::sums::Sum128>,
+    pub adopted_sums: BTreeMap<String, Sum128>,
     /// The version of each object whose bytes the batch has downloaded and compared with its hash. Nodes of format 9 leave it empty.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub read_back: FileReadings,
@@ -268,7 +268,7 @@ pub struct BatchResult {
     pub inference: Option<Box<crate::source::BatchSurvey>>,
     /// The rows that it has read of each source file, by the file's position in the plan. Empty in a plan of very many files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub file_sums: Vec<(u32, crate::sums::RowSum)>,
+    pub file_sums: Vec<(u32, RowSum)>,
 }
 
 /// Asks for manifests and a metadata file over staged data files.

@@ -1,8 +1,6 @@
 //! The requests for work that Spark does. Each hand-out of a batch has staging tables of its own, and each gets one statement.
 //! So a statement whose answer was lost can only fill a table that no batch reads.
 
-use std::fmt;
-
 use super::BatchRequest;
 use crate::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, Run, StageNo};
 use crate::plan::{Plan, PlanTarget, SparkRole, StageKind};
@@ -43,7 +41,8 @@ pub struct SparkExport {
 }
 
 /// The name of a staging table within its migration.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display("range_{run}_{epoch}_{}_{}_{attempt}_{part}", batch.stage.0, batch.batch.0)]
 pub struct StagingId {
     /// The run.
     pub run: Run,
@@ -101,13 +100,6 @@ impl StagingId {
             attempt: Attempt(attempt.parse().ok()?),
             part: part.parse().ok()?,
         })
-    }
-}
-
-impl fmt::Display for StagingId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { run, epoch, batch, attempt, part } = self;
-        write!(f, "range_{run}_{epoch}_{}_{}_{attempt}_{part}", batch.stage.0, batch.batch.0)
     }
 }
 

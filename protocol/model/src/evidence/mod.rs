@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash256;
-use crate::ids::BatchId;
+use crate::ids::{BatchId, TableName};
 use crate::loss::AcceptedLosses;
 use crate::omission::{Omission, Omissions};
 use crate::problem::Tolerance;
@@ -148,7 +148,7 @@ pub struct BatchEvidence {
 #[serde(rename_all = "camelCase")]
 pub struct SourceEvidence {
     /// The table.
-    pub dataset: crate::ids::TableName,
+    pub dataset: TableName,
     /// Its rows as read.
     pub read: RowSum,
     /// Rows that no rule removed.
@@ -157,7 +157,7 @@ pub struct SourceEvidence {
 
 impl SourceEvidence {
     /// The entry of `dataset` in `all`, which is sorted by table.
-    pub fn of<'a>(all: &'a mut Vec<Self>, dataset: &crate::ids::TableName) -> &'a mut Self {
+    pub fn of<'a>(all: &'a mut Vec<Self>, dataset: &TableName) -> &'a mut Self {
         let position = all.binary_search_by(|one| one.dataset.cmp(dataset)).unwrap_or_else(|position| {
             all.insert(position, Self { dataset: dataset.clone(), read: RowSum::default(), kept: RowSum::default() });
             position
@@ -171,7 +171,7 @@ impl SourceEvidence {
 #[serde(rename_all = "camelCase")]
 pub struct RejectsEvidence {
     /// Its name.
-    pub table: crate::ids::TableName,
+    pub table: TableName,
     /// Its metadata file. In a round, the manifest list of its new snapshot, or empty if it gets none.
     pub metadata_location: String,
     /// Its rows by the manifests. In a round, those of the files that were read.
@@ -239,6 +239,7 @@ impl fmt::Display for Difference {
 }
 
 /// Evidence of a whole staged table, read back through its metadata file.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TableEvidence {
@@ -269,8 +270,10 @@ pub struct TableEvidence {
     /// Column by column, over the whole table.
     pub columns: Vec<ColumnEvidence>,
     /// The source's rows as read, by `spark64`.
+    #[serialize_always]
     pub spark: Option<SparkSum>,
     /// A read through a filter on a partition, where the table has partitions.
+    #[serialize_always]
     pub partition_read: Option<RuleCheck>,
     /// The rules' own checks and the policy's SQL checks over the whole table.
     pub checks: Vec<RuleCheck>,
@@ -278,25 +281,19 @@ pub struct TableEvidence {
     #[serde(default, skip_serializing_if = "Omissions::is_empty")]
     pub skipped: Omissions,
     /// The witness's own figures, if the policy asks for one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Testimony>,
     /// Each table's share, in a merge.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sources: Vec<SourceEvidence>,
     /// The table of rejects, if the plan has one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rejects: Option<RejectsEvidence>,
     /// Present if an existing table is changed. The other fields are then about the rows that it gets.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<crate::plan::change::ChangeEvidence>,
     /// Present if its partitions were scored against the table's history.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anomalies: Option<crate::anomaly::Scoring>,
     /// In a round: the counts of the whole table afterwards, to which the tolerances apply.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub totals: Option<RowCounts>,
     /// Spark's part in the work. If it has read the source, `source` is of its export.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spark_role: Option<crate::plan::SparkRole>,
     /// The consent to each kind of data that this run has lost in reading.
     #[serde(default, skip_serializing_if = "AcceptedLosses::is_empty")]

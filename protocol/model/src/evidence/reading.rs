@@ -18,28 +18,28 @@ const MAX_EXAMPLE_CHARS: usize = 60;
 /// of nested values each part does.
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", default)]
 pub struct ColumnReading {
     /// Values that fit the column's type, shortened ones among them.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "is_zero")]
     pub fitting: u64,
     /// Values that are none of the column's type: the legacy system shows null, and so does the target.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "is_zero")]
     pub nulled: u64,
     /// Values of which the column's type cannot hold all digits or characters.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "is_zero")]
     pub shortened: u64,
     /// Strings with bytes that are no characters: the legacy system shows U+FFFD in their place, and so does the target.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "is_zero")]
     pub replaced: u64,
     /// Dates and timestamps that were converted from the Julian calendar, so that the target stores another number for them.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "is_zero")]
     pub rebased: u64,
     /// Fields and keys within the column's values that its type has no place for.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "is_zero")]
     pub skipped: u64,
     /// The same counts for each field of the column's structs, where values may not fit.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub fields: BTreeMap<String, ColumnReading>,
     /// One of the values that were read as null, on one line and cut to a few characters.
     pub example: Option<String>,
@@ -47,7 +47,6 @@ pub struct ColumnReading {
     pub form: Option<String>,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes it so")]
 fn is_zero(number: &u64) -> bool {
     *number == 0
 }

@@ -21,6 +21,7 @@ pub struct Adoptability {
 }
 
 /// What the rows of an adopted file say of one column. Its footer knows no field ids, and is not trusted.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdoptedColumn {
     /// The field's id.
@@ -28,13 +29,10 @@ pub struct AdoptedColumn {
     /// Null values.
     pub nulls: u64,
     /// Values that are no numbers, for floats.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nans: Option<u64>,
     /// The lower bound, in Iceberg's binary form.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lower: Option<Vec<u8>>,
     /// The upper bound.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upper: Option<Vec<u8>>,
 }
 

@@ -15,10 +15,9 @@ use crate::ids::{ConnectionName, TableName};
 use crate::note::Notes;
 use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
-use crate::plan::PlanSource;
+use crate::plan::{Plan, PlanSource, Rule};
 use crate::problem::Problem;
 
-use crate::source::InspectionPurpose;
 use crate::source::KnownColumns;
 use crate::source::OtherFormat;
 use crate::source::ReadOptions;
@@ -28,6 +27,7 @@ use crate::source::SparkReading;
 use crate::source::ViewDefinition;
 use crate::source::{DescribedBy, SourceFiles};
 use crate::source::{Documentation, FilePositions, PlainFormat, RecordedReading};
+use crate::source::{InspectionPurpose, Numerals};
 
 /// The current state of the target's name.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -154,7 +154,7 @@ impl Inspection {
 
     /// Present if the numbers at `path`, in lower case, are read as strings.
     #[must_use]
-    pub fn numerals(&self, path: &str) -> Option<&crate::source::Numerals> {
+    pub fn numerals(&self, path: &str) -> Option<&Numerals> {
         self.facts.get(path)?.numerals.as_ref()
     }
 
@@ -206,11 +206,11 @@ impl Inspection {
     }
 }
 
-impl crate::plan::Plan {
+impl Plan {
     /// Whether it takes rows for exact duplicates without reading all their columns.
     #[must_use]
     pub fn has_partial_duplicates(&self) -> bool {
-        self.rules.iter().any(|planned| planned.rule == crate::plan::Rule::DropExactDuplicates)
+        self.rules.iter().any(|planned| planned.rule == Rule::DropExactDuplicates)
             && self.sources().iter().any(|table| !table.reading.dropped.is_empty())
     }
 }

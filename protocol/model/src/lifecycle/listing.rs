@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, TableName};
 pub use crate::source::Partition;
-use crate::source::{AcidSnapshot, SourceFiles};
+use crate::source::{AcidSnapshot, ReadOptions, SourceFiles};
 use crate::source::{HIVE_NULL_PARTITION, SourceColumn, SourceFile};
 use crate::transactional::{Folder, ValidIds};
 
@@ -89,13 +89,13 @@ pub struct ListRequest {
     /// Whether a table without its folder counts as empty. Once it has had files, that is a failure.
     pub may_be_missing: bool,
     /// How its files are read.
-    pub reading: crate::source::ReadOptions,
+    pub reading: ReadOptions,
 }
 
 impl ListRequest {
     /// Asks for all partitions of a table, which may have no folder yet.
     #[must_use]
-    pub fn all(connection: ConnectionName, dataset: TableName, reading: crate::source::ReadOptions) -> Self {
+    pub fn all(connection: ConnectionName, dataset: TableName, reading: ReadOptions) -> Self {
         Self { connection, dataset, scope: PartitionScope::All, known_version: None, may_be_missing: true, reading }
     }
 }

@@ -12,8 +12,6 @@ mod phrases;
 mod tests;
 mod topics;
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -189,7 +187,8 @@ from_topics!(
 /// A note's facts with its sentence, which `Display` shows.
 ///
 /// A stored note keeps the sentence that it was made with, so rewording changes the hash of no stored plan.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
+#[display("{sentence}")]
 pub struct Note {
     kind: NoteKind,
     sentence: String,
@@ -213,11 +212,5 @@ impl<K: Into<NoteKind>> From<K> for Note {
     fn from(kind: K) -> Self {
         let kind = kind.into();
         Self { sentence: wording::sentence(kind.sentence()), kind }
-    }
-}
-
-impl fmt::Display for Note {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.sentence)
     }
 }

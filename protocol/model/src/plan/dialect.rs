@@ -15,7 +15,6 @@ pub enum Dialect {
 }
 
 impl Dialect {
-    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes it so")]
     pub(super) fn is_data_fusion(&self) -> bool {
         *self == Self::DataFusion
     }

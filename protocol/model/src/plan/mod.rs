@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash256;
 use crate::ids::{BatchId, ConnectionName, Generation, MigrationId, PolicyName, StageNo, TableName};
-use crate::lifecycle::{FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, nested_fields};
+use crate::lifecycle::{FieldIds, Output, Partition, PartitionFiles, PlanFollow, PlannedRound, nested_fields};
 use crate::note::Notes;
 use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
@@ -500,10 +500,10 @@ impl Plan {
 
     /// The table of an output, if it has that one.
     #[must_use]
-    pub fn table(&self, output: crate::lifecycle::Output) -> Option<&PlanTarget> {
+    pub fn table(&self, output: Output) -> Option<&PlanTarget> {
         match output {
-            crate::lifecycle::Output::Target => Some(&self.target),
-            crate::lifecycle::Output::Rejects => self.rejects.as_ref().map(|rejects| &rejects.target),
+            Output::Target => Some(&self.target),
+            Output::Rejects => self.rejects.as_ref().map(|rejects| &rejects.target),
         }
     }
 

@@ -2,7 +2,6 @@
 
 use super::PlanSource;
 use crate::defects::{self, Defect};
-use crate::lifecycle::{overlap_key, split_label};
 use crate::plan::Plan;
 use crate::problem::{Code, Problem};
 use crate::source::{SourceFile, SourceFiles, SourceFormat};
@@ -87,21 +86,6 @@ fn by_path(files: &SourceFiles) -> impl Iterator<Item = SourceFile> {
 }
 
 impl PlanSource {
-    /// Whether a row of one partition can also be in the other, or move there without changing. For example, `dt=2` and
-    /// `dt=2/region=eu` can share rows, and `dt=1` and `dt=2/region=eu` cannot.
-    #[must_use]
-    pub fn can_share_rows(&self, one: &[Option<String>], other: &[Option<String>]) -> bool {
-        if overlap_key(&self.columns, one) != overlap_key(&self.columns, other) {
-            return false;
-        }
-        let separates = |label: &String| {
-            let (field, value) = split_label(label);
-            let mut others = other.iter().flatten().map(|label| split_label(label));
-            !self.is_reused_field(field) && others.any(|(name, theirs)| name == field && theirs != value)
-        };
-        one == other || !one.iter().flatten().any(separates)
-    }
-
     /// Whether this name of a partition field has another meaning in some partition specs.
     #[must_use]
     pub fn is_reused_field(&self, name: &str) -> bool {

@@ -46,6 +46,7 @@ pub enum StageKind {
 }
 
 /// The unit of work and of validation.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Batch {
@@ -55,19 +56,18 @@ pub struct Batch {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub input_counts: Vec<u32>,
     /// The range of the key's hash (for `Resolve`), or the section that it reads (for `Shuffle`).
+    #[serialize_always]
     pub range: Option<u32>,
     /// Rows by the footers, where they tell.
+    #[serialize_always]
     pub rows: Option<u64>,
     /// Bytes of the inputs.
     pub bytes: u64,
     /// Present in a batch that packs or merges.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pack: Option<pack::Pack>,
     /// The batches whose files it reads, if they are shuffled or merged.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads: Option<Reads>,
     /// Present if it writes a file of a shuffle.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sends: Option<Sends>,
 }
 

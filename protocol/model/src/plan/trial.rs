@@ -1,6 +1,6 @@
 //! Tries a plan's rules without writing anything: on sample rows, on a policy's examples, or against an existing table.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -120,7 +120,7 @@ pub struct Touched {
     /// Those of these rows whose key the source has.
     pub matched: u64,
     /// The partitions that the source's rows fall into, unless the change is an upsert.
-    pub partitions: std::collections::BTreeSet<String>,
+    pub partitions: BTreeSet<String>,
 }
 
 /// One source row before and after the rules.

@@ -7,17 +7,15 @@ use super::SourceFile;
 use crate::hash::Hash256;
 
 /// The deletes that apply to one data file.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DeletedRows {
     /// The file's deletion vector.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub vector: Option<DeletionVector>,
     /// Hash of the Iceberg delete files that may apply to it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delete_files: Option<u64>,
     /// The rows that those files delete. An inspection finds them; a listing does not.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub matched: Option<DeletionVector>,
 }
 

@@ -68,7 +68,6 @@ pub struct RegexOptions {
 /// The properties of OpenX's JsonSerDe.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-#[expect(clippy::struct_excessive_bools, reason = "each is a property of the SerDe")]
 pub struct OpenXOptions {
     /// Whether a malformed line is a row of nulls, and not an error.
     pub ignore_malformed: bool,

@@ -18,6 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use crate::connection::HiveVersion;
 use crate::hash::Hash256;
@@ -174,51 +175,48 @@ impl SourceFormat {
 }
 
 /// How the columns and times of Parquet files are read.
+#[skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", default)]
 pub struct ParquetFormat {
     /// Whether the columns are found by their order in the files, whatever they are called there.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub by_position: bool,
     /// The zone of the writer of files that do not name it; UTC without one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
     /// Whether stored instants stay instants although their writer's zone is not UTC.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub keeps_instants: bool,
     /// By whose rules days before 1582 and blanks behind a `char` are read. Without one, by the writer's calendar and Hive 4's blanks.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive_version: Option<HiveVersion>,
     /// The types that the files' partition has for columns, where they are not the table's.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub partition_types: BTreeMap<String, DataType>,
     /// Whether columns whose type differs from their file's are converted without loss or not at all. Otherwise they are converted as Hive does.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub exact_types: bool,
 }
 
 /// How the columns and times of ORC files are read.
+#[skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", default)]
 pub struct OrcFormat {
     /// Levels of types whose parts are found by their order in the files, whatever they are called there: the first are the columns.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "is_zero")]
     pub positional_levels: u32,
     /// Whether names that differ in case are different names.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub case_sensitive: bool,
     /// The zone of the writer of files that do not name it; UTC without one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
     /// By whose rules a column is converted whose type has changed since its file was written. Without one, values stay as stored.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive_version: Option<HiveVersion>,
     /// Whether columns whose type differs from their file's are converted without loss or not at all. Otherwise they are converted as Hive does.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub exact_types: bool,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands over a reference")]
 fn is_zero(number: &u32) -> bool {
     *number == 0
 }
@@ -234,28 +232,24 @@ pub struct OtherFormat {
 }
 
 /// Settings for reading Avro files, from the table's own schema.
+#[serde_with::apply(bool => #[serde(default, skip_serializing_if = "std::ops::Not::not")])]
+#[skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AvroFormat {
     /// Columns' values in files that lack them, as text, by the column's name; null for columns that are not here.
     pub defaults: BTreeMap<String, String>,
     /// The table's own Avro schema, as JSON: what files hold is resolved against it. Without one, against the columns.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schema: Option<String>,
     /// Whether columns whose names differ in case are different columns, where the table has no schema of its own.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub case_sensitive: bool,
     /// The zone of the writer of files that do not name it; UTC without one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
     /// Whether stored instants stay instants although their writer's zone is not UTC.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_instants: bool,
     /// By whose rules days before 1582 are read. Without one, by the writer's calendar.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive_version: Option<HiveVersion>,
     /// Whether columns whose type differs from their file's are converted without loss or not at all. Otherwise they are converted as Hive does.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exact_types: bool,
 }
 

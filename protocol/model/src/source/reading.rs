@@ -11,12 +11,14 @@ use crate::note::{Notes, SourceNote};
 use crate::types::{DataType, is_same_name};
 
 /// How one table's files are read. The default reads them as Hive does.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReadOptions {
     /// Whether files in folders that are no partitions belong to the table.
     pub subfolders: bool,
     /// The encoding of text files, in place of the described one.
+    #[serialize_always]
     pub encoding: Option<String>,
     /// New names of Parquet columns, by their exact spelling in the files.
     pub names: BTreeMap<String, String>,
@@ -31,7 +33,6 @@ pub struct ReadOptions {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_strict: bool,
     /// The condition that selects the partitions which are read. Of a compared table, it selects rows.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub window: Option<String>,
     /// Whether Spark reads them in Skein's place.
     #[serde(default, skip_serializing_if = "super::SparkReading::is_never")]
@@ -41,15 +42,12 @@ pub struct ReadOptions {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub dropped: Vec<String>,
     /// The columns that inference starts from. Only the request for an inspection has them, and no plan.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub known: Option<Box<super::KnownColumns>>,
     /// Present if text files may be split. Only the request for an inspection has it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub scan: Option<Box<super::TextScan>>,
     /// Limits an inspection to so many files, and to the first rows of text. Its result is unfit for a copy.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     pub sampled_files: Option<usize>,
     /// The policy's demands on an inspection. Only its request has them, and no plan.

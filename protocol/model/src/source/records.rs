@@ -28,13 +28,13 @@ pub enum RecordFormat {
 
 /// How the dates and timestamps of Hive's binary SerDes are read. The files name neither calendar nor zone.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", default)]
 pub struct BinaryFormat {
     /// Whether days before 1582-10-15 are counted in the Julian calendar, as Hive 2 counts them.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub julian: bool,
     /// The zone in which stored instants are shown. Without one, the stored time is the wall clock.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub writer_time_zone: Option<Zone>,
 }
 

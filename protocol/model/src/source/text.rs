@@ -119,12 +119,14 @@ pub struct JsonLinesFormat {
 }
 
 /// The properties of LazySimpleSerDe.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TextFormat {
     /// Separators by nesting level: fields, collection items, map keys, then deeper levels.
     pub separators: Vec<u8>,
     /// The escape character, if any.
+    #[serialize_always]
     pub escape: Option<u8>,
     /// The text that stands for null.
     pub null_text: String,
@@ -140,13 +142,10 @@ pub struct TextFormat {
     pub encoding: TextEncoding,
     /// By whose rules values are read, where Hive's versions differ for a type of the table. Absent where they do not, and in
     /// plans from before there was a choice: those read as Hive 2.3.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hive_version: Option<HiveVersion>,
     /// Further forms of timestamps.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timestamps: Option<TimestampFormats>,
     /// The separator of MultiDelimitSerDe's fields, in the place of the first of `separators`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delimiter: Option<String>,
     /// Whether a struct of `member0`, `member1`, … is stored as a `uniontype`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -11,14 +11,9 @@ use serde::{Deserialize, Serialize};
 pub use counts::{REJECTS, RowCounts};
 
 /// A sum of 128-bit hashes modulo 2^128; 32 hexadecimal digits in documents.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, PartialOrd, Ord, derive_more::Display)]
+#[display("{_0:032x}")]
 pub struct Sum128(pub u128);
-
-impl fmt::Display for Sum128 {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:032x}", self.0)
-    }
-}
 
 impl fmt::Debug for Sum128 {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -35,14 +30,8 @@ impl FromStr for Sum128 {
 }
 
 /// A sum of signed 64-bit hashes, as a decimal number in documents (that is how SQL engines print it).
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, PartialOrd, Ord, derive_more::Display)]
 pub struct SignedSum(pub i128);
-
-impl fmt::Display for SignedSum {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
 
 impl fmt::Debug for SignedSum {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,6 +1,6 @@
 //! Java's patterns of dates and times (`dd/MM/yyyy HH:mm`), as table properties have them: reading and writing.
 
-use std::fmt::{self, Write as _};
+use std::fmt::Write as _;
 use std::str::FromStr;
 
 use schemars::JsonSchema;
@@ -27,9 +27,10 @@ const WEEKDAYS: [&str; 7] = ["Thursday", "Friday", "Saturday", "Sunday", "Monday
 const DAY_SECONDS: i64 = 86_400;
 
 /// A pattern whose letters are all supported.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, derive_more::Display)]
 #[serde(try_from = "String", into = "String")]
 #[schemars(with = "String")]
+#[display("{text}")]
 pub struct TimePattern {
     text: String,
     parts: Vec<PatternPart>,
@@ -134,12 +135,6 @@ impl TryFrom<String> for TimePattern {
 impl From<TimePattern> for String {
     fn from(pattern: TimePattern) -> Self {
         pattern.text
-    }
-}
-
-impl fmt::Display for TimePattern {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
     }
 }
 

@@ -3,7 +3,6 @@
 //! In: names (`America/New_York`, `GMT+02:00`), instants. Out: how far the clocks there are ahead of UTC.
 //! Not here: which zone a file's writer was in (the engine), whose setting it is (`connection::writer_zone`).
 
-use std::fmt;
 use std::str::FromStr;
 
 use chrono::{DateTime, Datelike, NaiveDate, TimeDelta, TimeZone, Utc};
@@ -57,9 +56,10 @@ const OLD_NAMES: [(&str, &str); 28] = [
 ];
 
 /// A time zone, by the name that it was given.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, derive_more::Display)]
 #[serde(try_from = "String", into = "String")]
 #[schemars(with = "String")]
+#[display("{name}")]
 pub struct Zone {
     name: String,
     clocks: Clocks,
@@ -125,12 +125,6 @@ fn in_known_years(instant: DateTime<Utc>) -> DateTime<Utc> {
     let wanted = form(instant.year());
     let like = LAST_KNOWN_YEARS.into_iter().find(|year| form(*year) == wanted);
     like.and_then(|year| instant.with_year(year)).unwrap_or(instant)
-}
-
-impl fmt::Display for Zone {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.name)
-    }
 }
 
 impl FromStr for Zone {

@@ -5,7 +5,7 @@ use skein_model::data_plane::is_placed;
 use skein_model::note::{NoteKind, TimestampNote};
 use skein_model::omission::OmissionKind;
 use skein_model::plan::{Plan, PlanKind, PlanSource};
-use skein_model::source::SourceFormat;
+use skein_model::source::{DescribedBy, SourceFormat};
 use skein_model::types::DataType;
 
 /// The first stored format that had all features of `plan`. Plans do not tell the formats before 8 apart, so those count as 0.
@@ -71,7 +71,7 @@ fn column_types(plan: &Plan) -> impl Iterator<Item = &DataType> {
 /// Format 8 left columns unread only in Parquet without a description, where it found the others by name.
 fn skips_described_columns(table: &PlanSource) -> bool {
     let is_by_name = matches!(&table.format, SourceFormat::Parquet(format) if !format.by_position);
-    let is_known = is_by_name && table.described_by == skein_model::source::DescribedBy::Footers;
+    let is_known = is_by_name && table.described_by == DescribedBy::Footers;
     !is_known && !table.reading.dropped.is_empty()
 }
 

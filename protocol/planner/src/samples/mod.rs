@@ -4,7 +4,7 @@
 use skein_model::ids::{Generation, MigrationId, PolicyName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::plan::{Plan, Planned};
-use skein_model::source::{DescribedBy, SourceColumn, SourceFile, SourceFormat};
+use skein_model::source::{DescribedBy, RecordedReading, SourceColumn, SourceFile, SourceFormat};
 use skein_policy::Policy;
 
 use super::target_name;
@@ -57,8 +57,8 @@ pub fn inspection() -> Inspection {
 }
 
 /// A reading of that table, without formats and notations.
-pub fn reading() -> skein_model::source::RecordedReading {
-    skein_model::source::RecordedReading {
+pub fn reading() -> RecordedReading {
+    RecordedReading {
         table: inspection().dataset,
         definition: Default::default(),
         settings: Default::default(),

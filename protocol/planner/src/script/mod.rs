@@ -12,7 +12,7 @@ mod target;
 mod union;
 
 use skein_model::expr::{Expression, Kind, quote_identifier as name, quote_text};
-use skein_model::plan::{OrderBy, Plan, PlanSource, PlannedRule, Rule};
+use skein_model::plan::{OrderBy, Origin, Plan, PlanSource, PlannedRule, Rule};
 use skein_model::types::DataType;
 use skein_model::witness::spark_comparable;
 
@@ -119,7 +119,7 @@ fn rule_query(script: &mut Script, plan: &Plan, planned: &PlannedRule, from: &st
         Rule::DropExactDuplicates => {
             script.section(&format!("{}: keeps one of equal rows.", planned.id));
             let all: Vec<String> = plan.source.columns.iter().map(|column| column.name.clone()).collect();
-            if plan.target.columns.iter().any(|column| column.origin == skein_model::plan::Origin::Table) {
+            if plan.target.columns.iter().any(|column| column.origin == Origin::Table) {
                 script.difference("of equal rows in several tables it keeps any, so their origin may be another");
             }
             first_of_each(script, &columns, from, &all, &[])

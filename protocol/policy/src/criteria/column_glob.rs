@@ -2,7 +2,6 @@
 //!
 //! Holds: [`ColumnGlob`]. Not here: patterns over datasets alone (`selection`).
 
-use std::fmt;
 use std::str::FromStr;
 
 use skein_model::glob::Glob;
@@ -16,7 +15,8 @@ use crate::yaml::values::as_text;
 
 /// A pattern over `database.table.column`: a pattern over datasets, and the name of a column of the source as it is. Case is
 /// ignored.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
+#[display("{datasets}.{column}")]
 pub struct ColumnGlob {
     datasets: Glob,
     column: String,
@@ -53,12 +53,6 @@ impl FromStr for ColumnGlob {
             return Err(BadText::new(format!("the name of a column has at most {MAX_COLUMN_CHARS} characters")));
         }
         Ok(Self { datasets: datasets.parse()?, column: column.to_owned() })
-    }
-}
-
-impl fmt::Display for ColumnGlob {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.datasets, self.column)
     }
 }
 

@@ -7,6 +7,7 @@ mod rows;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 use skein_model::expr::{Expression, Kind};
 use skein_model::ids::PolicyName;
 use skein_model::loss::{LossAnswer, LossKind, UnknownLoss};
@@ -17,7 +18,7 @@ use super::rules::IfMissing;
 use super::witness::Witness;
 use super::yaml::decode::{BadText, Decode, Decoder};
 use super::yaml::names;
-use super::yaml::tree::Node;
+use super::yaml::tree::{Node, Value};
 use super::yaml::values::choice;
 pub use column_glob::ColumnGlob;
 pub use rows::{Example, Rejects, RowCheck};
@@ -34,6 +35,7 @@ pub const MAX_ATTEMPTS: u32 = 100;
 pub const MAX_AFTER: usize = 100;
 
 /// The checks. Any difference pauses the migration, and nothing is published.
+#[skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Validate {
@@ -57,10 +59,8 @@ pub struct Validate {
     pub on_difference: OnDifference,
     /// Makes your own Hive or Spark compute the same figures over the source before a table is published. It needs
     /// `checksum` in `eachBatch`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<Witness>,
     /// The reaction to a partition that is unlike its table's history; `report` by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub anomalies: Option<AnomalyMode>,
 }
 
@@ -148,26 +148,24 @@ impl Check {
 }
 
 /// Limits on removed rows. Exceeding one pauses the migration.
+#[skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Tolerances {
     /// The share of rows that the `clean` rules may remove, out of the rows that reach them; no limit by default.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub removed_rows_percent: Option<Percent>,
     /// The share of the source's rows that the filter may remove. By default it must keep at least one row; 100 allows
     /// an empty result.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub filtered_rows_percent: Option<Percent>,
     /// Columns that may become all null because none of their values fits the column's type. Any other such column
     /// pauses the migration, since the usual cause is a wrong type in the table's definition.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub only_nulls: Vec<ColumnGlob>,
     /// The share of a column's values that may contain invalid bytes, which become U+FFFD. Setting it accepts that loss.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invalid_utf8_percent: Option<Percent>,
     /// Whether `clean` and an upsert may compare values that reading has changed, such as timestamps that lost their nanoseconds,
     /// and may treat nulls in a key as equal.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub changed_keys: bool,
 }
 
@@ -215,7 +213,6 @@ fn one() -> u8 {
     1
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes it so")]
 fn is_one(count: &u8) -> bool {
     *count == 1
 }
@@ -241,6 +238,7 @@ choice! {
 }
 
 /// The policy's priority, and its limits on resources.
+#[skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Run {
@@ -254,7 +252,6 @@ pub struct Run {
     #[schemars(length(max = MAX_AFTER))]
     pub after: Vec<PolicyName>,
     /// The most batches of this policy that run at once in the whole fleet; by default the number of slots.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = MAX_PARALLEL))]
     pub max_parallel: Option<u32>,
     /// How often a batch is tried before its migration is quarantined. Outages do not count.
@@ -262,7 +259,6 @@ pub struct Run {
     #[schemars(range(min = 1, max = MAX_ATTEMPTS))]
     pub attempts: u32,
     /// The most working memory of a batch, at least 16MiB. It can lower the node's `batchMemory`, but not raise it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory: Option<MemorySize>,
 }
 
@@ -287,7 +283,7 @@ impl Decode for Validate {
             let at_end = fields.with("final", |node, decoder| {
                 let list: Vec<FinalComparison> = super::yaml::decode::distinct(node, decoder);
                 // Broken items are read as `count`, so nothing is said twice.
-                let is_list = matches!(node.value, super::yaml::tree::Value::List(_));
+                let is_list = matches!(node.value, Value::List(_));
                 if is_list && !list.contains(&FinalComparison::Count) {
                     let message = "`count` is missing: no table is published uncounted";
                     decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, None);
@@ -297,10 +293,10 @@ impl Decode for Validate {
             Self {
                 each_batch,
                 at_end: at_end.unwrap_or_else(self::at_end),
-                checks: fields.or("checks", Vec::new()),
-                rows: fields.or("rows", Vec::new()),
-                tolerances: fields.or("tolerances", Tolerances::default()),
-                on_difference: fields.or("onDifference", OnDifference::default()),
+                checks: fields.or_default("checks"),
+                rows: fields.or_default("rows"),
+                tolerances: fields.or_default("tolerances"),
+                on_difference: fields.or_default("onDifference"),
                 witness: fields.optional("witness"),
                 anomalies: fields.optional("anomalies"),
             }
@@ -320,7 +316,7 @@ impl Decode for Check {
             Self {
                 name: fields.with("name", name).flatten(),
                 sql: fields.with("sql", sql).unwrap_or_else(|| fields.required("sql")),
-                if_missing: fields.or("ifMissing", IfMissing::default()),
+                if_missing: fields.or_default("ifMissing"),
             }
         })
     }
@@ -363,9 +359,9 @@ impl Decode for Approval {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         decoder.object(node, |fields| Self {
             required: fields.or("required", true),
-            by: fields.or("by", Approver::default()),
+            by: fields.or_default("by"),
             count: fields.within("count", 1..=MAX_APPROVALS).unwrap_or_else(one),
-            not_by_submitter: fields.or("notBySubmitter", false),
+            not_by_submitter: fields.or_default("notBySubmitter"),
             max_removed_percent: fields.optional("maxRemovedPercent"),
         })
     }

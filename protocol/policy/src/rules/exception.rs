@@ -125,9 +125,9 @@ impl Decode for Exception {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         decoder.object(node, |fields| Self {
             datasets: fields.some("datasets"),
-            extends: fields.or("extends", false),
-            without: fields.or("without", Vec::new()),
-            schema: fields.or("schema", SchemaRules::default()),
+            extends: fields.or_default("extends"),
+            without: fields.or_default("without"),
+            schema: fields.or_default("schema"),
         })
     }
 }

@@ -69,7 +69,7 @@ macro_rules! schema_rules {
             fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
                 decoder.object(node, |fields| Self {
                     $($key: fields.or(stringify!($key), Vec::new()),)+
-                    types: fields.or("types", TypeRules::default()),
+                    types: fields.or_default("types"),
                 })
             }
         }

@@ -6,7 +6,6 @@ mod existing;
 pub(super) mod properties;
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::str::FromStr;
 
 use schemars::JsonSchema;
@@ -22,7 +21,6 @@ use super::yaml::decode::{BadText, Decode, Decoder};
 use super::yaml::tree::{Node, Value};
 use super::yaml::values::{as_text, choice};
 pub use existing::{IfTableExists, Upsert};
-use properties::Properties;
 
 /// Longest template; what it renders to is bounded by the catalog.
 pub const MAX_TEMPLATE_CHARS: usize = 255;
@@ -36,6 +34,7 @@ pub const MIN_ZSTD_LEVEL: u8 = 1;
 pub const MAX_ZSTD_LEVEL: u8 = 22;
 
 /// Where the data goes.
+#[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Target {
@@ -53,16 +52,13 @@ pub struct Target {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sort_by: Vec<OrderBy>,
     /// The Iceberg format version; by default 2. Version 3 adds row lineage, but not every engine reads it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = MIN_FORMAT_VERSION, max = MAX_FORMAT_VERSION))]
     pub format_version: Option<u8>,
     /// The target size of data files, from 1MiB to 64GiB; by default 512MiB. It also sets
     /// `write.target-file-size-bytes`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file_size: Option<FileSize>,
     /// The compression level of data files, which also sets `write.parquet.compression-level`. By default it is 3, with
     /// faster settings where files stay about as small.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = MIN_ZSTD_LEVEL, max = MAX_ZSTD_LEVEL))]
     pub zstd_level: Option<u8>,
     /// Whether to publish the number of distinct values of each column, as Puffin statistics for query planners.
@@ -74,18 +70,16 @@ pub struct Target {
     #[schemars(extend("maxProperties" = properties::MAX_PROPERTIES))]
     pub table_properties: BTreeMap<String, String>,
     /// The behaviour if the table exists; by default `refuse`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub if_exists: Option<IfTableExists>,
     /// For `ifExists: upsert`: the key of a row, and the order that decides which row of a key is kept.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upsert: Option<Upsert>,
     /// For `strategy: merge`: the name of a new column that holds each row's source table.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin_column: Option<String>,
 }
 
 /// A template of target names: `namespace.table`, with `{database}` and `{table}` standing for the source's names.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, derive_more::Display)]
+#[display("{text}")]
 pub struct NameTemplate {
     text: String,
 }
@@ -158,12 +152,6 @@ impl FromStr for NameTemplate {
             return Err(bad.hint("for example \"{database}.{table}\""));
         }
         Ok(Self { text: text.to_owned() })
-    }
-}
-
-impl fmt::Display for NameTemplate {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
     }
 }
 
@@ -240,14 +228,14 @@ impl Decode for Target {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         decoder.object(node, |fields| Self {
             connection: fields.required("connection"),
-            name: fields.or("name", NameTemplate::default()),
-            partitioning: fields.or("partitioning", Partitioning::default()),
-            sort_by: fields.or("sortBy", Vec::new()),
+            name: fields.or_default("name"),
+            partitioning: fields.or_default("partitioning"),
+            sort_by: fields.or_default("sortBy"),
             format_version: fields.within("formatVersion", MIN_FORMAT_VERSION..=MAX_FORMAT_VERSION),
             file_size: fields.optional("fileSize"),
             zstd_level: fields.within("zstdLevel", MIN_ZSTD_LEVEL..=MAX_ZSTD_LEVEL),
-            distinct_counts: fields.or("distinctCounts", false),
-            table_properties: fields.or("tableProperties", Properties::default()).0,
+            distinct_counts: fields.or_default("distinctCounts"),
+            table_properties: fields.or_default::<properties::Properties>("tableProperties").0,
             if_exists: fields.optional("ifExists").filter(|mode| *mode != IfTableExists::Refuse),
             upsert: fields.optional("upsert"),
             origin_column: fields.optional("originColumn"),

@@ -40,6 +40,11 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
         self.with(key, |node, decoder| T::decode(node, decoder))
     }
 
+    /// A value that may be missing, and then is its type's default.
+    pub(crate) fn or_default<T: Decode + Default>(&mut self, key: &'static str) -> T {
+        self.optional(key).unwrap_or_default()
+    }
+
     /// A key with a default.
     pub(crate) fn or<T: Decode>(&mut self, key: &'static str, default: T) -> T {
         self.optional(key).unwrap_or(default)

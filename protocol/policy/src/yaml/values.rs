@@ -96,8 +96,9 @@ macro_rules! choice {
     ($(#[$doc:meta])* $name:ident { $($(#[$about:meta])* $variant:ident = $text:literal,)+ } default $default:ident) => {
         $(#[$doc])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+        #[derive(derive_more::Display)]
         pub enum $name {
-            $($(#[$about])* #[serde(rename = $text)] $variant,)+
+            $($(#[$about])* #[serde(rename = $text)] #[display($text)] $variant,)+
         }
 
         impl $name {
@@ -114,11 +115,6 @@ macro_rules! choice {
             }
         }
 
-        impl std::fmt::Display for $name {
-            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                f.write_str(self.as_str())
-            }
-        }
 
         impl $crate::yaml::decode::Decode for $name {
             fn decode(node: &$crate::yaml::tree::Node, decoder: &mut $crate::yaml::decode::Decoder<'_>) -> Self {

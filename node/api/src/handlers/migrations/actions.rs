@@ -16,7 +16,7 @@ use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedA
 
 use super::versions;
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody, reason};
 use crate::request::visibility::sort_out;
@@ -29,7 +29,7 @@ const MAX_VERSIONS: usize = 1_000;
 pub(crate) async fn act(
     Call(api, caller): Call,
     JsonBody(request): JsonBody<ActionRequest>,
-) -> Result<Json<ActionAnswer>, ApiError> {
+) -> JsonResult<ActionAnswer> {
     act_on(&api, &caller, request).await.map(Json)
 }
 
@@ -61,7 +61,7 @@ pub async fn act_on(api: &Api, caller: &Caller, request: ActionRequest) -> Resul
 pub(crate) async fn sync(
     Call(api, caller): Call,
     JsonBody(request): JsonBody<SyncRequest>,
-) -> Result<Json<ActionAnswer>, ApiError> {
+) -> JsonResult<ActionAnswer> {
     sync_on(&api, &caller, request).await.map(Json)
 }
 
@@ -92,7 +92,7 @@ pub(super) async fn operate(
 pub(crate) async fn decide(
     Call(api, caller): Call,
     JsonBody(request): JsonBody<DecisionRequest>,
-) -> Result<Json<ActionAnswer>, ApiError> {
+) -> JsonResult<ActionAnswer> {
     decide_on(&api, &caller, request).await.map(Json)
 }
 

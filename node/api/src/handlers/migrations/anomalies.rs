@@ -11,9 +11,10 @@ use super::actions::operate;
 use super::tasks::table;
 use super::{Api, ApiError, Caller, Disclosure};
 use crate::anomalies::{anomalies, held};
+use crate::error::JsonResult;
 use crate::request::extract::{Call, JsonBody, reason};
 
-pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<Anomalies>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<Anomalies> {
     of_table(&api, &caller, &name).await.map(Json)
 }
 
@@ -36,7 +37,7 @@ pub(crate) async fn post(
     Call(api, caller): Call,
     Path(name): Path<String>,
     JsonBody(request): JsonBody<ExpectRequest>,
-) -> Result<Json<Anomalies>, ApiError> {
+) -> JsonResult<Anomalies> {
     expect(&api, &caller, &name, request).await.map(Json)
 }
 

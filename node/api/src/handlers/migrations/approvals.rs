@@ -22,7 +22,7 @@ use skein_protocol::api::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApp
 use super::actions::{check_decision, check_new_owner, rule};
 use super::versions;
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::handlers::migrations;
 use crate::handlers::plans::diffs;
 use crate::lists::in_phase::InPhase;
@@ -110,7 +110,7 @@ fn refusal(
     (record, rule): (&PolicyRecord, Approval),
     migration: &Migration,
 ) -> Option<Problem> {
-    let plan = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
+    let plan = migration.plan_hash().unwrap_or_default();
     let allowed = check_decision(caller, record, rule, APPROVAL);
     let allowed = allowed.and_then(|()| check_new_owner(caller, record, migration, rule));
     let allowed = allowed.and_then(|()| state.allows_approval(migration, &plan, rule, &caller.name));
@@ -120,7 +120,7 @@ fn refusal(
 pub(crate) async fn list(
     Call(api, caller): Call,
     Params(filter): Params<ApprovalFilter>,
-) -> Result<Json<Page<ApprovalRow>>, ApiError> {
+) -> JsonResult<Page<ApprovalRow>> {
     let limit = paging::limit(filter.limit)?;
     let after = paging::place(filter.cursor.as_deref(), place)?;
     let mut page = api.core.ledger.read(|state| {
@@ -183,10 +183,7 @@ pub fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Result<Opti
     Ok(Some(row(state, caller, &waiting, &(migration, refused))))
 }
 
-pub(crate) async fn show(
-    Call(api, caller): Call,
-    Path(name): Path<String>,
-) -> Result<Json<Option<ApprovalRow>>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<Option<ApprovalRow>> {
     let id = api.core.ledger.read(|state| migrations::find(state, &caller.rights, &name))?;
     let mut waiting = api.core.ledger.read(|state| one(state, &caller, id))?;
     if let Some(waiting) = &mut waiting {
@@ -199,7 +196,7 @@ pub(crate) async fn compare(
     Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<DifferenceQuery>,
-) -> Result<Json<PlanDifference>, ApiError> {
+) -> JsonResult<PlanDifference> {
     let (present, before) = plans(&api, &caller.rights, &name)?;
     let first = || ApiError::not_found(format!("an earlier plan of {name}"), "it is the first: look at the whole plan");
     let difference = match query.from {

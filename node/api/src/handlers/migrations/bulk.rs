@@ -117,7 +117,7 @@ impl Examination<'_> {
     fn check(&mut self, record: &PolicyRecord, migration: &Migration) -> Result<(), Problem> {
         let (state, caller) = (self.state, self.caller);
         caller.rights_in(&record.policy.owner, self.action.permission(), self.action.as_str())?;
-        let plan = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
+        let plan = migration.plan_hash().unwrap_or_default();
         match (self.action, self.action.action()) {
             (BulkAction::Replay, _) if migration.phase != Phase::Quarantined => {
                 let why = format!("it is not in quarantine but in phase {}", migration.phase);

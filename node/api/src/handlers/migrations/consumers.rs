@@ -17,7 +17,7 @@ use skein_policy::Policy;
 use skein_protocol::consumers::{Mapping, RewriteQuestion, RewriteReply, TableMapping, ViewMapping};
 
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::handlers::policies;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody};
@@ -34,7 +34,7 @@ fn policy(api: &Api, caller: &Caller, name: String, operation: Option<&str>) -> 
     Ok(name)
 }
 
-pub(crate) async fn mapping(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<Mapping>, ApiError> {
+pub(crate) async fn mapping(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<Mapping> {
     let (core, name) = (&api.core, policy(&api, &caller, name, None)?);
     let found = core.ledger.read(|state| {
         let record = state.policies().get(&name)?;
@@ -93,7 +93,7 @@ async fn mapped(
         return Ok((TableMapping::of(&core.document::<Plan>("the plan", summary.hash).await?), None));
     }
     let (old, new) = (migration.dataset.clone(), migration.target.clone());
-    if migration.problem.as_ref().is_some_and(|problem| problem.code == Code::NotATable) {
+    if migration.has_problem(Code::NotATable) {
         let inspection = core.act(|plane| plane.inspect_alone(source.clone(), old.clone())).await;
         if let Some(definition) = inspection.map_err(|failure| failure.problem)?.view {
             return Ok((Vec::new(), Some(ViewMapping { old, new, definition })));
@@ -104,10 +104,7 @@ async fn mapped(
     Ok((unplanned.collect(), None))
 }
 
-pub(crate) async fn of_policy(
-    Call(api, caller): Call,
-    Path(name): Path<String>,
-) -> Result<Json<Vec<ScannedRepository>>, ApiError> {
+pub(crate) async fn of_policy(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<Vec<ScannedRepository>> {
     let name = policy(&api, &caller, name, None)?;
     Ok(Json(api.core.ledger.read(|state| state.repositories(&name).cloned().collect())))
 }
@@ -116,7 +113,7 @@ pub(crate) async fn report(
     Call(api, caller): Call,
     Path(name): Path<String>,
     body: Result<JsonBody<ConsumersReport>, ApiError>,
-) -> Result<Json<Option<ScannedRepository>>, ApiError> {
+) -> JsonResult<Option<ScannedRepository>> {
     let policy = policy(&api, &caller, name, Some("reporting consumers"))?;
     let JsonBody(report) = body?;
     let repository = report.repository.clone();
@@ -130,10 +127,7 @@ pub(crate) async fn report(
     }
 }
 
-pub(crate) async fn show(
-    Call(api, caller): Call,
-    Path(name): Path<String>,
-) -> Result<Json<Vec<ScannedRepository>>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<Vec<ScannedRepository>> {
     of_table(&api, &caller, &name).map(Json)
 }
 
@@ -150,7 +144,7 @@ pub(crate) async fn rewrite(
     Call(api, caller): Call,
     Path(name): Path<String>,
     body: Result<JsonBody<RewriteQuestion>, ApiError>,
-) -> Result<Json<RewriteReply>, ApiError> {
+) -> JsonResult<RewriteReply> {
     policy(&api, &caller, name, Some("asking the model"))?;
     let question = serde_json::json!(body?.0).to_string();
     let declined = |cannot: String| RewriteReply { cannot, ..RewriteReply::default() };

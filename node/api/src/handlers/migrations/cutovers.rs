@@ -12,7 +12,7 @@ use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverSt
 use skein_ledger::outage::Outage;
 use skein_ledger::{Entry, Migration, State as LedgerState};
 use skein_model::connection::Connection;
-use skein_model::ids::{ConnectionName, MigrationId};
+use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::lifecycle::{EntryChange, EntryRequest};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::with_window;
@@ -25,6 +25,7 @@ use skein_protocol::readiness::{commit_obstacle, rename_obstacle, source_obstacl
 
 use super::actions::{MAX_ITEMS, check_decision};
 use super::{Api, ApiError, Caller};
+use crate::error::JsonResult;
 use crate::request::extract::{Call, JsonBody, reason};
 use crate::request::visibility::sees_policy;
 
@@ -33,7 +34,7 @@ const CHECKED_AT_ONCE: usize = 8;
 pub(crate) async fn create(
     Call(api, caller): Call,
     JsonBody(asked): JsonBody<CutoverRequest>,
-) -> Result<Json<CutoverView>, ApiError> {
+) -> JsonResult<CutoverView> {
     request(&api, &caller, asked).await.map(Json)
 }
 
@@ -164,7 +165,7 @@ fn window_problem(window: &str) -> Problem {
 async fn check_renames(
     api: &Api,
     connection: &ConnectionName,
-    tables: BTreeMap<MigrationId, (skein_model::ids::TableName, Published)>,
+    tables: BTreeMap<MigrationId, (TableName, Published)>,
 ) -> BTreeMap<MigrationId, Problem> {
     let checks = tables.into_iter().map(|(id, (dataset, published))| async move {
         // Glue's entries do not show whether the target's connection can find a parked table.
@@ -264,7 +265,7 @@ pub(crate) async fn list(Call(api, caller): Call) -> Json<Vec<CutoverView>> {
     Json(all(&api, &caller))
 }
 
-pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<CutoverView>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<CutoverView> {
     one(&api, &caller, number(&name)?).map(Json)
 }
 
@@ -272,7 +273,7 @@ pub(crate) async fn decision(
     Call(api, caller): Call,
     Path(name): Path<String>,
     body: Result<JsonBody<CutoverDecisionRequest>, ApiError>,
-) -> Result<Json<CutoverView>, ApiError> {
+) -> JsonResult<CutoverView> {
     decide(&api, &caller, number(&name)?, body?.0).await.map(Json)
 }
 

@@ -34,7 +34,7 @@ use skein_protocol::redaction::Redact;
 use super::plans::{shown, stored_inline};
 use crate::Api;
 use crate::disclosure::Disclosure;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::lists::listing::Wanted;
 use crate::report::report;
 use crate::request::auth::Caller;
@@ -43,10 +43,7 @@ use crate::request::extract::{Call, Params};
 use crate::request::visibility::sees;
 use crate::rows::{migration_detail, migration_row};
 
-pub(crate) async fn list(
-    Call(api, caller): Call,
-    Params(filter): Params<Filter>,
-) -> Result<Json<Page<MigrationRow>>, ApiError> {
+pub(crate) async fn list(Call(api, caller): Call, Params(filter): Params<Filter>) -> JsonResult<Page<MigrationRow>> {
     let mut page = Wanted::new(filter, &caller.rights)?
         .page(&api, |state, migration| api.core.poll_times.refresh(migration_row(state, migration)))?;
     for row in &mut page.items {
@@ -56,11 +53,11 @@ pub(crate) async fn list(
 }
 
 /// How many there are of each kind.
-pub(crate) async fn facets(Call(api, caller): Call, Params(filter): Params<Filter>) -> Result<Json<Facets>, ApiError> {
+pub(crate) async fn facets(Call(api, caller): Call, Params(filter): Params<Filter>) -> JsonResult<Facets> {
     Ok(Json(Wanted::new(filter, &caller.rights)?.facets(&api)))
 }
 
-pub async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<MigrationDetail>, ApiError> {
+pub async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<MigrationDetail> {
     Ok(Json(detail(&api, &caller.rights, &name).await?))
 }
 
@@ -82,7 +79,7 @@ pub async fn plan(
     Call(api, caller): Call,
     inline: Option<Extension<InlineClient>>,
     Path(name): Path<String>,
-) -> Result<Json<PlannedDataset>, ApiError> {
+) -> JsonResult<PlannedDataset> {
     let (plan, refusal) = documents(&api, &caller.rights, &name)?;
     let planned = match (plan, refusal) {
         (Some(hash), _) => Planned::Ready(Box::new(drift::plan_in_force(&api.core, hash).await?)),
@@ -105,7 +102,7 @@ pub(crate) async fn files(
     Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<PlanFilesQuery>,
-) -> Result<Json<PlanFiles>, ApiError> {
+) -> JsonResult<PlanFiles> {
     const FILES_PER_ANSWER: usize = 10_000;
     let (plan, _) = documents(&api, &caller.rights, &name)?;
     let plan = plan.ok_or_else(|| unplanned(&name))?;
@@ -122,7 +119,7 @@ pub(crate) async fn script(Call(api, caller): Call, Path(name): Path<String>) ->
     Ok(([(header::CONTENT_TYPE, "text/plain; charset=utf-8")], plan.script).into_response())
 }
 
-pub async fn show_report(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<Report>, ApiError> {
+pub async fn show_report(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<Report> {
     let migration = seen(&api, &caller, &name)?;
     Ok(Json(report(&api.core, &caller, &migration).await?))
 }

@@ -77,7 +77,7 @@ pub(crate) async fn show_readiness(
 pub async fn readiness_of(api: &Api, caller: &Caller, name: &str) -> Result<Vec<ReadinessItem>, ApiError> {
     let core = &api.core;
     let id = core.ledger.read(|state| find(state, &caller.rights, name))?;
-    let Some(policy) = core.ledger.read(|state| core.policy_of(state.migration(id)?, state)) else {
+    let Some(policy) = core.present_policy(id) else {
         return Ok(Vec::new());
     };
     let connections = [&policy.spec.source.connection, &policy.spec.target.connection];

@@ -18,7 +18,7 @@ use skein_protocol::api::{
 use super::actions::{MAX_ITEMS, answered};
 use super::find_among;
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody, Params, reason};
@@ -28,7 +28,7 @@ use crate::rows::{batches, migration_row};
 pub(crate) async fn list(
     Call(api, caller): Call,
     Params(filter): Params<QuarantineFilter>,
-) -> Result<Json<Page<QuarantineRow>>, ApiError> {
+) -> JsonResult<Page<QuarantineRow>> {
     let wanted = InPhase::quarantined(&filter, &caller.rights)?;
     Ok(Json(api.core.ledger.read(|state| wanted.page(state, |migration| row(state, migration)))))
 }
@@ -36,7 +36,7 @@ pub(crate) async fn list(
 pub(crate) async fn causes(
     Call(api, caller): Call,
     Params(filter): Params<QuarantineFilter>,
-) -> Result<Json<Vec<CauseRow>>, ApiError> {
+) -> JsonResult<Vec<CauseRow>> {
     let wanted = InPhase::quarantined(&filter, &caller.rights)?;
     Ok(Json(api.core.ledger.read(|state| by_cause(state, &wanted).into_iter().map(|(row, _)| row).collect())))
 }
@@ -72,7 +72,7 @@ pub fn by_cause<'a>(state: &'a LedgerState, wanted: &InPhase) -> Vec<(CauseRow, 
     rows
 }
 
-pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<QuarantineRow>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<QuarantineRow> {
     api.core.ledger.read(|state| {
         let none = || ApiError::not_found(format!("{name} in quarantine"), "list them: skein quarantine list");
         let id = find_among(state, &caller.rights, &name, |migration| migration.phase == Phase::Quarantined)
@@ -85,14 +85,14 @@ pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> R
 pub(crate) async fn replay(
     Call(api, caller): Call,
     JsonBody(asked): JsonBody<QuarantineRequest>,
-) -> Result<Json<ActionAnswer>, ApiError> {
+) -> JsonResult<ActionAnswer> {
     act_on(&api, &caller, asked, Request::Retry).await.map(Json)
 }
 
 pub(crate) async fn discard(
     Call(api, caller): Call,
     JsonBody(asked): JsonBody<QuarantineRequest>,
-) -> Result<Json<ActionAnswer>, ApiError> {
+) -> JsonResult<ActionAnswer> {
     act_on(&api, &caller, asked, Request::Cancel).await.map(Json)
 }
 
@@ -175,7 +175,7 @@ pub fn row(state: &LedgerState, migration: &Migration) -> QuarantineRow {
         problem: batch.problem.as_deref().cloned(),
     });
     let blobs = [
-        ("plan", migration.plan.as_ref().map(|plan| plan.hash)),
+        ("plan", migration.plan_hash()),
         ("refusal", migration.refusal),
         ("difference", migration.difference),
         ("evidence", migration.intent.as_ref().map(|intent| intent.evidence)),

@@ -25,6 +25,7 @@ use skein_protocol::usage::UsageEvidence;
 use super::actions::operate;
 use super::{Api, ApiError, Caller, named, none};
 use crate::disclosure::Disclosure;
+use crate::error::JsonResult;
 use crate::request::extract::{Call, JsonBody, Params, reason};
 use crate::request::visibility::sees;
 
@@ -83,7 +84,7 @@ async fn sync_adopted(api: &Api, caller: &Caller, migrations: &[MigrationId], wh
 pub(crate) async fn verify(
     Call(api, caller): Call,
     JsonBody(asked): JsonBody<VerifyRequest>,
-) -> Result<Json<ActionAnswer>, ApiError> {
+) -> JsonResult<ActionAnswer> {
     let VerifyRequest { migrations, quick, repair } = asked;
     let task = Task::Verify { depth: if quick { Depth::Quick } else { Depth::Full }, repair };
     request(&api, &caller, migrations, task, "").await.map(Json)
@@ -92,7 +93,7 @@ pub(crate) async fn verify(
 pub(crate) async fn copy_late(
     Call(api, caller): Call,
     JsonBody(asked): JsonBody<LateRequest>,
-) -> Result<Json<ActionAnswer>, ApiError> {
+) -> JsonResult<ActionAnswer> {
     let LateRequest { migrations, partitions, reason } = asked;
     if partitions.len() > MAX_PARTITIONS || !partitions.is_empty() && migrations.len() > 1 {
         let next = format!("name up to {MAX_PARTITIONS} partitions of one table");
@@ -122,7 +123,7 @@ pub(crate) fn table(
 pub(crate) async fn show_verification(
     Call(api, caller): Call,
     Path(name): Path<String>,
-) -> Result<Json<Option<VerificationReport>>, ApiError> {
+) -> JsonResult<Option<VerificationReport>> {
     verification(&api, &caller, &name).await.map(Json)
 }
 
@@ -162,7 +163,7 @@ pub(crate) async fn roll_back(
     Call(api, caller): Call,
     Path(name): Path<String>,
     JsonBody(asked): JsonBody<RollbackRequest>,
-) -> Result<Json<RollbackPreview>, ApiError> {
+) -> JsonResult<RollbackPreview> {
     rollback(&api, &caller, &name, asked).await.map(Json)
 }
 
@@ -189,7 +190,7 @@ pub async fn rollback(
             next,
         ));
     }
-    let rounds = migration.following.as_ref().map_or(0, |following| following.rounds);
+    let rounds = migration.round_count();
     let wanted = Restore {
         partitions: asked.partitions,
         remove: asked.remove,
@@ -217,7 +218,7 @@ pub(crate) async fn show_retirement(
     Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<RetirementQuery>,
-) -> Result<Json<Retirement>, ApiError> {
+) -> JsonResult<Retirement> {
     retirement(&api, &caller, &name, query).await.map(Json)
 }
 

@@ -14,7 +14,7 @@ use skein_protocol::usage::{
 };
 
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::handlers::connections;
 use crate::request::auth::Caller;
 use crate::request::extract::{self, Call, Params};
@@ -98,7 +98,7 @@ pub(crate) async fn post(
     Path(name): Path<String>,
     Params(query): Params<UsageImportQuery>,
     body: Body,
-) -> Result<Json<UsageImportRow>, ApiError> {
+) -> JsonResult<UsageImportRow> {
     let file = extract::bytes(body, MAX_FILE_BYTES).await?;
     import(&api, &caller, ConnectionName(name), query, file).await.map(Json)
 }
@@ -107,7 +107,7 @@ pub(crate) async fn delete(
     Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<UsageForgetQuery>,
-) -> Result<Json<Vec<UsageImportRow>>, ApiError> {
+) -> JsonResult<Vec<UsageImportRow>> {
     forget(&api, &caller, ConnectionName(name), &query.import).await?;
     Ok(Json(rows(&api, &caller)))
 }
@@ -116,6 +116,6 @@ pub(crate) async fn list(Call(api, caller): Call) -> Json<Vec<UsageImportRow>> {
     Json(rows(&api, &caller))
 }
 
-pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<TableUsage>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<TableUsage> {
     of_table(&api, &caller, &name).map(Json)
 }

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use skein_ledger::policies::PolicyRecord;
-use skein_ledger::{Answer, Entry, Migration, State as LedgerState};
+use skein_ledger::{Answer, Entry, State as LedgerState};
 use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{
     ApprovalFilter, DecidedVersion, GivenApproval, PendingVersion, PlanDiff, VersionDecision, version_summary,
@@ -28,7 +28,7 @@ pub fn waiting(state: &LedgerState, caller: &Caller, filter: &ApprovalFilter) ->
     let wanted = InPhase::waiting(filter, &caller.rights)?;
     let mut versions = Vec::new();
     for record in state.policies().values() {
-        if record.pending().is_some() && tables(state, record).any(|table| wanted.matches(record, table)) {
+        if record.pending().is_some() && state.all_migrations_of(record).any(|table| wanted.matches(record, table)) {
             versions.extend(of_policy(state, caller, record));
         }
     }
@@ -56,12 +56,11 @@ pub fn of_policy(state: &LedgerState, caller: &Caller, record: &PolicyRecord) ->
         may_reject: may_decide(caller, record).is_ok(),
         diff: PlanDiff::of_versions(&record.policy.document, &pending.policy.document),
         tables: names,
-        planning: tables(state, record).map(|table| u32::from(table.is_proposed && table.phase.is_active())).sum(),
+        planning: state
+            .all_migrations_of(record)
+            .map(|table| u32::from(table.is_proposed && table.phase.is_active()))
+            .sum(),
     })
-}
-
-fn tables<'a>(state: &'a LedgerState, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
-    state.all_migrations_of(record)
 }
 
 fn may_decide(caller: &Caller, record: &PolicyRecord) -> Result<(), Problem> {

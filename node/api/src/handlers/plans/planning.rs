@@ -145,8 +145,7 @@ impl Planning {
 
     /// The policy's migrations whose datasets this version of it selects, without those that are left out.
     fn migrations<'a>(&'a self, state: &'a State) -> impl Iterator<Item = &'a Migration> {
-        let record = state.policies().get(&self.policy.metadata.name);
-        let all = record.into_iter().flat_map(|record| &record.migrations).filter_map(|id| state.migration(*id));
+        let all = state.migrations_of_policy(&self.policy.metadata.name);
         all.filter(|migration| migration.left_out().is_none() && self.policy.spec.source.selects(&migration.dataset))
     }
 

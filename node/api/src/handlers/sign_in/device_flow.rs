@@ -15,7 +15,7 @@ use skein_protocol::api::{DeviceAnswer, DevicePoll, DeviceStart, DeviceState};
 use super::open_session;
 use super::provider::{Provider, Tokens};
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::attempts::address;
 use crate::request::auth;
 use crate::request::extract::JsonBody;
@@ -40,10 +40,7 @@ struct Begun {
     interval: Value,
 }
 
-pub(crate) async fn start(
-    State(api): State<Arc<Api>>,
-    peer: Option<Extension<Peer>>,
-) -> Result<Json<DeviceStart>, ApiError> {
+pub(crate) async fn start(State(api): State<Arc<Api>>, peer: Option<Extension<Peer>>) -> JsonResult<DeviceStart> {
     let provider = Provider::of_devices(&api).await?;
     let Some(url) = &provider.endpoints.device_authorization_endpoint else {
         let next = "turn it on at the identity provider, or use a token";
@@ -78,7 +75,7 @@ pub(crate) async fn poll(
     State(api): State<Arc<Api>>,
     peer: Option<Extension<Peer>>,
     JsonBody(DevicePoll { device_code }): JsonBody<DevicePoll>,
-) -> Result<Json<DeviceAnswer>, ApiError> {
+) -> JsonResult<DeviceAnswer> {
     let waiting = |state| Ok(Json(DeviceAnswer { state, token: None, name: None, expires_at: None }));
     if api.provider_attempts.check(address(peer), api.core.now()).is_err() {
         return waiting(DeviceState::SlowDown);

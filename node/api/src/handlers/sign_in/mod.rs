@@ -23,7 +23,7 @@ use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{RevokeQuery, SignedOut};
 
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::jwt::JwtKind;
 use crate::request::attempts::address;
 use crate::request::auth::{self, Caller, SESSION_PREFIX};
@@ -77,7 +77,7 @@ pub async fn end_own(api: &Api, caller: &Caller) -> Result<(), ApiError> {
     Ok(source::record(&api.core, entry, &caller.name).await?)
 }
 
-pub(crate) async fn sign_out(Call(api, caller): Call) -> Result<Json<SignedOut>, ApiError> {
+pub(crate) async fn sign_out(Call(api, caller): Call) -> JsonResult<SignedOut> {
     end_own(&api, &caller).await?;
     Ok(Json(SignedOut { name: caller.name }))
 }
@@ -87,7 +87,7 @@ pub(crate) async fn end_all(
     Call(api, caller): Call,
     Path(named): Path<String>,
     Params(query): Params<RevokeQuery>,
-) -> Result<Json<SignedOut>, ApiError> {
+) -> JsonResult<SignedOut> {
     let names = [named.to_lowercase(), identity::person_name(&named)];
     let ended = end(&api, |person| names.contains(&person.name), &caller.name, reason(&query.reason)?).await?;
     let none = || ApiError::not_found(format!("a session of {named}"), "see who signed in with `skein audit list`");

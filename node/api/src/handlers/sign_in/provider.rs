@@ -73,7 +73,7 @@ impl<'a> Provider<'a> {
             let next = "use a token, or add the section signIn to the node's configuration; see `skein docs sign-in`";
             return Err(ApiError::not_found("the identity provider", next));
         };
-        let now = api.core.env.clock.monotonic();
+        let now = api.core.monotonic();
         let kept = || api.discovered.0.lock();
         let fresh = kept().clone().filter(|(at, _)| now < *at + ENDPOINTS_KEPT);
         if let Some((_, endpoints)) = fresh {

@@ -129,6 +129,12 @@ impl SystemEnv {
     /// The world of one node on this folder.
     #[must_use]
     pub fn env(&self, data_plane: Arc<dyn DataPlane>) -> Env {
+        Env { data_plane: Some(data_plane), ..self.env_without_data_plane() }
+    }
+
+    /// The same for a program that runs no migrations.
+    #[must_use]
+    pub fn env_without_data_plane(&self) -> Env {
         Env {
             clock: self.clock.clone(),
             entropy: self.entropy.clone(),
@@ -143,7 +149,7 @@ impl SystemEnv {
             outbound: Arc::new(SystemOutbound(None)),
             // Who owns the process has its log.
             log: Arc::new(NoLog),
-            data_plane,
+            data_plane: None,
         }
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use quinn::{ReadError, ReadExactError, RecvStream, SendStream, VarInt, WriteError};
-use skein_wire::{Kind, WireError};
+use skein_wire::{Head, Kind, WireError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
@@ -87,7 +87,7 @@ pub(super) async fn read(
 }
 
 /// The length, the first bytes of the frame, and what they say.
-async fn begin(stream: &mut RecvStream) -> Result<(usize, Vec<u8>, skein_wire::Head), NotRead> {
+async fn begin(stream: &mut RecvStream) -> Result<(usize, Vec<u8>, Head), NotRead> {
     let length = usize::try_from(number(stream).await?).unwrap_or(usize::MAX);
     if length > LONGEST_FRAME {
         return Err(NotRead::TooLong(length));

@@ -20,7 +20,7 @@ use skein_model::ids::NodeId;
 use skein_wire::{Kind, RawBytes};
 use tokio::sync::watch;
 
-use super::store::{NamedBlob, Store, Write};
+use super::store::{Doomed, NamedBlob, Store, Write};
 use super::{LedgerError, Peers};
 use crate::fabric::CallError;
 use crate::host::Blocking;
@@ -68,7 +68,7 @@ pub struct Blobs {
     peers: Arc<Peers>,
     holders: HoldersNow,
     piece_bytes: usize,
-    doomed: super::store::Doomed,
+    doomed: Doomed,
     /// Stored blobs that did not have their hash when they were last read. They do not count as held.
     damaged: watch::Sender<BTreeSet<Hash256>>,
 }

@@ -2,14 +2,13 @@ use skein_ledger::State;
 use tempfile::TempDir;
 
 use super::*;
-use crate::env::NoDataPlane;
 use crate::env::system::SystemEnv;
 use crate::ledger::{Ledger, LedgerConfig};
 
 #[tokio::test]
 async fn a_damaged_blob_is_neither_returned_nor_counted_as_held_and_an_intact_copy_replaces_it() {
     let folder = TempDir::new().unwrap();
-    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let env = SystemEnv::open(folder.path()).unwrap().env_without_data_plane();
     let ledger = Ledger::<State>::open(&env, LedgerConfig::default()).await.unwrap();
     let blobs = ledger.blobs();
     let hash = Hash256::of(b"a plan");
@@ -32,7 +31,7 @@ async fn a_damaged_blob_is_neither_returned_nor_counted_as_held_and_an_intact_co
 #[tokio::test]
 async fn pages_list_each_blob_once_and_only_blobs_that_stay_doomed_are_removed() {
     let folder = TempDir::new().unwrap();
-    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let env = SystemEnv::open(folder.path()).unwrap().env_without_data_plane();
     let ledger = Ledger::<State>::open(&env, LedgerConfig::default()).await.unwrap();
     let blobs = ledger.blobs();
     let all = blobs.put_many((0..5).map(|byte| vec![byte]).collect()).await.unwrap();

@@ -4,7 +4,6 @@
 //! apart from one that did not answer; openraft tries again in both cases. Not here: the fabric, answering
 //! (`answering`).
 
-use std::fmt;
 use std::sync::Arc;
 
 use openraft::BasicNode;
@@ -46,14 +45,8 @@ pub(crate) struct Link {
     target: u64,
 }
 
-#[derive(Debug)]
+#[derive(Debug, derive_more::Display)]
 struct Why(String);
-
-impl fmt::Display for Why {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
 
 impl std::error::Error for Why {}
 

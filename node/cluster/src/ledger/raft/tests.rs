@@ -14,7 +14,6 @@ use tokio::io::AsyncReadExt;
 
 use super::coverage::Coverage;
 use super::*;
-use crate::env::NoDataPlane;
 use crate::env::system::SystemEnv;
 use crate::ledger::store::{Purge, Store, Write, streams};
 use crate::ledger::{
@@ -40,7 +39,7 @@ struct Builder;
 impl StoreBuilder<Types<Sum>, LogStore<Sum>, Machine<Sum>, TempDir> for Builder {
     async fn build(&self) -> Result<(TempDir, LogStore<Sum>, Machine<Sum>), StorageError> {
         let folder = TempDir::new().unwrap();
-        let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+        let env = SystemEnv::open(folder.path()).unwrap().env_without_data_plane();
         let metrics = Arc::new(LedgerMetrics::default());
         let failed = |error| StorageIOError::read(openraft::AnyError::new(&error));
         let (store, stored) = Store::open(&env, "ledger", metrics.clone()).await.map_err(failed)?;
@@ -70,14 +69,14 @@ fn position(index: u64) -> LogId {
 #[tokio::test]
 async fn entries_that_were_truncated_do_not_come_back_with_the_next_start() {
     let folder = TempDir::new().unwrap();
-    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let env = SystemEnv::open(folder.path()).unwrap().env_without_data_plane();
     assert_eq!(truncation::last_after_it(&env).await.unwrap(), Some(2));
 }
 
 #[tokio::test]
 async fn a_ledger_that_an_earlier_release_purged_beyond_its_snapshot_counts_as_lost() {
     let folder = TempDir::new().unwrap();
-    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let env = SystemEnv::open(folder.path()).unwrap().env_without_data_plane();
     let ledger = Ledger::<Sum>::open(&env, LedgerConfig::default()).await.unwrap();
     ledger.propose(1, "test").await.unwrap();
     ledger.shutdown().await.unwrap();
@@ -99,7 +98,7 @@ async fn a_ledger_that_an_earlier_release_purged_beyond_its_snapshot_counts_as_l
 #[tokio::test]
 async fn a_ledger_whose_log_ends_before_its_snapshot_can_be_recovered() {
     let folder = TempDir::new().unwrap();
-    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let env = SystemEnv::open(folder.path()).unwrap().env_without_data_plane();
     let ledger = Ledger::<Sum>::open(&env, LedgerConfig::default()).await.unwrap();
     let node = ledger.boot().node;
     ledger.shutdown().await.unwrap();
@@ -123,7 +122,7 @@ async fn a_ledger_whose_log_ends_before_its_snapshot_can_be_recovered() {
 #[tokio::test]
 async fn a_received_snapshot_replaces_the_log_only_if_it_can_be_decoded() {
     let folder = TempDir::new().unwrap();
-    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let env = SystemEnv::open(folder.path()).unwrap().env_without_data_plane();
     let (store, stored) = Store::open(&env, LEDGER_NAME, Arc::default()).await.unwrap();
     let frame = skein_wire::encode(Kind::LogEntry, &entry(EntryPayload::Blank)).unwrap();
     store.write(Write::Append(vec![(300, frame.clone())])).await.unwrap();
@@ -190,7 +189,7 @@ impl Fold for Texts {
 #[tokio::test]
 async fn a_large_snapshot_stays_readable_for_a_peer_while_newer_ones_replace_it_and_is_removed_afterwards() {
     let folder = TempDir::new().unwrap();
-    let env = SystemEnv::open(folder.path()).unwrap().env(Arc::new(NoDataPlane));
+    let env = SystemEnv::open(folder.path()).unwrap().env_without_data_plane();
     let (store, _) = Store::open(&env, "ledger", Arc::default()).await.unwrap();
     let snapshots = Snapshots::new(store.clone(), env.blocking.clone(), 1);
     let write = async |texts: &[String]| {

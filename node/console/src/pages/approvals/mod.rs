@@ -28,7 +28,7 @@ use skein_protocol::api::{ApprovalFilter, ApprovalRow, BulkAction, PendingVersio
 use super::migration::{Subject, changes, sample_beside_plan, whole};
 use super::policies::versions;
 use crate::parts::confirm::ask_for_comment;
-use crate::parts::form::{hidden, return_key_sends_nothing};
+use crate::parts::form::{hidden, return_key_sends_nothing, search_field};
 use crate::parts::notice::Notice;
 use crate::parts::page::{encoded, inside, policy_address, policy_link, prose, time, warnings};
 use crate::parts::table::Table;
@@ -190,8 +190,8 @@ fn choice(filter: &ApprovalFilter, decides: bool, mine: bool) -> Markup {
         } } }
         form.filter method="get" action=(AT) role="search" {
             (hidden("mine", mine))
-            div { label for="text" { "Table or policy" } input #text name="text" value=[filter.text.as_deref()]; }
-            div { label for="policy" { "Only policy" } input #policy name="policy" value=[filter.policy.as_ref().map(|policy| policy.0.as_str())]; }
+            (search_field("Table or policy", "text", filter.text.as_deref()))
+            (search_field("Only policy", "policy", filter.policy.as_ref().map(|policy| policy.0.as_str())))
             button type="submit" { "Search" }
         }
     }

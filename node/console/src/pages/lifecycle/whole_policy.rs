@@ -22,7 +22,7 @@ impl PolicyTables {
     pub(crate) fn of(api: &Api, visitor: &Visitor, policy: &PolicyName) -> Self {
         api.core.ledger.read(|state| {
             let record = state.policies().get(policy).filter(|record| sees_policy(&visitor.caller.rights, record));
-            let all = record.into_iter().flat_map(|record| &record.migrations).filter_map(|id| state.migration(*id));
+            let all = record.into_iter().flat_map(|record| state.all_migrations_of(record));
             let mut tables = Self::default();
             for table in all.filter(|table| !state.is_superseded(table)) {
                 match why_skipped(table) {

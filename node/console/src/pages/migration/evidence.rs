@@ -12,7 +12,7 @@ use skein_model::sums::RowSum;
 use skein_model::witness::{Pair, Testimony, pairs};
 use skein_node_api::handlers::migrations;
 use skein_node_api::report;
-use skein_protocol::api::{MigrationDetail, Report, SkippedComparisons};
+use skein_protocol::api::{EvidenceRows, MigrationDetail, Report, SkippedComparisons};
 use skein_protocol::report as sentences;
 
 use super::Subject;
@@ -86,18 +86,13 @@ fn evidence(report: &Report) -> Markup {
 
 /// The requests and bytes that the migration has cost.
 pub(crate) fn traffic(report: &Report) -> Markup {
-    let heads = ["Reads", "Writes", "Listings", "Downloaded", "Uploaded"];
-    html! { @if let Some(traffic) = &report.traffic {
-        h2 { "Requests and bytes" }
-        div.scrolls tabindex="0" role="region" aria-label="Requests and bytes" { table {
-            thead { tr { th scope="col" { "Connection" } @for head in heads { th.number scope="col" { (head) } } } }
-            tbody { @for row in &traffic.connections { tr {
-                th scope="row" { (row.connection) }
-                @for (head, cell) in heads.iter().zip(row.cells()) { td.number data-label=(head) { (cell) } }
-            } } }
-        } }
-        p.hint { (traffic.note) }
-    } }
+    let Some(traffic) = &report.traffic else { return html! {} };
+    let mut table =
+        Table::new("Requests and bytes", &traffic.connections).heading("Connection", |row| html! { (row.connection) });
+    for (position, head) in ["Reads", "Writes", "Listings", "Downloaded", "Uploaded"].into_iter().enumerate() {
+        table = table.number(head, |row| row.cells()[position].clone());
+    }
+    html! { h2 { "Requests and bytes" } (table) p.hint { (traffic.note) } }
 }
 
 /// The statements that give the source's grants on the new table.
@@ -221,7 +216,7 @@ fn verdict(difference: Option<&str>) -> Markup {
 }
 
 /// Where the rows of the source went.
-fn accounts(rows: &skein_protocol::api::EvidenceRows) -> Markup {
+fn accounts(rows: &EvidenceRows) -> Markup {
     html! {
         h3 { "Where the rows went" }
         dl.facts {

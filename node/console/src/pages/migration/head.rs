@@ -8,7 +8,7 @@ use skein_model::shown::{self, counted};
 use skein_protocol::api::{Action, FollowStatus, MigrationDetail, NextKind};
 use skein_protocol::stage::TableStage;
 
-use super::Subject;
+use super::{AT, Subject};
 use crate::Visitor;
 use crate::parts::back;
 use crate::parts::confirm::ask_for_comment;
@@ -27,7 +27,7 @@ type Verb = (&'static str, &'static str, &'static str);
 pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
     let detail = &subject.detail;
     let row = &detail.row;
-    let here = format!("{}/{}{tab}", super::AT, row.id);
+    let here = format!("{}/{}{tab}", AT, row.id);
     let may_approve = subject.may_approve;
     let next = detail.next.as_ref().map(|step| NextPanel { visitor, step, team: &row.team, here: &here, may_approve });
     let has_fix = subject.next_kind() == Some(NextKind::ReviewFix);
@@ -126,13 +126,13 @@ fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
             p.hint { "You cannot approve it: " (refused.why) "." }
         }
         @if row.problem == Some(Code::Anomaly) && tab != "/report" && subject.next_kind() != Some(NextKind::Inspect) { p {
-            a href={ (super::AT) "/" (row.id) "/report" } { "See the findings" }
+            a href={ (AT) "/" (row.id) "/report" } { "See the findings" }
         } }
         @if !verbs.is_empty() {
             form method="post" action="/console/act" {
                 (ask_for_comment())
                 (visitor.csrf_input())
-                (back::field(&format!("{}/{}{tab}", super::AT, row.id)))
+                (back::field(&format!("{}/{}{tab}", AT, row.id)))
                 (hidden("chosen", chosen))
                 div.row {
                     @for (verb, name, class) in verbs { button type="submit" name="verb" value=(verb) class=(class) { (name) } }

@@ -8,7 +8,7 @@ use skein_model::ids::MigrationId;
 use skein_model::shown;
 use skein_node_api::handlers::migrations::rounds::newest;
 
-use super::Subject;
+use super::{AT, Subject};
 use crate::parts::page::local_time;
 use crate::parts::table::Table;
 use crate::{Page, Visit, Visitor};
@@ -27,8 +27,8 @@ pub(crate) async fn rounds(Visit(api, visitor): Visit, Path(name): Path<String>)
             (local_time(item.at_millis)) " " span { (item.what) " " small { "by " (item.actor) } }
         } } }
         ul.links {
-            li { a href={ (super::AT) "/" (row.id) "/logs" } { "Logs" } }
-            li { a href={ (super::AT) "/" (row.id) "/json" } { "JSON" } }
+            li { a href={ (AT) "/" (row.id) "/logs" } { "Logs" } }
+            li { a href={ (AT) "/" (row.id) "/json" } { "JSON" } }
         }
         @if is_published { h2 { "Rounds" } }
         @if may_undo { (rollback_form(&visitor, row.id)) }
@@ -61,7 +61,7 @@ pub(crate) async fn rounds(Visit(api, visitor): Visit, Path(name): Path<String>)
 fn rollback_form(visitor: &Visitor, migration: MigrationId) -> Markup {
     html! { details #partial {
         summary { "Roll back partitions or a round" }
-        form.card method="post" action={ (super::AT) "/" (migration) "/rollback" } {
+        form.card method="post" action={ (AT) "/" (migration) "/rollback" } {
             (visitor.csrf_input())
             label for="partitions" { "Partitions, one a line" }
             textarea #partitions name="partitions" rows="3" placeholder="dt=2026-01-02" {}

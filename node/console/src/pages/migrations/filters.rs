@@ -31,9 +31,7 @@ fn named(names: &NodeNames, facet: FacetName, value: &str) -> String {
             .into_iter()
             .find(|stage| stage.as_str() == value)
             .map_or_else(|| value.to_owned(), TableStage::name),
-        FacetName::Phase => {
-            Phase::ALL.into_iter().find(|phase| phase.as_str() == value).map_or(value, |phase| phase.label()).to_owned()
-        }
+        FacetName::Phase => Phase::from_name(value).map_or(value, |phase| phase.label()).to_owned(),
         _ => value.to_owned(),
     }
 }

@@ -18,7 +18,7 @@ use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::plans::{Planning, add};
 use skein_policy::Policy;
-use skein_protocol::api::{DiffGroup, PlanDiff, PlanTotals, PlannedDataset};
+use skein_protocol::api::{DiffGroup, PlanDiff, PlanTotals, PlannedDataset, PreviewQuery};
 use skein_protocol::readiness::StoredTimes;
 
 use super::sheet::Sheet;
@@ -209,7 +209,7 @@ pub(super) async fn published_warnings(planning: &Planning) -> Vec<String> {
 
 /// Sample rows of one dataset; of the first without a name.
 pub(super) async fn sample(api: &Api, visitor: &Visitor, policy: &Policy, dataset: Option<TableName>) -> Markup {
-    let query = skein_protocol::api::PreviewQuery { dataset, ..migration::SHOWN };
+    let query = PreviewQuery { dataset, ..migration::SHOWN };
     migration::sample_rows(
         skein_node_api::handlers::preview::of_policy(&api.core, &visitor.caller, policy.clone(), &query).await,
     )

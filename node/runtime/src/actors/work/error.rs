@@ -6,9 +6,12 @@ use skein_model::problem::Problem;
 use crate::core::DocumentError;
 use crate::lifecycle::FollowError;
 
+#[derive(derive_more::From)]
 pub(super) enum WorkError {
     Outdated(Problem),
+    #[from]
     Failed(Failure),
+    #[from]
     Document(DocumentError),
     /// Batches must infer the types of this table before it can be planned.
     Deferred(Box<skein_model::inspection::Inspection>),
@@ -25,17 +28,5 @@ impl From<FollowError> for WorkError {
             FollowError::Deferred(table) => Self::Deferred(table),
             FollowError::Document(error) => Self::Document(error),
         }
-    }
-}
-
-impl From<Failure> for WorkError {
-    fn from(failure: Failure) -> Self {
-        Self::Failed(failure)
-    }
-}
-
-impl From<DocumentError> for WorkError {
-    fn from(error: DocumentError) -> Self {
-        Self::Document(error)
     }
 }

@@ -32,10 +32,10 @@ use skein_ledger::entry::{Fence, Work};
 use skein_ledger::fold::JobTraffic;
 use skein_ledger::migration::RunKind;
 use skein_ledger::outage::BlockedJob;
-use skein_ledger::{Entry, Migration, Phase};
+use skein_ledger::{Entry, Migration, Phase, State};
 use skein_model::data_plane::activity::ActivityGauge;
 use skein_model::data_plane::traffic::TrafficMeter;
-use skein_model::data_plane::{BatchResult, Failure, LoadedTable};
+use skein_model::data_plane::{BatchRequest, BatchResult, Failure, LoadedTable, StagedFile};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, BatchId, NodeId, StageNo};
 use skein_model::plan::Plan;
@@ -69,7 +69,7 @@ impl Worker {
     /// Does the work of `job`, up to the record of its outcome.
     pub(super) async fn run(self, job: Job) -> Result<End, JobError> {
         let span = self.span(job);
-        let began = self.core.env.clock.monotonic();
+        let began = self.core.monotonic();
         let work = pin!(self.perform(job).instrument(span.clone()));
         let end = match self.runner {
             // The runner counts the time of a lent batch.
@@ -86,7 +86,7 @@ impl Worker {
                 Err(_) => "error",
             },
         );
-        let micros = self.core.env.clock.monotonic().saturating_sub(began).as_micros();
+        let micros = self.core.monotonic().saturating_sub(began).as_micros();
         tracing::debug!(run = self.context.fence.run.0, ?job, micros, "job ended");
         if matches!(end, Ok(End::Done)) && job != Job::Collect {
             self.trace_run();
@@ -127,7 +127,7 @@ impl Worker {
         if let Some(end) = Box::pin(self.wait_for_lake(job)).await {
             return end;
         }
-        let since = self.core.env.clock.monotonic();
+        let since = self.core.monotonic();
         let (waiting, most) = (&self.core.waiting, self.core.config.small_tables);
         let _beside_slots = self.is_small(job).then(|| match job {
             Job::Batch(_) => waiting.enter_batch(most, &self.core),
@@ -147,7 +147,7 @@ impl Worker {
             (Job::ReleaseTombstone, _) => self.release_tombstone().await,
             (Job::Collect, _) => self.collect().await,
         };
-        let took = self.core.env.clock.monotonic().saturating_sub(since);
+        let took = self.core.monotonic().saturating_sub(since);
         match job {
             Job::Batch(_) => self.core.metrics.batch_took(took),
             _ => self.core.metrics.work_took(took),
@@ -159,7 +159,7 @@ impl Worker {
     fn is_small(&self, job: Job) -> bool {
         const SMALL_BYTES: u64 = 4 << 20;
         let (core, context) = (&self.core, &self.context);
-        let is_small = |state: &skein_ledger::State| {
+        let is_small = |state: &State| {
             let migration = state.migration(context.id)?;
             Some(
                 migration.plan.as_ref()?.bytes <= SMALL_BYTES
@@ -321,6 +321,13 @@ impl Worker {
             Err(WorkError::Later(problem)) => Ok(End::Later(problem)),
             Err(WorkError::Superseded) => Ok(End::Superseded),
         }
+    }
+
+    /// The request for a batch of this run and attempt, with the default effort.
+    fn batch_request(&self, plan: Arc<Plan>, batch: BatchId, prior: Arc<Vec<StagedFile>>) -> BatchRequest {
+        let Fence { run, epoch, .. } = self.context.fence;
+        let memory_bytes = self.memory_bytes();
+        BatchRequest { plan, run, epoch, batch, attempt: self.attempt, prior, memory_bytes, effort: Default::default() }
     }
 
     /// Most working memory, bytes.

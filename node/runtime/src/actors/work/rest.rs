@@ -84,8 +84,7 @@ impl Worker {
         let tables = [Some(&plan.target), plan.rejects.as_ref().map(|rejects| &rejects.target)];
         let folders: Vec<_> =
             runs.flat_map(|run| tables.into_iter().flatten().map(move |table| (run, table))).collect();
-        let may_rename =
-            self.core.config.rules_of(&plan.source.connection).cutover.as_ref().is_some_and(|rights| rights.rename);
+        let may_rename = self.core.config.rules_of(&plan.source.connection).allows_rename();
         for (run, table) in folders {
             let request = CollectRequest {
                 connection: self.context.target_connection.clone(),

@@ -128,10 +128,10 @@ impl Worker {
 
     /// See [`SecondNode::unshared_source`].
     pub(super) async fn unshared_source(&self, sources: SourceTables) -> Result<Option<Problem>, WorkError> {
-        let team = self.core.ledger.read(|state| {
-            let record = state.policies().get(&state.migration(self.context.id)?.policy)?;
-            Some(record.policy.owner.clone())
-        });
+        let team = self
+            .core
+            .ledger
+            .read(|state| Some(state.record_of(state.migration(self.context.id)?)?.policy.owner.clone()));
         // The final proof will need every node. Waiting for them now keeps the writers from being stopped in vain.
         let is_cutting_over = self.core.ledger.read(|state| {
             let cutover = state.migration(self.context.id).and_then(|migration| state.cutover_of(migration));

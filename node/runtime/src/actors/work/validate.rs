@@ -38,11 +38,7 @@ use crate::lifecycle::published::pages::with_sections;
 
 impl Worker {
     pub(super) async fn validate(&self) -> Result<End, JobError> {
-        if self
-            .core
-            .ledger
-            .read(|state| state.migration(self.context.id).is_some_and(skein_ledger::Migration::is_inferring))
-        {
+        if self.core.migration_is(self.context.id, skein_ledger::Migration::is_inferring) {
             return self.close(self.replanned("its column types are inferred")).await;
         }
         let outcome = match &self.context.kind {

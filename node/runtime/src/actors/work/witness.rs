@@ -35,7 +35,7 @@ impl Worker {
     /// Asks the legacy engine, if the plan wants it.
     pub(super) async fn ask_witness(&self, plan: &Arc<Plan>) -> Result<Option<Heard>, WorkError> {
         let Some(planned) = &plan.checks.witness else { return Ok(None) };
-        let policy = self.core.ledger.read(|state| self.core.policy_of(state.migration(self.context.id)?, state));
+        let policy = self.core.present_policy(self.context.id);
         let wanted = policy.and_then(|policy| policy.spec.validate.witness.clone());
         let wanted = wanted.unwrap_or_else(|| Witness::of(planned.connection.clone()));
         let Some(_waiting) = self.core.waiting.enter(MAX_WAITING, &self.core) else {

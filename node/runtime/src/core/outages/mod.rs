@@ -35,7 +35,7 @@ impl Core {
         let Some(Connection::Iceberg(lake)) = self.config.connections.get(connection) else { return Ok(()) };
         let has_tables = self.ledger.read(|state| outage::has_tables(state, connection, &lake.warehouse));
         // It changes nothing, so it needs no session.
-        self.env.data_plane.require_lake(connection.clone(), has_tables).await
+        self.data_plane()?.require_lake(connection.clone(), has_tables).await
     }
 
     /// The outage behind a failure; `None` if the table is to blame.
@@ -119,7 +119,7 @@ impl Core {
             Some(failure) => self.diagnose(job, failure).await,
             None => None,
         };
-        if self.ledger.read(|state| state.migration(fence.migration).is_some_and(|table| table.owner != self.node)) {
+        if self.migration_is(fence.migration, |table| table.owner != self.node) {
             return;
         }
         let gist = |cause: &OutageCause| (cause.resource.clone(), cause.problem.code, cause.is_total);

@@ -50,7 +50,7 @@ pub fn warnings(core: &Core) -> Vec<String> {
         }
     }
     let mut warnings = expiry_warnings(&certificates, core.env.clock.wall_millis());
-    if core.certificates.shortage(core.env.clock.monotonic()) > SHORTAGE_GRACE {
+    if core.certificates.shortage(core.monotonic()) > SHORTAGE_GRACE {
         let signers: Vec<String> =
             running_signers(core).into_iter().filter_map(|node| member_name(core, node)).collect();
         warnings.extend(signer_warning(&signers));

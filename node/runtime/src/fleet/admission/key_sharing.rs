@@ -46,7 +46,7 @@ pub(crate) async fn keep_shared(core: Arc<Core>) {
     let mut sent_at: BTreeMap<NodeId, Duration> = BTreeMap::new();
     loop {
         sleep(CHECK_INTERVAL).await;
-        let now = core.env.clock.monotonic();
+        let now = core.monotonic();
         let voters = core.ledger.raft_view().voters;
         let needed = if core.fleet.config.share_authority_key && voters.len() > 1 { 2 } else { 1 };
         // A node that is cut off hears no signers, and its list of voters may be out of date.

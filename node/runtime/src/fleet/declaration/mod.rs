@@ -100,7 +100,7 @@ async fn keep_identity(core: Arc<Core>, name: ConnectionName, items: watch::Send
     loop {
         let mut call = pin!(async {
             core.require_lake(&name).await?;
-            core.env.data_plane.identify(name.clone()).await
+            core.data_plane()?.identify(name.clone()).await
         });
         let outcome = match timeout(IDENTIFY_TIMEOUT, &mut call).await {
             Ok(outcome) => outcome,

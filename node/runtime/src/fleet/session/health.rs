@@ -126,7 +126,7 @@ fn blame_host(core: &Core, probed: &Probed, problem: &Problem) {
 }
 
 async fn await_recovery(core: &Core, call: &ProbeCall, recovery: &mut HostRecovery) {
-    let now = || u64::try_from(core.env.clock.monotonic().as_millis()).unwrap_or(u64::MAX);
+    let now = || u64::try_from(core.monotonic().as_millis()).unwrap_or(u64::MAX);
     recovery.fell_sick(now());
     loop {
         sleep(PROBE_INTERVAL).await;
@@ -206,7 +206,7 @@ fn routine_probe(core: &Core, state: &State, probed: &Probed) -> Option<ProbeCal
 fn routine_request(core: &Core, state: &State, name: &ConnectionName) -> Option<ProbeRequest> {
     let connection = core.config.connections.get(name)?;
     let item = Shared::Connection(name.clone());
-    let may_hang = core.fleet.health.longest_call(core.env.clock.monotonic()) >= PROBE_INTERVAL;
+    let may_hang = core.fleet.health.longest_call(core.monotonic()) >= PROBE_INTERVAL;
     let has_mount = connection.places().iter().any(|place| !is_object(place));
     if !(may_hang || has_mount) || state.mismatch(core.node, &item).is_some() {
         return None;

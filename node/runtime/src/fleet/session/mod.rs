@@ -40,7 +40,7 @@ pub(super) async fn keep(core: Arc<Core>) {
     let mut state = session.watch();
     let _probes = (!session.alone).then(|| Task::start(health::watch_all(core.clone())));
     loop {
-        let now = core.env.clock.monotonic();
+        let now = core.monotonic();
         if core.ledger.read(|state| state.standing_of(core.node) == Some(Standing::Removed)) {
             tracing::warn!(node = %core.node, "this node was removed from the fleet");
             session.removed(now);
@@ -71,14 +71,14 @@ pub(super) async fn keep(core: Arc<Core>) {
 /// Opens a session.
 async fn open(core: &Core) -> Result<(), Problem> {
     let session = &core.fleet.session;
-    let sent = core.env.clock.monotonic();
+    let sent = core.monotonic();
     let attempt = session.count_attempt();
     let number = core.ledger.boot().session_number(&core.env, attempt).await?;
     let entry = Entry::SessionOpened { node: core.node, session: number, seat: core.seat() };
     match core.ledger.propose(entry, ACTOR).await {
         Ok((_, Answer::Refused(problem))) if problem.code == Code::NodeRemoved => {
             tracing::error!(code = %problem.code, why = %problem.why, next = %problem.next, "this node was removed");
-            session.removed(core.env.clock.monotonic());
+            session.removed(core.monotonic());
             Err(problem)
         }
         // Every attempt has a higher number than all before it, unless the data folder has gone back.
@@ -92,7 +92,7 @@ async fn open(core: &Core) -> Result<(), Problem> {
         Ok(_) => {
             session.opened(number, sent);
             tracing::info!(node = %core.node, session = %number, "session opened");
-            session.tell(core.env.clock.monotonic());
+            session.tell(core.monotonic());
             if let Some(why) = core.ledger.read(Fold::pending_upgrade) {
                 tracing::warn!(why, "this node waits for the upgrade of others");
             }
@@ -133,7 +133,7 @@ pub(super) async fn remember_peers(core: &Core) {
 async fn pulse_and_pause(core: &Core, interval: Duration) {
     let session = &core.fleet.session;
     let Some(number) = session.number() else { return };
-    let sent = core.env.clock.monotonic();
+    let sent = core.monotonic();
     let heartbeat = Heartbeat { node: core.node, session: number, condition: condition(core) };
     let pulse = match core.ledger.leader() {
         None => None,
@@ -146,7 +146,7 @@ async fn pulse_and_pause(core: &Core, interval: Duration) {
             }
         },
     };
-    let now = core.env.clock.monotonic();
+    let now = core.monotonic();
     let is_urgent = pulse.is_none() && session.may_act(now);
     let is_behind = pulse == Some(Pulse::Stalled);
     if !core.fleet.health.is_behind.swap(is_behind, Ordering::Relaxed) && is_behind {
@@ -187,7 +187,7 @@ pub(super) fn may_answer(core: &Core) -> bool {
 
 /// What a leader says to a heartbeat.
 pub(super) fn beat(core: &Core, heartbeat: &Heartbeat) -> Pulse {
-    let now = core.env.clock.monotonic();
+    let now = core.monotonic();
     core.ledger.read_at(|applied, state| {
         let member = state.member(heartbeat.node);
         let Some(member) = member.filter(|one| one.session == heartbeat.session && one.standing == Standing::Active)

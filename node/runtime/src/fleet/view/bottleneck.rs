@@ -27,7 +27,7 @@ pub(in crate::fleet) async fn sample(core: Arc<Core>) {
     let mut earlier: Option<IdleReading> = None;
     loop {
         sleep(Duration::from_millis(SAMPLE_MILLIS)).await;
-        let reading = core.env.processors.idle_time().map(|idle| IdleReading { idle, at: core.env.clock.monotonic() });
+        let reading = core.env.processors.idle_time().map(|idle| IdleReading { idle, at: core.monotonic() });
         let idle_centicores = reading.zip(earlier).and_then(|(now, earlier)| now.centicores_since(earlier));
         earlier = reading;
         let activities = core.slot_meter.activities();
@@ -61,15 +61,15 @@ impl IdleReading {
 /// The bottleneck of the policies that `is_shown` selects.
 pub async fn bottleneck(core: &Core, is_shown: impl Fn(&PolicyRecord) -> bool) -> FleetBottleneck {
     let mut cache = core.slot_meter.cache.lock().await;
-    if core.env.clock.monotonic() >= cache.times_until {
+    if core.monotonic() >= cache.times_until {
         cache.times = Arc::new(collect_reports(core).await);
-        cache.times_until = core.env.clock.monotonic() + REPORTS_KEPT;
+        cache.times_until = core.monotonic() + REPORTS_KEPT;
     }
-    if core.env.clock.monotonic() >= cache.queues_until {
+    if core.monotonic() >= cache.queues_until {
         let limits = &core.config.connection_limits;
         cache.queues = Arc::new(core.ledger.read(|state| TableQueues::of(state, limits, core.now())));
         let tables = core.ledger.read(|state| state.migrations().len()) as u64;
-        cache.queues_until = core.env.clock.monotonic() + Duration::from_millis(tables / TABLES_PER_KEPT_MILLI);
+        cache.queues_until = core.monotonic() + Duration::from_millis(tables / TABLES_PER_KEPT_MILLI);
     }
     let times = cache.times.clone();
     let queues = cache.queues.clone();

@@ -45,7 +45,7 @@ fn waits_for_disk(core: &Core) -> bool {
 pub fn age_millis(core: &Core) -> u64 {
     match core.ledger.leader() {
         Some(leader) if leader == core.node && has_quorum(core) => 0,
-        _ => core.fleet.session.silence(core.env.clock.monotonic()),
+        _ => core.fleet.session.silence(core.monotonic()),
     }
 }
 
@@ -78,7 +78,7 @@ pub fn view(core: &Core) -> FleetView {
 }
 
 fn rows(core: &Core, state: &State, raft: &RaftView, live: &BTreeMap<NodeId, PeerStatus>) -> Vec<NodeRow> {
-    let now = core.env.clock.monotonic();
+    let now = core.monotonic();
     let row = |member: &Member| {
         let own = member.node == core.node;
         let load =

@@ -21,7 +21,7 @@ use skein_protocol::rpc::calls::PollTime;
 use super::FollowError;
 use super::published::Published;
 use super::published::pages::{page_size, store_index, with_sections};
-use crate::core::Core;
+use crate::core::{Core, DocumentError};
 pub(super) use queue::poll_all;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -220,7 +220,7 @@ impl Poll {
         Ok(found)
     }
 
-    async fn store_in_pages(&self, core: &Core, index: TableIndex) -> Result<(), crate::core::DocumentError> {
+    async fn store_in_pages(&self, core: &Core, index: TableIndex) -> Result<(), DocumentError> {
         let root = store_index(core, index).await?;
         // If a round has begun meanwhile, the entry is refused, and that round stores the index.
         core.record(Entry::IndexStored(self.fence, root)).await?;
@@ -247,7 +247,7 @@ impl Poll {
         settled: Option<Settled>,
         lag: Lag,
         polled_at: u64,
-    ) -> Result<(), crate::core::DocumentError> {
+    ) -> Result<(), DocumentError> {
         let (fence, before) = (self.fence, &self.lag);
         let code = |lag: &Lag| lag.problem.as_ref().map(|problem| problem.code);
         let is_news =

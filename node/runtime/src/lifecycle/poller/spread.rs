@@ -19,7 +19,7 @@ pub(in crate::lifecycle) async fn spread(core: Arc<Core>) {
         crate::lifecycle::until_followed(&core).await;
         sleep(PAUSE).await;
         // Every node observes, so that a new leader need not wait again.
-        let now = u64::try_from(core.env.clock.monotonic().as_millis()).unwrap_or(u64::MAX);
+        let now = u64::try_from(core.monotonic().as_millis()).unwrap_or(u64::MAX);
         let mut nodes = core.ledger.read(|state| steadiness.observe(state, now));
         if nodes.len() < 2 || !core.ledger.is_leader() || !core.may_act() {
             continue;

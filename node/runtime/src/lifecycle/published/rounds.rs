@@ -22,7 +22,7 @@ impl Published {
         let wanted = wanted.clone();
         let mut listing = None;
         if index.has_doubtful_name(&wanted.partitions) {
-            let policy = core.ledger.read(|state| core.policy_of(state.migration(self.migration)?, state));
+            let policy = core.present_policy(self.migration);
             let Some(policy) = policy else { return Ok(Err("its policy is not there".to_owned())) };
             let sources = self.sources(&index).under(&policy);
             match list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await {

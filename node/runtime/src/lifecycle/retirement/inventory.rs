@@ -16,7 +16,7 @@ use crate::lifecycle::FollowError;
 
 /// An inventory that was begun at `since_millis` or later.
 pub async fn since(core: &Core, since_millis: u64) -> Arc<Inventory> {
-    let now = core.env.clock.monotonic();
+    let now = core.monotonic();
     let since = now.saturating_sub(Duration::from_millis(core.now().saturating_sub(since_millis)));
     let mut last = core.inventory.last.subscribe();
     loop {
@@ -52,12 +52,12 @@ pub(crate) async fn serve(core: Arc<Core>) {
     wanted.mark_changed();
     while wanted.changed().await.is_ok() {
         let Some(since) = *wanted.borrow_and_update() else { continue };
-        let began = core.env.clock.monotonic();
+        let began = core.monotonic();
         if core.inventory.last.borrow().as_ref().is_some_and(|dated| dated.serves(since, began)) {
             continue;
         }
         let inventory = Arc::new(read(&core).await);
-        core.inventory.last.send_replace(Some(DatedInventory { began, ended: core.env.clock.monotonic(), inventory }));
+        core.inventory.last.send_replace(Some(DatedInventory { began, ended: core.monotonic(), inventory }));
     }
 }
 

@@ -39,7 +39,7 @@ pub(super) async fn of(
         let label = wording.table(overlap.connection, name);
         core.ledger.read(|state| {
             for other in migrations_of(state, overlap.connection, name).filter(|other| other.id != table.id) {
-                if other.handover().is_some_and(|handover| handover.retired.is_some()) {
+                if other.has_retired_source() {
                     retired.insert(other.id);
                 } else if needs_source(state, other) {
                     found.users.push(format!("{} still needs {label}", wording.migration(state, other)));

@@ -52,7 +52,7 @@ fn at(number: u64) -> SocketAddr {
 }
 
 async fn open(host: &MemoryHost, number: u64, answering: Arc<Successor>) -> Arc<dyn Fabric> {
-    let env = host.env(Arc::new(skein_node_cluster::env::NoDataPlane));
+    let env = host.env_without_data_plane();
     let identity = Arc::new(Identity::absent());
     let setup = FabricSetup { node: NodeId(number), listen: at(number), identity };
     env.fabrics.open(setup, answering).await.unwrap()

@@ -1,12 +1,11 @@
 //! The releases that callers of the API announce.
 
-use std::fmt;
-
 /// The request header with which a caller announces the release that it was written for, such as `0.6`.
 pub const API_VERSION_HEADER: &str = "skein-api-version";
 
 /// A release, without the number of its patch.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
+#[display("{major}.{minor}")]
 pub struct ApiVersion {
     major: u32,
     minor: u32,
@@ -25,12 +24,6 @@ impl ApiVersion {
     pub fn parse(text: &str) -> Option<Self> {
         let mut numbers = text.trim().split('.').map(str::parse);
         Some(Self { major: numbers.next()?.ok()?, minor: numbers.next()?.ok()? })
-    }
-}
-
-impl fmt::Display for ApiVersion {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{}", self.major, self.minor)
     }
 }
 

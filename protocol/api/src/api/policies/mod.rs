@@ -9,10 +9,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::migration::Phase;
 use skein_model::hash::Hash256;
-use skein_model::ids::{Generation, PolicyName};
-use skein_model::plan::Planned;
+use skein_model::ids::{Generation, PolicyName, TableName};
+use skein_model::plan::{Planned, TargetColumn};
 use skein_model::problem::Problem;
-use skein_policy::PolicyError;
+use skein_policy::{PolicyError, UnusedMask};
 
 /// The answer to a lint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -64,7 +64,7 @@ pub enum PlanLine {
         published: Vec<skein_decisions::lifecycle::drift::PublishedTable>,
         /// The masks that match no selected table. Each also has a warning.
         #[serde(default, rename = "unusedMasks", skip_serializing_if = "Vec::is_empty")]
-        unused_masks: Vec<skein_policy::UnusedMask>,
+        unused_masks: Vec<UnusedMask>,
         /// How the document differs from the version in force, if it would wait for an approval.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pending: Option<diff::PlanDiff>,
@@ -127,7 +127,7 @@ pub struct PlanFiles {
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct PreviewQuery {
     /// For a policy: one of its tables; by default the first.
-    pub dataset: Option<skein_model::ids::TableName>,
+    pub dataset: Option<TableName>,
     /// How many rows, 1 to 100; by default 10.
     pub rows: Option<u32>,
 }
@@ -137,13 +137,13 @@ pub struct PreviewQuery {
 #[serde(rename_all = "camelCase")]
 pub struct RowsPreview {
     /// The source table; of a merge, the first.
-    pub dataset: skein_model::ids::TableName,
+    pub dataset: TableName,
     /// The target table.
-    pub target: skein_model::ids::TableName,
+    pub target: TableName,
     /// The source's columns.
     pub source_columns: Vec<skein_model::source::SourceColumn>,
     /// The target's columns.
-    pub target_columns: Vec<skein_model::plan::TargetColumn>,
+    pub target_columns: Vec<TargetColumn>,
     /// Rows on which the rules were tried.
     pub read: u64,
     /// How many of them break a rule.
@@ -244,6 +244,7 @@ pub struct ApplyQuery {
 }
 
 /// The answer to an apply.
+#[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ApplyAnswer {
@@ -261,14 +262,11 @@ pub struct ApplyAnswer {
     /// them.
     pub kept: u32,
     /// Likely mistakes in the policy, dropped masks first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
     /// Published tables that lack the policy's rules or target, or keep clear values of a masked column.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub published: Vec<skein_decisions::lifecycle::drift::PublishedTable>,
     /// The masks that match no selected table. Each also has a warning.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub unused_masks: Vec<skein_policy::UnusedMask>,
+    pub unused_masks: Vec<UnusedMask>,
     /// How the document differs from the version in force, if it waits for an approval. A warning says so too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending: Option<diff::PlanDiff>,

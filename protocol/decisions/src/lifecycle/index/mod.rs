@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use skein_model::anomaly::PartitionProfile;
-use skein_model::data_plane::{Aggregates, BatchResult};
+use skein_model::data_plane::{Aggregates, BatchResult, Survey};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::Run;
 use skein_model::lifecycle::{
@@ -19,7 +19,7 @@ use skein_model::lifecycle::{
 };
 use skein_model::loss::AcceptedLosses;
 use skein_model::omission::Omissions;
-use skein_model::plan::Plan;
+use skein_model::plan::{Plan, StrategyKind};
 use skein_model::sums::RowCounts;
 
 use super::{Groups, HiddenValues, groups, rules};
@@ -151,7 +151,7 @@ impl TableIndex {
     }
 
     /// Takes out of an earlier `survey` of an output what the index has learned since.
-    pub fn strike_known(&self, output: Output, survey: &mut skein_model::data_plane::Survey) {
+    pub fn strike_known(&self, output: Output, survey: &mut Survey) {
         if survey.missing.is_empty() && survey.unknown.is_empty() {
             return;
         }
@@ -229,7 +229,7 @@ impl TableIndex {
     #[must_use]
     pub fn is_shared(&self, file: &TargetFile) -> bool {
         let path = |location: &'_ str| location.split_once("://").map_or(location, |(_, path)| path).to_owned();
-        let is_adopting = self.rules.strategy.kind == skein_model::plan::StrategyKind::Adopt;
+        let is_adopting = self.rules.strategy.kind == StrategyKind::Adopt;
         is_adopting && !path(&file.location).starts_with(&format!("{}/", path(&self.rules.target.location)))
     }
 

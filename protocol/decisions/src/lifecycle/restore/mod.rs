@@ -21,6 +21,7 @@ use super::groups::FIRST_RESTORED;
 use super::guest::doubled_keys::FilesAfterRollback;
 use super::verify::integrity;
 use super::{RoundRecord, TableIndex, rules};
+use crate::lifecycle::sources::can_share_rows;
 use cut::{Cut, owners};
 use history::{EarlierState, earlier_states, fingerprint};
 pub use preview::RestoredPartition;
@@ -103,7 +104,7 @@ impl Rollback {
                     .filter(|other| fingerprint(&known, other) != afterwards.get(*other).copied().flatten());
                 let source = &index.rules.source;
                 let overlaps =
-                    |other: &&Partition| state.partitions.iter().any(|one| source.can_share_rows(one, other));
+                    |other: &&Partition| state.partitions.iter().any(|one| can_share_rows(source, one, other));
                 if let Some(other) = others.find(overlaps) {
                     return Err(format!(
                         "its rows may have moved to or from {}, which is of another partition spec and has changed too; \

@@ -12,6 +12,7 @@ use super::RoundPlanner;
 use crate::lifecycle::index::{Known, differences};
 use crate::lifecycle::poll::hold;
 use crate::lifecycle::sets::Sets;
+use crate::lifecycle::sources::can_share_rows;
 
 /// The partitions that differ, by whether this round takes them.
 #[derive(Debug, Default)]
@@ -148,7 +149,7 @@ impl RoundPlanner {
         let (grown_held, grown_others) = by_hold(self.index.grown_labels(listing));
         for (held_ends, other_ends) in [(shrunk_held, grown_others), (grown_held, shrunk_others)] {
             for held_end in held_ends {
-                for other in other_ends.iter().copied().filter(|other| source.can_share_rows(held_end, other)) {
+                for other in other_ends.iter().copied().filter(|other| can_share_rows(&source, held_end, other)) {
                     ends.held.insert(held_end);
                     ends.others.insert(other);
                 }
@@ -168,7 +169,9 @@ impl RoundPlanner {
         let source = self.index.source_as_listed(listing);
         let shrunk = self.index.shrunk_labels(listing, |partition| differing.contains_key(partition));
         shrunk.into_iter().any(|from| {
-            differing.keys().any(|to| waiting.contains(from) != waiting.contains(to) && source.can_share_rows(from, to))
+            differing
+                .keys()
+                .any(|to| waiting.contains(from) != waiting.contains(to) && can_share_rows(&source, from, to))
         })
     }
 

@@ -24,11 +24,11 @@ use skein_model::lifecycle::{
 };
 use skein_model::note::{IdentifierLoss, RoundNote};
 use skein_model::plan::change::ExistingTable;
-use skein_model::plan::{Plan, PlanTarget, Planned, Refusal};
+use skein_model::plan::{Plan, PlanTarget, Planned, Refusal, StrategyKind};
 use skein_model::problem::{Code, Problem};
-use skein_model::source::SourceFormat;
+use skein_model::source::{DescribedBy, SourceFormat};
 use skein_model::types::NameIndex;
-use skein_policy::{NewColumns, Policy, Recreated, Revision};
+use skein_policy::{NewColumns, Policy, Recreated, Revision, Strategy};
 
 use super::compaction::{self, Occasion};
 use super::groups::tainted;
@@ -335,7 +335,7 @@ impl RoundPlanner {
         inspection.inputs.identifier_loss =
             approved.target.identifier_fields.is_empty().then_some(IdentifierLoss::PublishedWithout);
         // Without a description, a column's comment comes from the files that have the column, and a round may see none.
-        if inspection.described_by == skein_model::source::DescribedBy::Footers {
+        if inspection.described_by == DescribedBy::Footers {
             for column in &approved.target.columns {
                 if let (Some(name), Some(doc)) = (column.origin.source_column(), &column.doc)
                     && inspection.absent_columns.contains_key(name)
@@ -421,14 +421,14 @@ impl RoundPlanner {
         let approved = &self.index.rules;
         // A round copies, also into a table that began with adopted files.
         let mut policy = std::borrow::Cow::Borrowed(&*self.policy);
-        if policy.spec.strategy == skein_policy::Strategy::Adopt {
-            policy.to_mut().spec.strategy = skein_policy::Strategy::Auto;
+        if policy.spec.strategy == Strategy::Adopt {
+            policy.to_mut().spec.strategy = Strategy::Auto;
         }
         match skein_planner::plan(&policy, approved.migration, self.generation, &approved.target.name, inspection) {
             Planned::Refused(refusal) => Err(Box::new(refusal)),
             Planned::Ready(mut plan) => {
                 plan.target.connection = approved.target.connection.clone();
-                if approved.strategy.kind == skein_model::plan::StrategyKind::Adopt {
+                if approved.strategy.kind == StrategyKind::Adopt {
                     plan.strategy = approved.strategy.clone();
                 }
                 Ok(plan)

@@ -10,7 +10,7 @@ use skein_model::lifecycle::{
     FileGroup, FileId, GroupId, GroupKind, PartitionFiles, PartitionScope, PlannedRound, PlannedVerification,
     SourceListing, TargetFile,
 };
-use skein_model::plan::{Batch, Plan, PlanKind, PlanTarget};
+use skein_model::plan::{Batch, Plan, PlanKind, PlanTarget, Stage, StageKind};
 
 use super::RoundPlanner;
 use super::choice::Choice;
@@ -172,6 +172,6 @@ pub fn add_target_batches(plan: &mut Plan) {
     let batches: Vec<Batch> = (0..).zip(&planned.files).map(batch).collect();
     match plan.stages.last_mut() {
         Some(stage) => stage.batches.extend(batches),
-        None => plan.stages.push(skein_model::plan::Stage { kind: skein_model::plan::StageKind::Write, batches }),
+        None => plan.stages.push(Stage { kind: StageKind::Write, batches }),
     }
 }

@@ -23,6 +23,7 @@ use crate::lifecycle::fixture::{files, head, migration};
 use crate::lifecycle::restore::Rollback;
 use crate::lifecycle::rules;
 use crate::lifecycle::rules_change::{self, NewColumn, Outdated};
+use crate::lifecycle::sources::can_share_rows;
 use crate::lifecycle::{RoundPlanner, RoundPlanning, RoundRecord, SourceTables, TableIndex, source_columns};
 
 /// Labels as `skein rollback` takes them.
@@ -102,14 +103,14 @@ fn labels_separate_rows_only_by_a_field_that_both_have_with_one_meaning() {
         ("dt=1", "region=eu", true),
         ("", "dt=1", true),
     ] {
-        assert_eq!(source.can_share_rows(&labels(one), &labels(other)), can_share, "{one} {other}");
-        assert_eq!(source.can_share_rows(&labels(other), &labels(one)), can_share, "{other} {one}");
+        assert_eq!(can_share_rows(&source, &labels(one), &labels(other)), can_share, "{one} {other}");
+        assert_eq!(can_share_rows(&source, &labels(other), &labels(one)), can_share, "{other} {one}");
     }
     let SourceFormat::Iceberg(format) = &mut source.format else { unreachable!() };
     format.reused_fields.insert("dt".to_owned());
-    assert!(source.can_share_rows(&labels("dt=1"), &labels("dt=null")));
+    assert!(can_share_rows(&source, &labels("dt=1"), &labels("dt=null")));
     let hive = rules_of("", &inspection()).source;
-    assert!(!hive.can_share_rows(&labels("a=1"), &labels("b=1")));
+    assert!(!can_share_rows(&hive, &labels("a=1"), &labels("b=1")));
 }
 
 #[test]

@@ -109,6 +109,7 @@ pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, proposal: &Proposal<Ent
 
 /// What an entry that took effect changed, and why.
 fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>, &'a str) {
+    let of_all = |action, ids: &[MigrationId]| of_migrations(state, action, ids.iter().copied(), answer);
     let (change, reason) = match entry {
         Entry::PolicyApplied { policy, reason, .. } => (of_policy(state, &policy.name, answer), reason.as_str()),
         Entry::Approved { items, reason } => {
@@ -126,7 +127,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
             (Change { policy: policy.clone(), ..Change::of(Action::RowsRead, subject) }, "")
         }
         Entry::Requested { migrations, request, reason } => {
-            return (of_migrations(state, asked(*request), migrations.iter().copied(), answer), reason);
+            return (of_all(asked(*request), migrations), reason);
         }
         Entry::TaskRequested { migrations, task, reason } => {
             let action = match task {
@@ -140,10 +141,10 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
                 Task::Retire => Action::Retired,
                 _ => Action::RepairRequested,
             };
-            return (of_migrations(state, action, migrations.iter().copied(), answer), reason);
+            return (of_all(action, migrations), reason);
         }
         Entry::CutoverRequested { migrations, reason, .. } => {
-            return (of_migrations(state, Action::CutoverRequested, migrations.iter().copied(), answer), reason);
+            return (of_all(Action::CutoverRequested, migrations), reason);
         }
         Entry::CutoverDecided { migrations, decision, reason, .. } => {
             let action = match decision {
@@ -151,7 +152,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
                 CutoverDecision::Confirm => Action::CutoverConfirmed,
                 CutoverDecision::Abort => Action::CutoverAborted,
             };
-            return (of_migrations(state, action, migrations.iter().copied(), answer), reason);
+            return (of_all(action, migrations), reason);
         }
         Entry::JoinTokenIssued { token, expires_at, reason, pool } => {
             let bounds = pool
@@ -209,7 +210,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         Entry::AnomaliesMarked { migration, patterns, expected, reason } => {
             let action = if *expected { Action::AnomalyExpected } else { Action::AnomalyUnexpected };
             let causes: Vec<String> = patterns.iter().take(NAMED).map(crate::cause::anomaly::cause).collect();
-            let mut changes = of_migrations(state, action, [*migration].into_iter(), answer);
+            let mut changes = of_all(action, &[*migration]);
             changes.iter_mut().for_each(|change| change.subject += &format!(": {}", causes.join("; ")));
             return (changes, reason);
         }

@@ -8,7 +8,7 @@ use skein_model::shown;
 use skein_wire::Format;
 
 use super::requests::each;
-use super::{Applied, Stamp, pause, remember, rounds, unknown, wrong_phase};
+use super::{Applied, Stamp, pause, remember, rounds, wrong_phase};
 use crate::cutover::CutoverStep;
 use crate::entry::{Answer, Fence};
 use crate::following::{Lag, LeftOut};
@@ -139,7 +139,7 @@ pub(super) fn requested(
     reason: &str,
 ) -> Answer {
     each(state, migrations, |state, id| {
-        state.allows_task(state.migrations.get(id).ok_or_else(|| unknown(*id))?, task, stamp.at_millis)?;
+        state.allows_task(state.existing(*id)?, task, stamp.at_millis)?;
         match task {
             Task::Unfollow => left_out::leave(state, stamp, *id, reason),
             Task::Follow => {

@@ -77,7 +77,7 @@ fn quarantined(detail: &str) -> Option<HistoryEvent> {
 /// The phase in "PHASE failed".
 fn failed_phase(detail: &str) -> Option<Phase> {
     let name = detail.strip_suffix(" failed")?;
-    Phase::ALL.into_iter().find(|phase| phase.as_str() == name)
+    Phase::from_name(name)
 }
 
 fn paused(detail: &str) -> Option<HistoryEvent> {

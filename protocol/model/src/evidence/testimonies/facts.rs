@@ -47,7 +47,6 @@ pub struct ColumnFacts {
     pub hive: Option<SignedSum>,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes it so")]
 fn is_zero(scale: &u8) -> bool {
     *scale == 0
 }

@@ -4,7 +4,7 @@
 
 use super::casts::cast;
 use super::compare::{Family, family};
-use super::term::{Constant, Operation, Term};
+use super::term::{Constant, Form, Operation, Term};
 use super::{Objection, Typed, arithmetic};
 use crate::expr::functions::{Aggregate, OF_SUM_AND_COUNT};
 use crate::expr::tree::Node;
@@ -173,7 +173,7 @@ pub(super) fn mean(sum: Term, count: Term) -> Typed {
     // The sum has ten digits more than the values.
     let data_type = DataType::Decimal { precision: (precision - 6).clamp(1, 38), scale: (scale + 4).min(38) };
     let count = match count.form {
-        super::term::Form::Constant(Constant::Null) => Term::null(DataType::BigInt),
+        Form::Constant(Constant::Null) => Term::null(DataType::BigInt),
         _ => cast(count, DataType::BigInt),
     };
     Ok(Term::call(data_type, Operation::Mean, vec![sum, count]))

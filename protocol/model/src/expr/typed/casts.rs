@@ -34,7 +34,6 @@ pub(super) fn folded(value: Term, to: &DataType) -> Typed {
             times::timestamp(text).map(|timestamp| timestamp.map(Constant::Timestamp))
         }
         DataType::Float | DataType::Double => Ok(numbers::real(text).map(|value| {
-            #[allow(clippy::cast_possible_truncation, reason = "the nearest float is what Hive takes")]
             let value = if *to == DataType::Float { f64::from(value as f32) } else { value };
             Constant::Real(value)
         })),

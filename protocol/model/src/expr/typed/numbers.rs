@@ -98,13 +98,11 @@ pub fn real_text(value: f64, is_float: bool) -> String {
         return format!("{sign}0.0");
     }
     let size = value.abs();
-    #[allow(clippy::cast_possible_truncation, reason = "it was made of a float")]
     let scientific = if is_float { format!("{:e}", size as f32) } else { format!("{size:e}") };
     let (digits, exponent) = scientific.split_once('e').expect("numbers are written so");
     let exponent: i32 = exponent.parse().expect("an exponent is a number");
     if (-3..7).contains(&exponent) {
         let plain = if is_float {
-            #[allow(clippy::cast_possible_truncation, reason = "it was made of a float")]
             let size = size as f32;
             format!("{size}")
         } else {

@@ -1,7 +1,5 @@
 //! Notes that an approver must not miss.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{ConnectionName, TableName};
@@ -105,7 +103,8 @@ sentences! {
 }
 
 /// A mask that does not reach the tables of an exception.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
+#[display("the policy does not mask column {column} in the tables of spec.exceptions[{exception}], {cause}")]
 pub struct LostMask {
     /// The column that the mask names.
     pub column: String,
@@ -113,11 +112,4 @@ pub struct LostMask {
     pub exception: usize,
     /// Why the exception lacks the mask.
     pub cause: LossCause,
-}
-
-impl fmt::Display for LostMask {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { column, exception, cause } = self;
-        write!(f, "the policy does not mask column {column} in the tables of spec.exceptions[{exception}], {cause}")
-    }
 }

@@ -1,6 +1,5 @@
 //! Iteration over a list of files, and lists made from iterators.
 
-use std::fmt;
 use std::ops::Range;
 
 use super::page::PageFiles;
@@ -19,12 +18,6 @@ pub struct FileIter<'a> {
 impl<'a> FileIter<'a> {
     pub(super) fn new(list: &'a SourceFiles, positions: Range<usize>) -> Self {
         Self { list, positions, page: None }
-    }
-}
-
-impl fmt::Debug for FileIter<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("FileIter").field("positions", &self.positions).finish_non_exhaustive()
     }
 }
 

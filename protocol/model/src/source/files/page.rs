@@ -10,6 +10,7 @@ use crate::source::{Partition, SourceFile};
 const RESTART_INTERVAL: usize = 16;
 
 /// Sums over some files, which are known without loading them.
+#[serde_with::apply(bool => #[serde(default, skip_serializing_if = "std::ops::Not::not")])]
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, schemars::JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct FileTotals {
@@ -20,19 +21,14 @@ pub(super) struct FileTotals {
     /// Rows of those files whose footers tell.
     pub(super) rows: u64,
     /// Whether a file does not tell its rows.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_uncounted: bool,
     /// Whether a file has partition values.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_partitions: bool,
     /// Whether a file has deleted rows.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_deletes: bool,
     /// Whether a file has an absolute path.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_absolute_paths: bool,
     /// Whether a partition's folder is not named `key=value`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) has_unnamed_folders: bool,
 }
 

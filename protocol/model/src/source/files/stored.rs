@@ -20,15 +20,14 @@ pub type LoadedPages = BTreeMap<PageRef, Arc<FilePage>>;
 const OTHER_FILES: &str = "a page has other files than its list says";
 
 /// One page of a list of files.
+#[serde_with::skip_serializing_none]
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub(crate) struct PageEntry {
     /// The name of the page's document.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     name: Option<PageRef>,
     /// Sums over its files.
     totals: FileTotals,
     /// The page itself, in messages to and from worker processes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
     page: Option<Arc<FilePage>>,
 }

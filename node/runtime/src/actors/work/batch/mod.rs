@@ -34,6 +34,11 @@ impl Worker {
             }
             result => result,
         };
+        let replanned = |problem: Problem| Entry::Replanned {
+            fence: self.context.fence,
+            batch: Some((batch, self.attempt)),
+            why: problem.brief(),
+        };
         let entry = match result {
             Ok(entry) => entry,
             Err(BatchError::Returned(why)) => {
@@ -44,16 +49,14 @@ impl Worker {
             Err(BatchError::Failed(Failure { problem, .. }))
                 if problem.code == Code::SourceChanged && self.context.tolerates_change =>
             {
-                let why = problem.brief();
-                Entry::Replanned { fence: self.context.fence, batch: Some((batch, self.attempt)), why }
+                replanned(problem)
             }
             Err(BatchError::Failed(failure)) if outcome::is_of_the_fleet(&failure) => {
                 return self.postpone(batch, failure.problem).await;
             }
             Err(BatchError::Later(problem)) => return self.postpone(batch, problem).await,
             Err(BatchError::Failed(Failure { problem, class: Class::Permanent, .. })) if self.may_meet_damage() => {
-                let why = problem.brief();
-                Entry::Replanned { fence: self.context.fence, batch: Some((batch, self.attempt)), why }
+                replanned(problem)
             }
             Err(BatchError::Failed(failure)) => self.batch_failure(batch, &failure),
             Err(BatchError::Document(error)) => self.batch_failure(batch, &Failure::permanent(sort(error)?)),
@@ -75,9 +78,7 @@ impl Worker {
     fn may_meet_damage(&self) -> bool {
         let is_verification = matches!(self.context.kind, RunKind::Task(Task::Verify { .. }));
         let is_first_run = |migration: &Migration| migration.earlier.is_none();
-        is_verification
-            && self.context.is_change
-            && self.core.ledger.read(|state| state.migration(self.context.id).is_some_and(is_first_run))
+        is_verification && self.context.is_change && self.core.migration_is(self.context.id, is_first_run)
     }
 
     async fn run_batch(&self, batch: BatchId) -> Result<Entry, BatchError> {
@@ -128,16 +129,8 @@ impl Worker {
 
     async fn run_here(&self, plan: Arc<Plan>, batch: BatchId) -> Result<BatchResult, BatchError> {
         let prior = self.load_prior(&plan, batch).await?;
-        let request = BatchRequest {
-            effort: self.core.compression_effort(&plan),
-            plan,
-            run: self.context.fence.run,
-            epoch: self.context.fence.epoch,
-            batch,
-            attempt: self.attempt,
-            prior,
-            memory_bytes: self.memory_bytes(),
-        };
+        let request =
+            BatchRequest { effort: self.core.compression_effort(&plan), ..self.batch_request(plan, batch, prior) };
         Ok(self.core.run_batch(request).await?)
     }
 
@@ -149,24 +142,15 @@ impl Worker {
     }
 }
 
+#[derive(derive_more::From)]
 pub(super) enum BatchError {
     /// The other node did not take it.
     Returned(String),
     /// It cannot begin yet. It is tried again after a back-off, and that counts as no failure.
     Later(Problem),
     Outdated(Problem),
+    #[from]
     Failed(Failure),
+    #[from]
     Document(DocumentError),
-}
-
-impl From<Failure> for BatchError {
-    fn from(failure: Failure) -> Self {
-        Self::Failed(failure)
-    }
-}
-
-impl From<DocumentError> for BatchError {
-    fn from(error: DocumentError) -> Self {
-        Self::Document(error)
-    }
 }

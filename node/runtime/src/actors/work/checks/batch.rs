@@ -5,7 +5,7 @@ use std::sync::Arc;
 use skein_decisions::checking::CheckRecord;
 use skein_ledger::Entry;
 use skein_ledger::migration::checking::Checking;
-use skein_model::data_plane::{BatchRequest, CheckResult, CheckTask, HashFile};
+use skein_model::data_plane::{CheckResult, CheckTask, HashFile};
 use skein_model::ids::{BatchId, StageNo};
 use skein_model::plan::BatchTotals;
 use skein_protocol::rpc::calls::BatchCall;
@@ -37,16 +37,7 @@ impl Worker {
                 self.call_runner(runner, BatchCall { check: Some(order), ..self.batch_call(batch)? }).await?
             }
             None => {
-                let request = BatchRequest {
-                    plan: Arc::new(planned.rules.clone()),
-                    run: fence.run,
-                    epoch: fence.epoch,
-                    batch,
-                    attempt: self.attempt,
-                    prior: Arc::default(),
-                    memory_bytes: self.memory_bytes(),
-                    effort: Default::default(),
-                };
+                let request = self.batch_request(Arc::new(planned.rules.clone()), batch, Arc::default());
                 self.core.run_check(request, task).await?
             }
         };

@@ -57,7 +57,7 @@ impl Worker {
 
     pub(super) async fn await_drops(&self) {
         let (core, context) = (&self.core, &self.context);
-        let now = core.env.clock.monotonic();
+        let now = core.monotonic();
         if let Some(wait) = core.drops.remaining(&context.target_connection, &context.target, now) {
             tracing::warn!(
                 table = %context.target,
@@ -73,14 +73,14 @@ impl Worker {
         if !self.has_unconditional_drops() {
             return;
         }
-        let is_suspect = self.core.ledger.read(|state| state.migration(self.context.id).is_some_and(may_be_dropping));
+        let is_suspect = self.core.migration_is(self.context.id, may_be_dropping);
         let until = if is_suspect { self.latest_arrival() } else { Duration::ZERO };
         self.core.drops.inherit(self.context.fence, until);
     }
 
     /// For a rollback that has changed nothing yet, and so has sent no drop: only an unfinished publication can have left one.
     pub(super) fn forget_arrived_drops(&self) {
-        if self.core.ledger.read(|state| state.migration(self.context.id).is_some_and(has_finished_publishing)) {
+        if self.core.migration_is(self.context.id, has_finished_publishing) {
             self.core.drops.clear_inherited(self.context.fence);
         }
     }
@@ -106,7 +106,7 @@ impl Worker {
             return Ok(());
         }
         let (core, context) = (&self.core, &self.context);
-        let is_inherited = core.drops.inherited_until(context.id) > core.env.clock.monotonic();
+        let is_inherited = core.drops.inherited_until(context.id) > core.monotonic();
         let has_rival = core.ledger.read(|state| {
             let Some(own) = state.migration(context.id) else { return false };
             let mut same_target = state.with_target(&context.target_connection, &context.target);
@@ -133,6 +133,6 @@ impl Worker {
 
     /// The monotonic time by which a request that is sent now has arrived, if it ever does.
     fn latest_arrival(&self) -> Duration {
-        self.core.env.clock.monotonic() + Duration::from_millis(self.core.config.tombstone_millis)
+        self.core.monotonic() + Duration::from_millis(self.core.config.tombstone_millis)
     }
 }

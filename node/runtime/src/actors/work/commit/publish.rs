@@ -115,7 +115,7 @@ impl Worker {
         let written = results.flat_map(|result| if output == Output::Target { result.files } else { result.rejects });
         let restored = plan.round().into_iter().flat_map(|round| round.restored.iter().flatten());
         let restored = restored.flat_map(|group| group.files_in(output)).map(|file| file.location.clone());
-        let policy = self.core.ledger.read(|state| self.core.policy_of(state.migration(self.context.id)?, state));
+        let policy = self.core.present_policy(self.context.id);
         let keep = policy.and_then(|policy| policy.spec.follow).unwrap_or_default().keep;
         Ok(Effect::Snapshot(Box::new(CommitRequest {
             connection: self.context.target_connection.clone(),

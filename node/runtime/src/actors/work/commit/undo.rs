@@ -38,14 +38,14 @@ impl Goal for Undone {
             }));
         }
         worker.forget_arrived_drops();
+        let refuse = |problem| Ok(Verdict::End(Entry::WithdrawRefused { fence, problem }));
         let refused = |why: String| {
             let next =
                 "the table stays as it is; undo the later commits and roll back again, or correct its rows with SQL";
-            let problem = Problem::new(Code::TargetModified, format!("the change of {}", migration.target), why, next);
-            Ok(Verdict::End(Entry::WithdrawRefused { fence, problem }))
+            refuse(Problem::new(Code::TargetModified, format!("the change of {}", migration.target), why, next))
         };
         if let Some(problem) = published.forgotten_handover(core, &table.head) {
-            return Ok(Verdict::End(Entry::WithdrawRefused { fence, problem }));
+            return refuse(problem);
         }
         let mut index = published.index_with_open_round(core, &migration, &table.head).await?;
         let mut delta = FileDelta::default();
@@ -57,7 +57,7 @@ impl Goal for Undone {
                 Err(why) => return refused(why),
             };
             if let Err(problem) = worker.rollback_order()?.check_undo(&index, &table, &delta) {
-                return Ok(Verdict::End(Entry::WithdrawRefused { fence, problem }));
+                return refuse(problem);
             }
         }
         let plan = Arc::new(guest::undoing_plan(&index, &table));

@@ -36,7 +36,7 @@ impl Worker {
         change: EntryChange,
     ) -> Result<SourceEntry, Failure> {
         let (connection, dataset) = (connection.clone(), self.context.dataset.clone());
-        if !self.core.config.rules_of(&connection).cutover.as_ref().is_some_and(|rights| rights.rename) {
+        if !self.core.config.rules_of(&connection).allows_rename() {
             let (why, next) = (
                 format!("connection {connection} does not allow it on this node"),
                 "set its cutover.rename on every node",

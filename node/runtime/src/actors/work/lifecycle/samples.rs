@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use skein_decisions::lifecycle::verify::{Findings, SAMPLE_ROWS};
-use skein_model::data_plane::{BatchRequest, BatchResult, PartitionSum, RowDetails};
+use skein_model::data_plane::{BatchResult, PartitionSum, RowDetails};
 use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::lifecycle::Probe;
 use skein_model::plan::comparison::WHOLE_TABLE;
@@ -76,21 +76,11 @@ impl Worker {
         planned.for_each(|planned| planned.probe = Some(probe.clone()));
         plan.comparison.iter_mut().for_each(|planned| planned.probe = Some(probe.clone()));
         let (stage, plan) = (StageNo(u32::try_from(plan.stages.len() - 1).unwrap_or(0)), Arc::new(plan));
-        let fence = self.context.fence;
+
         for batch in batches.iter().map(|number| BatchId { stage, batch: BatchNo(*number) }) {
             let side = usize::from(plan.batch_kind(batch).is_some_and(BatchKind::is_table_side));
             let prior = self.load_prior(&plan, batch).await?;
-            let (plan, memory_bytes) = (plan.clone(), self.memory_bytes());
-            let request = BatchRequest {
-                plan,
-                run: fence.run,
-                epoch: fence.epoch,
-                batch,
-                attempt: self.attempt,
-                prior,
-                memory_bytes,
-                effort: Default::default(),
-            };
+            let request = self.batch_request(plan.clone(), batch, prior);
             for (partition, details) in self.core.run_batch(request).await?.verified.unwrap_or_default().details {
                 sides.entry(partition).or_default()[side].merge(details);
             }

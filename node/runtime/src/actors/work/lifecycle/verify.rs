@@ -206,7 +206,7 @@ impl Worker {
         obstacle: Option<Problem>,
     ) -> Result<Entry, WorkError> {
         let at_millis = migration.round().map_or(0, |round| round.opened_at);
-        let rounds = migration.following.as_ref().map_or(0, |following| following.rounds);
+        let rounds = migration.round_count();
         let mut verification = findings.finish(depth, at_millis);
         if let Some(caveat) = Box::pin(self.lost_in_reading(migration)).await? {
             verification.report.summary = format!("{}. {caveat}", verification.report.summary.trim_end_matches('.'));

@@ -200,7 +200,7 @@ impl Worker {
             outcome => outcome?,
         }
         if self.is_cutting_over(migration) && !findings.has_difference() {
-            let policy = core.ledger.read(|state| core.policy_of(state.migration(migration.id)?, state));
+            let policy = core.present_policy(migration.id);
             let policy = policy.ok_or_else(|| defect("its policy is not there"))?;
             let sources = published.sources(&index).under(&policy);
             match list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await {
