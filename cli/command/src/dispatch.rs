@@ -12,13 +12,14 @@ use crate::commands::migrations::{
     act, anomalies, approvals, decide, lineage, list, logs, quarantine, rounds, show, view,
 };
 use crate::commands::{
-    audit, bundle, connections, events, fleet, login, manual, plan, policy, report, reports, status, token, wait,
+    audit, bundle, connections, consumers, events, fleet, login, manual, plan, policy, preview, report, reports,
+    status, token, wait,
 };
 use crate::exit::Exit;
 use crate::grammar::NameResolver;
 use crate::local::state::{self, LedgerFolder};
 use crate::output::{self, Format};
-use crate::{demo, local, watch};
+use crate::{agent, demo, local, watch};
 
 /// Carries out what the arguments say.
 pub(crate) fn run(mut arguments: Arguments) -> Result<Exit> {
@@ -56,7 +57,7 @@ fn is_about_tables(command: &Command) -> bool {
     use Command as C;
     match command {
         C::Status { watch, .. } => !watch,
-        C::Inbox { .. } | C::List { .. } | C::Show { .. } | C::Wait { .. } | C::Logs { .. } => true,
+        C::Inbox { .. } | C::List(_) | C::Show { .. } | C::Wait { .. } | C::Logs { .. } => true,
         C::Report(_) | C::Bundle(_) | C::Rounds { .. } | C::Anomalies(_) | C::Lineage(_) | C::Verify(_) => true,
         C::Sync { .. } | C::Approve { .. } | C::Reject { .. } | C::Rollback(_) | C::Detach { .. } => true,
         C::Resume(_) | C::Retry(_) | C::Cancel(_) | C::Cutover(_) | C::Cutovers { .. } | C::Retire(_) => true,
@@ -79,124 +80,113 @@ fn call(
     ledger: Option<&LedgerFolder>,
     connect: fn(&Connection) -> Result<Client>,
 ) -> Result<Exit> {
-    let Arguments { connection, output: format, command, .. } = arguments;
+    let Arguments { connection, command, .. } = arguments;
     let client = || connect(&connection);
     let mut resolver = NameResolver::new(&client);
     let outcome = resolver.resolve(command).and_then(|command| {
         if let Some((ledger, choice)) = ledger.zip(read_again(&command)) {
             state::require_own_settings(&client()?, ledger, choice)?;
         }
-        execute(command, &connection, connect, format)
+        execute(command, &connection, connect)
     });
     outcome.map_err(|error| resolver.with_correction(error))
 }
 
-fn execute(
-    command: Command,
-    connection: &Connection,
-    connect: fn(&Connection) -> Result<Client>,
-    format: Format,
-) -> Result<Exit> {
+fn execute(command: Command, connection: &Connection, connect: fn(&Connection) -> Result<Client>) -> Result<Exit> {
     let client = || connect(connection);
     // Said before anything is done.
     let has_csv = matches!(&command, Command::Report(report) if report.migration.is_none())
         || matches!(command, Command::Assess(_));
-    if format == Format::Csv && !has_csv {
+    if output::format() == Format::Csv && !has_csv {
         bail!(
             "this has no CSV form\nnext: write -o json; `skein report` without a migration and `skein assess` have one"
         );
     }
+    // The commands that have exit codes of their own return them.
     match command {
-        Command::Copy(arguments) => local::copy::run(&arguments, format),
-        Command::Compare(arguments) => local::compare::run(&arguments, format),
-        Command::Assess(arguments) => local::assess::run(connection, &arguments, format),
-        Command::Init(arguments) => local::init::run(&arguments),
-        Command::Agent(arguments) => crate::agent::ask(&client()?, &arguments, format),
-        Command::Proposals(arguments) => crate::agent::proposals(&client()?, &arguments, format),
-        Command::Mcp { allow_apply, engine } => crate::agent::mcp::serve(client()?, engine, allow_apply),
-        Command::Lint { file } => policy::lint(&file, format),
-        Command::Plan { file, dataset } => plan::run(&client()?, &file, dataset.as_deref(), format),
+        Command::Copy(arguments) => return local::copy::run(&arguments),
+        Command::Compare(arguments) => return local::compare::run(&arguments),
+        Command::Assess(arguments) => local::assess::run(connection, &arguments),
+        Command::Init(arguments) => return local::init::run(&arguments),
+        Command::Agent(arguments) => return agent::ask(&client()?, &arguments),
+        Command::Proposals(arguments) => return agent::proposals(&client()?, &arguments),
+        Command::Mcp { allow_apply, engine } => agent::mcp::serve(client()?, engine, allow_apply),
+        Command::Lint { file } => return policy::lint(&file),
+        Command::Plan { file, dataset } => return plan::run(&client()?, &file, dataset.as_deref()),
         Command::Preview { file, dataset, rows } => {
-            crate::commands::preview::run(&client()?, &file, dataset.as_deref(), rows, format)
+            return preview::run(&client()?, &file, dataset.as_deref(), rows);
         }
         Command::Show { migration, rows: Some(rows), .. } => {
-            crate::commands::preview::of_migration(&client()?, &migration, rows, format)
+            return preview::of_migration(&client()?, &migration, rows);
         }
-        Command::Apply { file, wait, no_wait, idempotency_key, reason } => {
-            let options = policy::Options { wait, no_wait, key: idempotency_key.as_deref(), reason: &reason };
-            policy::apply(&client()?, &file, &options, format)
-        }
+        Command::Apply(arguments) => return policy::apply(&client()?, &arguments),
         Command::Approve { choice, plan, reason, yes } => {
             let options =
                 decide::Options { approve: true, plan: plan.as_deref(), reason: &reason, yes, then: Then::Wait };
-            decide::run(&client()?, &choice, &options, format)
+            return decide::run(&client()?, &choice, &options);
         }
         Command::Reject { choice, reason, yes } => {
             let options = decide::Options { approve: false, plan: None, reason: &reason, yes, then: Then::List };
-            decide::run(&client()?, &choice, &options, format)
+            return decide::run(&client()?, &choice, &options);
         }
-        Command::Inbox { name, all, .. } => inbox::run(&client()?, name.as_deref(), all, format),
-        Command::Status { policy, watch: true, .. } => watch::run(&client()?, policy.as_deref(), format),
-        Command::Status { policy, watch: false, .. } => status::run(&client()?, policy.as_deref(), format),
-        Command::Connections(arguments) => connections::run(client, arguments, format),
-        Command::Policies(policies) => policy::look(&client()?, &policies, format),
-        Command::List { filter, view, facets, limit, .. } => {
-            let wanted = list::Wanted { filter: &filter, view: view.as_deref(), facets, limit };
-            list::run(&client()?, &wanted, format)
-        }
-        Command::View(command) => view::run(&client()?, &command, format),
+        Command::Inbox { name, all, .. } => inbox::run(&client()?, name.as_deref(), all),
+        Command::Status { policy, watch: true, .. } => watch::run(&client()?, policy.as_deref()),
+        Command::Status { policy, watch: false, .. } => status::run(&client()?, policy.as_deref()),
+        Command::Connections(arguments) => return connections::run(client, arguments),
+        Command::Policies(policies) => policy::look(&client()?, &policies),
+        Command::List(arguments) => list::run(&client()?, &arguments),
+        Command::View(command) => view::run(&client()?, &command),
         Command::Show { migration, diff: Some(from), .. } => {
-            approvals::difference(&client()?, &migration, &from, format)
+            return approvals::difference(&client()?, &migration, &from);
         }
-        Command::Approvals(wanted) => approvals::run(&client()?, &wanted, format),
+        Command::Approvals(wanted) => approvals::run(&client()?, &wanted),
         Command::Explain { code } => manual::explain(&code),
-        Command::Show { migration, plan, script, diff: None, .. } => {
-            show::run(&client()?, &migration, plan, script, format)
-        }
-        Command::Pause(action) => act::run(&client()?, Action::Pause, &action, format),
-        Command::Resume(action) => act::run(&client()?, Action::Resume, &action, format),
-        Command::Cancel(action) => act::run(&client()?, Action::Cancel, &action, format),
-        Command::Retry(action) => act::run(&client()?, Action::Retry, &action, format),
-        Command::Rollback(arguments) => rollback::run(&client()?, &arguments, format),
-        Command::Verify(arguments) => verify::run(&client()?, &arguments, format),
-        Command::Cutover(arguments) => cutover::run(&client()?, &arguments, format),
-        Command::Cutovers { number: Some(number), wait } => cutover::show(&client()?, number, wait, format),
-        Command::Cutovers { number: None, .. } => cutover::list(&client()?, format),
-        Command::Detach { choice, reason } => tasks::detach(&client()?, &choice, &reason, format),
-        Command::Retire(arguments) => retire::run(&client()?, &arguments, format),
-        Command::Unfollow { choice, undo, reason } => tasks::unfollow(&client()?, &choice, undo, &reason, format),
+        Command::Show { migration, plan, script, diff: None, .. } => show::run(&client()?, &migration, plan, script),
+        Command::Pause(action) => return act::run(&client()?, Action::Pause, &action),
+        Command::Resume(action) => return act::run(&client()?, Action::Resume, &action),
+        Command::Cancel(action) => return act::run(&client()?, Action::Cancel, &action),
+        Command::Retry(action) => return act::run(&client()?, Action::Retry, &action),
+        Command::Rollback(arguments) => return rollback::run(&client()?, &arguments),
+        Command::Verify(arguments) => return verify::run(&client()?, &arguments),
+        Command::Cutover(arguments) => return cutover::run(&client()?, &arguments),
+        Command::Cutovers { number: Some(number), wait } => return cutover::show(&client()?, number, wait),
+        Command::Cutovers { number: None, .. } => cutover::list(&client()?),
+        Command::Detach { choice, reason } => return tasks::detach(&client()?, &choice, &reason),
+        Command::Retire(arguments) => return retire::run(&client()?, &arguments),
+        Command::Unfollow { choice, undo, reason } => return tasks::unfollow(&client()?, &choice, undo, &reason),
         Command::Sync { choice, late: true, partition, .. } => {
-            tasks::copy_late(&client()?, &choice, &partition, format)
+            return tasks::copy_late(&client()?, &choice, &partition);
         }
-        Command::Sync { choice, wait, .. } => rounds::sync(&client()?, &choice, wait, format),
-        Command::Rounds { migration, limit } => rounds::list(&client()?, &migration, limit, format),
-        Command::Anomalies(arguments) => anomalies::run(&client()?, &arguments, format),
-        Command::Consumers(command) => crate::commands::consumers::run(client, &command, format),
-        Command::Usage(command) => crate::commands::consumers::usage::run(&client()?, &command, format),
-        Command::Lineage(arguments) => lineage::run(&client()?, &arguments, format),
+        Command::Sync { choice, wait, .. } => return rounds::sync(&client()?, &choice, wait),
+        Command::Rounds { migration, limit } => rounds::list(&client()?, &migration, limit),
+        Command::Anomalies(arguments) => anomalies::run(&client()?, &arguments),
+        Command::Consumers(command) => return consumers::run(client, &command),
+        Command::Usage(command) => consumers::usage::run(&client()?, &command),
+        Command::Lineage(arguments) => return lineage::run(&client()?, &arguments),
         Command::Report(report) => match &report.migration {
-            Some(migration) => report::run(&client()?, migration, report.batches, format),
-            None => reports::run(&client()?, &report, format),
+            Some(migration) => report::run(&client()?, migration, report.batches),
+            None => reports::run(&client()?, &report),
         },
         Command::Bundle(bundle) => bundle::run(&client()?, &bundle),
         Command::Wait { policy, named, timeout } => {
-            wait::run(&client()?, &policy.or(named).unwrap_or_default(), timeout, format)
+            return wait::run(&client()?, &policy.or(named).unwrap_or_default(), timeout);
         }
-        Command::Events(events) => events::run(&client()?, &events, format),
-        Command::Logs { migration, limit, warnings } => logs::run(&client()?, &migration, limit, warnings, format),
-        Command::Fleet(command) => fleet::run(client, &command, format),
-        Command::Node(command) => node::run(&client()?, &command, format),
-        Command::Quarantine(command) => quarantine::run(&client()?, &command, format),
-        Command::Token(command) => token::run(&client()?, &command, format),
-        Command::Audit(command) => audit::run(connection, &command, format),
-        Command::Messages(command) => messages::run(&client()?, command, format),
-        Command::Login => login::login(connection, format),
-        Command::Logout => login::logout(connection, format),
-        Command::Whoami => token::who_am_i(&client()?, format),
-        Command::Schema => manual::schema(format),
-        Command::Demo(demo) => demo::run(&demo),
+        Command::Events(events) => events::run(&client()?, &events),
+        Command::Logs { migration, limit, warnings } => logs::run(&client()?, &migration, limit, warnings),
+        Command::Fleet(command) => fleet::run(client, &command),
+        Command::Node(command) => node::run(&client()?, &command),
+        Command::Quarantine(command) => return quarantine::run(&client()?, &command),
+        Command::Token(command) => token::run(&client()?, &command),
+        Command::Audit(command) => return audit::run(connection, &command),
+        Command::Messages(command) => return messages::run(&client()?, command),
+        Command::Login => login::login(connection),
+        Command::Logout => login::logout(connection),
+        Command::Whoami => token::who_am_i(&client()?),
+        Command::Schema => manual::schema(),
+        Command::Demo(demo) => return demo::run(&demo),
         Command::Completions { shell } => manual::completions(shell),
         Command::Docs { topic } => manual::docs(topic.as_deref()),
         Command::ManPages { dir } => manual::man_pages(&dir),
-    }
+    }?;
+    Ok(Exit::Success)
 }

@@ -54,3 +54,10 @@ impl From<Exit> for ExitCode {
         })
     }
 }
+
+impl Exit {
+    /// This exit code, or success if the command has reached its goal.
+    pub(crate) fn unless(self, has_succeeded: bool) -> Self {
+        if has_succeeded { Self::Success } else { self }
+    }
+}

@@ -8,8 +8,7 @@ use skein_ledger::proposals::{ProposalEffect, ProposalKind, ProposalState};
 use skein_policy::{Draft, Policy, PolicyChange, PolicyEdit, Revision};
 use skein_protocol::api::{ProposalDetail, ProposalRow};
 
-use crate::client::Client;
-use crate::client::subjects::is_table;
+use crate::client::{Client, is_table};
 use crate::files;
 use crate::input::{again, confirm};
 use crate::output::{self, note, one_line};

@@ -6,11 +6,10 @@ use skein_model::problem::Code;
 use skein_protocol::api::{DEFAULT_PAGE, join_values};
 
 use crate::args::{
-    ApprovalArgs, Choice, Command, InboxFilter, PoliciesArgs, PoliciesCommand, PolicyFilterArgs, ProposalsArgs,
-    QuarantineCommand, QuarantineFilterArgs,
+    ApprovalArgs, Choice, Command, InboxFilter, ListArgs, PoliciesArgs, PoliciesCommand, PolicyFilterArgs,
+    ProposalsArgs, QuarantineCommand, QuarantineFilterArgs,
 };
-use crate::client::subjects::is_table;
-use crate::client::{Client, Refused};
+use crate::client::{Client, Refused, is_table};
 use crate::output::note;
 
 /// Resolves the names in one command, and remembers them for the case that the node does not find one.
@@ -55,7 +54,7 @@ impl<'a> NameResolver<'a> {
                 self.move_policy(&mut table, &mut lineage.policy)?;
                 lineage.migrations.extend(table);
             }
-            Command::List { name, filter, .. } => {
+            Command::List(ListArgs { name, filter, .. }) => {
                 self.move_policy(name, &mut filter.policy)?;
                 filter.text = name.take().or(filter.text.take());
             }

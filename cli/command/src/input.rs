@@ -9,7 +9,7 @@ use skein_policy::MAX_DOCUMENT_BYTES as MAX_POLICY_BYTES;
 use skein_terminal::Stream;
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::output::Format;
+use crate::output;
 
 /// A longer file is not read: the longest policy has a sixteenth of it.
 const MAX_DOCUMENT_BYTES: u64 = 4 << 20;
@@ -26,10 +26,7 @@ pub(crate) fn open(file: &Path) -> Result<(String, Box<dyn Read>)> {
 
 /// Reads a document from a file or, for `-`, from standard input.
 pub(crate) fn read_document(file: &Path) -> Result<String> {
-    let (name, input) = open(file)?;
-    let mut bytes = Vec::new();
-    let read = input.take(MAX_DOCUMENT_BYTES + 1).read_to_end(&mut bytes);
-    read.with_context(|| format!("{name} cannot be read"))?;
+    let (name, bytes) = read_at_most(file, MAX_DOCUMENT_BYTES + 1)?;
     if bytes.len() as u64 > MAX_DOCUMENT_BYTES {
         bail!("{name} has more than {MAX_DOCUMENT_BYTES} bytes; a policy has at most {MAX_POLICY_BYTES}");
     }
@@ -68,7 +65,7 @@ pub(crate) fn confirm(question: &str, yes: bool) -> Result<bool> {
     if !std::io::stdin().is_terminal() {
         bail!("{question} Cannot ask for confirmation: standard input is not a terminal\nnext: pass --yes to confirm");
     }
-    crate::output::tell(&format!("{} ", crate::output::fitted(&format!("{question} [y/N]"))));
+    output::tell(&format!("{} ", output::fitted(&format!("{question} [y/N]"))));
     let mut answer = String::new();
     std::io::stdin().read_line(&mut answer)?;
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
@@ -83,8 +80,8 @@ pub(crate) fn require_consent(question: &str, yes: bool) -> Result<()> {
 }
 
 /// Whether a person reads the output and can answer, so that a command may go on to the next steps and ask about them.
-pub(crate) fn is_dialogue(format: Format) -> bool {
-    format == Format::Table && std::io::stdin().is_terminal() && Stream::Out.is_terminal()
+pub(crate) fn is_dialogue() -> bool {
+    output::is_text() && std::io::stdin().is_terminal() && Stream::Out.is_terminal()
 }
 
 /// From now on, Ctrl-C prints `message` before it ends the process.
@@ -95,8 +92,16 @@ pub(crate) fn on_interrupt(message: &'static str) -> Result<()> {
     let mut interrupts = runtime.block_on(async { signal(SignalKind::interrupt()) })?;
     std::thread::spawn(move || {
         runtime.block_on(interrupts.recv());
-        crate::output::tell(&format!("\n{message}\n"));
+        output::tell(&format!("\n{message}\n"));
         std::process::exit(INTERRUPTED)
     });
     Ok(())
+}
+
+/// The input's name for messages, and its first bytes.
+pub(crate) fn read_at_most(file: &Path, most: u64) -> Result<(String, Vec<u8>)> {
+    let (name, input) = open(file)?;
+    let mut bytes = Vec::new();
+    input.take(most).read_to_end(&mut bytes).with_context(|| format!("{name} cannot be read"))?;
+    Ok((name, bytes))
 }

@@ -43,6 +43,7 @@ fn main() -> ExitCode {
         }
     };
     output::set_verbose(arguments.verbose);
+    output::set_format(arguments.output);
     match dispatch::run(arguments) {
         Ok(exit) => exit,
         Err(error) if output::is_broken_pipe(&error) => Exit::Success,

@@ -13,8 +13,7 @@ use crate::output::{self, note};
 pub(crate) fn print(step: Option<&NextStep>, policy: Option<&str>) {
     let Some(step) = step else { return output::next_within(policy, "see how far the tables are", &["list"]) };
     note!("\n{}", output::one_line(&step.summary));
-    let command: Vec<&str> = step.command.iter().map(String::as_str).collect();
-    output::next(&output::one_line(&step.label.to_lowercase()), &command);
+    output::next(&output::one_line(&step.label.to_lowercase()), &step.command);
 }
 
 /// Prints the step of a policy.

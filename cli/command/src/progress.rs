@@ -1,7 +1,7 @@
 //! Progress on standard error: one bar that is redrawn on a terminal, and an occasional line in a log.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 
 use skein_ledger::Phase;
 use skein_protocol::api::Status;
@@ -148,6 +148,11 @@ fn pace(rate: Option<f64>, unit: &str, seconds_left: Option<u64>) -> String {
 fn erase() {
     // Progress that cannot be shown is not worth a failure.
     let _ = Stream::Err.erase_line();
+}
+
+/// Milliseconds since 1970, by this machine's clock.
+pub(crate) fn now_millis() -> u64 {
+    u64::try_from(SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

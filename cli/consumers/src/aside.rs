@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use crate::repository::calls::Calls;
-use crate::repository::files::Language;
-use crate::repository::source::Source;
+use crate::repository::{Calls, Language, Source};
 
 /// Why a mention is not listed as a use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]

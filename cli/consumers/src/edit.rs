@@ -2,6 +2,8 @@
 
 use std::ops::Range;
 
+use itertools::Itertools;
+
 /// Begins the comments that a rewrite leaves.
 pub(crate) const COMMENT: &str = "skein:";
 
@@ -71,20 +73,14 @@ pub(crate) fn braced(text: &str) -> String {
 
 /// Whether two different edits change the same bytes.
 pub(crate) fn overlap(edits: &[Edit]) -> bool {
-    let mut edits: Vec<&Edit> = edits.iter().collect();
-    edits.sort();
-    edits.dedup();
-    edits.windows(2).any(|pair| pair[0].end > pair[1].start)
+    edits.iter().sorted().dedup().tuple_windows().any(|(one, next)| one.end > next.start)
 }
 
 /// `bytes` after edits that do not [`overlap`]. New lines end as the file's do.
 pub(crate) fn applied<'a>(bytes: &[u8], edits: impl IntoIterator<Item = &'a Edit>) -> Vec<u8> {
-    let mut edits: Vec<&Edit> = edits.into_iter().collect();
-    edits.sort();
-    edits.dedup();
     let ending = if bytes.windows(2).any(|pair| pair == b"\r\n") { "\r\n" } else { "\n" };
     let (mut result, mut at) = (Vec::with_capacity(bytes.len()), 0);
-    for edit in edits {
+    for edit in edits.into_iter().sorted().dedup() {
         result.extend(&bytes[at..edit.start]);
         result.extend(edit.plain_text().replace("\r\n", "\n").replace('\n', ending).bytes());
         at = edit.end;

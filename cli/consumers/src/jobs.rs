@@ -8,11 +8,7 @@ use skein_model::ids::TableName;
 use crate::mentions::is_word_char;
 use crate::names::base_name;
 use crate::reader::{Reading, Repository};
-use crate::repository::calls::Nearby;
-use crate::repository::files::Language;
-use crate::repository::runner::Runner;
-use crate::repository::settings::is_comment;
-use crate::repository::source::Source;
+use crate::repository::{Language, Nearby, Runner, Source, is_comment};
 use crate::sql::Use;
 
 pub(crate) struct Job {
@@ -117,9 +113,7 @@ pub(crate) fn of(Repository { files, variables, .. }: &Repository<'_, '_>, readi
 /// A DataFrame can pass to any program, and a column such as `shop.orders.id` binds there only under the table's old name.
 pub(crate) fn hold_qualified_frames(repository: &Repository<'_, '_>, readings: &mut [Reading<'_>]) {
     let mut qualified = HashMap::new();
-    let is_program =
-        |file: &Source<'_>| matches!(file.language, Language::Python | Language::Scala | Language::Notebook);
-    for (file, reading) in repository.files.iter().zip(&*readings).filter(|(file, _)| is_program(file)) {
+    for (file, reading) in repository.files.iter().zip(&*readings).filter(|(file, _)| file.language.is_program()) {
         for one in
             reading.units.iter().flat_map(|unit| &unit.rewrite.uses).filter(|one| one.is_open && !one.lacks_database)
         {
@@ -130,7 +124,7 @@ pub(crate) fn hold_qualified_frames(repository: &Repository<'_, '_>, readings: &
             }
         }
     }
-    for (_, reading) in repository.files.iter().zip(readings).filter(|(file, _)| is_program(file)) {
+    for (_, reading) in repository.files.iter().zip(readings).filter(|(file, _)| file.language.is_program()) {
         for unit in reading.units.iter_mut().filter(|unit| unit.runner() == Runner::Spark) {
             let mut reads = unit.rewrite.uses.iter().filter(|one| !one.writes && !one.changes.is_empty());
             if let Some(place) = reads.find_map(|one| qualified.get(&one.table.old)) {
@@ -190,8 +184,7 @@ impl Job {
         let units = || self.units.iter().map(|(file, unit)| (*file, &readings[*file].units[*unit]));
         for (file, unit) in units().filter(|(_, unit)| unit.rewrite.is_held()) {
             for one in unit.rewrite.uses.iter().filter(|one| one.is_pending() && !one.is_bare_word) {
-                let tables = repository.spark.namesakes(&one.table.old.table);
-                for table in tables.filter(|table| one.lacks_database || table.old == one.table.old) {
+                for table in one.meant(&repository.spark) {
                     users.entry(&table.old).or_insert((file, one.range.start));
                     if one.writes {
                         writers.entry(&table.old).or_insert((file, one.range.start));

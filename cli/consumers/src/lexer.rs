@@ -38,11 +38,21 @@ impl Token<'_> {
 
     /// Whether it is one of the keywords or symbols, which `|` separates.
     pub(crate) fn is(&self, words: &str) -> bool {
-        words.as_bytes().split(|byte| *byte == b'|').any(|word| self.text.as_bytes().eq_ignore_ascii_case(word))
+        is_any(self.text, words)
     }
 
     pub(crate) fn is_name(&self) -> bool {
         matches!(self.kind, Kind::Word | Kind::Quoted)
+    }
+
+    /// Whether it is this name, in any case and with or without backticks.
+    pub(crate) fn names(&self, name: &str) -> bool {
+        self.is_name() && self.content().eq_ignore_ascii_case(name)
+    }
+
+    /// Its text without the quotes of a string.
+    pub(crate) fn unquoted(&self) -> &str {
+        self.text.trim_matches(['"', '\''])
     }
 
     /// Its text without quotes.
@@ -157,7 +167,16 @@ pub(crate) struct Cursor<'a> {
     pub(crate) at: usize,
 }
 
-impl Cursor<'_> {
+impl<'a> Cursor<'a> {
+    pub(crate) fn new(tokens: &'a [Token<'a>]) -> Self {
+        Self { tokens, at: 0 }
+    }
+
+    /// A cursor at the start of `span`, which sees nothing after it.
+    pub(crate) fn within(tokens: &'a [Token<'a>], span: &Span) -> Self {
+        Self { tokens: &tokens[..span.end], at: span.start }
+    }
+
     pub(crate) fn sees(&self, words: &str) -> bool {
         self.tokens.get(self.at).is_some_and(|token| token.is(words))
     }
@@ -222,4 +241,19 @@ impl Cursor<'_> {
         }
         items
     }
+}
+
+/// Whether a character cannot be part of an unquoted name.
+pub(crate) fn ends_name(character: char) -> bool {
+    !character.is_alphanumeric() && character != '_'
+}
+
+/// Whether one of the tokens is among `words`, which `|` separates.
+pub(crate) fn has_token(tokens: &[Token<'_>], words: &str) -> bool {
+    tokens.iter().any(|token| token.is(words))
+}
+
+/// Whether `text` is one of `words`, which `|` separates, in any case.
+pub(crate) fn is_any(text: &str, words: &str) -> bool {
+    words.as_bytes().split(|byte| *byte == b'|').any(|word| text.as_bytes().eq_ignore_ascii_case(word))
 }

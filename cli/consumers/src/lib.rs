@@ -39,8 +39,7 @@ use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::Mapping;
 
 pub use aside::{AsideReason, SetAside};
-pub use repository::engine::Question;
-pub use repository::files::{File, Files};
+pub use repository::{File, Files, Question};
 pub use scan::{Finding, Scan, Unread};
 
 /// Settings of a scan that the scanned code does not state.

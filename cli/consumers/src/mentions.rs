@@ -6,9 +6,9 @@ use std::ops::Range;
 
 use aho_corasick::AhoCorasick;
 
+use crate::lexer::ends_name;
 use crate::names::Tables;
-use crate::repository::files::Language;
-use crate::repository::source::Source;
+use crate::repository::{Language, Source};
 
 /// The keywords after which SQL names a table.
 pub(crate) const BEFORE_TABLES: &str = "FROM|JOIN|INTO|TABLE|OVERWRITE|UPDATE|EXISTS|TO|LIKE|USING|VIEW|PARTITIONS|DESCRIBE|DESC|TRUNCATE|REFRESH|ON|STATS|METADATA";
@@ -52,7 +52,7 @@ pub(crate) fn is_word_char(c: char) -> bool {
 }
 
 pub(crate) fn has_word(code: &str, name: &str) -> bool {
-    code.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| word.eq_ignore_ascii_case(name))
+    code.split(ends_name).any(|word| word.eq_ignore_ascii_case(name))
 }
 
 impl Finder {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use anyhow::Result;
+use itertools::Itertools;
 use skein_ledger::consumers::ProofLevel;
 use skein_model::ids::TableName;
 use skein_model::shown::shortened;
@@ -12,11 +13,10 @@ use crate::checks::marks::{BY_MODEL, fingerprint};
 use crate::checks::verdict::Outcome;
 use crate::code::{Code, indentation};
 use crate::edit::{Edit, Nesting, applied_to_text};
-use crate::lexer::Span;
+use crate::lexer::{Span, has_token};
 use crate::names::{MOVED_MARK, Tables};
-use crate::reader::mark::Mark;
-use crate::reader::{Reader, Unit};
-use crate::repository::runner::Runner;
+use crate::reader::{Mark, Reader, Unit};
+use crate::repository::Runner;
 use crate::sql::{self, Session, Use};
 
 /// Most replies for one statement.
@@ -131,8 +131,8 @@ impl<'m> Facts<'m> {
             let is_other = |name: &&Span| uses.iter().all(|one| one.range != site.bytes(name));
             let others = statement.targets.iter().map(|(name, _)| name).filter(is_other);
             let other_targets = others.map(|name| code.text[site.bytes(name)].to_lowercase()).collect();
-            let has_files = site.tokens.iter().any(|token| token.is("DIRECTORY|LOCATION"));
-            let whole = site.bytes(&(0..site.tokens.len()));
+            let has_files = has_token(site.tokens, "DIRECTORY|LOCATION");
+            let whole = site.range();
             let is_bare = whole.start == 0 && ["", MOVED_MARK].contains(&&sql[whole.end..]);
             Self { other_targets, is_plain: !statement.queries.is_empty() && !has_files && is_bare, uses }
         })
@@ -163,7 +163,6 @@ fn checked_reply(tables: &Tables<'_>, unit: &Unit<'_>, old: &str, reply: &str) -
         return Err("its reply reads or writes other tables".to_owned());
     }
     after.uses.iter_mut().for_each(|one| sql::moved::check_catalog(tables, unit.runner(), one));
-    let failed: Vec<&str> =
-        after.uses.iter().flat_map(|one| one.faults.iter().chain(&one.doubts)).map(String::as_str).collect();
-    if failed.is_empty() { Ok(new) } else { Err(failed.join(", and ")) }
+    let failed = after.uses.iter().flat_map(|one| one.faults.iter().chain(&one.doubts)).join(", and ");
+    if failed.is_empty() { Ok(new) } else { Err(failed) }
 }

@@ -2,9 +2,11 @@
 
 use std::collections::{HashMap, HashSet};
 
+use itertools::Itertools;
 use skein_model::connection::LegacyEngine;
 use skein_model::expr::nearest::is_typo;
 use skein_model::expr::quote_identifier;
+use skein_model::ids::TableName;
 use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 
 use crate::Options;
@@ -183,8 +185,12 @@ impl<'a> Tables<'a> {
 
     pub(crate) fn new_name(&self, table: &TableMapping) -> String {
         let name = if self.keeps_name(table) { &table.old } else { &table.new };
-        let parts = self.catalog().into_iter().chain([name.database.as_str(), &name.table]);
-        parts.map(quoted).collect::<Vec<_>>().join(".")
+        self.catalog_prefix() + &quoted_table(name)
+    }
+
+    /// The catalog and a dot, if new names need one.
+    pub(crate) fn catalog_prefix(&self) -> String {
+        self.catalog().map(|catalog| quoted(catalog) + ".").unwrap_or_default()
     }
 }
 
@@ -304,7 +310,7 @@ pub(crate) fn has_column(table: &TableMapping, name: &str) -> bool {
 
 /// What became of a column whose name the new table lacks.
 pub(crate) fn lost_name(table: &TableMapping, name: &str) -> Option<String> {
-    let old = table.columns.iter().find(|old| old.name.eq_ignore_ascii_case(name) && !has_column(table, name))?;
+    let old = old_column(table, name).filter(|_| !has_column(table, name))?;
     Some(match old.value("") {
         Some(value) => format!("the new table has no column {}: use {value}", old.name),
         None => format!("the policy drops the column {}", old.name),
@@ -329,11 +335,25 @@ pub(crate) fn old_shape(table: &TableMapping, qualifier: &str) -> Vec<String> {
 
 /// Why nothing gives all old columns, if some are dropped.
 pub(crate) fn lost_columns(table: &TableMapping) -> Option<String> {
-    let lost = table.columns.iter().filter(|column| column.successor().is_none()).map(|column| column.name.as_str());
-    let lost = lost.collect::<Vec<_>>().join(", ");
+    let lost = table.columns.iter().filter(|column| column.successor().is_none()).map(|column| &column.name).join(", ");
     (!lost.is_empty()).then(|| format!("it takes all columns, and the policy drops {lost}: name those that it needs"))
 }
 
 pub(crate) fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
+}
+
+/// The old table's column of this name, in any case.
+pub(crate) fn old_column<'a>(table: &'a TableMapping, name: &str) -> Option<&'a OldColumn> {
+    table.columns.iter().find(|old| old.name.eq_ignore_ascii_case(name))
+}
+
+/// The columns by which the old table was partitioned.
+pub(crate) fn partition_columns(table: &TableMapping) -> impl Iterator<Item = &OldColumn> {
+    table.columns.iter().filter(|old| old.partition)
+}
+
+/// `database.table` for SQL.
+pub(crate) fn quoted_table(name: &TableName) -> String {
+    format!("{}.{}", quoted(&name.database), quoted(&name.table))
 }

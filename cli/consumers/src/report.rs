@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use itertools::Itertools;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 use skein_ledger::consumers::{Consumer, ConsumerState, MAX_TEXT_CHARS, ProofLevel, PullRequest, RepositoryScan};
@@ -127,7 +128,7 @@ impl Scan {
                 "{} | {access} {} | {}",
                 code(&format!("{}:{}", one.file, one.line)),
                 code(&one.table.to_string()),
-                one.note.split("; ").map(code).collect::<Vec<_>>().join("<br>")
+                one.note.split("; ").map(code).join("<br>")
             )
         };
         let proof = |one: &Finding| {

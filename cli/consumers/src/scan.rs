@@ -9,7 +9,6 @@ use skein_model::connection::LegacyEngine;
 use skein_model::hash::Hash256;
 use skein_protocol::consumers::TableMapping;
 
-use crate::Options;
 use crate::aside::{self, AsideReason, SetAside};
 use crate::checks::marks::{self, FileCode};
 use crate::checks::verdict::Outcome;
@@ -20,18 +19,11 @@ use crate::languages::{self, dbt, host};
 use crate::mentions::{self, Finder};
 use crate::model::Consultation;
 use crate::names::Tables;
-use crate::reader::mark::Mark;
-use crate::reader::unchanged;
-use crate::reader::{Reader, Reading, Repository, Unit};
-use crate::repository::engine::{self, Engine, Question};
-use crate::repository::files::{Files, Language};
-use crate::repository::runner::Runner;
-use crate::repository::source::Source;
-use crate::repository::stated::MODE_KEY;
-use crate::repository::variables::Variables;
-use crate::repository::versions::{self, CommonSql, SPARK_SINCE};
+use crate::reader::{Mark, Reader, Reading, Repository, Unit, unchanged};
+use crate::repository::versions::{CommonSql, SPARK_SINCE};
+use crate::repository::{Engine, Files, Language, MODE_KEY, Question, Runner, Source, Variables, engine, versions};
 use crate::sql::Use;
-use crate::{jobs, sharing, surroundings};
+use crate::{Options, jobs, sharing, surroundings};
 
 /// The stack of a thread: enough for the tree of the longest statement.
 const STACK_BYTES: usize = 512 << 20;
@@ -139,9 +131,10 @@ fn each<T: Send>(count: usize, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
     std::thread::scope(|scope| {
         for _ in 0..std::thread::available_parallelism().map_or(1, usize::from).min(count) {
             let run = || {
-                std::iter::from_fn(take).map(|at| (at, work(at))).for_each(|(at, result)| {
-                    drop(done.lock().expect("no thread panics with the lock").insert(at, result))
-                })
+                while let Some(at) = take() {
+                    let result = work(at);
+                    done.lock().expect("no thread panics with the lock").insert(at, result);
+                }
             };
             std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, run).expect("a thread starts");
         }
@@ -285,14 +278,12 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
         names_new_table: found.is_moved,
         mark_to_earn: (needs_person && found.is_moved && found.faults.is_empty()).then(|| mark(Mark::Verified)),
     };
-    let meant =
-        tables.namesakes(&found.table.old.table).filter(|table| found.lacks_database || table.old == found.table.old);
     let of_table = |table: &TableMapping| {
         let mut finding = finding.clone();
         finding.consumer.table = table.old.clone();
         finding
     };
-    meant.map(of_table).collect()
+    found.meant(tables).map(of_table).collect()
 }
 
 fn sources(files: &Files) -> Vec<Source<'_>> {

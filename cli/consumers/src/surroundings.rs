@@ -7,13 +7,11 @@ use skein_protocol::consumers::TableMapping;
 
 use crate::aside::AsideReason;
 use crate::code::{Hole, line_start, range_in};
+use crate::lexer::is_any;
 use crate::mentions::{BEFORE_TABLES, expects_table, has_word, is_word_char, may_write, words_before};
 use crate::names::{Legacy, Named, WILDCARD, fits, path};
-use crate::reader::unchanged;
-use crate::reader::{Reader, Reading};
-use crate::repository::files::Language;
-use crate::repository::settings::is_comment;
-use crate::repository::source::Source;
+use crate::reader::{Reader, Reading, unchanged};
+use crate::repository::{Language, Source, is_comment};
 use crate::sql::{self, Use};
 
 /// How much of the text before and after a mention is read.
@@ -108,7 +106,7 @@ pub(crate) fn is_label(reader: Reader<'_, '_>, found: &Use<'_>) -> bool {
 /// The keys such as `job_name` that some code reads as variables. Their values may become tables' names.
 pub(crate) fn read_label_keys(files: &[Source<'_>]) -> HashSet<String> {
     let key = pattern!(r#"(?i-u)([${])?\b((?:app|job|task|dag|flow|session)_?(?:name|id))\b(["']?\s*[=:])?"#);
-    let code = files.iter().filter(|file| !matches!(file.language, Language::Data | Language::Prose));
+    let code = files.iter().filter(|file| file.language.may_be_code());
     let occurrences = code.flat_map(|file| key.captures_iter(&file.text));
     let reads = occurrences.filter(|found| found.get(1).is_some() || found.get(3).is_none());
     reads.map(|found| found[2].to_owned()).collect()
@@ -166,7 +164,7 @@ impl<'a> Surroundings<'a> {
     /// Whether a keyword of SQL, or an option such as `--hive-table`, stands before it.
     fn follows_sign_of_table(&self) -> bool {
         let last = words_before(&self.before).next().unwrap_or_default();
-        last.contains("table") || BEFORE_TABLES.split('|').any(|word| word.eq_ignore_ascii_case(&last))
+        last.contains("table") || is_any(&last, BEFORE_TABLES)
     }
 
     /// Whether it is marked, in a comment line, or the name of a variable or of a file.
@@ -253,11 +251,10 @@ impl<'a> Surroundings<'a> {
         let mut words = line.split(|c| !is_word_char(c)).chain(self.after.split(|c| !is_word_char(c)));
         let has_database = words.any(|word| tables.iter().any(|table| table.old.database.eq_ignore_ascii_case(word)));
         let last = words_before(&self.before).next().unwrap_or_default();
-        let follows_keyword = BEFORE_TABLES.split('|').any(|word| word.eq_ignore_ascii_case(&last));
         match self.language {
             Language::Data => has_database || expects_table(&self.before) || self.has_column_of_tables,
             Language::OtherProgram => {
-                follows_keyword || line.ends_with(':') || line.matches(['"', '\'', '`']).count() % 2 == 1
+                is_any(&last, BEFORE_TABLES) || line.ends_with(':') || line.matches(['"', '\'', '`']).count() % 2 == 1
             }
             _ => true,
         }

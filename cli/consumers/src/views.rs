@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use itertools::Itertools;
 use serde::Serialize;
 use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, ScannedRepository, view_file};
 use skein_model::hash::Hash256;
@@ -11,7 +12,7 @@ use skein_protocol::consumers::{ColumnFate, Mapping, TableMapping, ViewMapping};
 
 use crate::Options;
 use crate::edit::{Edit, applied_to_text};
-use crate::names::{MOVED_MARK, Tables, lost_columns, old_shape, quoted};
+use crate::names::{MOVED_MARK, Tables, lost_columns, old_shape, quoted, quoted_table};
 use crate::sql::{self, Session};
 use crate::verify::{Verifier, baseline, compare};
 
@@ -43,9 +44,9 @@ impl NewView {
             (_, false) => ConsumerState::NeedsEdit,
             (_, true) => ConsumerState::Moved,
         };
-        self.reads.iter().map(move |table| {
-            let (table, file, note) = (table.clone(), view_file(&self.view), self.note.clone());
-            Consumer { table, file, line: 1, writes: false, state, level: self.level, by_model: false, note }
+        self.reads.iter().map(move |table| Consumer {
+            level: self.level,
+            ..use_by_view(&self.view, table, state, self.note.clone())
         })
     }
 }
@@ -86,7 +87,7 @@ pub fn migrate(options: &Options, verifier: Option<&Verifier<'_>>, creates: bool
             Some(other) => Err(format!("it reads {}, which needs a person", other.view)),
             None => query.map(|(query, _)| query),
         };
-        let columns = view.definition.columns.iter().map(|name| quoted(name)).collect::<Vec<_>>().join(", ");
+        let columns = view.definition.columns.iter().map(|name| quoted(name)).join(", ");
         let columns = if columns.is_empty() { columns } else { format!(" ({columns})") };
         // Under its old name it must replace the old view. Elsewhere nothing is replaced.
         let (table, note) = (as_table(view), query.clone().err().unwrap_or_default());
@@ -108,26 +109,17 @@ pub fn migrate(options: &Options, verifier: Option<&Verifier<'_>>, creates: bool
             new.statement.take_if(|_| level == ProofLevel::Differs);
             if creates && level >= ProofLevel::Binds {
                 // A view of that name may have been there before.
-                let outcome = match sessions.sides[1].run(&statement, false)? {
-                    Ok(_) => {
-                        let names = if columns.is_empty() { String::new() } else { format!("AS wanted{columns}") };
-                        let (level, why) = compare(
-                            sessions,
-                            [
-                                &format!("SELECT * FROM ({query}) {names}"),
-                                &format!("SELECT * FROM {}", tables.new_name(&table)),
-                            ],
-                        )?;
-                        if level == ProofLevel::Differs {
-                            Err(format!("a view of its name gives other rows: {why}"))
-                        } else {
-                            Ok(())
-                        }
-                    }
-                    Err(why) => Err(why),
-                };
-                new.is_created = outcome.is_ok();
-                new.note.extend(outcome.err().map(|why| format!("; it is not created: {why}")));
+                let mut failure = sessions.sides[1].run(&statement, false)?.err();
+                if failure.is_none() {
+                    let names = if columns.is_empty() { String::new() } else { format!("AS wanted{columns}") };
+                    let wanted = format!("SELECT * FROM ({query}) {names}");
+                    let found = format!("SELECT * FROM {}", tables.new_name(&table));
+                    let (level, why) = compare(sessions, [&wanted, &found])?;
+                    failure =
+                        (level == ProofLevel::Differs).then(|| format!("a view of its name gives other rows: {why}"));
+                }
+                new.is_created = failure.is_none();
+                new.note.extend(failure.map(|why| format!("; it is not created: {why}")));
             }
         }
         done.push(new);
@@ -174,17 +166,7 @@ pub fn uses(options: &Options) -> Vec<Consumer> {
                 _ if view.definition.is_of_trino => (ConsumerState::NeedsPerson, OF_TRINO.to_owned()),
                 _ => (ConsumerState::NeedsEdit, changes.join("; ")),
             };
-            let file = view_file(&view.old);
-            uses.push(Consumer {
-                table: table.old.clone(),
-                file,
-                line: 1,
-                writes: false,
-                state,
-                level: None,
-                by_model: false,
-                note,
-            });
+            uses.push(use_by_view(&view.old, &table.old, state, note));
         }
     }
     uses
@@ -295,11 +277,11 @@ fn query(tables: &Tables<'_>, view: &ViewMapping) -> Result<(String, Vec<TableNa
         return Err(OF_TRINO.to_owned());
     }
     let (query, rewrite) = sql::rewritten(tables, &qualified(tables, view)?, &Session::default())?;
-    let reads: std::collections::BTreeSet<TableName> = rewrite.uses.iter().map(|one| one.table.old.clone()).collect();
+    let reads = rewrite.uses.iter().map(|one| one.table.old.clone()).sorted().dedup().collect();
     let query = query.trim_end_matches([';', ' ', '\n']);
     // Engines do not store a comment at the end of a view's query.
     let end = if query.ends_with(MOVED_MARK) { " WHERE TRUE" } else { "" };
-    Ok((format!("{query}{end}"), reads.into_iter().collect()))
+    Ok((format!("{query}{end}"), reads))
 }
 
 /// For each table, the statement of a view under its old name that shows its old columns, or a comment on why there is none.
@@ -313,9 +295,22 @@ pub fn bridges(options: &Options) -> Vec<String> {
     {
         Some(why) => format!("-- {}: {why}", table.old).replace(['\n', '\r'], " "),
         None => {
-            let name = format!("{}.{}", quoted(&table.old.database), quoted(&table.old.table));
+            let name = quoted_table(&table.old);
             format!("CREATE VIEW {name} AS SELECT {} FROM {};", old_shape(table, "").join(", "), tables.new_name(table))
         }
     };
     options.mapping.tables.iter().filter(|table| !tables.keeps_name(table)).map(bridge).collect()
+}
+
+fn use_by_view(view: &TableName, table: &TableName, state: ConsumerState, note: String) -> Consumer {
+    Consumer {
+        table: table.clone(),
+        file: view_file(view),
+        line: 1,
+        writes: false,
+        state,
+        level: None,
+        by_model: false,
+        note,
+    }
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use crate::values::ambiguity::{Ambiguity, Clue};
-use crate::values::same_name;
 use crate::verify::Sample;
 
 /// So many rows with the same value in another column may come from a writer of their own.
@@ -16,7 +15,7 @@ impl Ambiguity {
 
     /// A file in which every value has two meanings or says nothing, while another file shows a notation.
     pub(crate) fn unclear_file<'a>(self, sample: &'a Sample, column: &str) -> Option<&'a str> {
-        let at = sample.plan.source.columns.iter().position(|one| same_name(&one.name, column))?;
+        let at = sample.position(column)?;
         let mut clues: BTreeMap<&str, Clue> = BTreeMap::new();
         for row in &sample.result.rows {
             let clue = clues.entry(&row.file).or_insert(Clue::SameInBoth);
@@ -30,7 +29,7 @@ impl Ambiguity {
     /// A doubt, unless each file of the table and each large group of the sample's rows shows its own notation.
     pub(crate) fn doubt(self, sample: &Sample, column: &str) -> Option<String> {
         let source = &sample.plan.source;
-        let at = source.columns.iter().position(|one| same_name(&one.name, column))?;
+        let at = sample.position(column)?;
         let mut by_file: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
         let mut by_value: BTreeMap<(usize, Option<&str>), Vec<&str>> = BTreeMap::new();
         for row in &sample.result.rows {

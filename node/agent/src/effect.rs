@@ -5,7 +5,7 @@ use skein_model::source::SourceColumn;
 use skein_model::types::DataType;
 use skein_policy::{PolicyEdit, SchemaRules};
 
-use crate::values::{find, is_string, is_time, same_name};
+use crate::values::{computed, find, is_string, is_time};
 
 /// The effect of an edit on a table with these columns and, so far, these rules.
 pub(crate) fn of(edit: &PolicyEdit, columns: &[SourceColumn], rules: &SchemaRules) -> ProposalEffect {
@@ -20,15 +20,11 @@ pub(crate) fn of(edit: &PolicyEdit, columns: &[SourceColumn], rules: &SchemaRule
         E::Skip { rule, .. } if rule != "mask" => Lossless,
         E::Repoint { rule, .. } if rule == "drop" => Loses,
         E::Repoint { rule, .. } if rule != "mask" && rule != "cast" => Lossless,
-        E::Compute { column, .. }
-            if find(columns, column).is_none() && !rules.compute.iter().any(|rule| same_name(&rule.name, column)) =>
-        {
-            Lossless
-        }
+        E::Compute { column, .. } if find(columns, column).is_none() && computed(rules, column).is_none() => Lossless,
         E::Cast { column, data_type, .. } => {
             let (from, to) =
                 (find(columns, column).map(|column| &column.data_type), data_type.parse::<DataType>().ok());
-            let is_computed = rules.compute.iter().any(|rule| same_name(&rule.name, column));
+            let is_computed = computed(rules, column).is_some();
             if !is_computed && from.zip(to).is_some_and(|(from, to)| is_exact(from, &to)) {
                 Lossless
             } else {

@@ -1,7 +1,6 @@
 //! Suggestions from a table's data. They need no model.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use skein_model::ids::TableName;
 use skein_model::plan::Origin;
@@ -57,8 +56,8 @@ pub async fn suggest(bench: &dyn Workbench, policy: &PolicyText, tables: &Tables
                 ));
                 advice
             } else {
-                match verified(bench, policy, table, change).await {
-                    Ok(advice) => advice,
+                match verify::try_change(bench, policy, change, &Focus::on(table, false)).await {
+                    Ok((advice, ..)) => advice,
                     Err(Setback::Away(failure)) => return Err(failure.problem),
                     // The verifier has the last word on an idea.
                     Err(Setback::Obstacle(_)) => continue,
@@ -75,17 +74,6 @@ pub async fn suggest(bench: &dyn Workbench, policy: &PolicyText, tables: &Tables
     if problems.len() == tables.tried.len() { problems.pop().map_or(Ok(all), Err) } else { Ok(all) }
 }
 
-async fn verified(
-    bench: &dyn Workbench,
-    policy: &PolicyText,
-    table: &TableName,
-    change: PolicyChange,
-) -> Result<Advice, Setback> {
-    let changed = verify::lint(policy, &change)?;
-    let sample = verify::check(bench, Arc::new(changed.policy.clone()), &Focus::on(table, false)).await?;
-    Ok(verify::passed(&policy.policy, change, &changed, &[sample], &[])?)
-}
-
 fn ideas(policy: &Policy, table: &TableName, sample: &Sample) -> Vec<Idea> {
     let rules = policy.spec.schema_of(table);
     let named = rules.cast.iter().map(|rule| &rule.column).chain(rules.compute.iter().map(|rule| &rule.name));
@@ -93,8 +81,7 @@ fn ideas(policy: &Policy, table: &TableName, sample: &Sample) -> Vec<Idea> {
         .chain(rules.drop.iter().map(|rule| &rule.column))
         .chain(rules.mask.iter().map(|rule| &rule.column))
         .collect();
-    let columns =
-        sample.plan.source.columns.iter().filter(|column| !named.iter().any(|name| same_name(name, &column.name)));
+    let columns = sample.columns().iter().filter(|column| !named.iter().any(|name| same_name(name, &column.name)));
     let mut all: Vec<Idea> =
         columns.filter_map(|column| personal(column, sample).or_else(|| typed(column, sample))).collect();
     all.extend(date_of_parts(sample).filter(|_| !rules.compute.iter().any(|rule| rule.sql.calls("make_date"))));
@@ -137,7 +124,7 @@ fn typed(column: &SourceColumn, sample: &Sample) -> Option<Idea> {
 }
 
 fn date_of_parts(sample: &Sample) -> Option<Idea> {
-    let columns = &sample.plan.source.columns;
+    let columns = sample.columns();
     let part = |name: &str| {
         let column = find(columns, name)?;
         Some(if column.data_type == DataType::Int {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use skein_ledger::proposals::ProposalEffect;
 use skein_model::data_plane::{Class, Failure};
 use skein_model::expr::{Expression, Kind};
@@ -77,6 +78,21 @@ pub(crate) struct Sample {
 }
 
 impl Sample {
+    /// The columns of the source.
+    pub(crate) fn columns(&self) -> &[SourceColumn] {
+        &self.plan.source.columns
+    }
+
+    /// The position of a source column in a row.
+    pub(crate) fn position(&self, name: &str) -> Option<usize> {
+        self.columns().iter().position(|column| same_name(&column.name, name))
+    }
+
+    /// Whether the sample is the whole table.
+    pub(crate) fn has_all_rows(&self) -> bool {
+        self.result.is_whole && self.result.read == self.result.rows.len() as u64
+    }
+
     /// The values of a source column that are not null. A masked one has none.
     pub(crate) fn values(&self, column: &str) -> Vec<&str> {
         let columns = &self.plan.source.columns;
@@ -92,7 +108,7 @@ impl Sample {
 
     /// The same plan on the first rows of many files. Partitions with several folders come first, and each folder's first file.
     pub(crate) async fn widened(&self, bench: &dyn Workbench) -> Result<Self, Failure> {
-        if self.result.is_whole && self.result.read == self.result.rows.len() as u64 {
+        if self.has_all_rows() {
             return Ok(self.clone());
         }
         let mut partitions: BTreeMap<_, BTreeMap<String, Vec<String>>> = BTreeMap::new();
@@ -123,13 +139,12 @@ impl Sample {
 
     /// The positions of the source columns from which a target column is made.
     pub(crate) fn inputs_of(&self, target: &str) -> Vec<usize> {
-        let position = |name: &str| self.plan.source.columns.iter().position(|column| same_name(&column.name, name));
         let origin = self.plan.target.columns.iter().find(|column| column.name == target).map(|column| &column.origin);
         match origin {
-            Some(Origin::Source { column }) => position(column).into_iter().collect(),
+            Some(Origin::Source { column }) => self.position(column).into_iter().collect(),
             Some(Origin::Computed { sql, .. }) => {
                 let sql = Expression::of_plan(sql, Kind::Row).expect("the planner has parsed it");
-                sql.columns().iter().filter_map(|input| position(&input.name)).collect()
+                sql.columns().iter().filter_map(|input| self.position(&input.name)).collect()
             }
             Some(Origin::Constant { .. } | Origin::Table) | None => Vec::new(),
         }
@@ -185,8 +200,8 @@ impl Focus {
 /// The errors of a changed policy as one problem.
 #[must_use]
 pub fn policy_problem(errors: &[PolicyError]) -> Problem {
-    let all: Vec<String> = errors.iter().take(3).map(|error| format!("{}: {}", error.path, error.message)).collect();
-    Problem::new(Code::PolicyInvalid, "the changed policy", all.join("; "), "change the policy by hand")
+    let all = errors.iter().take(3).map(|error| format!("{}: {}", error.path, error.message)).join("; ");
+    Problem::new(Code::PolicyInvalid, "the changed policy", all, "change the policy by hand")
 }
 
 /// Applies a change. No edit can reach the keys below, and this makes sure of it whatever an edit's strings hold.
@@ -278,7 +293,7 @@ pub(crate) fn passed(
         let unfit = |why: String| Problem::new(Code::RuleInapplicable, "the change", why, "correct the expression");
         let rules = &before.spec.schema_of(table);
         for edit in &change.edits {
-            let columns = &sample.plan.source.columns;
+            let columns = sample.columns();
             if proved.contains(edit) {
                 effects.push(ProposalEffect::Lossless);
             } else {
@@ -297,7 +312,7 @@ pub(crate) fn passed(
                 return Err(unfit(format!("column {column} is null in every sampled row")));
             }
             body.findings.push(format!("{table}: column {column} is null in some rows where the source has a value."));
-            effects.extend(crate::values::find(&sample.plan.source.columns, column).map(|_| ProposalEffect::Loses));
+            effects.extend(crate::values::find(sample.columns(), column).map(|_| ProposalEffect::Loses));
         }
         if before.spec.filter != changed.policy.spec.filter
             && !result.rows.is_empty()
@@ -339,4 +354,17 @@ pub(crate) fn passed(
     );
     (body.diff, body.change, advice.effect) = (changed.diff.clone(), Some(change), effects.into_iter().max());
     Ok(advice)
+}
+
+/// Lints a change, tries it on one table, and gives the advice with the changed policy and its sample.
+pub(crate) async fn try_change(
+    bench: &dyn Workbench,
+    policy: &PolicyText,
+    change: PolicyChange,
+    focus: &Focus,
+) -> Result<(Advice, Policy, Sample), Setback> {
+    let changed = lint(policy, &change)?;
+    let sample = check(bench, Arc::new(changed.policy.clone()), focus).await?;
+    let advice = passed(&policy.policy, change, &changed, std::slice::from_ref(&sample), &[])?;
+    Ok((advice, changed.policy, sample))
 }

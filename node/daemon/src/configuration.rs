@@ -120,7 +120,7 @@ fn missing(config: &Config) -> Vec<String> {
 }
 
 /// A slot for each core, unless configured otherwise.
-fn cores() -> usize {
+pub(crate) fn cores() -> usize {
     std::thread::available_parallelism().map_or(1, std::num::NonZero::get)
 }
 

@@ -1,7 +1,6 @@
 //! Replaces the node's process by a new one with the same id and arguments.
 
 use std::io;
-use std::num::NonZero;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
@@ -23,7 +22,7 @@ pub(crate) fn limit_arenas() -> io::Result<()> {
     if !cfg!(target_env = "gnu") || std::env::var_os(ARENA_LIMIT).is_some() {
         return Ok(());
     }
-    let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
+    let cores = crate::configuration::cores();
     Err(own_command()?.env(ARENA_LIMIT, cores.to_string()).exec())
 }
 

@@ -30,12 +30,6 @@ const LAST_WORK: Duration = Duration::from_secs(5);
 /// A command that has its own node, such as `skein copy`, must end. So that node gives up on an outage after this time.
 const COMMAND_PATIENCE_MILLIS: u64 = 90_000;
 
-/// How a node joins a fleet.
-struct Joining {
-    to: String,
-    token: Option<String>,
-}
-
 /// Runs a node as the arguments say.
 pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
     // The node of a single command ends too soon to grow.
@@ -45,8 +39,7 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
     if let Some(dir) = &arguments.machine_dir {
         provider::process::adapt(&mut config, dir);
     }
-    let joining = arguments.join.clone().map(|to| Joining { to, token: arguments.token.clone() });
-    if joining.is_some() && config.fleet.is_none() {
+    if arguments.join.is_some() && config.fleet.is_none() {
         bail!(
             "--join needs the section `fleet` in {}: write at least `fleet: {{listen: HOST:PORT}}`",
             arguments.config.display()
@@ -81,7 +74,7 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
         .thread_name("skein")
         .build()
         .context("the runtime cannot be started")?;
-    let outcome = runtime.block_on(serve(config, plane, provider, joining, (traces.as_ref(), kept)));
+    let outcome = runtime.block_on(serve(config, plane, provider, arguments, (traces.as_ref(), kept)));
     runtime.shutdown_timeout(LAST_WORK);
     if let Some(traces) = traces {
         traces.stop();
@@ -129,7 +122,7 @@ async fn serve(
     mut config: Config,
     plane: Arc<dyn DataPlane>,
     provider: Option<Arc<dyn Provider>>,
-    joining: Option<Joining>,
+    arguments: &RunArguments,
     (traces, kept): (Option<&Traces>, Lines),
 ) -> Result<()> {
     // Before anything else: a signal during the start must not be lost.
@@ -144,8 +137,8 @@ async fn serve(
         outbound: Arc::new(skein_node_cluster::env::system::SystemOutbound(config.outgoing_proxy.clone())),
         ..system.env(plane)
     };
-    if let (Some(joining), Some(part)) = (joining, &mut config.fleet) {
-        join(&env, &joining, part).await?;
+    if let (Some(to), Some(part)) = (&arguments.join, &mut config.fleet) {
+        join(&env, to, arguments.token.as_deref(), part).await?;
     }
     let node =
         Node::start_with(config, env, skein_console::CONSOLE).await.map_err(|error| with_folder(error, &data))?;
@@ -199,8 +192,8 @@ fn with_folder(error: NodeError, data_folder: &str) -> anyhow::Error {
 }
 
 /// Joins the fleet. For a member, `--join` is only a seed, and neither it nor the token can stop the start.
-async fn join(env: &Env, joining: &Joining, fleet: &mut FleetConfig) -> Result<()> {
-    let seed = joining.to.parse::<Address>();
+async fn join(env: &Env, to: &str, token: Option<&str>, fleet: &mut FleetConfig) -> Result<()> {
+    let seed = to.parse::<Address>();
     fleet.seed = seed.clone().ok();
     if founding::is_member(env).await? {
         tracing::info!("this node belongs to a fleet already");
@@ -210,10 +203,8 @@ async fn join(env: &Env, joining: &Joining, fleet: &mut FleetConfig) -> Result<(
         return Ok(());
     }
     let seed = seed.context("--join")?;
-    let token = joining
-        .token
-        .as_deref()
-        .context("a new node needs --token or SKEIN_JOIN_TOKEN to join; `skein fleet token` prints one")?;
+    let token =
+        token.context("a new node needs --token or SKEIN_JOIN_TOKEN to join; `skein fleet token` prints one")?;
     let token: JoinToken = token.parse().context("--token")?;
     founding::join_by_name(env, &seed, &token, fleet).await?;
     tracing::info!(to = %seed, "this node was let into the fleet");

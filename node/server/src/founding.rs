@@ -105,9 +105,7 @@ pub fn found_around(env: &Env, token_millis: u64) -> Result<Founded, FoundingErr
 /// # Errors
 /// When its credentials cannot be read.
 pub async fn is_member(env: &Env) -> Result<bool, FoundingError> {
-    let reading = env.clone();
-    let known = env.blocking.call(move || pki::load(reading.files.as_ref())).await.map_err(LedgerError::from)?;
-    Ok(known?.is_some())
+    Ok(on_disk(env, |env| pki::load(env.files.as_ref())).await??.is_some())
 }
 
 /// As [`join`], through the first address of `seed` that answers.
@@ -147,30 +145,37 @@ pub async fn join(env: &Env, to: SocketAddr, token: &JoinToken, advertise: Socke
     if is_member(env).await? {
         return Ok(false);
     }
-    let preparing = env.clone();
-    let prepare = move || -> Result<(Boot, Vec<u8>), FoundingError> {
-        let boot = Boot::identify(&preparing)?;
+    let prepare = |env: &Env| -> Result<(Boot, Vec<u8>), FoundingError> {
+        let boot = Boot::identify(env)?;
         if boot.founded {
             return Err(FoundingError::Taken(boot.node));
         }
-        Ok((boot, pki::prepare_key(preparing.files.as_ref())?.request()?))
+        Ok((boot, pki::prepare_key(env.files.as_ref())?.request()?))
     };
-    let (boot, csr) = env.blocking.call(prepare).await.map_err(LedgerError::from)??;
+    let (boot, csr) = on_disk(env, prepare).await??;
     let node = boot.node;
     let joined = quic::join(env, to, token, node, csr, advertise).await?;
-    let installing = env.clone();
-    let install = move || -> Result<(), FoundingError> {
-        let files = installing.files.as_ref();
+    let install = move |env: &Env| -> Result<(), FoundingError> {
+        let files = env.files.as_ref();
         let mut peers: Vec<String> = joined.members.iter().map(|(_, address)| address.clone()).collect();
         peers.push(to.to_string());
         let written = files.write(PEERS_FILE, (peers.join("\n") + "\n").as_bytes(), FileMode::Shared);
         written.map_err(|source| FoundingError::File { name: PEERS_FILE, source })?;
-        boot.join(&installing)?;
+        boot.join(env)?;
         let signed = skein_protocol::rpc::peer::Signed { chain: joined.chain.clone(), ca: joined.ca.clone() };
         // The last step: with the certificate the node belongs to the fleet.
-        pki::install(files, &signed, node, installing.clock.wall_millis())?;
+        pki::install(files, &signed, node, env.clock.wall_millis())?;
         Ok(())
     };
-    env.blocking.call(install).await.map_err(LedgerError::from)??;
+    on_disk(env, install).await??;
     Ok(true)
+}
+
+/// Runs work on the node's files on a thread that may block.
+pub(crate) async fn on_disk<T: Send + 'static>(
+    env: &Env,
+    work: impl FnOnce(&Env) -> T + Send + 'static,
+) -> Result<T, LedgerError> {
+    let own = env.clone();
+    Ok(env.blocking.call(move || work(&own)).await?)
 }

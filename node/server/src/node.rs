@@ -35,6 +35,8 @@ use skein_node_runtime::task::Task;
 use skein_protocol::api::Status;
 use tokio::time::{Instant, timeout, timeout_at};
 
+use crate::founding::on_disk;
+
 /// Handing over takes one entry of the ledger for each other node.
 const HAND_OVER: Duration = Duration::from_secs(10);
 
@@ -180,10 +182,9 @@ impl Node {
         let router = skein_node_api::router(core.clone(), frontend).await.map_err(NodeError::Token)?;
         let at = core.config.listen;
         let (entrance, certificate) = skein_node_api::entrance(&core).await?;
-        let server = match Server::start(&core.env, at, entrance, router.clone()).await {
-            Ok(server) => server,
-            Err(source) => return Err(NodeError::Listen { at, source }),
-        };
+        let server = Server::start(&core.env, at, entrance, router.clone())
+            .await
+            .map_err(|source| NodeError::Listen { at, source })?;
         // The session says where the API is; it was set nowhere else.
         let _ = core.api.set(server.address());
         let tree = match Tree::start(core.clone()).await {
@@ -243,13 +244,12 @@ async fn close(peers: &Peers) {
 
 /// What this node proves to others, from its files.
 async fn credentials(env: &Env) -> Result<NodeCredentials, NodeError> {
-    let reading = env.clone();
-    let read = move || -> Result<NodeCredentials, pki::PkiError> {
-        let files = reading.files.as_ref();
+    let read = |env: &Env| -> Result<NodeCredentials, pki::PkiError> {
+        let files = env.files.as_ref();
         let identity = pki::load(files)?.map_or_else(Identity::absent, Identity::new);
         let authority = Authority::load(files)?.map(Arc::new);
         if let Some(authority) = &authority
-            && let Err(error) = renew_if_due(&reading, authority, &identity)
+            && let Err(error) = renew_if_due(env, authority, &identity)
         {
             tracing::warn!(%error, "the certificate is not renewed");
         }
@@ -258,7 +258,7 @@ async fn credentials(env: &Env) -> Result<NodeCredentials, NodeError> {
         let first_peers = peers.lines().filter_map(|line| line.trim().parse().ok()).collect();
         Ok(NodeCredentials { identity: Arc::new(identity), authority, first_peers })
     };
-    Ok(env.blocking.call(read).await.map_err(LedgerError::from)??)
+    Ok(on_disk(env, read).await??)
 }
 
 /// Renews the certificate before the first call to a peer, because it may have expired while the node was stopped.
@@ -276,19 +276,18 @@ fn renew_if_due(env: &Env, authority: &Authority, identity: &Identity) -> Result
 /// Who this node is, before its ledger is open: a fabric must know.
 async fn identity_of(env: &Env, identity: &Identity) -> Result<NodeId, NodeError> {
     let named = identity.present().map(|credentials| credentials.certificate()).transpose()?;
-    let reading = env.clone();
-    let identify = move || {
-        let boot = Boot::identify(&reading)?;
+    let identify = move |env: &Env| -> Result<NodeId, LedgerError> {
+        let boot = Boot::identify(env)?;
         match named {
             // A crash came between the new certificate and the new name.
             Some(certificate) if certificate.node != boot.node => {
-                Boot::replace(&reading, certificate.node)?;
+                Boot::replace(env, certificate.node)?;
                 Ok(certificate.node)
             }
             _ => Ok(boot.node),
         }
     };
-    Ok(env.blocking.call(identify).await.map_err(LedgerError::from)?.map_err(|error: LedgerError| error)?)
+    Ok(on_disk(env, identify).await??)
 }
 
 /// A running node. Dropping it without [`NodeHandle::stop`] leaves its tasks on the runtime.

@@ -6,7 +6,7 @@ use skein_node_cluster::env::Env;
 use skein_node_cluster::ledger::{Boot, Ledger, LedgerConfig, LedgerError, make_only_voter};
 use skein_node_cluster::pki::{self, Authority, PkiError};
 
-use crate::founding::FoundingError;
+use crate::founding::{FoundingError, on_disk};
 
 /// The result of a recovery.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,16 +28,13 @@ pub struct Recovered {
 /// # Errors
 /// When the folder has no ledger, or its files cannot be written.
 pub async fn recover(env: &Env, config: LedgerConfig, reason: &str) -> Result<Recovered, FoundingError> {
-    let reading = env.clone();
-    let boot = env.blocking.call(move || Boot::read(&reading)).await.map_err(LedgerError::from)??;
+    let boot = on_disk(env, Boot::read).await??;
     let node = boot.ok_or_else(|| LedgerError::Identity { why: "the data folder has no node".to_owned() })?.node;
     make_only_voter(env, &config, node).await?;
     let ledger = Ledger::<State>::open(env, config).await?;
     let outcome = remove_others(&ledger, node, reason).await;
     ledger.shutdown().await?;
-    let signing = env.clone();
-    let has_new_authority =
-        env.blocking.call(move || secure_authority(&signing, node)).await.map_err(LedgerError::from)??;
+    let has_new_authority = on_disk(env, move |env| secure_authority(env, node)).await??;
     Ok(Recovered { has_new_authority, ..outcome? })
 }
 

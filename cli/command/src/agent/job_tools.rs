@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
+use itertools::Itertools;
 use serde_json::{Value, json};
 use skein_model::expr::{Expression, ExpressionErrors, Kind};
 use skein_model::problem::Code;
@@ -28,7 +29,7 @@ pub(super) static TOOLS: [McpTool; 4] = [
         about: "Lists the code that still uses a policy's old tables, or that uses the new ones and fails a check. Call it after each edit.",
         required: &[REPOSITORY, POLICY],
         optional: &[CATALOG, DATABASE, VARIABLES, ENGINE],
-        run: |server, given| Ok(["open", "unread"].into_iter().fold(checkout(server, given)?.scan(), cut)),
+        run: |server, given| Ok(cut(checkout(server, given)?.scan(), &["open", "unread"])),
     },
     McpTool {
         name: "edits",
@@ -36,8 +37,8 @@ pub(super) static TOOLS: [McpTool; 4] = [
         required: &[REPOSITORY, POLICY, ("file", "A file as `scan` lists it")],
         optional: &[("line", "Only the uses on this line"), CATALOG, DATABASE, VARIABLES, ENGINE],
         run: |server, given| {
-            let line = optional(given, "line").map(|line| line.parse()).transpose().context("line is no number")?;
-            Ok(cut(checkout(server, given)?.edits(given.text("file"), line)?, "uses"))
+            let line = given.optional("line").map(|line| line.parse()).transpose().context("line is no number")?;
+            Ok(cut(checkout(server, given)?.edits(given.text("file"), line)?, &["uses"]))
         },
     },
     McpTool {
@@ -47,7 +48,7 @@ pub(super) static TOOLS: [McpTool; 4] = [
         optional: &[CATALOG, DATABASE, VARIABLES, ENGINE],
         run: |server, given| {
             let answer = checkout(server, given)?.verify(&server.engine, given.text("since"))?;
-            Ok(["results", "newCode", "unread"].into_iter().fold(answer, cut))
+            Ok(cut(answer, &["results", "newCode", "unread"]))
         },
     },
     McpTool {
@@ -67,10 +68,6 @@ pub(super) static TOOLS: [McpTool; 4] = [
     },
 ];
 
-fn optional(given: &ToolArguments, name: &str) -> Option<String> {
-    Some(given.text(name).to_owned()).filter(|value| !value.is_empty())
-}
-
 fn checkout(server: &Server, given: &ToolArguments) -> Result<Checkout> {
     let mut variables = Vec::new();
     for pair in given.text("variables").split(',').filter(|pair| !pair.trim().is_empty()) {
@@ -82,11 +79,12 @@ fn checkout(server: &Server, given: &ToolArguments) -> Result<Checkout> {
         "" | "spark" => false,
         _ => bail!("engine must be spark or hive"),
     };
+    let owned = |name| given.optional(name).map(str::to_owned);
     let tables = TablesArgs {
-        policy: optional(given, "policy"),
+        policy: owned("policy"),
         mapping: None,
-        catalog: optional(given, "catalog"),
-        database: optional(given, "database"),
+        catalog: owned("catalog"),
+        database: owned("database"),
         variables,
         hive,
         no_model: true,
@@ -100,7 +98,7 @@ fn compare(given: &ToolArguments) -> Result<Value> {
     let mut command = Command::new(std::env::current_exe().context("this program's own path is not known")?);
     command.args(["compare", "--output=json"]).stdin(Stdio::null());
     for flag in ["include", "partitions", "policy", "catalog"] {
-        command.args(optional(given, flag).map(|value| format!("--{flag}={value}")));
+        command.args(given.optional(flag).map(|value| format!("--{flag}={value}")));
     }
     let ended = command.args(["--", given.text("source"), given.text("target")]).output();
     let ended = ended.context("`skein compare` cannot be started")?;
@@ -118,24 +116,24 @@ fn compare(given: &ToolArguments) -> Result<Value> {
     let answer: Value = serde_json::from_slice(&ended.stdout).context("`skein compare` printed no document")?;
     let mut tables: Vec<Value> = answer["tables"].as_array().into_iter().flatten().map(without_values).collect();
     tables.sort_by_key(|table| table["result"] == "equal");
-    Ok(cut(json!({ "equal": answer["equal"], "window": answer["window"], "tables": tables }), "tables"))
+    Ok(cut(json!({ "equal": answer["equal"], "window": answer["window"], "tables": tables }), &["tables"]))
 }
 
 /// Explains the mistakes that the arguments show by themselves, since the command's own errors are withheld.
 fn check_comparison(given: &ToolArguments) -> Result<()> {
     for name in ["source", "target", "policy", "catalog"] {
-        if let Some(place) = optional(given, name)
+        if let Some(place) = given.optional(name)
             && !place.contains(':')
-            && !Path::new(&place).exists()
+            && !Path::new(place).exists()
         {
             bail!("the {name} {place} does not exist\nnext: give an absolute path");
         }
     }
-    if let Some(window) = optional(given, "partitions")
-        && let Err(ExpressionErrors(errors)) = Expression::parse(&window, Kind::Row)
+    if let Some(window) = given.optional("partitions")
+        && let Err(ExpressionErrors(errors)) = Expression::parse(window, Kind::Row)
     {
-        let messages: Vec<&str> = errors.iter().map(|error| error.message.as_str()).collect();
-        bail!("partitions: {}\nnext: write a condition, such as dt >= '2025-01-01'", messages.join("; "));
+        let messages = errors.iter().map(|error| &error.message).join("; ");
+        bail!("partitions: {messages}\nnext: write a condition, such as dt >= '2025-01-01'");
     }
     Ok(())
 }
@@ -162,5 +160,5 @@ fn without_values(report: &Value) -> Value {
         "moreFindings": comparison["more"],
         "errorCode": report["migration"]["problem"]["code"], "omissions": omissions,
     });
-    cut(table, "findings")
+    cut(table, &["findings"])
 }

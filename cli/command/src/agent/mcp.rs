@@ -23,7 +23,6 @@ use super::job_tools;
 use crate::args::EngineArgs;
 use crate::client::Client;
 use crate::commands::{manual, plan};
-use crate::exit::Exit;
 use crate::output;
 
 const INSTRUCTIONS: &str = "Skein migrates tables from Hive to Apache Iceberg by policies in YAML. Begin with connections and assess, whose waves \
@@ -85,13 +84,8 @@ const TOOLS: [McpTool; 10] = [
         required: &[POLICY],
         optional: &[DATASET],
         run: |Server { client, .. }, given| {
-            let query = given.query(&["dataset"]);
-            client.post_policy(
-                "/v1/preview",
-                &query.iter().map(|(key, value)| (*key, value.as_str())).collect::<Vec<_>>(),
-                given.text("policy"),
-                None,
-            )
+            let query = Vec::from_iter(given.optional("dataset").map(|dataset| ("dataset", dataset)));
+            client.post_policy("/v1/preview", &query, given.text("policy"), None)
         },
     },
     McpTool {
@@ -118,7 +112,7 @@ const TOOLS: [McpTool; 10] = [
         required: &[("migration", "Its id, or its table as database.table")],
         optional: &[],
         run: |Server { client, .. }, given| {
-            Ok(cut(client.get(&format!("/v1/migrations/{}", encoded(given.text("migration"))), &[])?, "batches"))
+            Ok(cut(client.get(&format!("/v1/migrations/{}", encoded(given.text("migration"))), &[])?, &["batches"]))
         },
     },
     McpTool {
@@ -161,16 +155,23 @@ impl ToolArguments {
         self.0.get(name).and_then(Value::as_str).unwrap_or_default()
     }
 
+    /// The argument, unless it is absent or empty.
+    pub(super) fn optional(&self, name: &str) -> Option<&str> {
+        Some(self.text(name)).filter(|value| !value.is_empty())
+    }
+
     fn query(&self, names: &[&'static str]) -> Vec<(&'static str, String)> {
         names.iter().map(|name| (*name, self.text(name).to_owned())).filter(|(_, value)| !value.is_empty()).collect()
     }
 }
 
 /// Shortens a list of a document, and says so.
-pub(super) fn cut(mut document: Value, list: &str) -> Value {
-    if let Some(items) = document[list].as_array_mut().filter(|items| items.len() > LISTED) {
-        let left_out = items.drain(LISTED..).count();
-        document[format!("{list}LeftOut")] = left_out.into();
+pub(super) fn cut(mut document: Value, lists: &[&str]) -> Value {
+    for list in lists {
+        if let Some(items) = document[*list].as_array_mut().filter(|items| items.len() > LISTED) {
+            let left_out = items.drain(LISTED..).count();
+            document[format!("{list}LeftOut")] = left_out.into();
+        }
     }
     document
 }
@@ -180,7 +181,7 @@ fn assess(Server { client, .. }: &Server, given: &ToolArguments) -> Result<Value
     let include = given.text("include").split([',', ' ']).filter(|pattern| !pattern.is_empty()).map(str::parse);
     let request = AssessRequest {
         include: include.collect::<Result<_, _>>()?,
-        team: given.query(&["team"]).pop().map(|(_, team)| team),
+        team: given.optional("team").map(str::to_owned),
         target: None,
     };
     let mut progress: AssessProgress = client.post(&path, &request)?;
@@ -188,7 +189,7 @@ fn assess(Server { client, .. }: &Server, given: &ToolArguments) -> Result<Value
         std::thread::sleep(INTERVAL);
         progress = client.get(&path, &[])?;
     }
-    Ok(["tables", "databases", "owners", "causes"].into_iter().fold(client.get(&format!("{path}.json"), &[])?, cut))
+    Ok(cut(client.get(&format!("{path}.json"), &[])?, &["tables", "databases", "owners", "causes"]))
 }
 
 fn plans(Server { client, .. }: &Server, given: &ToolArguments) -> Result<Value> {
@@ -214,7 +215,7 @@ fn plans(Server { client, .. }: &Server, given: &ToolArguments) -> Result<Value>
     let answer = json!({
         "warnings": remarks.warnings, "published": remarks.published, "totals": totals, "refusals": refusals, "plans": plans,
     });
-    Ok(["published", "plans", "refusals"].into_iter().fold(answer, cut))
+    Ok(cut(answer, &["published", "plans", "refusals"]))
 }
 
 impl McpTool {
@@ -307,7 +308,7 @@ impl ServerHandler for Server {
 }
 
 /// Serves until the client closes standard input.
-pub(crate) fn serve(client: Client, engine: EngineArgs, may_apply: bool) -> Result<Exit> {
+pub(crate) fn serve(client: Client, engine: EngineArgs, may_apply: bool) -> Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build()?;
     let outcome = runtime.block_on(async {
         let (messages, unprinted) = tokio::io::duplex(UNPRINTED_BYTES);
@@ -316,7 +317,7 @@ pub(crate) fn serve(client: Client, engine: EngineArgs, may_apply: bool) -> Resu
             let service =
                 service.context("no MCP client is on standard input; `skein docs mcp` says how to set one up")?;
             service.waiting().await?;
-            anyhow::Ok(Exit::Success)
+            anyhow::Ok(())
         };
         let (served, printed) = tokio::join!(serving, print_messages(unprinted));
         printed.and(served)

@@ -17,7 +17,6 @@ use crate::exit::Exit;
 use crate::fixes::{self, get, patch};
 use crate::input::{confirm, read_policy};
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Table, Tone, counted_as, note, one_line};
 use crate::progress::Progress;
 
@@ -25,7 +24,7 @@ const INTERVAL: Duration = Duration::from_millis(100);
 /// Sample rows that a terminal shows of one proposal.
 const SHOWN_ROWS: usize = 2;
 
-pub(crate) fn ask(client: &Client, arguments: &AgentArgs, format: Format) -> Result<Exit> {
+pub(crate) fn ask(client: &Client, arguments: &AgentArgs) -> Result<Exit> {
     let AgentArgs { wish, policy, dataset, write } = arguments;
     let name = policy.to_string_lossy();
     let is_file = policy.is_file() || name == "-" || name.contains(['/', '.']);
@@ -40,7 +39,7 @@ pub(crate) fn ask(client: &Client, arguments: &AgentArgs, format: Format) -> Res
     };
     let rows: Vec<ProposalRow> = client.post("/v1/proposals", &request)?;
     let Some(row) = rows.first().filter(|row| row.kind == ProposalKind::Wish) else {
-        return list(&rows, format);
+        return list(&rows);
     };
     let (mut progress, mut detail) = (Progress::new(), get(client, row.number)?);
     while detail.row.state == ProposalState::Working {
@@ -49,7 +48,7 @@ pub(crate) fn ask(client: &Client, arguments: &AgentArgs, format: Format) -> Res
         detail = get(client, row.number)?;
     }
     progress.end("");
-    if !output::document(format, &detail)? {
+    if !output::document(&detail)? {
         output::print(&render(&detail))?;
     }
     match (&detail.body.change, write) {
@@ -75,15 +74,15 @@ fn suggest_next(detail: &ProposalDetail, file: &str) {
     }
 }
 
-pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Format) -> Result<Exit> {
+pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs) -> Result<Exit> {
     match &arguments.command {
         None => {
             let query = given([("policy", &arguments.policy), ("all", &Some(arguments.all.to_string()))]);
-            return list(&client.get::<Vec<ProposalRow>>("/v1/proposals", &query)?, format);
+            return list(&client.get::<Vec<ProposalRow>>("/v1/proposals", &query)?);
         }
         Some(ProposalsCommand::Show { number, sent }) => {
             let detail = get(client, fixes::number_of(client, number)?)?;
-            if !output::document(format, &detail)? {
+            if !output::document(&detail)? {
                 output::print(&if *sent { exchanges(&detail) } else { render(&detail) })?;
                 suggest_next(&detail, "FILE");
             }
@@ -103,7 +102,7 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
                 decision.generation = detail.generation;
             }
             let answer: ApplyAnswer = client.post(&format!("/v1/proposals/{number}/accept"), &decision)?;
-            if !output::document(format, &answer)? {
+            if !output::document(&answer)? {
                 let planned = counted_as(answer.created.into(), "table is", "tables are");
                 let ApplyAnswer { policy, generation, .. } = &answer;
                 output::verdict(
@@ -119,7 +118,7 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs, format: Form
             let number = fixes::number_of(client, number)?;
             let decision = ProposalDecision { reason: reason.clone(), generation: None };
             let row: ProposalRow = client.post(&format!("/v1/proposals/{number}/dismiss"), &decision)?;
-            if !output::document(format, &row)? {
+            if !output::document(&row)? {
                 output::say(&format!("proposal {number} is dismissed\n"))?;
             }
         }
@@ -146,9 +145,9 @@ pub(crate) fn table(rows: &[ProposalRow]) -> String {
     table.render()
 }
 
-fn list(rows: &[ProposalRow], format: Format) -> Result<Exit> {
+fn list(rows: &[ProposalRow]) -> Result<Exit> {
     match rows.first() {
-        _ if output::document(format, &rows)? => {}
+        _ if output::document(&rows)? => {}
         None => output::none("proposals", false),
         Some(first) => {
             output::print(&table(rows))?;
@@ -199,7 +198,7 @@ pub(crate) fn render(ProposalDetail { row, body, replanned, rows, trouble, .. }:
         ("to do", body.next.clone()),
         ("trouble", trouble.as_ref().map(|problem| problem.brief())),
     ];
-    text.extend(facts.into_iter().filter_map(|(name, value)| Some(output::field(name, 9, &one_line(&value?)))));
+    text.extend(facts.into_iter().filter_map(|(name, value)| Some(output::field(name, 9, &value?))));
     text += &section("Please confirm", &body.doubts);
     if !body.diff.is_empty() {
         text += &format!("\n{}", printable(&body.diff));
@@ -220,6 +219,6 @@ fn section(title: &str, lines: &[String]) -> String {
     if lines.is_empty() {
         return String::new();
     }
-    let items: String = lines.iter().map(|line| output::hanging("  - ", &one_line(line))).collect();
+    let items: String = lines.iter().map(|line| output::hanging("  - ", line)).collect();
     format!("\n{}\n{items}", output::bold(title))
 }

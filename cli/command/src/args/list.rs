@@ -71,3 +71,21 @@ pub(crate) enum ViewCommand {
         id: u64,
     },
 }
+
+#[derive(Debug, Args)]
+pub(crate) struct ListArgs {
+    /// Only this policy, or the tables whose names contain this `database.table`.
+    #[arg(conflicts_with_all = ["policy", "text"])]
+    pub(crate) name: Option<String>,
+    #[command(flatten)]
+    pub(crate) filter: Box<FilterArgs>,
+    /// A saved view, by its name; further filters are added to it.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) view: Option<String>,
+    /// Show counts by phase, team, policy and so on instead of the list.
+    #[arg(long)]
+    pub(crate) facets: bool,
+    /// Maximum number of migrations.
+    #[arg(long, default_value_t = 100)]
+    pub(crate) limit: u32,
+}

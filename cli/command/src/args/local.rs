@@ -105,7 +105,7 @@ pub(crate) struct ReadRuleArgs {
     pub(crate) encoding: Option<String>,
     /// Keep the files' own types for zoned timestamps, UUIDs, times of day and partition columns. New tables do by default.
     #[arg(long, value_name = "BOOLEAN", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
-    pub(crate) file_types: Option<bool>,
+    file_types: Option<bool>,
 }
 
 impl ReadRuleArgs {

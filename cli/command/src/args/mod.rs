@@ -35,7 +35,7 @@ pub(crate) use fleet::{
     FleetCommand, FleetInit, MessagesCommand, NodeCommand, QuarantineAction, QuarantineCommand, QuarantineFilterArgs,
 };
 pub(crate) use lifecycle::{CutoverArgs, RetireArgs, RollbackArgs, VerifyArgs};
-pub(crate) use list::{FilterArgs, ViewCommand};
+pub(crate) use list::{FilterArgs, ListArgs, ViewCommand};
 pub(crate) use local::{AssessArgs, CompareArgs, CopyArgs, InitArgs, ReadRuleArgs, SourceArgs};
 pub(crate) use report::{BundleArgs, PoliciesArgs, PoliciesCommand, ReportArgs};
 pub(crate) use token::{RoleArg, TokenCommand, TokenCreate};
@@ -201,22 +201,7 @@ pub(crate) enum Command {
     /// Submit a policy: create a migration for each table that it selects.
     ///
     /// On a terminal, it then shows the plans that you may approve, asks, and waits for the result.
-    Apply {
-        /// The document; `-` for standard input.
-        file: PathBuf,
-        /// Wait until every migration has ended or needs a person.
-        #[arg(long)]
-        wait: bool,
-        /// Only submit the policy, also on a terminal.
-        #[arg(long, conflicts_with = "wait")]
-        no_wait: bool,
-        /// A key of your choice: a repeated request with the same key takes effect once.
-        #[arg(long)]
-        idempotency_key: Option<String>,
-        /// The reason, for the audit log.
-        #[arg(long, default_value = "")]
-        reason: String,
-    },
+    Apply(ApplyArgs),
     /// Approve waiting plans and changes to policies, or else a waiting cut-over.
     Approve {
         #[command(flatten)]
@@ -270,22 +255,7 @@ pub(crate) enum Command {
     /// List policies, or show one.
     Policies(PoliciesArgs),
     /// List migrations.
-    List {
-        /// Only this policy, or the tables whose names contain this `database.table`.
-        #[arg(conflicts_with_all = ["policy", "text"])]
-        name: Option<String>,
-        #[command(flatten)]
-        filter: Box<FilterArgs>,
-        /// A saved view, by its name; further filters are added to it.
-        #[arg(long, value_name = "NAME")]
-        view: Option<String>,
-        /// Show counts by phase, team, policy and so on instead of the list.
-        #[arg(long)]
-        facets: bool,
-        /// Maximum number of migrations.
-        #[arg(long, default_value_t = 100)]
-        limit: u32,
-    },
+    List(ListArgs),
     /// Saved views of the list of migrations.
     #[command(subcommand)]
     View(ViewCommand),
@@ -516,6 +486,24 @@ fn duration(text: &str) -> Result<u64, String> {
     };
     let number: u64 = digits.parse().map_err(|_| wrong())?;
     number.checked_mul(seconds).filter(|seconds| *seconds > 0).ok_or_else(wrong)
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ApplyArgs {
+    /// The document; `-` for standard input.
+    pub(crate) file: PathBuf,
+    /// Wait until every migration has ended or needs a person.
+    #[arg(long)]
+    pub(crate) wait: bool,
+    /// Only submit the policy, also on a terminal.
+    #[arg(long, conflicts_with = "wait")]
+    pub(crate) no_wait: bool,
+    /// A key of your choice: a repeated request with the same key takes effect once.
+    #[arg(long)]
+    pub(crate) idempotency_key: Option<String>,
+    /// The reason, for the audit log.
+    #[arg(long, default_value = "")]
+    pub(crate) reason: String,
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ pub(crate) mod names;
 mod pages;
 pub(crate) mod sessions;
 mod stream;
-pub(crate) mod subjects;
+mod subjects;
 #[cfg(test)]
 pub(crate) mod tests;
 pub(crate) mod trust;
@@ -25,7 +25,9 @@ use ureq::{Agent, Body, RequestBuilder};
 
 use crate::args::Connection;
 use crate::output::{one_line, shortened};
+pub(crate) use names::Names;
 pub(crate) use stream::Message;
+pub(crate) use subjects::{ids, is_table, refused_ids};
 pub(crate) use trust::ca_file;
 
 /// A node that does not answer within this time is taken for unreachable. Plans stream and have no limit as a whole.
@@ -263,9 +265,9 @@ impl Client {
         path: &str,
         query: &[(&str, &str)],
         document: &str,
-        mut each: impl FnMut(T) -> Result<()>,
+        each: impl FnMut(T) -> Result<()>,
     ) -> Result<()> {
-        each_line(self.send(path, query, ("application/yaml", document.as_bytes()), None)?, &mut each)
+        each_line(self.send(path, query, ("application/yaml", document.as_bytes()), None)?, each)
     }
 
     /// Gets lines of JSON, one after the other as they come.
@@ -273,9 +275,9 @@ impl Client {
         &self,
         path: &str,
         query: &[(&str, String)],
-        mut each: impl FnMut(T) -> Result<()>,
+        each: impl FnMut(T) -> Result<()>,
     ) -> Result<()> {
-        each_line(self.fetch(path, query)?, &mut each)
+        each_line(self.fetch(path, query)?, each)
     }
 
     fn send(
@@ -354,7 +356,7 @@ impl Client {
 
     fn unreachable(&self, error: &ureq::Error) -> anyhow::Error {
         if let Some(trouble) = trust::trouble(error) {
-            return anyhow!("{}", trust::explained(self.server(), trouble));
+            return anyhow!(trust::explained(self.server(), trouble));
         }
         let tried = self.servers.join(", ");
         anyhow!(
@@ -373,7 +375,7 @@ fn understood<T: DeserializeOwned>(path: &str, answer: Response<Body>) -> Result
     parse(&format!("the answer of {path}"), &text(answer)?)
 }
 
-fn each_line<T: DeserializeOwned>(answer: Response<Body>, each: &mut impl FnMut(T) -> Result<()>) -> Result<()> {
+fn each_line<T: DeserializeOwned>(answer: Response<Body>, mut each: impl FnMut(T) -> Result<()>) -> Result<()> {
     for line in BufReader::new(answer.into_body().into_reader()).lines() {
         let line = line.context("the node's answer broke off")?;
         if !line.trim().is_empty() {

@@ -1,6 +1,7 @@
 //! Nodes by their names: people see and type names, the API knows ids.
 
 use anyhow::{Result, bail};
+use itertools::Itertools;
 use skein_ledger::Standing;
 use skein_ledger::members::names::with_labels;
 use skein_model::ids::NodeId;
@@ -57,7 +58,7 @@ impl Names {
 
     /// Several labels, comma-separated.
     pub(crate) fn labels(&self, nodes: &[NodeId]) -> String {
-        nodes.iter().map(|node| self.label(*node)).collect::<Vec<_>>().join(", ")
+        nodes.iter().map(|node| self.label(*node)).join(", ")
     }
 
     /// A machine that came back as another node has the name of the one that was removed.

@@ -24,26 +24,19 @@ impl Client {
         query: &[(&'static str, String)],
         limit: u32,
     ) -> Result<Page<T>> {
-        let mut gathered: Option<Page<T>> = None;
+        let mut items = Vec::new();
+        let mut cursor = None;
         loop {
-            let have = gathered.as_ref().map_or(0, |page| u32::try_from(page.items.len()).unwrap_or(u32::MAX));
-            let mut query: Vec<(&str, String)> = query.to_vec();
-            query.push(("limit", limit.saturating_sub(have).clamp(1, MAX_PAGE).to_string()));
-            if let Some(cursor) = gathered.as_ref().and_then(|page| page.next.clone()) {
-                query.push(("cursor", cursor));
-            }
+            let left = (limit as usize - items.len()).clamp(1, MAX_PAGE as usize);
+            let mut query = query.to_vec();
+            query.push(("limit", left.to_string()));
+            query.extend(cursor.map(|cursor| ("cursor", cursor)));
             let page: Page<T> = self.get(path, &query)?;
-            let whole = match gathered.take() {
-                None => page,
-                Some(mut before) => {
-                    before.items.extend(page.items);
-                    Page { next: page.next, total: page.total, items: before.items }
-                }
-            };
-            if whole.next.is_none() || whole.items.len() >= limit as usize {
-                return Ok(whole);
+            items.extend(page.items);
+            if page.next.is_none() || items.len() >= limit as usize {
+                return Ok(Page { items, ..page });
             }
-            gathered = Some(whole);
+            cursor = page.next;
         }
     }
 }

@@ -2,9 +2,9 @@
 //!
 //! A token is used only when every address of a call is one that it was stored for.
 
-use std::fs::{self, DirBuilder, OpenOptions};
+use std::fs::{self, DirBuilder};
 use std::io::{ErrorKind, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::addresses;
 use crate::args::Connection;
+use crate::files::{unreadable, unwritable};
 
 /// One sign-in.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,7 +51,7 @@ impl Sessions {
                 format!("{} is not a list of sessions\nnext: remove it, and run skein login", file.display())
             })?,
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Vec::new(),
-            Err(error) => return Err(error).with_context(|| format!("{} cannot be read", file.display())),
+            Err(error) => return Err(error).with_context(|| unreadable(&file)),
         };
         Ok(Self { file: Some(file), all })
     }
@@ -101,20 +102,20 @@ impl Sessions {
     fn save(&self) -> Result<()> {
         let file = self.file()?;
         let text = serde_json::to_string_pretty(&self.all)? + "\n";
-        write_secret(file, &text).with_context(|| format!("{} cannot be written", file.display()))
+        write_secret(file, &text).with_context(|| unwritable(file))
     }
 }
 
 /// Nobody else can read the file at any moment, and nobody finds half of it.
 fn write_secret(file: &Path, text: &str) -> std::io::Result<()> {
-    if let Some(folder) = file.parent() {
-        DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-    }
-    let part = file.with_extension(format!("{}.part", std::process::id()));
-    let mut open = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&part)?;
-    let written = open.write_all(text.as_bytes()).and_then(|()| open.sync_all()).and_then(|()| fs::rename(&part, file));
-    // The error that matters is the first.
-    written.inspect_err(|_| drop(fs::remove_file(&part)))
+    let folder = file.parent().unwrap_or(file);
+    DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
+    // Only its owner can read a temporary file.
+    let mut part = tempfile::NamedTempFile::new_in(folder)?;
+    part.write_all(text.as_bytes())?;
+    part.as_file().sync_all()?;
+    part.persist(file)?;
+    Ok(())
 }
 
 /// The connection that a command uses. A token that is given goes where it went before any login: never to a stored address.

@@ -1,12 +1,14 @@
 //! Finds the policy or table that a person has named, or the nearest name if there is none.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 
 use anyhow::{Result, bail};
 use serde::Serialize;
+use serde::de::DeserializeOwned;
 use skein_model::expr::nearest::nearest;
 use skein_model::ids::{MigrationId, TableName};
-use skein_protocol::api::{ActionAnswer, MigrationDetail, MigrationRow, Page, PolicyDetail, PolicyRow};
+use skein_protocol::api::{ActionAnswer, ApplyAnswer, MigrationDetail, MigrationRow, Page, PolicyDetail, PolicyRow};
 
 use super::Client;
 use crate::output::{self, one_line};
@@ -27,8 +29,18 @@ impl Client {
         self.get(&format!("/v1/migrations/{name}"), &[])
     }
 
+    /// A document that belongs to a migration, such as its `plan` or `report`.
+    pub(crate) fn part_of<T: DeserializeOwned>(&self, migration: impl Display, part: &str) -> Result<T> {
+        self.get(&format!("/v1/migrations/{migration}/{part}"), &[])
+    }
+
     pub(crate) fn policy(&self, name: &str) -> Result<PolicyDetail> {
         self.get(&format!("/v1/policies/{name}"), &[])
+    }
+
+    /// Submits a policy without an idempotency key.
+    pub(crate) fn apply(&self, document: &str, reason: &str) -> Result<ApplyAnswer> {
+        self.post_policy("/v1/policies", &[("reason", reason)], document, None)
     }
 
     /// Posts one request for each portion of `items`, because the node limits a request's size, and adds the answers up.
@@ -71,7 +83,7 @@ impl Client {
     /// The id of a policy's table, for a command that takes a single table.
     pub(crate) fn only_table_of(&self, policy: &str) -> Result<String> {
         self.require_policy(policy)?;
-        let page: Page<MigrationRow> = self.migrations(&[("policy", policy.to_owned())], 1)?;
+        let page = self.migrations(&[("policy", policy.to_owned())], 1)?;
         match page.items.first() {
             Some(row) if page.total == 1 => Ok(row.id.to_string()),
             _ => bail!(
@@ -99,6 +111,16 @@ fn nearest_name(word: &str, policies: &[String], tables: &[&TableName]) -> Optio
     }
     let short_name = nearest(word, tables.iter().map(|table| table.table.as_str()))?;
     tables.iter().find(|table| table.table == short_name).map(ToString::to_string)
+}
+
+/// The ids of these migrations.
+pub(crate) fn ids<C: FromIterator<MigrationId>>(rows: &[MigrationRow]) -> C {
+    rows.iter().map(|row| row.id).collect()
+}
+
+/// The migrations for which a request was refused.
+pub(crate) fn refused_ids(answer: &ActionAnswer) -> BTreeSet<MigrationId> {
+    answer.refused.iter().map(|one| one.migration).collect()
 }
 
 #[cfg(test)]

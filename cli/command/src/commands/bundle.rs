@@ -9,13 +9,13 @@ use skein_terminal::Stream;
 
 use crate::args::BundleArgs;
 use crate::client::Client;
-use crate::exit::Exit;
+use crate::files::unwritable;
 use crate::output::{self, note};
 
 /// Bytes that are copied at once.
 const BUFFER_BYTES: usize = 64 << 10;
 
-pub(crate) fn run(client: &Client, arguments: &BundleArgs) -> Result<Exit> {
+pub(crate) fn run(client: &Client, arguments: &BundleArgs) -> Result<()> {
     let (path, name) = match (&arguments.policy, &arguments.migration) {
         (Some(policy), _) => (format!("/v1/policies/{policy}/bundle"), policy),
         (None, Some(migration)) => (format!("/v1/migrations/{migration}/bundle"), migration),
@@ -26,23 +26,19 @@ pub(crate) fn run(client: &Client, arguments: &BundleArgs) -> Result<Exit> {
     if file == Path::new("-") {
         let pipe = Stream::Out.into_pipe().context("the archive cannot be printed; name a file, or redirect it")?;
         copy(answer, &mut File::from(pipe))?;
-        return Ok(Exit::Success);
+        return Ok(());
     }
     // Half an archive must not be taken for a whole one.
     let part = PathBuf::from(format!("{}.part", file.display()));
     let written = File::create(&part).map_err(anyhow::Error::from).and_then(|mut open| copy(answer, &mut open));
     let written = written.and_then(|bytes| fs::rename(&part, &file).map(|()| bytes).map_err(Into::into));
-    match written {
-        Ok(bytes) => {
-            note!("{}: {}; README.md in it says how it is checked", file.display(), output::bytes(bytes));
-            Ok(Exit::Success)
-        }
-        Err(error) => {
-            // What is left of it is of no use; the error that matters is the first.
-            let _ = fs::remove_file(&part);
-            Err(error.context(format!("{} cannot be written", file.display())))
-        }
+    if written.is_err() {
+        // What is left of it is of no use; the error that matters is the first.
+        let _ = fs::remove_file(&part);
     }
+    let bytes = written.with_context(|| unwritable(&file))?;
+    note!("{}: {}; README.md in it says how it is checked", file.display(), output::bytes(bytes));
+    Ok(())
 }
 
 fn copy(mut from: impl Read, to: &mut impl Write) -> Result<u64> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::Result;
+use itertools::Itertools;
 use skein_model::connection::{CheckOptions, CheckResult, CheckStep};
 use skein_model::ids::ConnectionName;
 use skein_protocol::api::{ConnectionRow, Page, SourceTable};
@@ -10,18 +11,17 @@ use skein_protocol::api::{ConnectionRow, Page, SourceTable};
 use crate::args::ConnectionsArgs;
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 
-pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: impl Fn() -> Result<Client>, arguments: ConnectionsArgs) -> Result<Exit> {
     let ConnectionsArgs { connection, name, text, free, limit, table, target, database } = arguments;
     match (connection.as_deref(), name) {
-        (None, _) => list(&client()?, format),
-        (Some(connection), None) => tables(&client()?, connection, (text, free), limit, format),
+        (None, _) => list(&client()?),
+        (Some(connection), None) => tables(&client()?, connection, (text, free), limit),
         (Some("check"), Some(name)) => {
             let options = CheckOptions { table, target: target.map(ConnectionName), database };
-            let exit = show_check(&client()?, &name, &options, format)?;
-            if exit == Exit::Success && format == Format::Table {
+            let exit = show_check(&client()?, &name, &options)?;
+            if exit == Exit::Success && output::is_text() {
                 output::next("list its tables", &["connections", &name]);
             }
             Ok(exit)
@@ -42,10 +42,10 @@ pub(crate) fn has_failed(steps: &[CheckStep]) -> bool {
     steps.iter().any(|step| step.result == CheckResult::Failed)
 }
 
-fn show_check(client: &Client, name: &str, options: &CheckOptions, format: Format) -> Result<Exit> {
+fn show_check(client: &Client, name: &str, options: &CheckOptions) -> Result<Exit> {
     let steps = check(client, name, options)?;
-    let exit = if has_failed(&steps) { Exit::Failure } else { Exit::Success };
-    if output::document(format, &steps)? {
+    let exit = Exit::Failure.unless(!has_failed(&steps));
+    if output::document(&steps)? {
         return Ok(exit);
     }
     if has_failed(&steps) {
@@ -89,12 +89,12 @@ pub(crate) fn render_steps(steps: &[CheckStep]) -> String {
         table.row(&[&result, step, &shown, &format!("{subject}: {found}")]);
         problems.extend(problem.iter().map(|problem| output::explained(problem, false)));
     }
-    if steps.is_empty() { String::new() } else { format!("{problems}\n{}", table.render()) }
+    problems + &output::section(&table.render())
 }
 
-fn list(client: &Client, format: Format) -> Result<Exit> {
+fn list(client: &Client) -> Result<Exit> {
     let rows: Vec<ConnectionRow> = client.get("/v1/connections", &[])?;
-    if output::document(format, &rows)? {
+    if output::document(&rows)? {
         return Ok(Exit::Success);
     }
     let mut table = Table::new(&["CONNECTION", "KIND", "USE", "~ABOUT"]);
@@ -105,8 +105,8 @@ fn list(client: &Client, format: Format) -> Result<Exit> {
     }
     for row in rows {
         let uses = [(row.source, "source"), (row.target, "target")];
-        let uses: Vec<&str> = uses.into_iter().filter(|(is, _)| *is).map(|(_, name)| name).collect();
-        table.row(&[&row.name.0, &row.kind, &uses.join(", "), &row.about]);
+        let uses = uses.into_iter().filter(|(is, _)| *is).map(|(_, name)| name).join(", ");
+        table.row(&[&row.name.0, &row.kind, &uses, &row.about]);
     }
     output::print(&table.render())?;
     if let Some(source) = source {
@@ -115,25 +115,18 @@ fn list(client: &Client, format: Format) -> Result<Exit> {
     Ok(Exit::Success)
 }
 
-fn tables(
-    client: &Client,
-    connection: &str,
-    (text, free): (Option<String>, bool),
-    limit: u32,
-    format: Format,
-) -> Result<Exit> {
+fn tables(client: &Client, connection: &str, (text, free): (Option<String>, bool), limit: u32) -> Result<Exit> {
     let mut query: Vec<(&str, String)> = text.map(|text| ("text", text)).into_iter().collect();
     if free {
         query.push(("free", "true".to_owned()));
     }
     let page: Page<SourceTable> = client.pages(&format!("/v1/connections/{connection}/tables"), &query, limit)?;
-    if output::document(format, &page)? {
+    if output::document(&page)? {
         return Ok(Exit::Success);
     }
     let mut table = Table::new(&["TABLE", "~MIGRATED BY"]);
     for row in &page.items {
-        let policies: Vec<&str> = row.policies.iter().map(|policy| policy.0.as_str()).collect();
-        table.row(&[&row.name, &policies.join(", ")]);
+        table.row(&[&row.name, &row.policies.iter().join(", ")]);
     }
     output::print(&table.render())?;
     output::end_of_page(&page, "tables", !query.is_empty());

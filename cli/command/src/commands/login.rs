@@ -10,14 +10,12 @@ use skein_protocol::api::{DeviceAnswer, DevicePoll, DeviceStart, DeviceState, Si
 use crate::args::Connection;
 use crate::client::sessions::{Session, Sessions};
 use crate::client::{self, Client};
-use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, note, one_line};
 
 /// What a provider's "slow down" adds to the interval (RFC 8628, section 3.5).
 const SLOW_DOWN: Duration = Duration::from_secs(5);
 
-pub(crate) fn login(given: &Connection, format: Format) -> Result<Exit> {
+pub(crate) fn login(given: &Connection) -> Result<()> {
     let sessions = Sessions::load()?;
     // Before a person is sent to the browser.
     sessions.file()?;
@@ -38,7 +36,7 @@ pub(crate) fn login(given: &Connection, format: Format) -> Result<Exit> {
     let servers = client::addresses(&stored.server);
     // Read anew: another login may have ended meanwhile.
     Sessions::load()?.keep(Session { servers: servers.clone(), token: Some(token), ca_file })?;
-    if !output::document(format, &json!({ "name": answer.name, "expiresAt": answer.expires_at, "servers": servers }))? {
+    if !output::document(&json!({ "name": answer.name, "expiresAt": answer.expires_at, "servers": servers }))? {
         let name = answer.name.map(|name| format!(" as {}", one_line(&name))).unwrap_or_default();
         let until = answer.expires_at.map(|end| format!(", until {}", output::time(end))).unwrap_or_default();
         note!("signed in to {}{name}{until}", servers.join(", "));
@@ -47,7 +45,7 @@ pub(crate) fn login(given: &Connection, format: Format) -> Result<Exit> {
     if given.has_token() {
         note!("note: a token is given too, and is used instead of the session; unset SKEIN_TOKEN and SKEIN_TOKEN_FILE");
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// Polls until the person has signed in.
@@ -75,7 +73,7 @@ fn wait(
     }
 }
 
-pub(crate) fn logout(given: &Connection, format: Format) -> Result<Exit> {
+pub(crate) fn logout(given: &Connection) -> Result<()> {
     let mut sessions = Sessions::load()?;
     let own = Connection { token: None, token_file: None, ca_file: client::ca_file(given), ..given.clone() };
     let stored = sessions.complete(&own);
@@ -93,14 +91,14 @@ pub(crate) fn logout(given: &Connection, format: Format) -> Result<Exit> {
             }
         }
     }
-    if !output::document(format, &json!({ "name": name }))? {
+    if !output::document(&json!({ "name": name }))? {
         let servers = client::addresses(&stored.server).join(", ");
         match name {
             Some(name) => note!("{} is signed out of {servers}", one_line(&name)),
             None => note!("you are not signed in to {servers}"),
         }
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 #[cfg(test)]

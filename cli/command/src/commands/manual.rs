@@ -9,8 +9,6 @@ use clap_complete::Shell;
 use skein_model::problem::Code;
 
 use crate::args::Arguments;
-use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, Table};
 
 /// A page of the manual. Pages are in the program because an installed one has no checkout beside it.
@@ -98,7 +96,7 @@ const PAGES: &[ManualPage] = pages! {
 };
 
 /// Prints the page of `topic`, or lists the topics.
-pub(crate) fn docs(topic: Option<&str>) -> Result<Exit> {
+pub(crate) fn docs(topic: Option<&str>) -> Result<()> {
     match topic {
         Some(topic) => output::print(&output::page(page(topic)?))?,
         None => {
@@ -109,7 +107,7 @@ pub(crate) fn docs(topic: Option<&str>) -> Result<Exit> {
             output::print(&table.render())?;
         }
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// Every topic, with the title of its page.
@@ -152,32 +150,30 @@ fn error_page(code: Code) -> &'static str {
     PAGES[code as usize]
 }
 
-pub(crate) fn explain(name: &str) -> Result<Exit> {
+pub(crate) fn explain(name: &str) -> Result<()> {
     let code = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name));
     let code = code.with_context(|| format!("{name:?} is not an error code; `skein docs errors` lists them"))?;
-    output::print(&output::page(error_page(*code)))?;
-    Ok(Exit::Success)
+    output::print(&output::page(error_page(*code)))
 }
 
-pub(crate) fn schema(format: Format) -> Result<Exit> {
-    let schema = skein_policy::json_schema();
-    // A schema is a document for programs in any case.
-    let format = if format == Format::Table { Format::Json } else { format };
-    output::document(format, &schema)?;
-    Ok(Exit::Success)
+pub(crate) fn schema() -> Result<()> {
+    let schema = skein_policy::json_schema(); // A schema is a document for programs in any case.
+    if !output::document(&schema)? {
+        output::json(&schema)?;
+    }
+    Ok(())
 }
 
-pub(crate) fn completions(shell: Shell) -> Result<Exit> {
+pub(crate) fn completions(shell: Shell) -> Result<()> {
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut Arguments::command(), "skein", &mut script);
-    output::print(&String::from_utf8(script).context("the completions are not UTF-8")?)?;
-    Ok(Exit::Success)
+    output::print(&String::from_utf8(script).context("the completions are not UTF-8")?)
 }
 
-pub(crate) fn man_pages(folder: &Path) -> Result<Exit> {
+pub(crate) fn man_pages(folder: &Path) -> Result<()> {
     clap_mangen::generate_to(Arguments::command(), folder)
         .with_context(|| format!("cannot write into {}", folder.display()))?;
-    Ok(Exit::Success)
+    Ok(())
 }
 
 #[cfg(test)]

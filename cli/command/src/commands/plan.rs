@@ -4,8 +4,9 @@ use std::path::Path;
 
 use anyhow::{Result, bail};
 use skein_decisions::lifecycle::drift::PublishedTable;
+use skein_model::ids::TableName;
 use skein_model::note::{NoteKind, Warning};
-use skein_model::plan::{Planned, Refusal};
+use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::Problem;
 use skein_model::shown::partitions;
 use skein_policy::UnusedMask;
@@ -17,7 +18,6 @@ use crate::client::Client;
 use crate::exit::Exit;
 use crate::fixes;
 use crate::input::{again, read_policy};
-use crate::output::Format;
 use crate::output::{self, Table, Tone};
 use crate::progress::Progress;
 
@@ -38,9 +38,11 @@ pub(crate) struct PlanRemarks {
     readiness: Vec<ReadinessItem>,
 }
 
-pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>) -> Result<Exit> {
     let document = read_policy(file)?;
-    let (planned, totals, remarks) = ask(client, &document, dataset.is_none())?;
+    let with_readiness = dataset.is_none().to_string();
+    let (planned, totals, remarks) =
+        planned_with(client, &document, &[("lag", "true"), ("readiness", &with_readiness)])?;
     let lacking = fixes::warn_of_lacking(client, &document, file);
     let PlanRemarks { revises, pending, mut warnings, unused_masks, published, behind, readiness } = remarks;
     let outdated = warnings::outdated(&published);
@@ -56,7 +58,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
     };
     if let Some(wanted) = dataset {
         if let Some(table) = published.iter().find(|table| table.dataset.to_string().eq_ignore_ascii_case(wanted)) {
-            if !output::document(format, table)? {
+            if !output::document(table)? {
                 output::print(&warnings::of_policy(&[], std::slice::from_ref(table)))?;
             }
             return Ok(code);
@@ -64,26 +66,27 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
         let Some(one) = planned.iter().find(|one| name(one).eq_ignore_ascii_case(wanted)) else {
             bail!("{wanted} is not among the {} tables that would be planned", planned.len());
         };
-        if !output::document(format, one)? {
+        if !output::document(one)? {
             output::print(&whole(one))?;
-            if matches!(one.planned, Planned::Ready(_)) {
+            if ready(one).is_some() {
                 output::next("submit the policy", &["apply", &again(file), "--wait"]);
             }
         }
         return Ok(code);
     }
     // People get the tables that lose a mask in the diffs, where they are grouped.
-    if format != Format::Table {
-        add_lost_masks(&mut warnings, &planned);
-    }
-    // As a tree of JSON values, a plan takes several times its own memory.
-    let answer = || {
-        serde_json::json!({
-            "warnings": warnings, "datasets": planned, "totals": totals, "published": published, "behind": behind,
-            "readiness": readiness, "unusedMasks": unused_masks, "pending": pending,
-        })
-    };
-    if format != Format::Table && output::document(format, &answer())? {
+    if !output::is_text() {
+        add_lost_masks(&mut warnings, &planned); // As a tree of JSON values, a plan takes several times its own memory, so text output builds none.
+        output::document(&serde_json::json!({
+            "warnings": warnings,
+            "datasets": planned,
+            "totals": totals,
+            "published": published,
+            "behind": behind,
+            "readiness": readiness,
+            "unusedMasks": unused_masks,
+            "pending": pending,
+        }))?;
         return Ok(code);
     }
     let totals = PlanTotals { settled: totals.settled.saturating_sub(outdated), ..totals };
@@ -102,10 +105,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, format: F
     if output::is_verbose() && !readiness.is_empty() {
         output::print(&format!("\n{}", super::migrations::lifecycle::cutover::readiness(&readiness)))?;
     }
-    let advice = lag(&behind) + &before_copy(&readiness, &totals) + &costs(&totals);
-    if !advice.is_empty() {
-        output::print(&format!("\n{advice}"))?;
-    }
+    output::print(&output::section(&(lag(&behind) + &before_copy(&readiness, &totals) + &costs(&totals))))?;
     if let Some(fix) = lacking.first() {
         fix.suggest(file);
     } else if totals.ready > 0 {
@@ -133,7 +133,7 @@ pub(crate) fn print_verdict(tone: Tone, verdict: &str, unused_masks: &[UnusedMas
 
 /// The published tables that are behind their sources, or whose sources cannot be listed.
 fn lag(behind: &[BehindTable]) -> String {
-    let failed = behind.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
+    let failed = behind.iter().filter_map(|table| Some((&table.dataset, table.problem.as_ref()?)));
     let mut text = output::by_cause("could not be compared with the source, and failed", failed);
     let lagging: Vec<&BehindTable> = behind.iter().filter(|table| table.problem.is_none()).collect();
     if lagging.len() > SHOWN_BEHIND && !output::is_verbose() {
@@ -172,8 +172,7 @@ fn costs(totals: &PlanTotals) -> String {
 
 /// Names each table that loses a mask: the policy's own warnings name only patterns.
 fn add_lost_masks(warnings: &mut Vec<String>, planned: &[PlannedDataset]) {
-    for one in planned {
-        let Planned::Ready(plan) = &one.planned else { continue };
+    for plan in planned.iter().filter_map(ready) {
         for kind in plan.notes.kinds() {
             let NoteKind::Warning(Warning::LostMask { mask }) = kind else { continue };
             let warning = format!("{}: {mask}", plan.source.dataset);
@@ -186,15 +185,7 @@ fn add_lost_masks(warnings: &mut Vec<String>, planned: &[PlannedDataset]) {
 
 /// Asks the node for plans and shows how far it is.
 pub(crate) fn planned(client: &Client, document: &str) -> Result<(Vec<PlannedDataset>, PlanTotals, PlanRemarks)> {
-    ask(client, document, false)
-}
-
-fn ask(
-    client: &Client,
-    document: &str,
-    with_readiness: bool,
-) -> Result<(Vec<PlannedDataset>, PlanTotals, PlanRemarks)> {
-    planned_with(client, document, &[("lag", "true"), ("readiness", &with_readiness.to_string())])
+    planned_with(client, document, &[("lag", "true"), ("readiness", "false")])
 }
 
 /// Asks for plans with any parameters of `/v1/plan`.
@@ -243,18 +234,8 @@ fn name(one: &PlannedDataset) -> String {
 
 /// The refusals by cause, then the grouped diffs.
 pub(crate) fn table(planned: &[PlannedDataset]) -> String {
-    let mut problems = Vec::new();
-    let mut diffs = Vec::new();
-    for one in planned {
-        match &one.planned {
-            Planned::Ready(plan) => diffs.push(DiffGroup::of_plan(plan, one.diff.as_ref())),
-            Planned::Refused(refusal) => problems.extend(refusal.problems.first().map(|problem| (name(one), problem))),
-        }
-    }
-    let mut text = String::new();
-    if !problems.is_empty() {
-        text += &format!("\n{}", output::by_cause("refused", problems));
-    }
+    let mut text = output::section(&output::by_cause("refused", refusals(planned)));
+    let diffs = planned.iter().filter_map(|one| Some(DiffGroup::of_plan(ready(one)?, one.diff.as_ref())));
     text += &output::diff::grouped(diffs, PlanDiff::UNCHANGED);
     if output::is_verbose() && !planned.is_empty() {
         text += &format!("\n{}", sizes(planned));
@@ -344,7 +325,7 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
         }
     };
     let mut text = output::diff::group(&DiffGroup::of_plan(plan, one.diff.as_ref()), PlanDiff::UNCHANGED) + "\n";
-    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 10, value));
+    let mut line = |key: &str, value: &str| text += &output::field(key, 10, value);
     for note in &PlanDiff::further_notes(plan, output::is_verbose()) {
         line("note", note);
     }
@@ -358,4 +339,20 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
     line("target", &plan.target.location);
     line("undo", &plan.undo);
     format!("{text}\n{}", output::sql(&plan.script))
+}
+
+/// The table's plan, unless it is refused.
+pub(crate) fn ready(one: &PlannedDataset) -> Option<&Plan> {
+    match &one.planned {
+        Planned::Ready(plan) => Some(plan),
+        Planned::Refused(_) => None,
+    }
+}
+
+/// Each refused table with the first of its problems.
+pub(crate) fn refusals(planned: &[PlannedDataset]) -> impl Iterator<Item = (&TableName, &Problem)> {
+    planned.iter().filter_map(|one| match &one.planned {
+        Planned::Ready(_) => None,
+        Planned::Refused(refusal) => Some((&refusal.dataset, refusal.problems.first()?)),
+    })
 }

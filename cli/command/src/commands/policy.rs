@@ -11,20 +11,18 @@ use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow
 use super::migrations::act::Then;
 use super::migrations::{approvals, decide};
 use super::{wait, warnings};
-use crate::args::{Choice, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
+use crate::args::{ApplyArgs, Choice, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::{Client, given};
 use crate::exit::Exit;
-use crate::fixes;
 use crate::input::{again, is_dialogue, on_interrupt, read_document, read_policy};
-use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Table, note};
+use crate::{fixes, next_step};
 
 /// Checks a document here; no node is needed for that.
-pub(crate) fn lint(file: &Path, format: Format) -> Result<Exit> {
+pub(crate) fn lint(file: &Path) -> Result<Exit> {
     let text = read_document(file)?;
     let answer = LintAnswer::of(&text);
-    if !output::document(format, &answer)? {
+    if !output::document(&answer)? {
         let name = file.display();
         match &answer.policy {
             Some(policy) => {
@@ -39,22 +37,15 @@ pub(crate) fn lint(file: &Path, format: Format) -> Result<Exit> {
             }
         }
     }
-    Ok(if answer.errors.is_empty() { Exit::Success } else { Exit::Failure })
+    Ok(Exit::Failure.unless(answer.errors.is_empty()))
 }
 
-/// How a policy is applied.
-pub(crate) struct Options<'a> {
-    pub(crate) wait: bool,
-    pub(crate) no_wait: bool,
-    pub(crate) key: Option<&'a str>,
-    pub(crate) reason: &'a str,
-}
-
-pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format: Format) -> Result<Exit> {
+pub(crate) fn apply(client: &Client, arguments: &ApplyArgs) -> Result<Exit> {
+    let &ApplyArgs { ref file, wait, no_wait, ref reason, .. } = arguments;
+    let key = arguments.idempotency_key.as_deref();
     let mut text = read_policy(file)?;
-    let Options { wait, no_wait, key, reason } = *options;
     // These options show a script, which must not be asked even if it runs on a terminal.
-    let asks = !wait && !no_wait && key.is_none() && is_dialogue(format);
+    let asks = !wait && !no_wait && key.is_none() && is_dialogue();
     let lacking = fixes::warn_of_lacking(client, &text, file);
     if asks && !lacking.is_empty() && file.is_file() {
         lacking.iter().try_for_each(|fix| fix.offer(file))?;
@@ -67,17 +58,17 @@ pub(crate) fn apply(client: &Client, file: &Path, options: &Options<'_>, format:
     let answer: ApplyAnswer =
         client.post_policy("/v1/policies", &[("reason", reason)], &text, key.or(own.as_deref()))?;
     if wait || asks {
-        show_applied(&answer, Format::Table)?;
+        show_applied(&answer);
         if asks {
             on_interrupt(
                 "interrupted: the policy is applied, and its tables go on. The same command follows them again",
             )?;
             offer_approval(client, &answer.policy.0, reason)?;
         }
-        return wait::run(client, &answer.policy.0, None, format);
+        return wait::run(client, &answer.policy.0, None);
     }
-    show_applied(&answer, format)?;
-    if format == Format::Table {
+    if !output::document(&answer)? {
+        show_applied(&answer);
         output::next("follow it until it is done or needs a person", &["wait", &answer.policy.0]);
     }
     Ok(Exit::Success)
@@ -90,7 +81,7 @@ fn offer_approval(client: &Client, policy: &str, reason: &str) -> Result<()> {
         let choice = Choice { policy: Some(policy.to_owned()), ..Choice::default() };
         let options = decide::Options { approve: true, plan: None, reason, yes: false, then: Then::Continue };
         // Plans that are left waiting decide the exit code of the wait that follows.
-        decide::run(client, &choice, &options, Format::Table)?;
+        decide::run(client, &choice, &options)?;
     }
     Ok(())
 }
@@ -102,21 +93,17 @@ fn fresh_key() -> Result<String> {
     Ok(bytes.iter().map(|byte| format!("{byte:02x}")).collect())
 }
 
-fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
-    if format != Format::Table {
-        output::document(format, answer)?;
-        return Ok(());
-    }
+fn show_applied(answer: &ApplyAnswer) {
     let ApplyAnswer { policy, generation, changed, created, superseded, kept, warnings, published, .. } = answer;
     let kept = kept.saturating_sub(warnings::outdated(published));
     let text = if *changed {
         let created = output::counted((*created).into(), "migration");
         let mut text = format!("policy {policy}, generation {generation}: {created} created");
         if *superseded > 0 {
-            text.push_str(&format!(", {superseded} superseded"));
+            text += &format!(", {superseded} superseded");
         }
         if kept > 0 {
-            text.push_str(&format!(", {kept} kept as they are"));
+            text += &format!(", {kept} kept as they are");
         }
         text
     } else {
@@ -127,20 +114,19 @@ fn show_applied(answer: &ApplyAnswer, format: Format) -> Result<()> {
     if let Some(diff) = &answer.pending {
         output::tell(&warnings::of_pending(diff));
     }
-    Ok(())
 }
 
-pub(crate) fn look(client: &Client, arguments: &PoliciesArgs, format: Format) -> Result<Exit> {
+pub(crate) fn look(client: &Client, arguments: &PoliciesArgs) -> Result<()> {
     match &arguments.command {
-        Some(PoliciesCommand::Show { policy }) => show(client, policy, format),
-        None => list(client, &arguments.filter, arguments.limit, format),
+        Some(PoliciesCommand::Show { policy }) => show(client, policy),
+        None => list(client, &arguments.filter, arguments.limit),
     }
 }
 
-fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
+fn show(client: &Client, policy: &str) -> Result<()> {
     let detail = client.policy(policy)?;
-    if output::document(format, &detail)? {
-        return Ok(Exit::Success);
+    if output::document(&detail)? {
+        return Ok(());
     }
     let PolicyDetail { row, generations, document, pending, rejection, approved_by, next } = &detail;
     let head = format!("policy {}, team {}, priority {}\n\n", output::bold(&row.name.0), row.owner, row.priority);
@@ -152,11 +138,11 @@ fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
             &one.generation,
             &output::time(one.applied_at),
             &one.applied_by.clone().unwrap_or_else(|| "(not known any more)".to_owned()),
-            &output::number(u64::from(one.created)),
+            &output::number(one.created.into()),
         ]);
     }
     let document = output::yaml(document)?;
-    text.push_str(&format!("{}\n{}", output::phase_counts(">TABLES", &row.phases), applied.render()));
+    text += &format!("{}\n{}", output::phase_counts(">TABLES", &row.phases), applied.render());
     if !approved_by.is_empty() {
         text +=
             &output::fitted(&format!("\nThe version in force was approved by {}.\n", approvals::names(approved_by)));
@@ -168,13 +154,13 @@ fn show(client: &Client, policy: &str, format: Format) -> Result<Exit> {
     text += &format!("\n{document}");
     output::print(&text)?;
     next_step::print(next.as_ref(), Some(policy));
-    Ok(Exit::Success)
+    Ok(())
 }
 
-fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) -> Result<Exit> {
+fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32) -> Result<()> {
     let page: Page<PolicyRow> = client.pages("/v1/policies", &query(filter), limit)?;
-    if output::document(format, &page)? {
-        return Ok(Exit::Success);
+    if output::document(&page)? {
+        return Ok(());
     }
     let mut table = Table::new(&["POLICY", "?>GENERATION", "TEAM", "??>PRIORITY", ">TABLES", ">PUBLISHED", "?APPLIED"]);
     for row in &page.items {
@@ -185,8 +171,8 @@ fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) 
             &row.generation,
             &row.owner,
             &row.priority,
-            &output::number(u64::from(all)),
-            &output::number(u64::from(committed)),
+            &output::number(all.into()),
+            &output::number(committed.into()),
             &output::time(row.applied_at),
         ]);
     }
@@ -196,7 +182,7 @@ fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32, format: Format) 
     if page.total == 0 && !filtered {
         output::suggest_first();
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 fn query(filter: &PolicyFilterArgs) -> Vec<(&'static str, String)> {

@@ -9,7 +9,6 @@ use skein_protocol::api::{PreviewColumn, RowsPreview};
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::input::read_policy;
-use crate::output::Format;
 use crate::output::{self, Table};
 
 /// Values are not cut shorter than this, however narrow the terminal is.
@@ -17,20 +16,20 @@ const LEAST_VALUE_CHARS: usize = 12;
 /// The columns of a line that the mark, the gaps, the quotes and the ellipses take.
 const FRAME_CHARS: usize = 13;
 
-pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, rows: u32, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>, rows: u32) -> Result<Exit> {
     let rows = rows.to_string();
     let query: Vec<_> =
         dataset.map(|dataset| ("dataset", dataset)).into_iter().chain([("rows", rows.as_str())]).collect();
-    show(&client.post_policy("/v1/preview", &query, &read_policy(file)?, None)?, format)
+    show(&client.post_policy("/v1/preview", &query, &read_policy(file)?, None)?)
 }
 
-pub(crate) fn of_migration(client: &Client, migration: &str, rows: u32, format: Format) -> Result<Exit> {
-    show(&client.get(&format!("/v1/migrations/{migration}/preview"), &[("rows", rows.to_string())])?, format)
+pub(crate) fn of_migration(client: &Client, migration: &str, rows: u32) -> Result<Exit> {
+    show(&client.get(&format!("/v1/migrations/{migration}/preview"), &[("rows", rows.to_string())])?)
 }
 
 /// Fails if a sampled row would stop the migration.
-fn show(preview: &RowsPreview, format: Format) -> Result<Exit> {
-    if !output::document(format, preview)? {
+fn show(preview: &RowsPreview) -> Result<Exit> {
+    if !output::document(preview)? {
         output::print(&render(preview))?;
     }
     Ok(if preview.rows.iter().any(|row| row.fate == RowFate::Stops) { Exit::Failure } else { Exit::Success })

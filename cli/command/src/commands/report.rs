@@ -10,15 +10,13 @@ use skein_protocol::notes::sentences_beside;
 use skein_protocol::report;
 
 use crate::client::Client;
-use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, Table, Tone, field, fitted};
 
 const SHOWN_ANOMALIES: usize = 5;
 
-pub(crate) fn run(client: &Client, migration: &str, batches: bool, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, migration: &str, batches: bool) -> Result<()> {
     let report = get(client, migration)?;
-    if !output::document(format, &report)? {
+    if !output::document(&report)? {
         output::print(&render(&report, batches))?;
         if report.migration.row.problem.is_some() && report.migration.row.follow.is_some() {
             crate::next_step::after(client, std::slice::from_ref(&report.migration.row));
@@ -26,14 +24,14 @@ pub(crate) fn run(client: &Client, migration: &str, batches: bool, format: Forma
             output::next("keep the evidence as an archive", &["bundle", migration]);
         }
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// A report. That of a comparison has sample rows if the caller may see them.
 pub(crate) fn get(client: &Client, migration: &str) -> Result<Report> {
-    let mut report: Report = client.get(&format!("/v1/migrations/{migration}/report"), &[])?;
+    let mut report: Report = client.part_of(migration, "report")?;
     if report.comparison.as_ref().is_some_and(|comparison| !comparison.findings.is_empty()) {
-        report.comparison = client.get(&format!("/v1/migrations/{}/verification", report.migration.row.id), &[])?;
+        report.comparison = client.part_of(report.migration.row.id, "verification")?;
     }
     Ok(report)
 }
@@ -45,24 +43,24 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
     let mut text = fitted(&output::tinted(tone(row), &report.verdict)) + "\n";
     text.push_str(&super::warnings::of_row(row));
     text.push('\n');
-    text.push_str(&field("source", 10, &row.dataset.to_string()));
+    text += &field("source", 10, &row.dataset.to_string());
     text.extend(row.rows_text().map(|rows| field("rows", 10, &rows)));
     if is_detailed {
-        text.push_str(&field("strategy", 10, &report.strategy));
+        text += &field("strategy", 10, &report.strategy);
     }
     for sentence in report.omissions.sentences() {
-        text.push_str(&field("omitted", 10, &output::one_line(&sentence)));
+        text += &field("omitted", 10, &sentence);
     }
     // The first notes repeat the warnings.
     for note in sentences_beside(&report.notes, &report.omissions).iter().skip(row.warnings.len()) {
-        text.push_str(&field("note", 10, note));
+        text += &field("note", 10, note);
     }
     if let Some(difference) = &report.difference {
-        text.push_str(&format!("\n{}\n", output::bold("first difference")));
-        text.push_str(&fitted(&format!("  {difference}\n")));
+        text += &format!("\n{}\n", output::bold("first difference"));
+        text += &fitted(&format!("  {difference}\n"));
     }
     if let Some(comparison) = &report.comparison {
-        text.push_str(&format!("\n{}", sums("~SIDE", &comparison.sums, is_detailed)));
+        text += &format!("\n{}", sums("~SIDE", &comparison.sums, is_detailed));
         text.push_str(&checks(&comparison.checks, is_detailed));
         text.extend(comparison.witness.iter().map(|witness| testimony(witness, is_detailed)));
         text.push_str(&super::migrations::lifecycle::verify::findings(&row.dataset, comparison));
@@ -73,12 +71,12 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
     }
     if report.table.is_some() && !report.anomalies.summary.is_empty() {
         let anomalies = super::migrations::anomalies::render(&report.anomalies, SHOWN_ANOMALIES);
-        text.push_str(&format!("\n{}\n{anomalies}", output::bold("anomalies")));
+        text += &format!("\n{}\n{anomalies}", output::bold("anomalies"));
     }
     text.extend(report.traffic.as_ref().map(traffic));
     if !report.grants.is_empty() {
         let head = output::bold("to give the source's grants on the new table");
-        text.push_str(&format!("\n{head}\n{}\n", output::sql(&report.grants.join("\n"))));
+        text += &format!("\n{head}\n{}\n", output::sql(&report.grants.join("\n")));
     }
     if batches {
         let mut table = Table::new(&["BATCH", "?>READ", "?>KEPT", ">WRITTEN", "CHECKSUM EXPECTED", "CHECKSUM FOUND"]);
@@ -92,27 +90,27 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
                 &SkippedComparisons::shown(report.rows.skipped.checksums, batch.found.sum.to_string()),
             ]);
         }
-        text.push_str(&format!("\n{}", table.render()));
+        text += &format!("\n{}", table.render());
         for (id, batch) in &report.batches {
             for rule in &batch.rules {
-                text.push_str(&fitted(&format!("{id}: {}", check_line(rule))));
+                text += &fitted(&format!("{id}: {}", check_line(rule)));
             }
         }
     }
     if is_detailed && let Some(proof) = &report.outsider {
-        text.push_str(&format!(
+        text += &format!(
             "\n{}\n{}\n",
             output::bold("to check with Spark on the legacy cluster"),
             output::sql(&proof.query)
-        ));
-        text.push_str(&format!("must give {} rows and the sum {}\n", output::number(proof.rows), proof.sum));
+        );
+        text += &format!("must give {} rows and the sum {}\n", output::number(proof.rows), proof.sum);
     }
     for hint in &report.readers {
         let head = output::bold(&format!("to read it with {}", hint.reader));
-        text.push_str(&format!("\n{head}\n{}\n", output::reader(hint)));
+        text += &format!("\n{head}\n{}\n", output::reader(hint));
     }
     if is_detailed {
-        text.push_str(&format!("\n{}", field("undo", 10, &report.undo)));
+        text += &format!("\n{}", field("undo", 10, &report.undo));
     }
     text
 }
@@ -142,14 +140,14 @@ fn evidence(report: &Report, table: &TableEvidence, is_detailed: bool) -> String
         format!("\n{}\n{}", output::bold(&title), sums("~STEP", &rows.steps, is_detailed && !rows.skipped.checksums));
     text.extend(rows.accounts.iter().map(|(what, rows)| fitted(&format!("{what}: {rows}\n"))));
     if is_detailed {
-        text.push_str(&fitted(&format!(
+        text += &fitted(&format!(
             "{} data files, {} compared {} with the ledger's record; manifests say {} rows, the snapshot {}\n",
             table.files,
             table.files_compared,
             if rows.skipped.contents { "by length" } else { "byte for byte" },
             output::number(table.manifest_rows),
             output::number(table.summary_rows),
-        )));
+        ));
     }
     if is_detailed || !rows.misfits.is_empty() {
         let mut columns = Table::new(&["COLUMN", ">NULLS EXPECTED", ">NULLS FOUND", "~VALUES THAT DO NOT FIT"]);
@@ -159,7 +157,7 @@ fn evidence(report: &Report, table: &TableEvidence, is_detailed: bool) -> String
             let misfits = column.reading.misfits().unwrap_or_default();
             columns.row(&[&column.column, &expected, &found, &misfits]);
         }
-        text.push_str(&format!("\n{}", columns.render()));
+        text += &format!("\n{}", columns.render());
     }
     if rows.skipped.checksums {
         text.push_str("The policy turns checksums off, so the values were not compared.\n");
@@ -186,24 +184,19 @@ fn checks(checks: &[RuleCheck], is_detailed: bool) -> String {
 fn testimony(witness: &Testimony, is_detailed: bool) -> String {
     let mut text = format!("\n{}\n{}\n", output::bold("witness"), fitted(&report::witness(witness)));
     if is_detailed && !witness.query.is_empty() {
-        text.push_str(&output::sql(&witness.query));
+        text += &output::sql(&witness.query);
         text.push('\n');
     }
     if is_detailed && witness.queries > 1 {
-        text.push_str(&format!("and {} more queries, about other partitions and columns\n", witness.queries - 1));
+        text += &format!("and {} more queries, about other partitions and columns\n", witness.queries - 1);
     }
     let mut differing = Table::new(&["COLUMN", "~", "~LEGACY ENGINE", "~SKEIN"]);
-    let mut differs = false;
     for (expected, found) in witness.expected.columns.iter().zip(&witness.found.columns) {
         for pair in pairs(expected, found).into_iter().filter(|pair| pair.expected != pair.found) {
-            differs = true;
             differing.row(&[&expected.column, &pair.what, &pair.expected, &pair.found]);
         }
     }
-    if differs {
-        text.push_str(&format!("\n{}", differing.render()));
-    }
-    text
+    text + &output::section(&differing.render())
 }
 
 fn check_line(check: &RuleCheck) -> String {

@@ -10,29 +10,27 @@ use skein_protocol::stage::TableStage;
 
 use crate::args::ReportArgs;
 use crate::client::{Client, given};
-use crate::exit::Exit;
-use crate::output::Format;
-use crate::output::{self, Table, Tone, field};
+use crate::output::{self, Format, Table, Tone, field};
 
 const LABEL_WIDTH: usize = 14;
 
-pub(crate) fn run(client: &Client, arguments: &ReportArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, arguments: &ReportArgs) -> Result<()> {
     let ReportArgs { policy, team, from, to, details, .. } = arguments;
     let mut query = given([("policy", policy), ("team", team), ("from", from), ("to", to)]);
     if *details {
         query.push(("details", "true".to_owned()));
     }
-    if format == Format::Csv {
+    if output::format() == Format::Csv {
         output::csv(&client.get_text("/v1/reports.csv", &query)?)?;
-        return Ok(Exit::Success);
+        return Ok(());
     }
     let summary: Summary = client.get("/v1/reports", &query)?;
-    if !output::document(format, &summary)? {
+    if !output::document(&summary)? {
         let (tone, verdict) = verdict(&summary);
         output::verdict(tone, &verdict)?;
         output::print(&text(&summary, *details || output::is_verbose()))?;
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 fn verdict(summary: &Summary) -> (Tone, String) {
@@ -51,14 +49,14 @@ fn verdict(summary: &Summary) -> (Tone, String) {
     let mut published = format!("{} published", output::counted(totals.published_tables(), "table"));
     let stopped = outcomes(&stopped);
     if !stopped.is_empty() {
-        published.push_str(&format!(" ({})", stopped.join(", ")));
+        published += &format!(" ({})", stopped.join(", "));
     }
     let mut parts = vec![published];
     parts.extend(outcomes(&others));
     let windows = summary.datasets.iter().filter_map(|line| line.window.as_deref());
     let mut verdict = output::with_windows(&parts.join(", "), windows) + ".";
     if lacking > 0 {
-        verdict.push_str(&format!(" {} rows.", output::counted_as(lacking, "table lacks", "tables lack")));
+        verdict += &format!(" {} rows.", output::counted_as(lacking, "table lacks", "tables lack"));
     }
     let tone = if lacking > 0 || totals.count(Phase::Quarantined) > 0 {
         Tone::Bad
@@ -90,7 +88,7 @@ fn outcomes(phases: &BTreeMap<Phase, u64>) -> Vec<String> {
 }
 
 fn line(label: &str, text: &str) -> String {
-    field(label, LABEL_WIDTH, &output::one_line(text))
+    field(label, LABEL_WIDTH, text)
 }
 
 /// The report below its verdict, failures first. Single tables are in the other forms.
@@ -99,31 +97,31 @@ fn text(summary: &Summary, is_detailed: bool) -> String {
     let mut text = "\n".to_owned();
     for failures in &summary.failures {
         let code = failures.code.map_or_else(|| "(retried since)".to_owned(), |code| format!("with {code}"));
-        text.push_str(&line("failed", &format!("{} {code}", output::counted(failures.migrations, "table"))));
+        text += &line("failed", &format!("{} {code}", output::counted(failures.migrations, "table")));
     }
     for table in &summary.datasets {
         if let Some(missing) = &table.missing_rows {
-            text.push_str(&line("missing", &format!("{}: {}", table.dataset, missing.summary)));
+            text += &line("missing", &format!("{}: {}", table.dataset, missing.summary));
         }
     }
     if totals.differences > 0 {
         let found = output::number(totals.differences);
-        text.push_str(&line("differences", &format!("{found} found; each stopped its migration")));
+        text += &line("differences", &format!("{found} found; each stopped its migration"));
     }
     if totals.published_tables() > 0 {
         text.extend(totals.lake.iter().map(|lake| line("rows", &lake.text())));
         let [read, removed, written] = [totals.rows_read, totals.rows_removed, totals.rows_written].map(output::number);
         let copied = format!("{read} rows read, {removed} removed by rules, {written} written");
-        text.push_str(&line("first copies", &copied));
+        text += &line("first copies", &copied);
     }
     text.extend(summary.proofs.iter().map(|all| proofs(all, is_detailed)));
     let from = summary.from.map_or_else(|| "the beginning".to_owned(), output::time);
-    text.push_str(&line("period", &format!("from {from} until {}", output::time(summary.to))));
+    text += &line("period", &format!("from {from} until {}", output::time(summary.to)));
     if is_detailed || summary.policies.len() > 1 {
-        text.push_str(&format!("\n{}", policies(&summary.policies)));
+        text += &format!("\n{}", policies(&summary.policies));
     }
     if is_detailed {
-        text.push_str(&format!("\n{}", programme(&summary.programme)));
+        text += &format!("\n{}", programme(&summary.programme));
     }
     text
 }
@@ -134,26 +132,23 @@ fn proofs(proofs: &Proofs, is_detailed: bool) -> String {
     for removed in proofs.removed_by_rule().iter().filter(|removed| is_detailed || removed.rows > 0) {
         let what = removed.what.as_ref().map(|what| format!(": {what}")).unwrap_or_default();
         let rows = output::number(removed.rows);
-        text.push_str(&line(
-            "removed",
-            &format!("{rows} by {} in policy {}{what}", removed.rule_name(), removed.policy),
-        ));
+        text += &line("removed", &format!("{rows} by {} in policy {}{what}", removed.rule_name(), removed.policy));
     }
     if let Some(nulled) = &proofs.nulled {
         let values = output::counted(nulled.values, "value");
-        text.push_str(&line("read as null", &format!("{values} of the wrong type, in {}", tables(nulled.tables))));
+        text += &line("read as null", &format!("{values} of the wrong type, in {}", tables(nulled.tables)));
     }
     if proofs.missing > 0 {
-        text.push_str(&line("unreadable", &format!("the evidence of {}", tables(proofs.missing))));
+        text += &line("unreadable", &format!("the evidence of {}", tables(proofs.missing)));
     }
     if proofs.read_by_spark > 0 {
         let which = format!("{}, which only Spark could read", tables(proofs.read_by_spark));
-        text.push_str(&line("weaker proof", &which));
+        text += &line("weaker proof", &which);
     }
     if is_detailed {
         text.extend(proofs.checks.iter().map(|one| line("equal", &format!("{}: {}", tables(one.tables), one.check))));
         if proofs.unconfirmed > 0 {
-            text.push_str(&line("witness", &format!("Not confirmed by Hive or Spark: {}", tables(proofs.unconfirmed))));
+            text += &line("witness", &format!("Not confirmed by Hive or Spark: {}", tables(proofs.unconfirmed)));
         }
     }
     text
@@ -178,8 +173,9 @@ fn policies(policies: &[PolicyTotals]) -> String {
 
 /// Tables and bytes at each milestone: of all, by team, by wave, and at five points in time.
 fn programme(programme: &Programme) -> String {
-    let heads = TableStage::ALL.map(|stage| format!(">{}", stage.name().to_uppercase()));
-    let mut table = Table::new(&["~TABLES"].into_iter().chain(heads.iter().map(String::as_str)).collect::<Vec<_>>());
+    let mut heads = vec!["~TABLES".to_owned()];
+    heads.extend(TableStage::ALL.map(|stage| format!(">{}", stage.name().to_uppercase())));
+    let mut table = Table::new(&heads);
     let mut line = |name: String, cells: [String; 6]| table.push([name].into_iter().chain(cells));
     let tables = |sum: &Milestones| sum.each().map(|volume| output::number(volume.tables));
     let bytes = |sum: &Milestones| sum.each().map(|volume| output::bytes(volume.bytes));

@@ -1,17 +1,15 @@
 //! `status`: the node and its migrations at a glance.
 
 use anyhow::Result;
+use itertools::Itertools;
 use serde::Serialize;
 use skein_ledger::Phase;
 use skein_protocol::api::{BottleneckCause, FleetBottleneck, Status};
 
 use super::fleet;
 use super::migrations::attention;
-use crate::client::names::Names;
-use crate::client::{Client, given};
-use crate::exit::Exit;
+use crate::client::{Client, Names, given};
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Tone};
 
 /// The document of `--output json`.
@@ -22,15 +20,15 @@ struct StatusDocument<'a> {
     bottleneck: Option<&'a FleetBottleneck>,
 }
 
-pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, policy: Option<&str>) -> Result<()> {
     let status = get(client, policy)?;
     let bottleneck = get_bottleneck(client, policy);
-    if output::document(format, &StatusDocument { status: &status, bottleneck: bottleneck.as_ref() })? {
-        return Ok(Exit::Success);
+    if output::document(&StatusDocument { status: &status, bottleneck: bottleneck.as_ref() })? {
+        return Ok(());
     }
     print_verdict(&status)?;
     if !status.accepted_losses.is_empty() {
-        let kinds = Vec::from_iter(status.accepted_losses.iter().map(String::as_str)).join(", ");
+        let kinds = status.accepted_losses.iter().join(", ");
         output::print(&output::field("accepted losses", 17, &format!("{kinds}; `skein report TABLE` has the counts")))?;
     }
     if let Some(bottleneck) = &bottleneck
@@ -43,14 +41,14 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Resu
     }
     attention::tell(client, &status, policy);
     if status.trouble.is_some() && suggest_for_trouble(client, &status) {
-        return Ok(Exit::Success);
+        return Ok(());
     }
     if status.policies == 0 {
         output::suggest_first();
     } else {
         next_step::print(status.next.as_ref(), policy);
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// Leads from the first line to what it speaks of: a node, or batches that fail. False if the work goes on in spite of the trouble.
@@ -94,24 +92,24 @@ fn bottleneck_lines(found: &FleetBottleneck) -> String {
         .all(|cause| matches!(cause, BottleneckCause::Idle | BottleneckCause::Approval | BottleneckCause::Attention));
     if output::is_verbose() || !is_plain {
         let shares = found.shares.iter().filter(|share| share.percent > 0);
-        let shares: Vec<String> = shares.map(|share| format!("{} {} %", share.label, share.percent)).collect();
+        let shares = shares.map(|share| format!("{} {} %", share.label, share.percent)).join(", ");
         if !shares.is_empty() {
-            lines += &line("time", &format!("{} (last {})", shares.join(", "), output::seconds(found.window_seconds)));
+            lines += &line("time", &format!("{shares} (last {})", output::seconds(found.window_seconds)));
         }
-        let waiting: Vec<String> = found
+        let waiting = found
             .waiting
             .iter()
             .map(|group| format!("{} ({})", output::counted(group.tables, "table"), group.label))
-            .collect();
+            .join(", ");
         if !waiting.is_empty() {
-            lines += &line("waiting", &waiting.join(", "));
+            lines += &line("waiting", &waiting);
         }
     }
     lines.extend(found.note.iter().map(|note| line("note", note)));
     lines
 }
 
-fn count(status: &Status, phases: &[Phase]) -> u64 {
+pub(crate) fn count(status: &Status, phases: &[Phase]) -> u64 {
     phases.iter().filter_map(|phase| status.phases.get(phase)).copied().map(u64::from).sum()
 }
 

@@ -12,7 +12,6 @@ use crate::client::Client;
 use crate::commands::{status, warnings};
 use crate::exit::Exit;
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Tone, note};
 use crate::progress::Progress;
 
@@ -37,13 +36,13 @@ struct WaitResult<'a> {
     status: &'a Status,
 }
 
-pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>) -> Result<Exit> {
     let (began, timeout) = (Instant::now(), timeout.map(Duration::from_secs));
     let client = &client.with_deadline(timeout);
     let status = final_status(client, policy, || timeout.is_some_and(|timeout| began.elapsed() >= timeout))?;
     let outdated = if at_rest(&status) { attention::with_old_rules(&client.current(), policy)? } else { Vec::new() };
     let lacks_masks = outdated.iter().any(|row| !row.unmasked.is_empty());
-    let has = |phase: Phase| status.phases.get(&phase).is_some_and(|count| *count > 0);
+    let has = |phase: Phase| status::count(&status, &[phase]) > 0;
     let (outcome, exit) =
         match [Phase::Quarantined, Phase::Paused, Phase::Approval].into_iter().find(|phase| has(*phase)) {
             _ if !at_rest(&status) => ("timeout", Exit::TimedOut),
@@ -57,12 +56,12 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
             None if has(Phase::Compared) => ("compared", Exit::Success),
             None => ("committed", Exit::Success),
         };
-    if format != Format::Table {
+    if !output::is_text() {
         let waiting = client.migrations(
             &[("policy", policy.to_owned()), ("phase", "approval,paused,quarantined".to_owned())],
             LISTED,
         )?;
-        output::document(format, &WaitResult { outcome, waiting: waiting.items, status: &status })?;
+        output::document(&WaitResult { outcome, waiting: waiting.items, status: &status })?;
         note!("{}", status::verdict(&status));
     } else {
         if lacks_masks {
@@ -82,7 +81,7 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>, format: F
     }
     output::tell(&warnings::old_rules(outdated));
     attention::tell(client, &status, Some(policy));
-    if format == Format::Table {
+    if output::is_text() {
         next_step::print(status.next.as_ref(), Some(policy));
     }
     Ok(exit)

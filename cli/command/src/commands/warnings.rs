@@ -1,7 +1,5 @@
 //! The warnings that precede a command's result: dropped masks, and published tables under a changed policy.
 
-use std::collections::BTreeMap;
-
 use skein_decisions::lifecycle::drift::{PublishedTable, RulesEffect};
 use skein_protocol::api::{MigrationRow, PlanDiff};
 
@@ -17,11 +15,10 @@ fn line(warning: &str) -> String {
 /// The warnings of a policy, then those of its published tables with the rules that differ.
 pub(crate) fn of_policy(warnings: &[String], published: &[PublishedTable]) -> String {
     let mut text: String = warnings.iter().map(|warning| line(warning)).collect();
-    let mut alike: BTreeMap<_, Vec<&PublishedTable>> = BTreeMap::new();
-    for table in published {
+    let alike = output::by_key(published.iter().map(|table| {
         let lines = PlanDiff::of_changes(&table.changes).lines;
-        alike.entry((lines, table.effect.summary(), &table.masked_late, table.warnings.len())).or_default().push(table);
-    }
+        ((lines, table.effect.summary(), &table.masked_late, table.warnings.len()), table)
+    }));
     for ((lines, ..), tables) in alike {
         let most = if output::is_verbose() || lines.is_empty() { usize::MAX } else { SHOWN_ALIKE };
         let (shown, others) = tables.split_at(tables.len().min(most));
@@ -47,12 +44,8 @@ pub(crate) fn of_pending(diff: &PlanDiff) -> String {
 
 /// The warnings of many migrations, each once with its tables.
 pub(crate) fn of_rows<'a>(rows: impl IntoIterator<Item = &'a MigrationRow>) -> String {
-    let mut tables: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for row in rows {
-        for warning in &row.warnings {
-            tables.entry(warning).or_default().push(row.dataset.to_string());
-        }
-    }
+    let tables =
+        output::by_key(rows.into_iter().flat_map(|row| row.warnings.iter().map(|warning| (warning, &row.dataset))));
     tables.iter().map(|(warning, names)| line(&format!("{}: {warning}", output::some_of(names)))).collect()
 }
 

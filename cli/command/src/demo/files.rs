@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 
 use crate::files::{create_folder, write};
 
@@ -34,7 +34,7 @@ pub(super) struct Layout {
 impl Layout {
     /// Makes the folder, or takes one that an earlier demonstration made.
     pub(super) fn prepare(folder: &Path) -> Result<Self> {
-        let root = super::absolute(folder)?;
+        let root = std::path::absolute(folder).with_context(|| format!("{} has no absolute form", folder.display()))?;
         let marker = root.join(MARKER);
         let occupied = root.read_dir().is_ok_and(|mut entries| entries.next().is_some());
         if occupied && !marker.exists() {

@@ -13,11 +13,10 @@ use skein_protocol::api::{FleetView, MigrationRow, NodeRow};
 use super::files::Layout;
 use super::node::{self, Joining, Node, detail};
 use crate::args::{Connection, DemoArgs, FleetInit};
-use crate::client::Client;
-use crate::client::names::Names;
-use crate::commands::wait;
-use crate::commands::{self, fleet};
+use crate::client::{Client, Names};
+use crate::commands::{self, fleet, wait};
 use crate::output::{self, Table, note};
+use crate::progress::now_millis;
 
 /// Nodes that have joined are members within this time; an election may be under way.
 const JOIN_LIMIT: Duration = Duration::from_secs(60);
@@ -55,8 +54,7 @@ impl Fleet {
     /// Starts the nodes, or finds those that an earlier demonstration left running.
     pub(super) fn start(binary: &Path, layout: &Layout, arguments: &DemoArgs) -> Result<Self> {
         let (mut nodes, mut begun) = (Vec::new(), Vec::new());
-        let started = Self::start_into(&mut nodes, &mut begun, binary, layout, arguments);
-        if let Err(error) = started {
+        if let Err(error) = Self::start_into(&mut nodes, &mut begun, binary, layout, arguments) {
             // Nobody would know of them any more.
             nodes.iter_mut().chain(&mut begun).for_each(|node| drop(node.kill()));
             return Err(error);
@@ -157,7 +155,7 @@ impl Fleet {
     fn kill(&mut self, row: &NodeRow, left: Vec<MigrationRow>) -> Result<Killed> {
         let place = self.nodes.iter().position(|node| serves(node, row)).context("the node is none of ours")?;
         let mut node = self.nodes.remove(place);
-        let at = now();
+        let at = now_millis();
         node.kill()?;
         let tables = output::counted(left.len() as u64, "unfinished table");
         note!("Node {} is killed while it holds {tables}.", node.number);
@@ -234,11 +232,6 @@ impl Fleet {
 
 fn serves(node: &Node, row: &NodeRow) -> bool {
     node.client.server().strip_prefix("http://") == Some(row.api.as_str())
-}
-
-fn now() -> u64 {
-    let since = std::time::SystemTime::now().duration_since(std::time::SystemTime::UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// Founds the fleet with its first node, or lets a further one join.

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 use skein_ledger::Phase;
-use skein_protocol::api::{FollowStatus, MigrationDetail, RoundRow};
+use skein_protocol::api::FollowStatus;
 
 use super::files::Layout;
 use super::step;
@@ -15,7 +15,6 @@ use crate::commands::migrations::rounds;
 use crate::output;
 
 const TABLE: &str = "playlist_0001";
-const MIGRATION: &str = "/v1/migrations/playlists.playlist_0001";
 const PATIENCE: Duration = Duration::from_secs(120);
 const INTERVAL: Duration = Duration::from_millis(100);
 
@@ -39,8 +38,7 @@ pub(super) fn write(client: &Client, layout: &Layout) -> Result<()> {
         return Ok(());
     }
     step(&format!("skein rounds playlists.{TABLE}"));
-    let rounds: Vec<RoundRow> = client.get(&format!("{MIGRATION}/rounds"), &[("limit", "4".to_owned())])?;
-    output::print(&rounds::table(&rounds))
+    output::print(&rounds::table(&rounds::newest(client, format!("playlists.{TABLE}"), 4)?))
 }
 
 /// Makes the table's description list the partitions of so many days.
@@ -70,7 +68,7 @@ fn follow(client: &Client, what: &str, change: impl FnOnce() -> Result<()>) -> R
 }
 
 fn status(client: &Client) -> Result<FollowStatus> {
-    let MigrationDetail { row, .. } = client.get(MIGRATION, &[])?;
+    let row = client.migration(format!("playlists.{TABLE}"))?.row;
     let next = "next: name another folder with --dir";
     row.follow
         .filter(|_| row.phase == Phase::Committed)

@@ -13,20 +13,18 @@ mod node;
 mod stuck;
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use skein_ledger::Phase;
 use skein_model::ids::NodeId;
-use skein_protocol::api::{ApplyAnswer, MigrationRow, PlanDecision, Report};
+use skein_protocol::api::{ConnectionRow, MigrationRow, PlanDecision, Report};
 use skein_protocol::assess::{AssessRequest, TableStatus};
 
 use crate::args::DemoArgs;
-use crate::client::Client;
-use crate::client::names::Names;
-use crate::commands::wait;
+use crate::client::{Client, Names};
+use crate::commands::{status, wait};
 use crate::exit::Exit;
-use crate::output::{self, Table, Tone, counted, note};
+use crate::output::{self, Table, Tone, counted, note, quoted_path};
 use crate::{commands, node_program};
 use files::Layout;
 use fleet::Fleet;
@@ -74,11 +72,8 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
         output::print(&policy)?;
     }
     show_plan(client, &policy, verbose)?;
-    let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "a demonstration")], &policy, None)?;
-    let name = applied.policy.0.clone();
-    wait::until(client, &name, |status| {
-        [Phase::Queued, Phase::Preparation].iter().all(|phase| status.phases.get(phase).is_none_or(|count| *count == 0))
-    })?;
+    let name = client.apply(&policy, "a demonstration")?.policy.0;
+    wait::until(client, &name, |status| status::count(status, &[Phase::Queued, Phase::Preparation]) == 0)?;
     step("Approve, copy and prove");
     let approved = approve(client, &name)?;
     if approved > 0 {
@@ -91,8 +86,8 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     }
     let status = wait::until(client, &name, wait::at_rest)?;
     let took = began.elapsed();
-    let committed = status.phases.get(&Phase::Committed).copied().unwrap_or(0);
-    let all: u32 = status.phases.values().sum();
+    let committed = status::count(&status, &[Phase::Committed]);
+    let all = status::count(&status, &Phase::ALL);
     let tone = if committed == all { Tone::Good } else { Tone::Bad };
     output::verdict(tone, &format!("{committed} of {all} tables are published after {:.1} s.", took.as_secs_f64()))?;
     output::say_lines(&format!(
@@ -102,9 +97,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
         output::number(status.rows_out),
     ))?;
     match &killed {
-        Some(killed) => {
-            fleet.show_adoption(killed)?;
-        }
+        Some(killed) => fleet.show_adoption(killed)?,
         None if kill_one => {
             output::tell("The copy ended before a node could be killed. Try more --tables or --rows.\n")
         }
@@ -120,11 +113,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
         elastic::show_curve(client)?;
     }
     // The nodes of a folder that an earlier release has made lack the connection.
-    if client
-        .get::<Vec<skein_protocol::api::ConnectionRow>>("/v1/connections", &[])?
-        .iter()
-        .any(|row| row.name.0 == "exports")
-    {
+    if client.get::<Vec<ConnectionRow>>("/v1/connections", &[])?.iter().any(|row| row.name.0 == "exports") {
         stuck::mend(client, verbose)?;
     }
     if committed < all {
@@ -198,9 +187,6 @@ fn approve(client: &Client, policy: &str) -> Result<u64> {
     let rows = in_phase(client, policy, Phase::Approval)?;
     let items: Vec<PlanDecision> =
         rows.iter().filter_map(|row| row.plan.map(|plan| PlanDecision { migration: row.id, plan })).collect();
-    if items.is_empty() {
-        return Ok(0);
-    }
     let answer = commands::migrations::decide::send(client, true, &items, "the demonstration")?;
     if let Some(refused) = answer.refused.first() {
         bail!("an approval was refused: {}", refused.problem);
@@ -214,10 +200,9 @@ fn in_phase(client: &Client, policy: &str, phase: Phase) -> Result<Vec<Migration
 }
 
 fn show_report(client: &Client, policy: &str) -> Result<()> {
-    let query = [("policy", policy.to_owned())];
-    let page = client.migrations(&query, 1)?;
+    let page = client.migrations(&[("policy", policy.to_owned())], 1)?;
     let first = page.items.first().context("the policy has no migrations")?;
-    let report: Report = client.get(&format!("/v1/migrations/{}/report", first.id), &[])?;
+    let report: Report = client.part_of(first.id, "report")?;
     step("The report of the first table, with its evidence");
     output::print(&commands::report::render(&report, true))
 }
@@ -225,7 +210,7 @@ fn show_report(client: &Client, policy: &str) -> Result<()> {
 fn trouble(client: &Client, policy: &str) -> Result<Exit> {
     for phase in [Phase::Quarantined, Phase::Paused] {
         for row in in_phase(client, policy, phase)?.iter().take(SHOWN_FAILURES) {
-            let code = row.problem.map(|code| code.to_string()).unwrap_or_default();
+            let code = row.problem.map_or("", |code| code.as_str());
             output::tell(&format!("{} is {phase}: {code}\n", row.dataset));
         }
     }
@@ -233,7 +218,7 @@ fn trouble(client: &Client, policy: &str) -> Result<Exit> {
 }
 
 fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
-    let folder = shell(layout.root());
+    let folder = quoted_path(layout.root());
     let program = program();
     let servers: Vec<&str> = fleet.nodes.iter().map(|node| node.client.server()).collect();
     let pids: Vec<String> = fleet.nodes.iter().map(|node| node.pid.to_string()).collect();
@@ -250,7 +235,7 @@ next: see what is left to do
   export SKEIN_TOKEN_FILE={token}
   {program} status --policy playlists-to-iceberg\n",
         servers = servers.join(","),
-        token = shell(&layout.data(1).join("token")),
+        token = quoted_path(&layout.data(1).join("token")),
         pids = pids.join(" "),
         again = again(&program, &folder, nodes, arguments),
     ));
@@ -266,17 +251,7 @@ fn again(program: &str, folder: &str, nodes: usize, arguments: &DemoArgs) -> Str
 
 /// How this program can be called again.
 fn program() -> String {
-    std::env::current_exe().map_or_else(|_| "skein".to_owned(), |path| shell(&path))
-}
-
-/// A path as a shell reads it.
-fn shell(path: &Path) -> String {
-    output::quoted(&path.display().to_string()).into_owned()
-}
-
-/// An absolute path, whether or not anything stands there.
-fn absolute(path: &Path) -> Result<PathBuf> {
-    std::path::absolute(path).with_context(|| format!("{} has no absolute form", path.display()))
+    std::env::current_exe().map_or_else(|_| "skein".to_owned(), |path| quoted_path(&path))
 }
 
 #[cfg(test)]

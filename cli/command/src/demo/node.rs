@@ -15,6 +15,7 @@ use super::files::Layout;
 use crate::args::{Connection, DemoArgs};
 use crate::client::Client;
 use crate::files::write;
+use crate::output;
 
 /// A node that is not ready after this time has failed: it replays a ledger of a demonstration in well under a second,
 /// and an election takes a few.
@@ -71,8 +72,8 @@ pub(super) fn sample(binary: &Path, layout: &Layout, arguments: &DemoArgs) -> Re
 
 /// Prints a line about the nodes' processes, with `--verbose`.
 pub(super) fn detail(line: &str) {
-    if crate::output::is_verbose() {
-        crate::output::note!("{line}");
+    if output::is_verbose() {
+        output::note!("{line}");
     }
 }
 

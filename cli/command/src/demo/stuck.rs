@@ -6,13 +6,13 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use serde_json::{Map, Value, json};
 use skein_ledger::Phase;
-use skein_protocol::api::{ApplyAnswer, Page, PolicyRow, ProposalDecision, ProposalDetail, ProposalRow};
+use skein_protocol::api::{ApplyAnswer, Page, PolicyRow, ProposalDecision, ProposalRow};
 
 use super::files::Layout;
 use super::{approve, step};
 use crate::client::Client;
 use crate::commands::wait;
-use crate::{agent, output};
+use crate::{agent, fixes, output};
 
 const NAME: &str = "shop-to-iceberg";
 const POLICY: &str = "\
@@ -58,7 +58,7 @@ pub(super) fn mend(client: &Client, verbose: bool) -> Result<()> {
     step("Fix three other tables that are stuck");
     // Applying the first version again would undo what was accepted.
     if client.get::<Page<PolicyRow>>("/v1/policies", &[("text", NAME.to_owned())])?.total == 0 {
-        client.post_policy::<ApplyAnswer>("/v1/policies", &[("reason", "a demonstration")], POLICY, None)?;
+        client.apply(POLICY, "a demonstration")?;
     }
     let stuck = wait::until(client, NAME, wait::at_rest)?.phases.get(&Phase::Quarantined).copied().unwrap_or(0);
     let (began, mut rows) = (Instant::now(), Vec::<ProposalRow>::new());
@@ -79,7 +79,7 @@ pub(super) fn mend(client: &Client, verbose: bool) -> Result<()> {
             output::print(&output::field(&format!("  {}", row.tables[0].table), 12, &row.summary))?;
         }
         if verbose {
-            let detail: ProposalDetail = client.get(&format!("/v1/proposals/{}", shown.number), &[])?;
+            let detail = fixes::get(client, shown.number)?;
             output::print(&format!("\n{}", agent::render(&detail)))?;
         }
     }

@@ -7,20 +7,21 @@ use anyhow::{Result, bail};
 use serde_json::Value;
 use skein_ledger::Phase;
 use skein_model::ids::TableName;
-use skein_model::plan::Planned;
+use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_policy::Policy;
 use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationRow, Report};
 
 use super::advice::within_copy;
 use super::plan_afresh;
-use crate::client::Client;
+use crate::client::{Client, ids};
 use crate::commands::migrations::outcome::await_ends;
+use crate::commands::plan;
 use crate::output::{self, note};
 
 pub(super) fn act(client: &Client, action: Action, rows: &[MigrationRow]) -> Result<ActionAnswer> {
     client.post_in_parts("/v1/actions", rows, |part| {
-        let migrations = part.iter().map(|row| row.id).collect();
+        let migrations = ids(part);
         ActionRequest { action, migrations, seen: Vec::new(), reason: format!("skein {}", part[0].policy) }
     })
 }
@@ -59,25 +60,15 @@ pub(super) fn check_sources(
         missing.extend(selected.iter().map(TableName::to_string));
     }
     let planned = plan_afresh(connections, document)?;
-    let mut problems = Vec::new();
-    for one in &planned {
-        match &one.planned {
-            Planned::Ready(plan) => {
-                for source in plan.sources() {
-                    missing.remove(&source.dataset.to_string());
-                }
-            }
-            Planned::Refused(refusal) => {
-                problems.extend(refusal.problems.first().map(|first| (refusal.dataset.to_string(), first)))
-            }
-        }
+    for source in planned.iter().filter_map(plan::ready).flat_map(Plan::sources) {
+        missing.remove(&source.dataset.to_string());
     }
     if !missing.is_empty() {
-        problems.retain(|(name, _)| missing.contains(name));
+        let problems = plan::refusals(&planned).filter(|(name, _)| missing.contains(&name.to_string()));
         bail!(
             "nothing was rolled back, because the source of {} is gone or refused\n{}next: mend that, or select the other tables with --include. \
              To publish a merge without that source, give it another name and a new --state folder",
-            output::some_of(missing),
+            output::some_of(&missing),
             output::by_cause("refused", problems)
         );
     }
@@ -89,7 +80,7 @@ pub(super) fn erased(client: &Client, rows: Vec<MigrationRow>) -> Result<Vec<Mig
     let mut erased = Vec::new();
     for row in rows.into_iter().filter(|row| !row.is_change && row.phase == Phase::Committed) {
         // After a round or a verification, only the first copy's evidence names a metadata file.
-        let report: Report = client.get(&format!("/v1/migrations/{}/report", row.id), &[])?;
+        let report: Report = client.part_of(row.id, "report")?;
         let file = report.table.as_ref().and_then(|evidence| evidence.metadata_location.strip_prefix("file://"));
         let folder = file.and_then(|file| Path::new(file).parent()?.parent());
         if folder.is_some_and(|folder| matches!(folder.try_exists(), Ok(false))) {

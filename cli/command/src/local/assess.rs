@@ -17,17 +17,15 @@ use super::{OwnNode, init, scratch, secrets, write};
 use crate::args::{AssessArgs, Connection, SourceArgs};
 use crate::client::{Client, sessions};
 use crate::commands::consumers::usage;
-use crate::exit::Exit;
 use crate::files::create_folder;
-use crate::output::Format;
-use crate::output::{self, Table, Tone, bytes, counted, counted_as, note, number};
+use crate::output::{self, Format, Table, Tone, bytes, counted, counted_as, note, number};
 use crate::progress::Progress;
 
 const INTERVAL: Duration = Duration::from_millis(100);
 /// Rows of each list. CSV and JSON have all.
 const LISTED: usize = 10;
 
-pub(crate) fn run(connection: &Connection, arguments: &AssessArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(connection: &Connection, arguments: &AssessArgs) -> Result<()> {
     let AssessArgs { source, reading, .. } = arguments;
     if let Some(folder) =
         arguments.waves.as_ref().filter(|folder| folder.read_dir().is_ok_and(|mut all| all.next().is_some()))
@@ -44,7 +42,7 @@ pub(crate) fn run(connection: &Connection, arguments: &AssessArgs, format: Forma
              next: run `skein usage import FILE --connection {} --name NAME`, and assess without --usage",
             output::one_line(source)
         ),
-        Some(client) => assess(client, source, arguments, format)?,
+        Some(client) => assess(client, source, arguments)?,
         None => {
             let folder = scratch()?;
             let wanted = match reading.include.as_slice() {
@@ -57,13 +55,13 @@ pub(crate) fn run(connection: &Connection, arguments: &AssessArgs, format: Forma
                 usage::import(&own.client, "legacy", &import_name(number, file), file, &arguments.usage_reading)
                     .inspect_err(|_| note!("The usage in {} cannot be used.", file.display()))?;
             }
-            assess(&own.client, "legacy", arguments, format)?
+            assess(&own.client, "legacy", arguments)?
         }
     };
-    if format == Format::Table {
+    if output::is_text() {
         suggest(&assessment, arguments, node.is_some())?;
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// A valid name for an import that shows its file. The number keeps files of the same name apart.
@@ -171,7 +169,7 @@ fn suggest(assessment: &Assessment, arguments: &AssessArgs, has_node: bool) -> R
     let has_secrets = reading.storage.iter().any(|(key, value)| secrets::is_secret(key, value));
     let keys = if has_secrets { "; add your secret --storage options again" } else { "" };
     output::tell("\n");
-    output::next(&format!("{purpose}{keys}"), &words.iter().map(String::as_str).collect::<Vec<_>>());
+    output::next(&format!("{purpose}{keys}"), &words);
     Ok(())
 }
 
@@ -205,7 +203,7 @@ pub(crate) fn await_result(client: &Client, connection: &str, request: &AssessRe
     client.get(&format!("{path}.json"), &[])
 }
 
-fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: Format) -> Result<Assessment> {
+fn assess(client: &Client, connection: &str, arguments: &AssessArgs) -> Result<Assessment> {
     let path = format!("/v1/connections/{connection}/assessment");
     let target = arguments.target.clone().map(ConnectionName);
     let request = AssessRequest { include: arguments.reading.include.clone(), team: arguments.team.clone(), target };
@@ -219,9 +217,9 @@ fn assess(client: &Client, connection: &str, arguments: &AssessArgs, format: For
             write(&policy_file(folder, policy), &policy.document)?;
         }
     }
-    if format == Format::Csv {
+    if output::format() == Format::Csv {
         output::csv(&client.get_text(&format!("{path}.csv"), &[])?)?;
-    } else if !output::document(format, &assessment)? {
+    } else if !output::document(&assessment)? {
         show(&assessment)?;
     }
     if let Some(file) = &arguments.html {
@@ -277,7 +275,7 @@ fn problems(assessment: &Assessment) -> String {
         text += "\n";
     }
     for (sentence, tables) in omissions.iter().take(LISTED) {
-        text += &output::hanging("omitted: ", &output::one_line(&format!("{}: {sentence}", output::some_of(tables))));
+        text += &output::hanging("omitted: ", &format!("{}: {sentence}", output::some_of(tables)));
     }
     text + &rest(omissions.len())
 }
@@ -327,7 +325,7 @@ fn outlook(assessment: &Assessment) -> String {
     });
     for import in &assessment.usage {
         text += &output::fitted(&format!("\n{}\n", output::one_line(&import.summary)));
-        text.extend(import.warnings.iter().map(|warning| output::hanging("warning: ", &output::one_line(warning))));
+        text.extend(import.warnings.iter().map(|warning| output::hanging("warning: ", warning)));
     }
     if output::is_verbose() && assessment.usage.is_empty() {
         text += &output::fitted("\nThe waves do not consider who reads the tables: see `skein docs usage`.\n");
@@ -362,7 +360,7 @@ fn listed<T>(heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<String>) -> S
 fn table<T>(heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<String>) -> String {
     let mut table = Table::new(heads);
     rows.iter().for_each(|row| table.push(cells(row)));
-    if rows.is_empty() { String::new() } else { format!("\n{}", table.render()) }
+    output::section(&table.render())
 }
 
 fn rest(rows: usize) -> String {

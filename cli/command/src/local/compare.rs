@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, bail};
+use itertools::Itertools;
 use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_model::connection::{is_metadata_file, is_object};
@@ -13,7 +14,7 @@ use skein_model::plan::comparison::CHANGED_IN_READING;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::with_window;
 use skein_policy::Policy;
-use skein_protocol::api::{Action, ApplyAnswer, Report};
+use skein_protocol::api::{Action, Report};
 
 use super::connections::{absolute, lake};
 use super::copy::{dry_run, selected};
@@ -21,12 +22,11 @@ use super::rules::{PolicyArguments, policy_of};
 use super::source::{check_outside, legacy, tell_assumption};
 use super::{OwnNode, advice, anew, scratch, understood};
 use crate::args::{CompareArgs, SourceArgs};
-use crate::client::Client;
+use crate::client::{Client, ids};
 use crate::commands::migrations::lifecycle::verify::findings;
 use crate::commands::{report, wait};
 use crate::exit::Exit;
 use crate::input::on_interrupt;
-use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 
 pub(super) const POLICY: &str = "compare";
@@ -34,7 +34,7 @@ pub(super) const POLICY: &str = "compare";
 const LISTED_TABLES: usize = 20;
 const LISTED_FINDINGS: usize = 10;
 
-pub(crate) fn run(arguments: &CompareArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(arguments: &CompareArgs) -> Result<Exit> {
     let source = absolute(&arguments.source)?;
     let target = absolute(&arguments.target)?;
     let (document, policy) = policy_of(&PolicyArguments {
@@ -66,7 +66,7 @@ pub(crate) fn run(arguments: &CompareArgs, format: Format) -> Result<Exit> {
     let lake = read_only_lake(&target, arguments, &legacy, &folder)?;
     let node = OwnNode::start(&folder, &json!({ "legacy": legacy, "lake": lake }))?;
     if arguments.dry_run {
-        return dry_run(&node.client, &arguments.source, &document, &BTreeSet::new(), format);
+        return dry_run(&node.client, &arguments.source, &document, &BTreeSet::new());
     }
     on_interrupt("interrupted: neither side was written to. With --state, the same command goes on where it stopped")?;
     begin(&node.client, &document, &policy)?;
@@ -83,10 +83,10 @@ pub(crate) fn run(arguments: &CompareArgs, format: Format) -> Result<Exit> {
     node.stop()?;
     let are_equal = reports.iter().all(is_equal);
     let window = policy.spec.source.window();
-    if !output::document(format, &json!({ "equal": are_equal, "window": window, "tables": reports }))? {
+    if !output::document(&json!({ "equal": are_equal, "window": window, "tables": reports }))? {
         show(reports, window)?;
     }
-    Ok(if are_equal { Exit::Success } else { Exit::NotCommitted })
+    Ok(Exit::NotCommitted.unless(are_equal))
 }
 
 fn is_one_table(target: &str) -> bool {
@@ -127,12 +127,12 @@ fn read_only_lake(target: &str, arguments: &CompareArgs, legacy: &Value, folder:
 fn begin(client: &Client, document: &str, policy: &Policy) -> Result<()> {
     let before = selected(client, policy)?;
     let resumes = before.iter().any(|row| row.phase.is_active());
-    let _: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "skein compare")], document, None)?;
+    client.apply(document, "skein compare")?;
     if resumes {
         note!("resuming: the tables are compared as the interrupted command found them");
         return Ok(());
     }
-    let ended: BTreeSet<_> = before.iter().map(|row| row.id).collect();
+    let ended: BTreeSet<_> = ids(&before);
     let mut again = selected(client, policy)?;
     again.retain(|row| ended.contains(&row.id));
     // An earlier verdict must not pass for a new one.
@@ -216,12 +216,8 @@ fn tell_problems(reports: &[Report]) {
     let problems: Vec<_> = stopped
         .filter_map(|report| Some((&report.migration.row.dataset, advised(report.migration.problem.clone()?))))
         .collect();
-    if !problems.is_empty() {
-        output::tell(&format!(
-            "\n{}",
-            output::by_cause("not compared", problems.iter().map(|(name, problem)| (name.to_string(), problem)))
-        ));
-    }
+    let named = problems.iter().map(|(name, problem)| (name, problem));
+    output::tell(&output::section(&output::by_cause("not compared", named)));
 }
 
 fn verdict(reports: &[Report], window: Option<&str>) -> String {
@@ -234,8 +230,7 @@ fn verdict(reports: &[Report], window: Option<&str>) -> String {
         (count(is_equal), "table equals its source", "tables equal their sources"),
     ];
     let parts = parts.into_iter().filter(|(count, ..)| *count > 0);
-    let text =
-        parts.map(|(count, one, several)| output::counted_as(count, one, several)).collect::<Vec<_>>().join(". ");
+    let text = parts.map(|(count, one, several)| output::counted_as(count, one, several)).join(". ");
     let text = with_window(text, window);
     match count(|report| is_equal(report) && changed_values(report).next().is_some()) {
         0 => format!("{text}."),

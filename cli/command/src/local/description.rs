@@ -5,22 +5,18 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use serde_json::{Map, Value, json};
 use skein_model::connection::is_object;
-use skein_model::plan::Planned;
-use skein_model::plan::description_entry;
+use skein_model::plan::{Plan, description_entry};
 
 use super::{plan_afresh, write};
+use crate::commands::plan::ready;
 use crate::files;
 use crate::output::{self, note};
 
 pub(super) fn save(file: &Path, connections: &Value, document: &str) -> Result<()> {
     let planned = plan_afresh(connections, document)?;
     let mut tables = Map::new();
-    for one in &planned {
-        if let Planned::Ready(plan) = &one.planned {
-            for source in plan.sources() {
-                tables.extend(description_entry(source).map(|table| (source.dataset.to_string(), table)));
-            }
-        }
+    for source in planned.iter().filter_map(ready).flat_map(Plan::sources) {
+        tables.extend(description_entry(source).map(|table| (source.dataset.to_string(), table)));
     }
     if tables.is_empty() {
         note!("{} is not written: no table could be planned whose columns Skein takes from its files", file.display());

@@ -22,7 +22,7 @@ use crate::commands::connections;
 use crate::exit::Exit;
 use crate::files::create_folder;
 use crate::input::read_policy;
-use crate::output::{self, Tone, quoted};
+use crate::output::{self, Tone, quoted_path};
 
 pub(super) const CONFIG_FILE: &str = "skein-node.yaml";
 
@@ -123,13 +123,12 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         output::tell(&output::hanging("note: ", &note));
     }
     warnings.iter().for_each(|warning| output::tell(&output::hanging("warning: ", warning)));
-    let shell = |path: &Path| quoted(&path.to_string_lossy()).into_owned();
     output::tell(&format!(
         "\nnext: {purpose}\n  skein-node --config {} &\n  export SKEIN_SERVER=https://{} SKEIN_TOKEN_FILE={}\n  for try in $(seq 30); do skein status >/dev/null 2>&1 && break; sleep 1; done\n  skein plan {}\n",
-        shell(&config_file),
+        quoted_path(&config_file),
         arguments.listen,
-        shell(&data.join("token")),
-        shell(&policy_file)
+        quoted_path(&data.join("token")),
+        quoted_path(&policy_file)
     ));
     Ok(exit)
 }
@@ -211,7 +210,7 @@ fn notable_steps(client: &Client, legacy: &Value) -> Result<Vec<CheckStep>> {
 }
 
 fn check_policy(file: &Path) -> Result<DatabaseScope> {
-    let name = quoted(&file.to_string_lossy()).into_owned();
+    let name = quoted_path(file);
     let Ok(policy) = skein_policy::parse(&read_policy(file)?) else {
         bail!("{name} is not a valid policy\nnext: see its errors with `skein lint {name}`");
     };

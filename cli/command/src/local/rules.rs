@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
+use itertools::Itertools;
 use serde_json::{Map, Value, json};
 use skein_model::expr::{Expression, ExpressionErrors, Kind};
 use skein_policy::{KeyLines, Policy};
@@ -69,11 +70,8 @@ fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<(Str
     (spec["source"]["connection"], spec["target"]["connection"]) = ("legacy".into(), "lake".into());
     if let Some(window) = arguments.partitions {
         if let Err(ExpressionErrors(errors)) = Expression::parse(window, Kind::Row) {
-            let messages: Vec<String> = errors.iter().map(|error| one_line(&error.message)).collect();
-            bail!(
-                "--partitions: {}\nnext: write a condition, such as --partitions \"dt >= '2025-01-01'\"",
-                messages.join("; ")
-            );
+            let messages = errors.iter().map(|error| one_line(&error.message)).join("; ");
+            bail!("--partitions: {messages}\nnext: write a condition, such as --partitions \"dt >= '2025-01-01'\"");
         }
         spec["source"]["partitions"] = window.into();
     }

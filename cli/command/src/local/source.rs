@@ -258,9 +258,9 @@ fn ask_node<T: DeserializeOwned>(legacy: &Value, wanted: Option<&DatabaseScope>)
 /// Names the entries of a catalog that a connection of kind `iceberg` does not list.
 fn warn_of_unlisted(tables: &[CatalogTable]) {
     let unlisted = tables.iter().filter(|table| !table.is_iceberg || table.name.database.contains('.'));
-    let unlisted: Vec<String> = unlisted.map(|table| table.name.to_string()).collect();
+    let unlisted = output::some_of(unlisted.map(|table| &table.name));
     if !unlisted.is_empty() {
-        note!("warning: views and the tables of nested namespaces are left out: {}", output::some_of(&unlisted));
+        note!("warning: views and the tables of nested namespaces are left out: {unlisted}");
     }
 }
 

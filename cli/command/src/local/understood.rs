@@ -1,5 +1,6 @@
 //! Tells how `copy` has understood its source: the tables, their columns, the plans' notes and the values that changed.
 
+use itertools::Itertools;
 use skein_model::ids::TableName;
 use skein_model::note::{NoteKind, Notes, RuleNote, SourceNote, TextNote, TimestampNote, WorkNote};
 use skein_model::omission::{OmissionKind, Omissions};
@@ -14,9 +15,8 @@ const LABEL_WIDTH: usize = 14;
 
 /// The tables that the source was taken for.
 pub(super) fn tables<'a>(source: &str, names: impl Iterator<Item = &'a TableName>) -> String {
-    let mut names: Vec<String> = names.map(ToString::to_string).collect();
-    names.sort();
-    format!("{} is read as {}: {}\n", one_line(source), counted(names.len() as u64, "table"), some_of(&names))
+    let names = names.map(ToString::to_string).sorted();
+    format!("{} is read as {}: {}\n", one_line(source), counted(names.len() as u64, "table"), some_of(names))
 }
 
 /// The files and columns of each table.
@@ -28,9 +28,9 @@ pub(super) fn sources(sources: &[&PlanSource]) -> String {
         text += &output::fitted(&format!("{}\n", one_line(&head)));
         for (label, is_partition) in [("  columns", false), ("  partitions", true)] {
             let columns = source.columns.iter().filter(|column| is_partition_of(source, column) == is_partition);
-            let columns: Vec<String> = columns.map(|column| format!("{} {}", column.name, column.data_type)).collect();
+            let columns = columns.map(|column| format!("{} {}", column.name, column.data_type)).join(", ");
             if !columns.is_empty() {
-                text += &output::field(label, LABEL_WIDTH, &one_line(&columns.join(", ")));
+                text += &output::field(label, LABEL_WIDTH, &columns);
             }
         }
     }

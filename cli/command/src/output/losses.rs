@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use skein_model::ids::TableName;
 use skein_model::loss::{LossKind, LossQuestion};
 use skein_model::problem::{Code, Problem};
 use skein_protocol::programme::InboxItem;
@@ -12,7 +13,7 @@ const KEY_WIDTH: usize = 13;
 
 fn block(heading: &str, example: &str, kind: LossKind, how_to_accept: &str) -> String {
     fitted(&format!("\n{}: {}\n", Code::LossNotAccepted, one_line(heading)))
-        + &field("  why", KEY_WIDTH, &one_line(example))
+        + &field("  why", KEY_WIDTH, example)
         + &field("  to keep", KEY_WIDTH, kind.how_to_keep())
         + &field("  to accept", KEY_WIDTH, how_to_accept)
 }
@@ -33,14 +34,14 @@ pub(crate) fn losses_of_policies(items: &[InboxItem]) -> String {
 }
 
 /// The questions among the problems of the named tables of `skein copy`.
-pub(crate) fn losses_of_copy<'a>(tables: impl IntoIterator<Item = (String, &'a Problem)>) -> String {
-    let mut by_kind: BTreeMap<LossKind, (LossQuestion, Vec<String>, &Problem)> = BTreeMap::new();
+pub(crate) fn losses_of_copy<'a>(tables: impl IntoIterator<Item = (&'a TableName, &'a Problem)>) -> String {
+    let mut by_kind: BTreeMap<LossKind, (LossQuestion, Vec<&TableName>, &Problem)> = BTreeMap::new();
     for (name, problem) in tables {
         for question in LossQuestion::of(problem) {
             let uncounted = LossQuestion { count: 0, ..*question };
             let (all, names, _) = by_kind.entry(question.answer.kind).or_insert((uncounted, Vec::new(), problem));
             *all = all.joined(*question);
-            names.push(name.clone());
+            names.push(name);
         }
     }
     let mut text = String::new();

@@ -59,7 +59,7 @@ fn table(lines: &[&str]) -> Table {
         inner.split('|').map(|cell| cell.trim().replace('\0', "|")).collect()
     };
     let heads: Vec<String> = lines.iter().take(1).flat_map(|line| cells(line)).map(|head| format!("~{head}")).collect();
-    let mut table = Table::new(&heads.iter().map(String::as_str).collect::<Vec<_>>());
+    let mut table = Table::new(&heads);
     for line in lines.iter().skip(2) {
         table.push(cells(line));
     }

@@ -12,9 +12,11 @@ mod verdict;
 mod wrap;
 
 use std::collections::BTreeMap;
+use std::sync::OnceLock;
 
 use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
+use itertools::Itertools;
 // A trait object has one encoder for all forms of output, where a generic type would have three.
 use erased_serde::Serialize;
 use skein_ledger::{Phase, Standing};
@@ -25,7 +27,9 @@ use skein_terminal::{Stream, escaped_json, is_control, quoting_arguments};
 pub(crate) use code::{reader, shell, sql};
 pub(crate) use losses::{losses_of_copy, losses_of_policies};
 pub(crate) use markdown::page;
-pub(crate) use next::{end_of_page, next, next_within, none, quoted, repeat_options, repeated_options, suggest_first};
+pub(crate) use next::{
+    end_of_page, next, next_within, none, quoted, quoted_path, repeat_options, repeated_options, suggest_first,
+};
 pub(crate) use omissions::{notes_by_table, omissions};
 pub(crate) use reasons::{all_by_cause, by_cause, explained, some_of, with_windows};
 pub(crate) use skein_model::shown::{bytes, counted, counted_as, number, seconds, shortened, time};
@@ -55,11 +59,33 @@ pub(crate) enum Format {
     Csv,
 }
 
+static FORMAT: OnceLock<Format> = OnceLock::new();
+
+/// Chooses the form of output, once for the whole process.
+pub(crate) fn set_format(format: Format) {
+    FORMAT.get_or_init(|| format);
+}
+
+/// The form that `--output` has chosen.
+pub(crate) fn format() -> Format {
+    FORMAT.get().copied().unwrap_or(Format::Table)
+}
+
+/// Whether the output is text for people, and not a document for programs.
+pub(crate) fn is_text() -> bool {
+    format() == Format::Table
+}
+
+/// Prints a document as JSON, whichever form is chosen.
+pub(crate) fn json(value: &dyn Serialize) -> Result<()> {
+    Ok(Stream::Out.write_json(&serde_json::to_string_pretty(value)?)?)
+}
+
 /// Prints a document in a form for programs; false when a table is wanted.
-pub(crate) fn document(format: Format, value: &dyn Serialize) -> Result<bool> {
-    match format {
+pub(crate) fn document(value: &dyn Serialize) -> Result<bool> {
+    match format() {
         Format::Table => return Ok(false),
-        Format::Json => Stream::Out.write_json(&serde_json::to_string_pretty(value)?)?,
+        Format::Json => json(value)?,
         Format::Yaml => print(&yaml(value)?)?,
         Format::Csv => bail!("this has no CSV form"),
     }
@@ -108,7 +134,7 @@ pub(crate) fn csv(text: &str) -> Result<()> {
     }
     let is_quoted = [false, true].into_iter().cycle();
     let shown = |(part, is_quoted): (&str, bool)| if is_quoted { one_line(part) } else { part.replace('\r', "") };
-    print(&text.split('"').zip(is_quoted).map(shown).collect::<Vec<_>>().join("\""))
+    print(&text.split('"').zip(is_quoted).map(shown).join("\""))
 }
 
 /// True when the reader of standard output went away.
@@ -129,8 +155,7 @@ pub(crate) fn causes(error: &anyhow::Error) -> String {
     let shown = |cause: &(dyn std::error::Error + 'static)| {
         if cause.is::<Problem>() { one_line(&cause.to_string()) } else { cause.to_string() }
     };
-    let causes: Vec<String> = error.chain().map(shown).collect();
-    causes.join(": ").split('\n').map(one_line).collect::<Vec<_>>().join("\n")
+    error.chain().map(shown).join(": ").split('\n').map(one_line).join("\n")
 }
 
 fn paint_output(code: &str, text: &str) -> String {
@@ -177,4 +202,18 @@ pub(crate) fn phase_of(row: &MigrationRow) -> String {
 /// A text that stands out, on a terminal.
 pub(crate) fn bold(text: &str) -> String {
     paint_output("1", text)
+}
+
+/// Gathers the values of each key, in the order of the keys.
+pub(crate) fn by_key<K: Ord, V>(pairs: impl IntoIterator<Item = (K, V)>) -> BTreeMap<K, Vec<V>> {
+    let mut groups: BTreeMap<K, Vec<V>> = BTreeMap::new();
+    for (key, value) in pairs {
+        groups.entry(key).or_default().push(value);
+    }
+    groups
+}
+
+/// The text after an empty line, or nothing if it is empty.
+pub(crate) fn section(text: &str) -> String {
+    if text.is_empty() { String::new() } else { format!("\n{text}") }
 }

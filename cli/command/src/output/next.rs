@@ -1,6 +1,7 @@
 //! What to do next, on standard error: a sentence, and below it a command that can be pasted.
 
 use std::borrow::Cow;
+use std::path::Path;
 use std::sync::OnceLock;
 
 use skein_protocol::api::Page;
@@ -17,8 +18,8 @@ pub(crate) fn repeat_options(words: Vec<String>) {
 }
 
 /// Suggests `skein` with these arguments.
-pub(crate) fn next(purpose: &str, arguments: &[&str]) {
-    let words: Vec<Cow<'_, str>> = arguments.iter().copied().map(quoted).collect();
+pub(crate) fn next(purpose: &str, arguments: &[impl AsRef<str>]) {
+    let words: Vec<_> = arguments.iter().map(|word| quoted(word.as_ref())).collect();
     tell(&format!("{}\n  skein {}{}\n", fitted(&format!("next: {purpose}")), words.join(" "), repeated_options()));
 }
 
@@ -62,6 +63,11 @@ pub(crate) fn quoted(word: &str) -> Cow<'_, str> {
         return format!("$'{}'", word.bytes().map(escaped).collect::<String>()).into();
     }
     if plain { word.into() } else { format!("'{}'", word.replace('\'', "'\\''")).into() }
+}
+
+/// A path as one word of a shell.
+pub(crate) fn quoted_path(path: &Path) -> String {
+    quoted(&path.to_string_lossy()).into_owned()
 }
 
 #[cfg(test)]

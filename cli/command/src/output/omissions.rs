@@ -1,11 +1,9 @@
 //! Prints what the targets of many tables lack of their sources.
 
-use std::collections::BTreeMap;
-
 use skein_model::ids::TableName;
 use skein_model::omission::Omissions;
 
-use super::{hanging, one_line, some_of};
+use super::{by_key, hanging, some_of};
 
 /// Each entry once, with its tables. The list is not cut, because any entry may be the one that matters.
 pub(crate) fn omissions<'a>(tables: impl Iterator<Item = (&'a TableName, &'a Omissions)>) -> String {
@@ -18,15 +16,11 @@ pub(crate) fn notes_by_table<'a>(
     tables: impl Iterator<Item = (&'a TableName, Vec<String>)>,
     worded: fn(String, String) -> String,
 ) -> String {
-    let mut by_sentence: BTreeMap<String, Vec<&TableName>> = BTreeMap::new();
-    for (table, sentences) in tables {
-        for sentence in sentences {
-            by_sentence.entry(sentence).or_default().push(table);
-        }
-    }
+    let by_sentence =
+        by_key(tables.flat_map(|(table, sentences)| sentences.into_iter().map(move |sentence| (sentence, table))));
     let mut lines: Vec<String> =
         by_sentence.into_iter().map(|(sentence, names)| worded(some_of(names), sentence)).collect();
     lines.sort();
     // Any of them may be the one warning that matters, so the list is not cut.
-    lines.iter().map(|line| hanging("note: ", &one_line(line))).collect()
+    lines.iter().map(|line| hanging("note: ", line)).collect()
 }

@@ -1,12 +1,12 @@
 //! Problems for people: those with one cause are told once, unless the output is verbose.
 
-use std::collections::BTreeMap;
 use std::fmt::Display;
 
+use itertools::Itertools;
 use skein_ledger::cause::Cause;
 use skein_model::problem::Problem;
 
-use super::{field, fitted, is_verbose, number, one_line};
+use super::{by_key, field, fitted, is_verbose, number, one_line};
 
 /// Names that a group shows; of more the rest is counted.
 const SHOWN_NAMES: usize = 5;
@@ -14,25 +14,22 @@ const SHOWN_NAMES: usize = 5;
 const KEYS: usize = 10;
 
 /// One block for each cause, the most frequent first. `fate` is what happened to the named things: "refused".
-pub(crate) fn by_cause<'a>(fate: &str, problems: impl IntoIterator<Item = (String, &'a Problem)>) -> String {
+pub(crate) fn by_cause<'a>(fate: &str, problems: impl IntoIterator<Item = (impl Display, &'a Problem)>) -> String {
     blocks(fate, problems, |names| some_of(names))
 }
 
 /// The same with every name, for the tables on which a command did not act.
-pub(crate) fn all_by_cause<'a>(fate: &str, problems: impl IntoIterator<Item = (String, &'a Problem)>) -> String {
+pub(crate) fn all_by_cause<'a>(fate: &str, problems: impl IntoIterator<Item = (impl Display, &'a Problem)>) -> String {
     blocks(fate, problems, |names| one_line(&names.join(", ")))
 }
 
 fn blocks<'a>(
     fate: &str,
-    problems: impl IntoIterator<Item = (String, &'a Problem)>,
+    problems: impl IntoIterator<Item = (impl Display, &'a Problem)>,
     listed: fn(&[String]) -> String,
 ) -> String {
-    let mut groups: BTreeMap<Cause, Vec<(String, &Problem)>> = BTreeMap::new();
-    for (name, problem) in problems {
-        groups.entry(Cause::of(problem)).or_default().push((name, problem));
-    }
-    let mut groups: Vec<_> = groups.into_values().collect();
+    let named = problems.into_iter().map(|(name, problem)| (Cause::of(problem), (name.to_string(), problem)));
+    let mut groups: Vec<_> = by_key(named).into_values().collect();
     groups.sort_by_key(|group| std::cmp::Reverse(group.len()));
     let mut text = String::new();
     for group in groups {
@@ -52,12 +49,12 @@ fn blocks<'a>(
 fn reason(problem: &Problem, names_table: bool) -> String {
     let whose = problem.dataset.as_deref().filter(|_| names_table).map(|dataset| format!(" ({dataset})"));
     let why = format!("{}{}: {}", problem.what, whose.unwrap_or_default(), problem.why);
-    field("  why", KEYS, &one_line(&why))
+    field("  why", KEYS, &why)
 }
 
 /// Why a problem happened and what helps. The problems of a group differ in names and numbers, so this one is an example.
 pub(crate) fn explained(problem: &Problem, is_example: bool) -> String {
-    reason(problem, is_example) + &field("  to do", KEYS, &one_line(&problem.next))
+    reason(problem, is_example) + &field("  to do", KEYS, &problem.next)
 }
 
 /// The first names, and how many more there are.
@@ -72,9 +69,7 @@ pub(crate) fn some_of(names: impl IntoIterator<Item: Display>) -> String {
 
 /// A verdict, followed by the windows of partitions that limit it.
 pub(crate) fn with_windows<'a>(verdict: &str, windows: impl IntoIterator<Item = &'a str>) -> String {
-    let mut windows: Vec<String> = windows.into_iter().map(str::to_owned).collect();
-    windows.sort();
-    windows.dedup();
+    let windows: Vec<&str> = windows.into_iter().sorted().dedup().collect();
     match windows.as_slice() {
         [] => verdict.to_owned(),
         [window] => format!("{verdict} {}", one_line(&skein_model::source::window_label(window))),

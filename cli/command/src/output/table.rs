@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use itertools::Itertools;
+
 use super::wrap::{self, columns};
 use super::{bold, one_line};
 
@@ -34,14 +36,14 @@ struct Head {
 
 impl Table {
     /// An empty table.
-    pub(crate) fn new(heads: &[&str]) -> Self {
-        let head = |marked: &&str| {
+    pub(crate) fn new(heads: &[impl AsRef<str>]) -> Self {
+        let head = |marked: &str| {
             let text = marked.trim_start_matches(['>', '~', '?']);
             let marks = &marked[..marked.len() - text.len()];
             let (right, wraps, optional) = (marks.contains('>'), marks.contains('~'), marks.matches('?').count());
             Head { text: text.to_owned(), right, wraps, optional }
         };
-        Self { heads: heads.iter().map(head).collect(), rows: Vec::new() }
+        Self { heads: heads.iter().map(|marked| head(marked.as_ref())).collect(), rows: Vec::new() }
     }
 
     /// Adds a row of values that have different types.
@@ -113,7 +115,7 @@ impl Table {
                 let space = " ".repeat(width.saturating_sub(columns(line)));
                 if self.heads[column].right { format!("{space}{line}") } else { format!("{line}{space}") }
             };
-            text.push_str(cells.iter().zip(layout).map(padded).collect::<Vec<_>>().join(GAP).trim_end());
+            text.push_str(cells.iter().zip(layout).map(padded).join(GAP).trim_end());
             text.push('\n');
         }
         text

@@ -2,6 +2,7 @@
 
 use std::sync::OnceLock;
 
+use itertools::Itertools;
 use skein_terminal::{Stream, one_line};
 
 /// Where no terminal says otherwise.
@@ -114,7 +115,7 @@ fn fitted_within(text: &str, width: usize) -> String {
         let room = width.saturating_sub(indent.len());
         format!("{indent}{}", lines(line.trim_start(), room, room.saturating_sub(2)).join(&format!("\n{indent}  ")))
     };
-    text.split('\n').map(fit).collect::<Vec<_>>().join("\n")
+    text.split('\n').map(fit).join("\n")
 }
 
 #[cfg(test)]

@@ -19,7 +19,6 @@ use ratatui::crossterm::event::{self, Event, KeyEventKind};
 use skein_terminal::Stream;
 
 use crate::client::Client;
-use crate::exit::Exit;
 use crate::output;
 use crate::output::Format;
 use screen::{Next, Screen};
@@ -33,8 +32,8 @@ const PLAIN_INTERVAL: Duration = Duration::from_secs(2);
 const KEY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Watches until the reader has seen enough.
-pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Result<Exit> {
-    match format {
+pub(crate) fn run(client: &Client, policy: Option<&str>) -> Result<()> {
+    match output::format() {
         Format::Table if Stream::Out.is_terminal() && std::io::stdin().is_terminal() => live(client, policy),
         Format::Table | Format::Csv => {
             repeat(PLAIN_INTERVAL, || output::say_lines(&Snapshot::take(client, policy)?.text()))
@@ -42,20 +41,20 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, format: Format) -> Resu
         Format::Json => repeat(INTERVAL, || output::line(&Snapshot::take(client, policy)?)),
         Format::Yaml => repeat(INTERVAL, || {
             output::print("---\n")?;
-            output::document(format, &Snapshot::take(client, policy)?).map(|_| ())
+            output::document(&Snapshot::take(client, policy)?).map(drop)
         }),
     }
 }
 
 /// Shows again and again; a reader that goes away ends it, and so does a node that does not answer.
-fn repeat(interval: Duration, show: impl Fn() -> Result<()>) -> Result<Exit> {
+fn repeat(interval: Duration, show: impl Fn() -> Result<()>) -> Result<()> {
     loop {
         show()?;
         std::thread::sleep(interval);
     }
 }
 
-fn live(client: &Client, policy: Option<&str>) -> Result<Exit> {
+fn live(client: &Client, policy: Option<&str>) -> Result<()> {
     // What is wrong from the start is said on the terminal as it is: a wrong token, no node.
     let first = Snapshot::take(client, policy)?;
     let (taken, snapshots) = channel();
@@ -68,7 +67,7 @@ fn live(client: &Client, policy: Option<&str>) -> Result<Exit> {
     drop(stop);
     // A call under way is not waited for: the process ends.
     drop(asking);
-    outcome.map(|()| Exit::Success)
+    outcome
 }
 
 /// Asks the nodes until nobody wants to know any more.

@@ -1,7 +1,5 @@
 //! What is shown at one moment: the answers of a node to four questions.
 
-use std::time::SystemTime;
-
 use anyhow::Result;
 use serde::Serialize;
 use skein_ledger::Phase;
@@ -11,6 +9,7 @@ use crate::client::{Client, given};
 use crate::commands::fleet::{self, node};
 use crate::commands::status;
 use crate::output::{self, Table};
+use crate::progress::now_millis;
 
 /// Policies that are looked at.
 const MAX_POLICIES: u32 = 200;
@@ -44,11 +43,10 @@ impl Snapshot {
         };
         let stopped = format!("{},{}", Phase::Paused, Phase::Quarantined);
         let query: Vec<_> = about.into_iter().chain([("phase", stopped)]).collect();
-        let mut problems: Vec<MigrationRow> = client.pages("/v1/migrations", &query, MAX_PROBLEMS)?.items;
+        let mut problems = client.migrations(&query, MAX_PROBLEMS)?.items;
         problems.sort_by_key(|row| std::cmp::Reverse(row.changed_at));
-        let at = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
         Ok(Self {
-            at: u64::try_from(at.as_millis()).unwrap_or(u64::MAX),
+            at: now_millis(),
             age_millis: status.age_millis,
             status: status.document,
             fleet: client.fleet()?,
@@ -61,20 +59,13 @@ impl Snapshot {
     pub(super) fn text(&self) -> String {
         let mut policies = Table::new(&["POLICY", ">TABLES", ">DONE", ">RUNNING", ">WAITING", ">TROUBLED"]);
         for policy in &self.policies {
-            let counts = Counts::of(policy);
-            let number = |count: u32| output::number(u64::from(count));
-            policies.row(&[
-                &policy.name.0,
-                &number(counts.all),
-                &number(counts.committed),
-                &number(counts.running),
-                &number(counts.waiting),
-                &number(counts.troubled),
-            ]);
+            let Counts { all, committed, running, waiting, troubled, .. } = Counts::of(policy);
+            let counts = [all, committed, running, waiting, troubled].map(|count| output::number(count.into()));
+            policies.push([policy.name.0.clone()].into_iter().chain(counts));
         }
         let mut problems = String::new();
         for row in self.problems.iter().take(TEXT_PROBLEMS) {
-            let code = row.problem.map(|code| code.to_string()).unwrap_or_default();
+            let code = row.problem.map_or("", |code| code.as_str());
             let line = format!("{}  {} is {}: {code}", output::time(row.changed_at), row.dataset, row.phase);
             problems.push_str(&(output::one_line(&line) + "\n"));
         }

@@ -1,17 +1,18 @@
 //! Drawing: the screen's state in, characters out.
 
 use ratatui::Frame;
+use ratatui::layout::Constraint::{Length, Min};
 use ratatui::layout::{Constraint, Layout, Rect};
-use ratatui::style::{Color, Modifier, Style, Stylize};
+use ratatui::style::{Color, Style, Stylize};
 use ratatui::text::{Line, Span};
-use ratatui::widgets::{Block, Borders, Cell, Paragraph, Row, Table};
+use ratatui::widgets::{Block, Cell, Paragraph, Row, Table};
 use skein_ledger::{Phase, Standing};
 use skein_protocol::api::{MigrationRow, NodeRole, NodeRow, PolicyRow};
 use skein_terminal::{is_control, one_line};
 
 use super::screen::{Part, Screen};
 use super::snapshot::Counts;
-use crate::client::names::Names;
+use crate::client::Names;
 use crate::commands::fleet::node;
 use crate::commands::status;
 use crate::output;
@@ -36,13 +37,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, screen: &mut Screen) {
     let (policies, problems) = (share(snapshot.policies.len(), 3), share(snapshot.problems.len(), 4));
     let living = snapshot.fleet.nodes.iter().filter(|row| !is_gone(row)).count();
     let nodes = lines(living).min(room.saturating_sub(policies + problems).max(FRAME_LINES + 1));
-    let areas = Layout::vertical([
-        Constraint::Length(HEAD_LINES),
-        Constraint::Length(nodes),
-        Constraint::Length(policies),
-        Constraint::Min(FRAME_LINES),
-        Constraint::Length(1),
-    ]);
+    let areas = Layout::vertical([Length(HEAD_LINES), Length(nodes), Length(policies), Min(FRAME_LINES), Length(1)]);
     let [head, nodes, policies, problems, foot] = areas.areas(frame.area());
     draw_head(frame, head, screen);
     draw_nodes(frame, nodes, screen);
@@ -103,8 +98,8 @@ const NODE_COLUMNS: [NodeColumn; 11] = [
     ("ROLE", 7, role),
     ("SLOTS", 16, |row| Cell::from(slots(row))),
     ("BACKLOG", 12, |row| Cell::from(row.backlog_seconds.map(output::seconds).unwrap_or_default())),
-    ("OWNED", 7, |row| Cell::from(output::number(u64::from(row.owned)))),
-    ("WAITING", 7, |row| Cell::from(output::number(u64::from(row.unstarted)))),
+    ("OWNED", 7, |row| Cell::from(output::number(row.owned.into()))),
+    ("WAITING", 7, |row| Cell::from(output::number(row.unstarted.into()))),
     ("HEARD", 16, |row| Cell::from(node::heard(row))),
     ("ADDRESS", 21, |row| Cell::from(one_line(&row.address))),
     ("ZONE", 12, |row| Cell::from(one_line(&row.zone))),
@@ -125,13 +120,11 @@ fn draw_nodes(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
             fits
         })
         .collect();
-    let heads: Vec<&'static str> = columns.iter().map(|(head, ..)| *head).collect();
-    let widths: Vec<Constraint> = columns.iter().map(|(_, width, _)| Constraint::Length(*width)).collect();
+    let layout: Vec<_> = columns.iter().map(|(head, width, _)| (*head, Length(*width))).collect();
     let nodes = screen.snapshot.fleet.nodes.iter().filter(|row| !is_gone(row));
-    let rows: Vec<Row<'_>> = nodes.map(|row| Row::new(columns.iter().map(|(.., cell)| cell(row)))).collect();
-    draw_table(frame, area, screen, Part::Nodes, "nodes", &heads, &widths, rows);
+    let rows = nodes.map(|row| Row::new(columns.iter().map(|(.., cell)| cell(row)))).collect();
+    draw_table(frame, area, screen, Part::Nodes, "nodes", &layout, rows);
 }
-
 /// Removed for good: of no more interest here.
 fn is_gone(row: &NodeRow) -> bool {
     row.standing == Standing::Removed
@@ -142,7 +135,7 @@ fn standing(row: &NodeRow) -> Cell<'static> {
         Standing::Active if row.draining || row.limited || row.is_silent() => Style::new().yellow(),
         Standing::Active => Style::new().green(),
         Standing::Expired => Style::new().red(),
-        _ => Style::new().add_modifier(Modifier::DIM),
+        _ => Style::new().dim(),
     };
     Cell::from(row.standing_word()).style(style)
 }
@@ -164,29 +157,28 @@ fn slots(row: &NodeRow) -> String {
 }
 
 fn draw_policies(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
-    let heads = ["POLICY", "DONE", "", "RUNNING", "WAITING", "APPROVAL", "TROUBLED"];
-    let widths = [
-        Constraint::Min(16),
-        Constraint::Length(u16::try_from(BAR).unwrap_or(u16::MAX) + 5),
-        Constraint::Length(15),
-        Constraint::Length(8),
-        Constraint::Length(8),
-        Constraint::Length(9),
-        Constraint::Length(8),
+    let layout = [
+        ("POLICY", Min(16)),
+        ("DONE", Length(u16::try_from(BAR).unwrap_or(u16::MAX) + 5)),
+        ("", Length(15)),
+        ("RUNNING", Length(8)),
+        ("WAITING", Length(8)),
+        ("APPROVAL", Length(9)),
+        ("TROUBLED", Length(8)),
     ];
-    let rows: Vec<Row<'_>> = screen.snapshot.policies.iter().map(policy_row).collect();
-    draw_table(frame, area, screen, Part::Policies, "policies", &heads, &widths, rows);
+    let rows = screen.snapshot.policies.iter().map(policy_row).collect();
+    draw_table(frame, area, screen, Part::Policies, "policies", &layout, rows);
 }
 
 fn policy_row(policy: &PolicyRow) -> Row<'static> {
     let counts = Counts::of(policy);
-    let number = |count: u32| Cell::from(output::number(u64::from(count)));
+    let number = |count: u32| Cell::from(output::number(count.into()));
     let coloured = |count: u32, style: Style| number(count).style(if count > 0 { style } else { Style::new() });
     let wanted = counts.all.saturating_sub(counts.ended);
     Row::new(vec![
         Cell::from(one_line(&policy.name.0)),
         Cell::from(bar(u64::from(counts.committed), u64::from(wanted), BAR)).style(Style::new().green()),
-        Cell::from(format!("{} of {}", output::number(u64::from(counts.committed)), output::number(u64::from(wanted)))),
+        Cell::from(format!("{} of {}", output::number(counts.committed.into()), output::number(wanted.into()))),
         number(counts.running),
         number(counts.waiting),
         coloured(counts.approval, Style::new().yellow()),
@@ -195,17 +187,16 @@ fn policy_row(policy: &PolicyRow) -> Row<'static> {
 }
 
 fn draw_problems(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
-    let heads = ["SINCE", "TABLE", "PHASE", "FROM", "PROBLEM", "POLICY"];
-    let widths = [
-        Constraint::Length(20),
-        Constraint::Min(24),
-        Constraint::Length(12),
-        Constraint::Length(12),
-        Constraint::Length(22),
-        Constraint::Min(16),
+    let layout = [
+        ("SINCE", Length(20)),
+        ("TABLE", Min(24)),
+        ("PHASE", Length(12)),
+        ("FROM", Length(12)),
+        ("PROBLEM", Length(22)),
+        ("POLICY", Min(16)),
     ];
-    let rows: Vec<Row<'_>> = screen.snapshot.problems.iter().map(problem_row).collect();
-    draw_table(frame, area, screen, Part::Problems, "problems", &heads, &widths, rows);
+    let rows = screen.snapshot.problems.iter().map(problem_row).collect();
+    draw_table(frame, area, screen, Part::Problems, "problems", &layout, rows);
 }
 
 fn problem_row(row: &MigrationRow) -> Row<'static> {
@@ -213,22 +204,20 @@ fn problem_row(row: &MigrationRow) -> Row<'static> {
     Row::new(vec![
         Cell::from(output::time(row.changed_at)),
         Cell::from(one_line(&row.dataset.to_string())),
-        Cell::from(row.phase.label()).style(Style::new().fg(colour)),
+        Cell::from(row.phase.label()).style(colour),
         Cell::from(row.from.map(Phase::label).unwrap_or_default()),
-        Cell::from(row.problem.map(|code| code.to_string()).unwrap_or_default()),
+        Cell::from(row.problem.map_or("", |code| code.as_str())),
         Cell::from(one_line(&row.policy.0)),
     ])
 }
 
-#[expect(clippy::too_many_arguments, reason = "one place draws all tables, and each says what differs")]
 fn draw_table(
     frame: &mut Frame<'_>,
     area: Rect,
     screen: &mut Screen,
     part: Part,
     name: &str,
-    heads: &[&'static str],
-    widths: &[Constraint],
+    layout: &[(&'static str, Constraint)],
     rows: Vec<Row<'_>>,
 ) {
     let (lines, room) = (rows.len(), usize::from(area.height.saturating_sub(FRAME_LINES)));
@@ -239,11 +228,11 @@ fn draw_table(
         _ if last - first == lines => format!(" {name}: {lines} "),
         _ => format!(" {name}: {} to {last} of {lines} ", first + 1),
     };
-    let border = if screen.focus == part { Style::new().cyan() } else { Style::new().add_modifier(Modifier::DIM) };
-    let block = Block::new().borders(Borders::ALL).border_style(border).title(title);
-    let heads = Row::new(heads.iter().map(|head| Cell::from(*head))).style(Style::new().bold());
+    let border = if screen.focus == part { Style::new().cyan() } else { Style::new().dim() };
+    let block = Block::bordered().border_style(border).title(title);
+    let heads = Row::new(layout.iter().map(|(head, _)| *head)).style(Style::new().bold());
     let shown = rows.into_iter().skip(first).take(room);
-    frame.render_widget(Table::new(shown, widths.to_vec()).header(heads).block(block), area);
+    frame.render_widget(Table::new(shown, layout.iter().map(|(_, width)| *width)).header(heads).block(block), area);
 }
 
 /// A bar of so many cells with its share behind it: `████░░░░  50%`.

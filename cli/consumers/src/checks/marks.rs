@@ -13,11 +13,9 @@ use skein_protocol::consumers::TableMapping;
 use crate::code::line_start;
 use crate::mentions::is_word_char;
 use crate::names::MOVED_MARK;
-use crate::reader::mark::Mark;
-use crate::reader::{Reader, Reading, Unit};
-use crate::repository::source::Source;
-use crate::sql::Use;
-use crate::sql::rules;
+use crate::reader::{Mark, Reader, Reading, Unit};
+use crate::repository::Source;
+use crate::sql::{Use, rules};
 
 /// The comment above a statement that a model wrote.
 pub(crate) const BY_MODEL: &str = "skein: a model wrote this statement";

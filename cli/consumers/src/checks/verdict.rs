@@ -2,14 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use skein_ledger::consumers::ConsumerState;
 
 use crate::names::{Tables, has_same_shape, lost_name, was_partitioned};
-use crate::reader::Unit;
-use crate::reader::mark::Mark;
-use crate::reader::unchanged;
-use crate::repository::runner::Runner;
-use crate::repository::stated::MODE;
+use crate::reader::{Mark, Unit, unchanged};
+use crate::repository::{MODE, Runner};
 use crate::sql::Use;
 use crate::sql::moved::repartitioned;
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
@@ -60,13 +58,12 @@ impl Outcome {
     }
 
     pub(crate) fn note(&self) -> String {
-        let parts: Vec<String> = match self.state {
+        match self.state {
             ConsumerState::NeedsPerson => {
-                self.reasons.iter().cloned().chain(self.edits.iter().map(|edit| format!("edit: {edit}"))).collect()
+                self.reasons.iter().cloned().chain(self.edits.iter().map(|edit| format!("edit: {edit}"))).join("; ")
             }
-            _ => self.edits.iter().chain(&self.reasons).cloned().collect(),
-        };
-        parts.join("; ")
+            _ => self.edits.iter().chain(&self.reasons).join("; "),
+        }
     }
 }
 
@@ -90,8 +87,7 @@ fn necessary_edits(tables: &Tables<'_>, found: &Use<'_>, unit: &Unit<'_>) -> Vec
     edits.extend(computed_columns(table).map(rules::duty));
     edits.extend(rules::filter_duty(table).filter(|_| !found.is_moved));
     if !has_same_layout(table) || !has_same_shape(table) {
-        let names: Vec<&str> = table.new_columns.iter().map(|new| new.name.as_str()).collect();
-        edits.insert(format!("write the columns {}", names.join(", ")));
+        edits.insert(format!("write the columns {}", table.new_columns.iter().map(|new| &new.name).join(", ")));
     }
     match unit.rewrite.mode {
         Some(mode) if unit.runner() != Runner::OtherEngine => {

@@ -54,8 +54,8 @@ pub fn deliver(
         ("commit.gpgSign", if *signs { "true" } else { "false" }),
         ("credential.helper", ""),
     ];
-    let mut settings: Vec<_> =
-        fixed.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).chain([header]).collect();
+    let mut settings = Vec::from(fixed.map(|(key, value)| (key.to_owned(), value.to_owned())));
+    settings.push(header);
     let bundle = tempfile::NamedTempFile::new()?;
     if let Some(pem) = &forge.authorities {
         std::fs::write(&bundle, pem)?;

@@ -12,11 +12,7 @@ use crate::code::Code;
 use crate::lexer::{self, Token};
 use crate::mentions::Mentions;
 use crate::reader::{Reader, Reading};
-use crate::repository::files::Language;
-use crate::repository::runner::Runner;
-use crate::repository::settings;
-use crate::repository::source::{Cell, Source};
-use crate::repository::variables::Definition;
+use crate::repository::{Cell, Definition, Language, Runner, Source, settings};
 use crate::{sql, surroundings};
 use host::Host;
 

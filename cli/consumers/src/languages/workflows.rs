@@ -6,9 +6,7 @@ use crate::code::{Code, indentation, range_in};
 use crate::lexer::FILLER;
 use crate::reader::script::{Script, surround};
 use crate::reader::{Reader, Reading};
-use crate::repository::calls::command_around;
-use crate::repository::engine::Engine;
-use crate::repository::runner::Runner;
+use crate::repository::{Engine, Runner, command_around};
 
 pub(crate) fn read<'m>(reader: Reader<'_, 'm>, reading: &mut Reading<'m>) {
     let text = &*reader.source().text;

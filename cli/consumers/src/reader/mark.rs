@@ -1,6 +1,6 @@
 //! The comments with which a person or `verify` settles a statement.
 
-use crate::repository::source::Source;
+use crate::repository::Source;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mark {

@@ -1,12 +1,13 @@
 //! Reads one file into units: statements and calls, each of which is rewritten whole or not at all.
 
-pub(crate) mod mark;
+mod mark;
 pub(crate) mod script;
 pub(crate) mod unchanged;
 
 use std::collections::HashSet;
 use std::ops::Range;
 
+use itertools::Itertools;
 use skein_ledger::consumers::ProofLevel;
 
 use crate::aside::AsideReason;
@@ -15,14 +16,10 @@ use crate::edit::{Edit, on_one_line};
 use crate::lexer::Token;
 use crate::mentions::Mentions;
 use crate::names::Tables;
-use crate::repository::engine::{Engine, Question};
-use crate::repository::files::Language;
-use crate::repository::runner::{self, Runner};
-use crate::repository::source::{Cell, Source};
-use crate::repository::variables::{Place, Value, Variables};
 use crate::repository::versions::CommonSql;
+use crate::repository::{Cell, Engine, Language, Place, Question, Runner, Source, Value, Variables, runner};
 use crate::sql::{Binding, Rewrite, Session, Site, Use};
-use mark::Mark;
+pub(crate) use mark::Mark;
 use script::{Script, surround};
 
 /// Most values of a variable that are tried.
@@ -162,11 +159,15 @@ impl Reading<'_> {
         self.foreign.extend(self.mentions.take_if(range.clone(), |mention| !text[..mention.start].ends_with('/')));
         self.explained.push(range);
     }
-
     /// Marks a comment, a message or a label: neither a table's name nor a setting's is a use there.
     pub(crate) fn dismiss(&mut self, range: Range<usize>) {
         self.mentions.explain(range.clone());
         self.explained.push(range);
+    }
+
+    /// Notes code that may use a table in a way that Skein cannot follow.
+    pub(crate) fn not_understood(&mut self, at: usize, why: &str) {
+        self.unread.push((at, why.to_owned(), false));
     }
 }
 
@@ -202,15 +203,12 @@ impl<'a, 'm> Reader<'a, 'm> {
             let hole = Hole { range: range_in(text, written), name: written.trim_matches(['$', '{', '}']).to_owned() };
             self.repository.variables.only_value(*file, &hole).filter(|value| !value.is_guess).map(|value| value.text)
         };
-        let named: HashSet<Option<String>> = commands.iter().map(database).collect();
-        let database = match named.len() {
-            0 => self.tables.options.database.clone(),
-            1 => named.into_iter().next().flatten(),
-            _ => None,
+        let database = match commands {
+            [] => self.tables.options.database.clone(),
+            _ => commands.iter().map(database).all_equal_value().ok().flatten(),
         };
         let mode = |(file, range): &Place| runner::mode_in(&self.repository.files[*file].text[range.clone()]);
-        let modes: HashSet<Option<String>> = commands.iter().map(mode).collect();
-        let outer_mode = if modes.len() == 1 { modes.into_iter().next().flatten() } else { None };
+        let outer_mode = commands.iter().map(mode).all_equal_value().ok().flatten();
         Session { database, outer_mode, ..Session::default() }
     }
 
@@ -250,7 +248,7 @@ impl<'a, 'm> Reader<'a, 'm> {
         );
     }
 
-    pub(crate) fn values(&self, hole: &Hole) -> Vec<Value> {
+    fn values(&self, hole: &Hole) -> Vec<Value> {
         self.repository.variables.values(self.file, hole)
     }
 

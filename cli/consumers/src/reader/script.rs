@@ -7,14 +7,11 @@ use skein_model::connection::LegacyEngine;
 use super::{Reader, Reading, Unit};
 use crate::code::{Code, Hole, indentation, open_blocks, range_in};
 use crate::edit::{Edit, Nesting};
-use crate::lexer::{self, Cursor, FILLER, Kind, Token};
+use crate::lexer::{self, Cursor, FILLER, Kind, Token, is_any};
 use crate::mentions::{self, BEFORE_TABLES};
 use crate::names::{Legacy, Named, WILDCARD};
 use crate::reader::unchanged;
-use crate::repository::engine::{Engine, Evidence};
-use crate::repository::files::Language;
-use crate::repository::runner::Runner;
-use crate::repository::stated::MODE;
+use crate::repository::{Engine, Evidence, Language, MODE, Runner};
 use crate::sql::deletion::Deletion;
 use crate::sql::statement::{self, Effect, Statement};
 use crate::sql::{self, Rewrite, Session, Site, Use};
@@ -54,11 +51,11 @@ pub(crate) fn beginning(text: &str) -> Option<bool> {
         .flat_map(|line| line.split(|c: char| c.is_whitespace() || "();*".contains(c) || c == FILLER))
         .skip_while(|word| word.bytes().all(|byte| byte == b'_'))
         .filter(|word| !word.is_empty());
-    let is = |word: &str, any: &str| any.split('|').any(|one| one.eq_ignore_ascii_case(word));
     let first = words.next()?;
     let is_capital = !first.contains(char::is_lowercase);
-    let follows = |later: &str| words.clone().any(|word| if later.is_empty() { is_capital } else { is(word, later) });
-    BEGINNINGS.iter().any(|(begins, later)| is(first, begins) && follows(later)).then_some(is_capital)
+    let follows =
+        |later: &str| words.clone().any(|word| if later.is_empty() { is_capital } else { is_any(word, later) });
+    BEGINNINGS.iter().any(|(begins, later)| is_any(first, begins) && follows(later)).then_some(is_capital)
 }
 
 /// The statements before and after one that needs a mode of overwriting.
@@ -73,7 +70,7 @@ pub(crate) fn surround(code: &Code<'_>, unit: &mut Unit<'_>, session: &Session) 
     let next = format!(";\n{}", indentation(code.original, start));
     let (set, reset) = mode_statements(&unit.rewrite, session).unzip();
     if let Some(before) = set.or_else(|| unit.rewrite.prelude.clone()) {
-        unit.rewrite.edits.push(Edit::insert(start, Nesting::BeginsStatement, format!("{before}{next}")));
+        unit.rewrite.insert(start, Nesting::BeginsStatement, format!("{before}{next}"));
         if open_blocks(&code.original[start..end]) != Some(0) {
             unit.rewrite.hold("it needs a statement before it, and begins and ends in different branches of Jinja");
         }
@@ -81,7 +78,7 @@ pub(crate) fn surround(code: &Code<'_>, unit: &mut Unit<'_>, session: &Session) 
     unit.rewrite.edits.extend(reset.map(|after| Edit::insert(end, Nesting::EndsStatement, format!("{next}{after}"))));
     if unit.rewrite.is_removed {
         let rest = code.original[end..].trim_start().strip_prefix(';').unwrap_or(&code.original[end..]);
-        unit.rewrite.edits.push(Edit::replace(start..code.original.len() - rest.len(), ""));
+        unit.rewrite.replace(start..code.original.len() - rest.len(), "");
     }
 }
 
@@ -259,7 +256,7 @@ impl<'m> Reader<'_, 'm> {
             } else if holes.iter().all(Hole::is_of_dbt) {
                 continue;
             } else if text.contains(WILDCARD) && mentions::expects_table(before) && self.tables.may_be_any(&text) {
-                reading.unread.push((name.start, why.to_owned(), false));
+                reading.not_understood(name.start, why);
             }
         }
         reading.unparsed.push((range, why.to_owned()));

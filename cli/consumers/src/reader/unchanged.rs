@@ -6,10 +6,9 @@ use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 use crate::lexer::Token;
 use crate::names::{Legacy, Tables};
 use crate::reader::Unit;
-use crate::repository::runner::Runner;
-use crate::sql::Site;
-use crate::sql::Use;
+use crate::repository::Runner;
 use crate::sql::statement::{Statement, Verb};
+use crate::sql::{Site, Use};
 
 /// Whether every query gets the same from the new table as from the old one.
 fn is_alike(table: &TableMapping, runner: Runner) -> bool {
@@ -31,9 +30,7 @@ fn is_alike(table: &TableMapping, runner: Runner) -> bool {
 }
 
 fn are_alike(tables: &Tables<'_>, found: &Use<'_>, runner: Runner) -> bool {
-    let mut meant =
-        tables.namesakes(&found.table.old.table).filter(|table| found.lacks_database || table.old == found.table.old);
-    meant.all(|table| is_alike(table, runner))
+    found.meant(tables).all(|table| is_alike(table, runner))
 }
 
 /// Whether code asks how a table is stored. The answers differ between Hive and Iceberg.

@@ -67,7 +67,7 @@ impl Calls {
         let names: HashSet<&str> = files.iter().map(|file| base_name(file.name)).collect();
         let mut calls = Self { callers: vec![Vec::new(); files.len()], named: vec![Vec::new(); files.len()] };
         for (caller, file) in files.iter().enumerate() {
-            if matches!(file.language, Language::Data | Language::Prose) {
+            if !file.language.may_be_code() {
                 continue;
             }
             let may_call = |line: &&str| match file.language {

@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
 
 use serde::Deserialize;
 use serde_json::Value;
 use skein_model::hash::Hash256;
-use skein_model::time::civil::days_of;
 
 use super::files::File;
 use super::yaml::{Leaf, leaves};
@@ -115,15 +113,6 @@ impl Manifest {
     pub(crate) fn is_own(&self, node: &Node) -> bool {
         self.metadata.project_name.as_ref().is_none_or(|name| *name == node.package_name)
     }
-
-    fn generated_at(&self) -> Option<SystemTime> {
-        let time = pattern!(r"^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d(?:\.\d+)?)Z$")
-            .captures(&self.metadata.generated_at)?;
-        let number = |group: usize| time[group].parse::<i64>().ok();
-        let minutes = (days_of(number(1)?, number(2)?, number(3)?) * 24 + number(4)?) * 60 + number(5)?;
-        let seconds = Duration::try_from_secs_f64(time[6].parse().ok()?).ok()?;
-        Some(SystemTime::UNIX_EPOCH + Duration::from_secs(u64::try_from(minutes * 60).ok()?) + seconds)
-    }
 }
 
 impl Project {
@@ -165,7 +154,8 @@ impl Project {
         files: impl Iterator<Item = (&'a str, &'a File)>,
     ) -> Result<&Manifest, String> {
         let manifest = self.manifest.as_ref().map_err(String::clone)?;
-        let generated_at = manifest.generated_at().ok_or("does not say when it was made")?;
+        let generated_at =
+            humantime::parse_rfc3339(&manifest.metadata.generated_at).map_err(|_| "does not say when it was made")?;
         let nodes: HashMap<String, &Node> =
             manifest.all_nodes().filter(|node| manifest.is_own(node)).map(|node| (node.path(), node)).collect();
         for (path, file) in files {

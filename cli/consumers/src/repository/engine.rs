@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use itertools::Itertools;
 use serde::Serialize;
 use skein_model::connection::LegacyEngine;
 
@@ -238,11 +239,11 @@ fn is_hiveql(file: &Source<'_>) -> bool {
 
 /// The programs that a file hints at, even in a comment or in its path, and those that the user states.
 fn hints(file: &Source<'_>) -> BTreeSet<Runner> {
-    if matches!(file.language, Language::Data | Language::Prose) {
+    if !file.language.may_be_code() {
         return BTreeSet::new();
     }
     let lines = file.text.lines().filter(|line| !line.contains(COMMENT));
-    let text = lines.chain([file.stated_path]).collect::<Vec<_>>().join("\n");
+    let text = lines.chain([file.stated_path]).join("\n");
     let mut found: BTreeSet<Runner> = Runner::named_in(&text).chain(file.stated.runners()).collect();
     for (runner, sign) in [
         (Runner::Spark, pattern!(r"(?i-u)\bspark\b")),

@@ -93,6 +93,15 @@ impl Language {
             _ => "#",
         }
     }
+
+    /// Whether Skein reads it as a program with SQL in its strings.
+    pub(crate) fn is_program(self) -> bool {
+        matches!(self, Self::Python | Self::Scala | Self::Notebook)
+    }
+
+    pub(crate) fn may_be_code(self) -> bool {
+        !matches!(self, Self::Data | Self::Prose)
+    }
 }
 
 /// A file of code.
@@ -191,11 +200,12 @@ impl Files {
         }
         files.read.sort_by(|one, other| one.name.cmp(&other.name));
         let mut seen = std::collections::HashSet::new();
-        files.read.retain(|file| seen.insert(file.path.canonicalize().unwrap_or_else(|_| file.path.clone())));
+        let locate = |file: &File| file.path.canonicalize().unwrap_or_else(|_| file.path.clone());
+        files.read.retain(|file| seen.insert(locate(file)));
         let root = root.join(".").canonicalize().context("the working folder cannot be read")?;
         dbt::attach(
             &mut files.read,
-            |file| file.path.canonicalize().unwrap_or_else(|_| file.path.clone()),
+            locate,
             |path| path.strip_prefix(&root).unwrap_or(path).to_string_lossy().into_owned(),
             |path| std::fs::read(path),
         );

@@ -1,15 +1,26 @@
 //! The files of a repository, the programs that run them, and the variables that they set for each other.
 
-pub(crate) mod calls;
+mod calls;
 pub(crate) mod dbt;
 pub(crate) mod dialect;
 pub(crate) mod engine;
-pub(crate) mod files;
+mod files;
 mod notebook;
 pub(crate) mod runner;
 pub(crate) mod settings;
-pub(crate) mod source;
-pub(crate) mod stated;
-pub(crate) mod variables;
+mod source;
+mod stated;
+mod variables;
 pub(crate) mod versions;
 pub(crate) mod yaml;
+
+pub(crate) use calls::{Calls, Nearby, command_around};
+pub use engine::Question;
+pub(crate) use engine::{Engine, Evidence};
+pub(crate) use files::Language;
+pub use files::{File, Files};
+pub(crate) use runner::Runner;
+pub(crate) use settings::{is_comment, is_name_char};
+pub(crate) use source::{Cell, Source};
+pub(crate) use stated::{MODE, MODE_KEY};
+pub(crate) use variables::{Definition, Place, Setting, UNKNOWN, Value, Variables};

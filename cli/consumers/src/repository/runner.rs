@@ -1,7 +1,5 @@
 //! Which program runs a statement, by the commands, operators, drivers and URLs around it.
 
-use std::collections::BTreeSet;
-
 use super::dialect;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,8 +41,7 @@ impl Runner {
 
     /// The one that all agree on.
     pub(crate) fn common(runners: impl IntoIterator<Item = Self>) -> Option<Self> {
-        let runners: BTreeSet<Self> = runners.into_iter().collect();
-        if runners.len() > 1 { Some(Self::Unclear) } else { runners.first().copied() }
+        runners.into_iter().reduce(|one, other| if one == other { one } else { Self::Unclear })
     }
 
     /// The program that a script's own words point to.

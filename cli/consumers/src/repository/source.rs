@@ -3,6 +3,8 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
+use itertools::Itertools;
+
 use super::files::{File, Language};
 use super::notebook;
 use super::runner::Runner;
@@ -44,32 +46,19 @@ impl Cell {
 
 impl<'a> Source<'a> {
     pub(crate) fn of(file: &'a File) -> Self {
-        let name = file.name.as_str();
-        let text = file.text();
-        let File { stated, stated_path, .. } = file;
-        if let Some(notebook::Decoded { text, origins, cells }) = notebook::decoded(&text, file.language) {
-            return Self {
-                name,
-                language: Language::Notebook,
-                text: text.into(),
-                cells,
-                stated,
-                stated_path,
-                file,
-                origins,
-            };
-        }
-        let language = by_content(file, &text);
-        Self {
-            name,
-            language,
-            cells: vec![Cell::new(0..text.len(), language)],
-            text,
-            stated,
-            stated_path,
-            file,
-            origins: Vec::new(),
-        }
+        let mut text = file.text();
+        let (language, cells, origins) = match notebook::decoded(&text, file.language) {
+            Some(decoded) => {
+                text = decoded.text.into();
+                (Language::Notebook, decoded.cells, decoded.origins)
+            }
+            None => {
+                let language = by_content(file, &text);
+                (language, vec![Cell::new(0..text.len(), language)], Vec::new())
+            }
+        };
+        let File { name, stated, stated_path, .. } = file;
+        Self { name, language, text, cells, stated, stated_path, file, origins }
     }
 
     /// The engine that the user states for its path.
@@ -112,7 +101,7 @@ impl<'a> Source<'a> {
             }
             false => line.to_owned(),
         };
-        edit.text = edit.plain_text().split('\n').map(encode).collect::<Vec<_>>().join(&cell.line_break);
+        edit.text = edit.plain_text().split('\n').map(encode).join(&cell.line_break);
         edit.start = self.origin(edit.start);
         edit.end = self.origin(edit.end);
         edit

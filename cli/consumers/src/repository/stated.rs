@@ -22,7 +22,7 @@ pub(crate) const MODE_KEY: &str = "partitionOverwriteMode";
 /// A major and a minor version.
 pub(crate) type Version = (u32, u32);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Stated {
     /// Where the file is, or would be, as findings show it.
     pub(crate) name: String,
@@ -53,14 +53,7 @@ pub(crate) struct Line {
 
 impl Stated {
     pub(crate) fn empty(name: &str) -> Self {
-        Self {
-            name: name.to_owned(),
-            airflow: None,
-            spark: None,
-            is_mode_static: false,
-            marks: Vec::new(),
-            lines: Vec::new(),
-        }
+        Self { name: name.to_owned(), ..Self::default() }
     }
 
     /// Reads the file at `path`, and checks that the folders that it names exist.

@@ -6,6 +6,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
+use itertools::Itertools;
+
 use super::calls::{Calls, Nearby, command_around};
 use super::files::Language;
 use super::source::Source;
@@ -127,7 +129,7 @@ struct Reference<'a> {
     depth: usize,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Variables<'a> {
     files: &'a [Source<'a>],
     pub(crate) calls: Calls,
@@ -147,15 +149,7 @@ impl<'a> Variables<'a> {
         definitions: Vec<Vec<Definition>>,
         given: &BTreeMap<String, String>,
     ) -> Self {
-        let calls = Calls::of(files);
-        let mut variables = Self {
-            files,
-            calls,
-            known: HashMap::new(),
-            relations: HashMap::new(),
-            definitions: Vec::new(),
-            general: Nearby::default(),
-        };
+        let mut variables = Self { files, calls: Calls::of(files), ..Self::default() };
         for (position, (file, definitions)) in files.iter().zip(definitions).enumerate() {
             let mut by_name: BTreeMap<String, Vec<Definition>> = BTreeMap::new();
             definitions.into_iter().for_each(|one| by_name.entry(one.name.clone()).or_default().push(one));
@@ -195,7 +189,7 @@ impl<'a> Variables<'a> {
 
     /// The value of a hole that has exactly one.
     pub(crate) fn only_value(&self, file: usize, hole: &Hole) -> Option<Value> {
-        <[Value; 1]>::try_from(self.values(file, hole)).ok().map(|[value]| value)
+        self.values(file, hole).into_iter().exactly_one().ok()
     }
 
     fn resolved(&self, reference: Reference<'_>) -> Option<Vec<Value>> {

@@ -10,10 +10,7 @@ use crate::aside::AsideReason;
 use crate::code::line_start;
 use crate::names::{Named, base_name};
 use crate::reader::{Reading, Repository};
-use crate::repository::files::Language;
-use crate::repository::settings::is_name_char;
-use crate::repository::source::Source;
-use crate::repository::variables::Definition;
+use crate::repository::{Definition, Language, Source, is_name_char};
 use crate::sql::{Binding, Use};
 use occurrences::{Occurrence, Occurrences, Reach, Shared, spelling};
 

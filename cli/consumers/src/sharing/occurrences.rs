@@ -7,10 +7,7 @@ use std::ops::Range;
 use crate::code::{line_start, range_in};
 use crate::names::Named;
 use crate::reader::{Reading, Repository};
-use crate::repository::files::Language;
-use crate::repository::settings::{self, is_name_char};
-use crate::repository::source::Source;
-use crate::repository::variables::Definition;
+use crate::repository::{Definition, Language, Source, is_name_char, settings};
 
 /// How a name is written.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -68,7 +65,7 @@ impl<'a, 'm> Occurrences<'a, 'm> {
         {
             let mut seen = HashSet::new();
             for word in words(repository, source) {
-                if is_program(source.language) {
+                if source.language.is_program() {
                     found.imports.extend(modules.get(word).into_iter().flatten().map(|module| (file, *module)));
                 }
                 let name = spelling(word);
@@ -86,7 +83,7 @@ impl<'a, 'm> Occurrences<'a, 'm> {
                 {
                     continue;
                 }
-                let is_local = if is_program(source.language) {
+                let is_local = if source.language.is_program() {
                     (matches!(form, Form::Word | Form::Placeholder) || before.ends_with("self."))
                         && definitions().any(|one| one.name == word && !one.is_argument)
                 } else {
@@ -118,7 +115,7 @@ impl<'a, 'm> Occurrences<'a, 'm> {
             _ if one.is_local && !shared.is_named_after_table => self.is_near(one, home),
             _ if is_distinctive || self.is_near(one, home) => true,
             // A job may get the path of its configuration at run time.
-            Language::Settings => one.form != Form::Word || is_program(files[one.file].language),
+            Language::Settings => one.form != Form::Word || files[one.file].language.is_program(),
             Language::Shell | Language::Sql => is_exported || self.has_same_caller(one.file, home),
             // A program can pass its objects to a library.
             _ => one.form != Form::Word && self.imports.contains(&(home, one.file)),
@@ -151,7 +148,7 @@ impl<'a, 'm> Occurrences<'a, 'm> {
                 other.name == definition.name
                     && other.scope.as_ref().is_some_and(|scope| scope.contains(&one.range.start))
             });
-            if is_program(files[one.file].language) && (one.form != Form::Placeholder || is_hidden) {
+            if files[one.file].language.is_program() && (one.form != Form::Placeholder || is_hidden) {
                 return false;
             }
         }
@@ -178,10 +175,6 @@ impl Form {
     }
 }
 
-fn is_program(language: Language) -> bool {
-    matches!(language, Language::Python | Language::Scala | Language::Notebook)
-}
-
 /// Whether unrelated jobs are likely to choose this [`spelling`] for their own tables.
 fn is_common(name: &str) -> bool {
     pattern!(
@@ -193,7 +186,7 @@ fn is_common(name: &str) -> bool {
 /// The programs, by the names under which others can import them.
 fn modules<'t>(files: &'t [Source<'_>]) -> HashMap<&'t str, Vec<usize>> {
     let mut modules: HashMap<&str, Vec<usize>> = HashMap::new();
-    for (file, source) in files.iter().enumerate().filter(|(_, source)| is_program(source.language)) {
+    for (file, source) in files.iter().enumerate().filter(|(_, source)| source.language.is_program()) {
         let stem = source.name.rsplit('/').find(|part| *part != "__init__.py").and_then(|part| part.split('.').next());
         let classes = pattern!(r"(?m)^(?:\w+ )*(?:class|object|trait|interface) (\w+)").captures_iter(&source.text);
         for name in classes.map(|found| found.extract::<1>().1[0]).chain(stem) {

@@ -12,7 +12,7 @@ use sqlparser::ast::{
 use super::parse::token_of;
 use super::scopes::{Column, Walker};
 use crate::edit::{Edit, Nesting};
-use crate::lexer::{Cursor, Kind};
+use crate::lexer::{Cursor, Kind, has_token};
 use crate::names::{Legacy, quoted};
 
 /// Columns that tell where a row is stored.
@@ -183,7 +183,7 @@ impl<'m> Walker<'_, 'm> {
         self.check_values(hit.table, hit.column, is_output);
         let column = hit.column;
         if hit.token == hit.first + 4 {
-            self.rewrite.edits.push(Edit::replace(self.site.bytes(&(hit.first..hit.first + 2)), ""));
+            self.rewrite.replace(self.site.bytes(&(hit.first..hit.first + 2)), "");
         }
         let Some(new) = column.successor().filter(|_| self.is_edited(hit)) else { return };
         if !is_cast && new.eq_ignore_ascii_case(&column.name) {
@@ -196,10 +196,7 @@ impl<'m> Walker<'_, 'm> {
         let value =
             column.value(&qualifier).filter(|_| is_cast).unwrap_or_else(|| format!("{qualifier}{}", quoted(new)));
         let found = &mut self.rewrite.uses[hit.table];
-        if found.writes
-            && !matches!(column.now, ColumnFate::Kept(_))
-            && self.site.tokens.iter().any(|token| token.is("UPDATE"))
-        {
+        if found.writes && !matches!(column.now, ColumnFate::Kept(_)) && has_token(self.site.tokens, "UPDATE") {
             found.refuse(format!("it updates a table whose column {} changes", column.name));
         }
         found.change(match &column.now {
@@ -213,9 +210,7 @@ impl<'m> Walker<'_, 'm> {
                 format!("{} is {}", column.name, column.value("").filter(|_| is_cast).unwrap_or_else(|| new.to_owned()))
             }
         });
-        self.rewrite
-            .edits
-            .push(Edit::replace(self.site.bytes(&(hit.first.max(hit.token.saturating_sub(2))..hit.token + 1)), value));
+        self.rewrite.replace(self.site.bytes(&(hit.first.max(hit.token.saturating_sub(2))..hit.token + 1)), value);
     }
 
     /// Edits an item of a select list. It keeps its name.
@@ -236,7 +231,7 @@ impl<'m> Walker<'_, 'm> {
             let last = (0..brackets).fold(hit.token, |token, _| close(token));
             if alias.is_none() && self.is_edited(hit) && !self.rewrite.uses[hit.table].writes {
                 let name = format!(" AS {}", self.site.copy(&(hit.token..hit.token + 1)));
-                self.rewrite.edits.push(Edit::insert(self.site.tokens[last].end(), Nesting::EndsValue, name));
+                self.rewrite.insert(self.site.tokens[last].end(), Nesting::EndsValue, name);
             }
         }
         let is_named_by_text = alias.is_none() && path(inner).is_empty() && self.shows_names();
@@ -346,8 +341,8 @@ impl<'m> Walker<'_, 'm> {
             literals.into_iter().filter(|at| self.site.tokens[*at].content().ends_with(' ')).map(|at| at..at + 1);
         for span in padded.iter().map(|hit| hit.first..hit.token + 1).chain(blank_ended) {
             let bytes = self.site.bytes(&span);
-            self.rewrite.edits.push(Edit::insert(bytes.start, Nesting::BeginsValue, "rtrim("));
-            self.rewrite.edits.push(Edit::insert(bytes.end, Nesting::EndsValue, ")"));
+            self.rewrite.insert(bytes.start, Nesting::BeginsValue, "rtrim(");
+            self.rewrite.insert(bytes.end, Nesting::EndsValue, ")");
         }
         for hit in padded {
             self.rewrite.uses[hit.table].change(format!("{} is compared without its padding", hit.column.name));

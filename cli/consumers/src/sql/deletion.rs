@@ -11,7 +11,7 @@ use skein_protocol::consumers::{OldColumn, TableMapping};
 use super::Site;
 use super::statement::Removal;
 use crate::lexer::{self, Cursor, Kind, Span, Token};
-use crate::names::{Legacy, quoted};
+use crate::names::{Legacy, partition_columns, quoted};
 
 /// A `DELETE` from a new table.
 #[derive(Debug, Clone)]
@@ -38,8 +38,8 @@ struct Equality {
 impl Deletion {
     /// With `is_whole`, no variable adds a clause to the statement.
     pub(crate) fn of(site: Site<'_, '_>, table: &TableMapping, is_whole: bool) -> Self {
-        let bytes = site.bytes(&(0..site.tokens.len()));
-        let terms = match (Cursor { tokens: site.tokens, at: 0 }).find("WHERE") {
+        let bytes = site.range();
+        let terms = match Cursor::new(site.tokens).find("WHERE") {
             Some(keyword) if is_whole => conjunction(site, table, keyword + 1..site.tokens.len()),
             _ => None,
         };
@@ -66,13 +66,13 @@ impl Deletion {
 /// `dt IS NOT NULL` do not: any of them may be right, but the text does not show how many partitions it erases.
 pub(super) fn names_partitions(site: Site<'_, '_>, table: &TableMapping, removal: &Removal) -> bool {
     // A branch of Jinja may leave a part of the condition out.
-    if site.code.original[site.bytes(&(0..site.tokens.len()))].contains("{%") {
+    if site.code.original[site.range()].contains("{%") {
         return false;
     }
     let terms = Terms { site, table, alias: site.tokens[removal.alias].content() };
     let conditions = removal.conditions.iter().map(|condition| &site.tokens[condition.clone()]);
     let fixed: BTreeSet<&str> = conditions.flat_map(|condition| terms.fixed_columns(condition)).collect();
-    table.columns.iter().filter(|old| old.partition).all(|old| fixed.contains(old.name.as_str()))
+    partition_columns(table).all(|old| fixed.contains(old.name.as_str()))
 }
 
 /// Reads the terms of a condition on one table.
@@ -85,7 +85,7 @@ struct Terms<'a, 'm> {
 impl<'a> Terms<'a, '_> {
     /// The partition columns that have one of some stated values wherever the condition is true.
     fn fixed_columns(&self, tokens: &[Token<'_>]) -> BTreeSet<&'a str> {
-        let mut cursor = Cursor { tokens, at: 0 };
+        let mut cursor = Cursor::new(tokens);
         // An AND within CASE does not join two conditions of the statement.
         if cursor.find("CASE").is_some() {
             return BTreeSet::new();
@@ -99,7 +99,7 @@ impl<'a> Terms<'a, '_> {
         if let Some(inner) = cursor.group().filter(|_| cursor.at == tokens.len()) {
             return self.fixed_columns(&tokens[inner]);
         }
-        let Some(operator) = (Cursor { tokens, at: 0 }).find("=|==|<=>|IN|IS") else { return BTreeSet::new() };
+        let Some(operator) = Cursor::new(tokens).find("=|==|<=>|IN|IS") else { return BTreeSet::new() };
         let value = &tokens[operator + 1..];
         let is_stated = match value {
             [null] if tokens[operator].is("IS") => null.is("NULL"),
@@ -121,8 +121,7 @@ impl<'a> Terms<'a, '_> {
                 || token.is_name()
                     && !(is_type_or_parameter || is_function || is_typed_literal || is_keyword || is_variable)
         };
-        let is_compared_again =
-            Cursor { tokens: value, at: 0 }.find("=|==|<=>|<>|!=|<|>|<=|>=|IS|IN|LIKE|RLIKE").is_some();
+        let is_compared_again = Cursor::new(value).find("=|==|<=>|<>|!=|<|>|<=|>=|IS|IN|LIKE|RLIKE").is_some();
         !is_compared_again && !value.iter().enumerate().any(may_be_column)
     }
 
@@ -147,7 +146,7 @@ impl<'a> Terms<'a, '_> {
 }
 
 fn conjunction(site: Site<'_, '_>, table: &TableMapping, span: Span) -> Option<Vec<Equality>> {
-    let mut cursor = Cursor { tokens: &site.tokens[..span.end], at: span.start };
+    let mut cursor = Cursor::within(site.tokens, &span);
     if let Some(and) = cursor.find("AND") {
         let mut terms = conjunction(site, table, span.start..and)?;
         terms.extend(conjunction(site, table, and + 1..span.end)?);
@@ -165,9 +164,9 @@ fn equality(site: Site<'_, '_>, table: &TableMapping, span: Span) -> Option<Equa
     let operator = Cursor { tokens, at: span.start }.find("=|==|IS")?;
     let is_named = |old: &&OldColumn| {
         let name = &tokens[without_cast(site, old, span.start..operator)];
-        matches!((name, old.successor()), ([name], Some(new)) if name.is_name() && name.content().eq_ignore_ascii_case(new))
+        matches!((name, old.successor()), ([name], Some(new)) if name.names(new))
     };
-    let column = table.columns.iter().filter(|old| old.partition).find(is_named)?;
+    let column = partition_columns(table).find(is_named)?;
     let value = without_cast(site, column, operator + 1..span.end);
     let first = tokens[value.clone()].first()?;
     let is_single = value.len() == 1;
@@ -182,7 +181,7 @@ fn equality(site: Site<'_, '_>, table: &TableMapping, span: Span) -> Option<Equa
     let text = if is_quoted { text.get(1..text.len().saturating_sub(1))? } else { &text };
     let is_null = is_single && first.is("NULL") || text == "__HIVE_DEFAULT_PARTITION__";
     // A PARTITION clause names null with `=`, which in a condition selects no row.
-    let is_in_clause = (Cursor { tokens: site.tokens, at: 0 }).find("INSERT").is_some();
+    let is_in_clause = Cursor::new(site.tokens).find("INSERT").is_some();
     if tokens[operator].is("IS") != (is_null && !is_in_clause) {
         return None;
     }
@@ -196,7 +195,7 @@ fn equality(site: Site<'_, '_>, table: &TableMapping, span: Span) -> Option<Equa
 
 /// The operand of a cast to the column's own type, or else the whole span.
 fn without_cast(site: Site<'_, '_>, column: &OldColumn, span: Span) -> Span {
-    let mut cursor = Cursor { tokens: &site.tokens[..span.end], at: span.start };
+    let mut cursor = Cursor::within(site.tokens, &span);
     if cursor.eat("CAST")
         && let Some(inner) = cursor.group()
         && cursor.at == span.end

@@ -17,11 +17,10 @@ use std::ops::Range;
 use skein_protocol::consumers::TableMapping;
 
 use crate::code::{Code, Hole, open_blocks};
-use crate::edit::{self, Edit};
-use crate::lexer::{self, Kind, Span, Token};
+use crate::edit::{self, Edit, Nesting};
+use crate::lexer::{self, Kind, Span, Token, has_token};
 use crate::names::{Named, Tables};
-use crate::repository::stated::MODE;
-use crate::repository::variables::Value;
+use crate::repository::{MODE, Value};
 use deletion::Deletion;
 use statement::{Effect, Statement};
 
@@ -178,6 +177,11 @@ impl<'m> Use<'m> {
         !self.is_moved && !self.is_unchanged
     }
 
+    /// The tables that it may mean: all with its table's name, if its database is not known.
+    pub(crate) fn meant<'t>(&self, tables: &Tables<'t>) -> impl Iterator<Item = &'t TableMapping> {
+        tables.namesakes(&self.table.old.table).filter(|table| self.lacks_database || table.old == self.table.old)
+    }
+
     /// Whether a person's mark can settle it. None helps code that would go on using the old table or its folder.
     pub(crate) fn accepts_mark(&self, tables: &Tables<'_>) -> bool {
         self.is_moved || self.is_pending() && !self.is_folder && tables.keeps_name(self.table)
@@ -198,6 +202,14 @@ impl<'m> Use<'m> {
 }
 
 impl Rewrite<'_> {
+    pub(crate) fn replace(&mut self, range: Range<usize>, text: impl Into<String>) {
+        self.edits.push(Edit::replace(range, text));
+    }
+
+    pub(crate) fn insert(&mut self, at: usize, nesting: Nesting, text: impl Into<String>) {
+        self.edits.push(Edit::insert(at, nesting, text));
+    }
+
     pub(crate) fn changes_statement_count(&self) -> bool {
         self.mode.is_some() || self.prelude.is_some() || self.is_removed
     }
@@ -222,6 +234,11 @@ impl<'m> Site<'_, 'm> {
     /// Tokens as the file has them, for use in an edit.
     fn copy(&self, span: &Span) -> String {
         self.code.copy(self.bytes(span))
+    }
+
+    /// The bytes of the whole statement.
+    pub(crate) fn range(&self) -> Range<usize> {
+        self.bytes(&(0..self.tokens.len()))
     }
 
     fn has_hole(&self, token: usize) -> bool {
@@ -259,7 +276,7 @@ impl<'m> Site<'_, 'm> {
             if let Some((table, _)) =
                 self.tables.at(path.trim_matches(['"', '\''])).filter(|(table, _)| !is_listed(table))
             {
-                let writes = self.tokens.iter().any(|token| token.is("DIRECTORY|LOAD"));
+                let writes = has_token(self.tokens, "DIRECTORY|LOAD");
                 rewrite.uses.extend(folder_use(table, token.range(), writes));
             }
         }
@@ -284,7 +301,7 @@ impl<'m> Site<'_, 'm> {
             }
             Effect::Temporary(name) => session.temporary.extend(text(name)),
             _ => {
-                let range = self.bytes(&(0..self.tokens.len()));
+                let range = self.range();
                 let setting = self.code.text[self.tokens[0].end()..range.end].replace('`', "");
                 // Spark's keys are case-sensitive, and `RESET` alone resets all of them.
                 session.mode = match setting.split_once('=') {

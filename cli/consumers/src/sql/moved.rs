@@ -1,5 +1,6 @@
 //! Checks a statement that names the new table, whoever edited it: its overwrite, the order of its columns, and the policy's rules.
 
+use itertools::Itertools;
 use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
@@ -9,9 +10,8 @@ use super::writes::{SHOW_COLUMNS, has_same_layout};
 use super::{Site, Use};
 use crate::code::open_blocks;
 use crate::lexer::{Cursor, Span, Token};
-use crate::names::{Legacy, Tables, has_column, lost_name, was_partitioned};
-use crate::repository::runner::Runner;
-use crate::repository::stated::MODE;
+use crate::names::{Legacy, Tables, has_column, lost_name, old_column, partition_columns, was_partitioned};
+use crate::repository::{MODE, Runner};
 use crate::sql::rules::{self, computed_columns};
 
 pub(super) const MAY_ERASE: &str = "it may erase any partition";
@@ -63,7 +63,7 @@ pub(crate) fn check_catalog(tables: &Tables<'_>, runner: Runner, found: &mut Use
 
 fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, others: &[Use<'_>], found: &mut Use<'_>) {
     let (table, tokens) = (found.table, site.tokens);
-    let items = |list: &Option<Span>| list.clone().map(|list| Cursor { tokens, at: 0 }.items(list)).unwrap_or_default();
+    let items = |list: &Option<Span>| list.clone().map(|list| Cursor::new(tokens).items(list)).unwrap_or_default();
     let name = |item: &Span| tokens[item.start].content();
     let partition = items(&insert.partition);
     let listed = items(&insert.columns);
@@ -73,7 +73,7 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, othe
     let is_fixed =
         |column: &str| partition.iter().any(|item| item.len() > 2 && name(item).eq_ignore_ascii_case(column));
     if insert.overwrites {
-        let mut keys = table.columns.iter().filter(|column| column.partition);
+        let mut keys = partition_columns(table);
         let names_partition = keys.all(|key| key.successor().is_some_and(is_fixed));
         found.faults.extend(match site.tables.engine {
             LegacyEngine::Spark => overwrite_fault(table, names_partition, site.known_mode()),
@@ -139,7 +139,7 @@ fn is_input(old: &OldColumn, new: &NewColumn) -> bool {
 }
 
 fn has_name(tokens: &[Token<'_>], column: &OldColumn) -> bool {
-    tokens.iter().any(|token| token.is_name() && token.content().eq_ignore_ascii_case(&column.name))
+    tokens.iter().any(|token| token.names(&column.name))
 }
 
 /// Whether a condition has a word that may be a column or a variable.
@@ -207,7 +207,7 @@ pub(super) fn may_erase_partitions(
         Verb::Delete(specs) => specs.iter().any(|spec| {
             let items = cursor.items(spec.clone());
             let is_equality = |item: &Span| item.len() > 2 && tokens[item.start + 1].is("=");
-            items.len() < table.columns.iter().filter(|old| old.partition).count() || !items.iter().all(is_equality)
+            items.len() < partition_columns(table).count() || !items.iter().all(is_equality)
         }),
         _ => false,
     };
@@ -231,7 +231,7 @@ fn check_change(tokens: &[Token<'_>], statement: &Statement, found: &mut Use<'_>
     let source = statement.body.clone().filter(|_| copies_by_name).and_then(|body| select_lists(tokens, body));
     let writes_all = clauses.clone().any(|at| tokens[at].is("INSERT") || Cursor { tokens, at }.eat("SET *"));
     for new in computed_columns(table) {
-        let is_own = |token: &Token<'_>| token.is_name() && token.content().eq_ignore_ascii_case(&new.name);
+        let is_own = |token: &Token<'_>| token.names(&new.name);
         // The first list of a union names the columns.
         let position =
             source.as_ref().and_then(|lists| lists.first()?.iter().position(|item| is_own(&tokens[item.end - 1])));
@@ -247,7 +247,7 @@ fn check_change(tokens: &[Token<'_>], statement: &Statement, found: &mut Use<'_>
 
 /// The outermost select lists of a query: one for each branch of a union, or for each row of `VALUES`.
 fn select_lists(tokens: &[Token<'_>], query: Span) -> Option<Vec<Vec<Span>>> {
-    let mut cursor = Cursor { tokens: &tokens[..query.end], at: query.start };
+    let mut cursor = Cursor::within(tokens, &query);
     if cursor.sees("WITH") {
         cursor.at = cursor.find("SELECT")?;
     }
@@ -285,8 +285,8 @@ struct Positions<'a> {
 
 impl Positions<'_> {
     fn demand(&self) -> String {
-        let names: Vec<&str> = self.filled.iter().map(|new| new.name.as_str()).collect();
-        format!("an insert goes by position: select exactly {}, under these names", names.join(", "))
+        let names = self.filled.iter().map(|new| &new.name).join(", ");
+        format!("an insert goes by position: select exactly {names}, under these names")
     }
 
     /// The alias of a select item, or the column that it is.
@@ -303,7 +303,7 @@ impl Positions<'_> {
         let fits = |(position, item): (usize, &Span)| {
             let column = &self.filled[position].name;
             let name = self.name_of(item).unwrap_or_default();
-            let old = self.table.columns.iter().find(|old| old.name.eq_ignore_ascii_case(&name));
+            let old = old_column(self.table, &name);
             let is_own = column.eq_ignore_ascii_case(&name) || old.and_then(Legacy::successor) == Some(column);
             let is_another = old.is_some() || has_column(self.table, &name);
             let has_stayed = self.earlier.get(position) == Some(&Some(column.as_str()));
@@ -330,7 +330,7 @@ impl Positions<'_> {
         }
         let place = |item: &Span| {
             let name = self.name_of(item)?;
-            let old = self.table.columns.iter().find(|old| old.name.eq_ignore_ascii_case(&name));
+            let old = old_column(self.table, &name);
             let name = old.and_then(Legacy::successor).unwrap_or(&name);
             self.filled.iter().position(|new| new.name.eq_ignore_ascii_case(name))
         };
@@ -342,7 +342,7 @@ impl Positions<'_> {
     fn misplaces_new_name(&self, list: &[Span]) -> bool {
         list.iter().zip(self.filled).any(|(item, column)| {
             let name = self.name_of(item).unwrap_or_default();
-            let is_old = self.table.columns.iter().any(|old| old.name.eq_ignore_ascii_case(&name));
+            let is_old = old_column(self.table, &name).is_some();
             has_column(self.table, &name) && !is_old && !column.name.eq_ignore_ascii_case(&name)
         })
     }

@@ -31,7 +31,7 @@ pub(super) fn query(tokens: &[Token<'_>], pieces: &[Piece]) -> Result<Box<Query>
     for piece in pieces {
         match piece {
             Piece::Words(words) => given.extend(words.split(' ').map(|word| TokenWithSpan::wrap(symbol(word)))),
-            Piece::Tokens(span) => translate(Cursor { tokens: &tokens[..span.end], at: span.start }, &mut given),
+            Piece::Tokens(span) => translate(Cursor::within(tokens, span), &mut given),
         }
     }
     let options = ParserOptions::new().with_trailing_commas(false);

@@ -71,7 +71,7 @@ pub(crate) fn filter_duty(table: &TableMapping) -> Option<String> {
 pub(crate) fn is_expression_of(table: &TableMapping, column: &NewColumn, value: &[Token<'_>]) -> bool {
     let Some(sql) = &column.sql else { return false };
     let Ok(pattern) = lexer::lex(sql, 0..sql.len()) else { return false };
-    let mut cursor = Cursor { tokens: &pattern, at: 0 };
+    let mut cursor = Cursor::new(&pattern);
     let is_cast = cursor.eat("CAST") && cursor.group().is_some() && cursor.at == pattern.len();
     let keyword = Cursor { tokens: &pattern, at: 2 }.find("AS").filter(|keyword| is_cast && *keyword > 3);
     matches(table, &pattern, value) || keyword.is_some_and(|keyword| matches(table, &pattern[2..keyword], value))
@@ -88,7 +88,7 @@ fn matches(table: &TableMapping, pattern: &[Token<'_>], value: &[Token<'_>]) -> 
     if pattern.is_empty() {
         return value.is_empty();
     }
-    let mut cursor = Cursor { tokens: value, at: 0 };
+    let mut cursor = Cursor::new(value);
     while cursor.at < value.len() && !cursor.sees(",|)") {
         if cursor.group().is_none() {
             cursor.at += 1;

@@ -19,7 +19,7 @@ use super::statement::{Statement, Verb};
 use super::{Rewrite, Site, Use};
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{Cursor, Span};
-use crate::names::{Legacy, has_column, has_same_shape, lost_columns, lost_name, old_shape, quoted};
+use crate::names::{Legacy, has_column, has_same_shape, lost_columns, lost_name, old_column, old_shape, quoted};
 
 /// A column that a part of a query sees.
 #[derive(Debug, Clone)]
@@ -157,8 +157,7 @@ impl<'m> Walker<'_, 'm> {
     fn bridge_captures(&mut self) {
         for position in 0..self.rewrite.uses.len() {
             let Use { table, is_moved, .. } = self.rewrite.uses[position];
-            let is_old = |name: &str| table.columns.iter().any(|old| old.name.eq_ignore_ascii_case(name));
-            let mut added = table.new_columns.iter().filter(|new| !is_old(&new.name));
+            let mut added = table.new_columns.iter().filter(|new| old_column(table, &new.name).is_none());
             if !is_moved
                 && (self.statement.is_opaque || added.any(|new| self.unqualified.contains(&new.name.to_lowercase())))
             {
@@ -179,8 +178,8 @@ impl<'m> Walker<'_, 'm> {
                 found.change("a subquery gives the old columns");
                 let begin = format!("(SELECT {} FROM ", old_shape(table, "").join(", "));
                 let finish = format!("){}", if found.lacks_alias { &alias } else { "" });
-                self.rewrite.edits.push(Edit::insert(found.range.start, Nesting::BeginsValue, begin));
-                self.rewrite.edits.push(Edit::insert(end, Nesting::EndsTable, finish));
+                self.rewrite.insert(found.range.start, Nesting::BeginsValue, begin);
+                self.rewrite.insert(end, Nesting::EndsTable, finish);
             } else if found.lacks_alias && self.qualifying.contains(&position) && table.old.table != table.new.table {
                 let is_renamed = !self.site.tables.keeps_name(table);
                 self.rewrite.edits.extend(is_renamed.then(|| Edit::insert(end, Nesting::EndsTable, alias)));
@@ -362,7 +361,7 @@ impl<'m> Walker<'_, 'm> {
             }
         }
         let first = name.and_then(span_of).map_or(token, |name| name.start);
-        self.rewrite.edits.push(Edit::replace(self.site.bytes(&(first..token + 1)), items.join(", ")));
+        self.rewrite.replace(self.site.bytes(&(first..token + 1)), items.join(", "));
     }
 
     fn joined<'q>(

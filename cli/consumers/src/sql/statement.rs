@@ -1,9 +1,10 @@
 //! Recognises a statement by its first words, and parses the queries within it. Parsers for Rust know few of Hive's statements.
 
+use itertools::Itertools;
 use sqlparser::ast::Query;
 
 use super::parse::{self, Piece, Unparsed};
-use crate::lexer::{Cursor, Span, Token};
+use crate::lexer::{Cursor, Span, Token, has_token};
 
 /// Longest statement. Walking its tree takes stack for each `AND` and `UNION`.
 const MAX_TOKENS: usize = 200_000;
@@ -108,8 +109,7 @@ impl Statement {
 /// Whether a statement that writes a table may add rows or change values.
 pub(super) fn gives_rows(tokens: &[Token<'_>]) -> bool {
     let verbs = "INSERT|UPDATE|LOAD|IMPORT|MSCK|REPAIR|RECOVER|ADD|EXCHANGE";
-    tokens.iter().any(|token| token.is(verbs))
-        || tokens[0].is("CREATE|REPLACE") && tokens.iter().any(|token| token.is("SELECT"))
+    has_token(tokens, verbs) || tokens[0].is("CREATE|REPLACE") && has_token(tokens, "SELECT")
 }
 
 struct Reader<'a> {
@@ -121,7 +121,7 @@ pub(crate) fn read(tokens: &[Token<'_>]) -> Result<Statement, Unparsed> {
     if tokens.len() > MAX_TOKENS {
         return Err((tokens[0].start, format!("a statement has more than {MAX_TOKENS} tokens")));
     }
-    let mut reader = Reader { cursor: Cursor { tokens, at: 0 }, statement: Statement::default() };
+    let mut reader = Reader { cursor: Cursor::new(tokens), statement: Statement::default() };
     reader.cursor.eat("EXPLAIN EXTENDED|FORMATTED|COST|CODEGEN");
     reader.cursor.eat("EXPLAIN");
     let start = reader.cursor.at;
@@ -135,8 +135,8 @@ pub(crate) fn read(tokens: &[Token<'_>]) -> Result<Statement, Unparsed> {
 impl Reader<'_> {
     fn unknown(&self) -> Unparsed {
         let tokens = self.cursor.tokens;
-        let words: Vec<&str> = tokens.iter().skip(self.statement.verb_at).take(2).map(|token| token.text).collect();
-        let words = skein_model::shown::shortened(&words.join(" "), 40);
+        let words = tokens.iter().skip(self.statement.verb_at).take(2).map(|token| token.text).join(" ");
+        let words = skein_model::shown::shortened(&words, 40);
         (
             tokens.get(self.cursor.at).unwrap_or(&tokens[0]).start,
             format!("the statement that begins with {words} is not known"),
@@ -393,10 +393,14 @@ impl Reader<'_> {
         self.target(Verb::Change)?;
         self.statement.body = Cursor { at: using + 1, ..self.cursor }.group();
         self.statement.is_opaque = true;
-        let join = [Piece::Tokens(table..using), Piece::Words("JOIN"), Piece::Tokens(using + 1..when)];
-        let mut pieces = Vec::from_iter([Piece::Words("SELECT 1 FROM")].into_iter().chain(join));
+        let mut pieces = vec![
+            Piece::Words("SELECT 1 FROM"),
+            Piece::Tokens(table..using),
+            Piece::Words("JOIN"),
+            Piece::Tokens(using + 1..when),
+            Piece::Words("WHERE TRUE"),
+        ];
         let on = Cursor { at: using, ..self.cursor }.find("ON").filter(|on| *on < when).map(|on| on + 1..when);
-        pieces.push(Piece::Words("WHERE TRUE"));
         let mut cursor = Cursor { at: when, ..self.cursor };
         while let Some(matched) = cursor.find("MATCHED") {
             cursor.at = matched + 1;

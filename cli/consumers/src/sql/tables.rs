@@ -9,7 +9,7 @@ use crate::code::Hole;
 use crate::edit::{Edit, Nesting, braced};
 use crate::lexer::{FILLER, Kind, Span, Token};
 use crate::names::{MOVED_MARK, Named, WILDCARD, catalog_in, quoted};
-use crate::repository::variables::{Place, Setting, Value};
+use crate::repository::{Place, Setting, Value};
 
 const FILE_FORMATS: &str = "parquet|orc|avro|json|csv|text";
 
@@ -95,7 +95,7 @@ impl<'m> Site<'_, 'm> {
         found.change(format!("the table is {}", new.replace('`', "")));
         let takes_variable = self.session.database_variable.is_some() && !self.code.text[range.clone()].contains('.');
         if self.code.holes_in(&range).is_empty() && !takes_variable || is_folder {
-            return rewrite.edits.push(Edit::replace(range, new));
+            return rewrite.replace(range, new);
         }
         // A variable without the database also serves for paths and logs, so it stays.
         if let Some(hole) = self.whole_hole(&range)
@@ -112,10 +112,6 @@ impl<'m> Site<'_, 'm> {
         }
     }
 
-    fn catalog_prefix(&self) -> String {
-        self.tables.catalog().map(|catalog| quoted(catalog) + ".").unwrap_or_default()
-    }
-
     /// The edits for a new name with the old one's variables, so that other values of them still lead to other tables.
     fn with_variables(&self, found: &Use<'m>) -> Option<Vec<Edit>> {
         let TableMapping { old, new, .. } = found.table;
@@ -130,7 +126,7 @@ impl<'m> Site<'_, 'm> {
             Some(format!("{quote}{name}{quote}"))
         };
         let table = parts.next()?;
-        let prefix = self.catalog_prefix();
+        let prefix = self.tables.catalog_prefix();
         let new_table = spelt(table, &new.table)?;
         let Some(database) = parts.next() else {
             let database = match &self.session.database_variable {
@@ -158,7 +154,8 @@ impl<'m> Site<'_, 'm> {
                 if is_plain(written) { Some(new.to_owned()) } else { extended(written, old, new) }
             };
             let database = part(&parts[1], &old.database, &new.database)?;
-            let name = format!("{}{database}.{}", self.catalog_prefix(), part(&parts[2], &old.table, &new.table)?);
+            let name =
+                format!("{}{database}.{}", self.tables.catalog_prefix(), part(&parts[2], &old.table, &new.table)?);
             (value.text.matches('.').count() == 1).then_some(name)
         };
         match &value.setting {

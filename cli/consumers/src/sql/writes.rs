@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use itertools::Itertools;
 use skein_model::connection::LegacyEngine;
-use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping, ViewMapping};
+use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping, ViewMapping};
 
 use super::moved::MAY_ERASE;
 use super::statement::{self, DEFINES, Insert, Statement, Verb};
@@ -11,8 +12,8 @@ use super::{Rewrite, Site, Use, moved};
 use crate::code::Code;
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{self, Cursor, Kind, Span};
-use crate::names::{Legacy, MOVED_MARK, has_same_shape, quoted};
-use crate::repository::stated::MODE;
+use crate::names::{Legacy, MOVED_MARK, has_same_shape, old_column, partition_columns, quoted};
+use crate::repository::MODE;
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
 
 pub(super) const SHOW_COLUMNS: &str = "Spark has no SHOW COLUMNS for Iceberg tables: use DESCRIBE";
@@ -31,7 +32,7 @@ pub(crate) fn new_values(table: &TableMapping, old: impl Fn(&OldColumn) -> Strin
         Some(length) => format!("rpad({}, {length}, ' ')", old(column)),
         None => old(column),
     };
-    let value = |new: &skein_protocol::consumers::NewColumn| {
+    let value = |new: &NewColumn| {
         let sql =
             new.sql.as_ref().ok_or_else(|| format!("{} is a keyed hash, whose key the job does not have", new.name))?;
         let tokens = lexer::lex(sql, 0..sql.len())
@@ -61,7 +62,7 @@ pub(crate) fn new_items(table: &TableMapping, old: impl Fn(&OldColumn) -> String
 
 /// Whether each old column goes into the new one at its position as it is.
 pub(crate) fn has_same_layout(table: &TableMapping) -> bool {
-    let is_same = |(old, new): (&OldColumn, &skein_protocol::consumers::NewColumn)| {
+    let is_same = |(old, new): (&OldColumn, &NewColumn)| {
         let is_timestamp = old.data_type == "timestamp" && new.data_type == "timestamp_ntz";
         let is_kept =
             matches!(old.now, ColumnFate::Kept(_)) || (matches!(old.now, ColumnFate::Cast(_)) && is_timestamp);
@@ -153,7 +154,7 @@ impl<'m> Writer<'_, '_, 'm> {
         let (tokens, table) = (self.site.tokens, self.found.table);
         let part = |item: Span| {
             let name = tokens[item.start].content();
-            let column = table.columns.iter().find(|column| column.name.eq_ignore_ascii_case(&name));
+            let column = old_column(table, &name);
             let column = column
                 .ok_or_else(|| format!("it names a column that {} does not have, or a variable does", table.old))?;
             if item.len() > 2
@@ -185,7 +186,7 @@ impl<'m> Writer<'_, '_, 'm> {
             });
             Ok(Part { column, token: item.start, value })
         };
-        list.iter().flat_map(|list| Cursor { tokens, at: 0 }.items((*list).clone())).map(part).collect()
+        list.iter().flat_map(|list| Cursor::new(tokens).items((*list).clone())).map(part).collect()
     }
 
     /// The rows of the new table that were in these partitions.
@@ -211,7 +212,7 @@ impl<'m> Writer<'_, '_, 'm> {
         self.rewrite
             .edits
             .extend(before.map(|before| Edit::replace(tokens[self.statement.verb_at].start..name.start, before)));
-        self.rewrite.edits.push(Edit::replace(name.end..tokens[end - 1].end(), after));
+        self.rewrite.replace(name.end..tokens[end - 1].end(), after);
     }
 
     fn delete(&mut self, specs: &[Span]) -> Result<(), String> {
@@ -238,13 +239,7 @@ impl<'m> Writer<'_, '_, 'm> {
             let slash = if position > 0 { "/" } else { "" };
             Ok(format!("'{slash}{}=', coalesce(CAST({value} AS string), '__HIVE_DEFAULT_PARTITION__')", column.name))
         };
-        let parts = table
-            .columns
-            .iter()
-            .filter(|column| column.partition)
-            .enumerate()
-            .map(part)
-            .collect::<Result<Vec<_>, String>>()?;
+        let parts = partition_columns(table).enumerate().map(part).collect::<Result<Vec<_>, String>>()?;
         let condition = Self::condition(&self.parts(spec)?, qualifier)?;
         let condition = if condition.is_empty() { condition } else { format!(" WHERE {condition}") };
         self.found.change("Iceberg has no SHOW PARTITIONS, so a query lists them");
@@ -260,7 +255,7 @@ impl<'m> Writer<'_, '_, 'm> {
         for Part { column, token, .. } in parts {
             if let Some(new) = column.successor().filter(|new| !new.eq_ignore_ascii_case(&column.name)) {
                 self.found.change(format!("{} is {new}", column.name));
-                self.rewrite.edits.push(Edit::replace(self.site.tokens[*token].range(), quoted(new)));
+                self.rewrite.replace(self.site.tokens[*token].range(), quoted(new));
             }
         }
     }
@@ -314,7 +309,7 @@ impl<'m> Writer<'_, '_, 'm> {
         let fixed = |column: &OldColumn| {
             partition.iter().find(|part| part.column == column)?.value.as_ref().map(|(_, value)| value)
         };
-        let keys: Vec<&OldColumn> = table.columns.iter().filter(|column| column.partition).collect();
+        let keys: Vec<&OldColumn> = partition_columns(table).collect();
         let (is_dynamic, mut merges) = (keys.iter().any(|column| fixed(column).is_none()), false);
         if insert.overwrites {
             match (is_dynamic, table.is_repartitioned && !keys.is_empty()) {
@@ -349,11 +344,11 @@ impl<'m> Writer<'_, '_, 'm> {
             .filter_map(|key| Some((key.successor()?, partition.iter().find(|part| part.column == *key)?)))
             .collect();
         let items = new_items(table, value)?.into_iter().zip(&table.new_columns);
-        let items: Vec<String> =
-            items.filter(|(_, new)| clause.iter().all(|(name, _)| *name != new.name)).map(|(item, _)| item).collect();
-        let names: Vec<String> = given.iter().map(|column| quoted(&column.name)).collect();
-        let (mut begin, mut end) =
-            (format!("SELECT {} FROM (\n", items.join(", ")), format!("\n) AS old_rows({})", names.join(", ")));
+        let items =
+            items.filter(|(_, new)| clause.iter().all(|(name, _)| *name != new.name)).map(|(item, _)| item).join(", ");
+        let names = given.iter().map(|column| quoted(&column.name)).join(", ");
+        let mut begin = format!("SELECT {items} FROM (\n");
+        let mut end = format!("\n) AS old_rows({names})");
         self.found.change("it gives every column in the new table's order, since an insert goes by position");
         if merges {
             self.found.change("it merges, since an overwrite would erase the rest of the new, other partitions");
@@ -368,9 +363,8 @@ impl<'m> Writer<'_, '_, 'm> {
                 let end = Cursor { tokens: self.site.tokens, at: part.token }.find(",|)").unwrap_or(part.token + 3);
                 self.site.copy(&(part.token + 1..end))
             };
-            let clause: Vec<String> =
-                clause.iter().map(|(name, part)| format!("{}{}", quoted(name), literal(part))).collect();
-            let clause = if clause.is_empty() { String::new() } else { format!(" PARTITION ({})", clause.join(", ")) };
+            let clause = clause.iter().map(|(name, part)| format!("{}{}", quoted(name), literal(part))).join(", ");
+            let clause = if clause.is_empty() { clause } else { format!(" PARTITION ({clause})") };
             self.around(None, &clause, body.start);
         }
         let bytes = self.site.bytes(&body);

@@ -109,15 +109,13 @@ impl Verifier<'_> {
                     before.len(),
                     after.len()
                 );
-                before
-                    .iter()
-                    .filter(|step| {
-                        step.findings.iter().any(|at| old.uses[*at].consumer.state == ConsumerState::NeedsEdit)
-                    })
-                    .collect::<Vec<_>>()
-                    .into_iter()
-                    .for_each(|step| note(old, step, &(ProofLevel::Parses, why.clone())));
-                after.iter().for_each(|step| note(new, step, &(ProofLevel::Parses, why.clone())));
+                let verdict = (ProofLevel::Parses, why);
+                for step in &before {
+                    if has(old, step, |one| one.consumer.state == ConsumerState::NeedsEdit) {
+                        note(old, step, &verdict);
+                    }
+                }
+                after.iter().for_each(|step| note(new, step, &verdict));
                 continue;
             }
             let mut sessions = clean.take().map_or_else(|| self.open(), Ok)?;
@@ -151,8 +149,7 @@ impl Verifier<'_> {
             .iter_mut()
             .filter(|one| one.consumer.state == ConsumerState::NeedsEdit && one.consumer.level.is_none())
         {
-            (one.consumer.level, one.evidence) =
-                (Some(ProofLevel::Parses), Some("it is no query or write that the engine could compare".to_owned()));
+            one.record(ProofLevel::Parses, "it is no query or write that the engine could compare");
         }
         // A use that had moved already, and has changed, is shown with the new code.
         let unmoved = old.uses.iter_mut().filter(|one| one.consumer.state != ConsumerState::Moved);
@@ -207,8 +204,7 @@ fn note_removed(old: &mut Scan, new: &Scan) {
         if remaining.len() >= before[&access].len() || remaining.contains(&one.fingerprint) {
             continue;
         }
-        one.consumer.level = Some(ProofLevel::Parses);
-        one.evidence = Some("it was removed, or its file was deleted or renamed, so it was not compared".to_owned());
+        one.record(ProofLevel::Parses, "it was removed, or its file was deleted or renamed, so it was not compared");
     }
 }
 
@@ -217,8 +213,7 @@ fn note_uncompared<'a>(uses: impl Iterator<Item = &'a mut Finding>, other: &Scan
     let known: HashSet<(&str, &str)> = other.uses.iter().map(|one| (&*one.consumer.file, &*one.fingerprint)).collect();
     for one in uses.filter(|one| one.consumer.level.is_none() && !one.consumer.state.is_left()) {
         if !known.contains(&(&*one.consumer.file, &*one.fingerprint)) {
-            one.consumer.level = Some(ProofLevel::Parses);
-            one.evidence = Some(evidence.to_owned());
+            one.record(ProofLevel::Parses, evidence);
         }
     }
 }
@@ -242,6 +237,13 @@ fn settle(finding: &mut Finding) {
 
 fn note(scan: &mut Scan, step: &Step<'_>, (level, evidence): &Verdict) {
     for at in &step.findings {
-        (scan.uses[*at].consumer.level, scan.uses[*at].evidence) = (Some(*level), Some(evidence.clone()));
+        scan.uses[*at].record(*level, evidence);
+    }
+}
+
+impl Finding {
+    fn record(&mut self, level: ProofLevel, evidence: &str) {
+        self.consumer.level = Some(level);
+        self.evidence = Some(evidence.to_owned());
     }
 }

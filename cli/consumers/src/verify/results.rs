@@ -1,6 +1,7 @@
 //! Compares the results of two queries by columns, types, counts and sums of row hashes. No row leaves the engine.
 
 use anyhow::Result;
+use itertools::Itertools;
 use skein_ledger::consumers::ProofLevel;
 use skein_model::connection::LegacyEngine;
 use skein_model::expr::quote_identifier;
@@ -104,7 +105,7 @@ fn widened(data_type: &str) -> String {
         _ if word.starts_with("char(") || word.starts_with("varchar(") => "string".to_owned(),
         _ => word.to_owned(),
     };
-    data_type.split(['<', '>', ':', ',']).map(word).collect::<Vec<_>>().join(",")
+    data_type.split(['<', '>', ':', ',']).map(word).join(",")
 }
 
 fn column_difference(old: &Columns, new: &Columns) -> Option<String> {

@@ -5,8 +5,8 @@ use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 
 use crate::edit::{Edit, Nesting, applied_to_text};
 use crate::lexer::Cursor;
-use crate::names::{Legacy, Tables, quoted};
-use crate::repository::stated::MODE;
+use crate::names::{Legacy, Tables, quoted, quoted_table};
+use crate::repository::MODE;
 use crate::scan::Runnable;
 use crate::sql::statement::{Effect, Statement, Verb};
 use crate::sql::{self, Session, Site, Use};
@@ -117,10 +117,7 @@ fn part<'m>(site: Site<'_, 'm>, statement: &Statement, is_old: bool) -> (Option<
         // Until the cut-over, the kept name is still the old table's.
         for Use { table, range, lacks_alias, .. } in others.iter().filter(|_| !statement.queries.is_empty()) {
             let alias = if *lacks_alias { format!(" {}", quoted(&table.old.table)) } else { String::new() };
-            edits.push(Edit::replace(
-                range.clone(),
-                format!("{}.{}{alias}", quoted(&table.new.database), quoted(&table.new.table)),
-            ));
+            edits.push(Edit::replace(range.clone(), quoted_table(&table.new) + &alias));
         }
     }
     for one in &own {

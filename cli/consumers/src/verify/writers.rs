@@ -2,14 +2,15 @@
 //! after one with empty input.
 
 use anyhow::{Result, anyhow};
+use itertools::Itertools;
 use skein_ledger::consumers::ProofLevel;
 use skein_protocol::consumers::TableMapping;
 
 use super::results::{Digest, digest, digest_query, nondeterminism};
 use super::steps::{SCRATCH, Write};
 use super::{EngineSession, Sessions, Verdict};
-use crate::names::{Tables, quoted};
-use crate::repository::stated::MODE;
+use crate::names::{Tables, quoted, quoted_table};
+use crate::repository::MODE;
 use crate::sql::writes::new_values;
 
 /// The copies get this many rows of each partition, so that an erased partition shows.
@@ -29,8 +30,7 @@ pub(super) fn compare(
     // The standard library's hashes have random keys.
     let number = std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0);
     let name = |side: &str| format!("{}.skein_{side}_{number:016x}", quoted(database));
-    let names =
-        [name("old"), tables.catalog().map(quoted).into_iter().chain([name("new")]).collect::<Vec<_>>().join(".")];
+    let names = [name("old"), tables.catalog_prefix() + &name("new")];
     let verdict = fill(&mut *sessions.sides[0], table, &names, &values)
         .and_then(|()| run(sessions, table, (&names, &values), writes));
     for (name, purge) in names.iter().zip(["", " PURGE"]) {
@@ -51,20 +51,14 @@ fn fill(
     [old, new]: &[String; 2],
     values: &[String],
 ) -> Result<()> {
-    let source = format!("{}.{}", quoted(&table.old.database), quoted(&table.old.table));
+    let source = quoted_table(&table.old);
     let names = |only_keys: bool| {
-        table
-            .columns
-            .iter()
-            .filter(|one| one.partition || !only_keys)
-            .map(|one| quoted(&one.name))
-            .collect::<Vec<_>>()
-            .join(", ")
+        table.columns.iter().filter(|one| one.partition || !only_keys).map(|one| quoted(&one.name)).join(", ")
     };
     let window = if names(true).is_empty() { String::new() } else { format!("PARTITION BY {}", names(true)) };
     let ranked = format!("SELECT *, row_number() OVER ({window} ORDER BY 1) AS skein_rank FROM {source}");
-    let columns: Vec<String> =
-        table.new_columns.iter().map(|column| format!("{} {}", quoted(&column.name), column.data_type)).collect();
+    let columns =
+        table.new_columns.iter().map(|column| format!("{} {}", quoted(&column.name), column.data_type)).join(", ");
     let layout = if table.partitioning.is_empty() {
         String::new()
     } else {
@@ -74,7 +68,7 @@ fn fill(
         "SET hive.exec.dynamic.partition.mode=nonstrict".to_owned(),
         format!("CREATE TABLE {old} LIKE {source}"),
         format!("INSERT INTO {old} SELECT {} FROM ({ranked}) WHERE skein_rank <= {ROWS_OF_PARTITION}", names(false)),
-        format!("CREATE TABLE {new} ({}) USING iceberg{layout}", columns.join(", ")),
+        format!("CREATE TABLE {new} ({columns}) USING iceberg{layout}"),
         format!("INSERT INTO {new} SELECT {} FROM {old}", values.join(", ")),
     ] {
         let next = "create the database of --scratch in the old catalog and in the new one, and allow this user to write there";

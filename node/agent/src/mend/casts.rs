@@ -12,7 +12,7 @@ use skein_policy::PolicyEdit;
 use super::rules::{Evidence, FEW_PERCENT, Fix};
 use super::shared;
 use crate::values::ambiguity::Ambiguity;
-use crate::values::{self, Reading, find, same_name};
+use crate::values::{self, Reading, cast_of, find};
 use crate::verify::Sample;
 
 /// A source column whose cast refuses sampled rows.
@@ -25,7 +25,7 @@ pub(super) struct Failing<'a> {
 
 /// The failing columns, the worst first.
 pub(super) fn failing(sample: &Sample) -> Vec<Failing<'_>> {
-    let columns = &sample.plan.source.columns;
+    let columns = sample.columns();
     let all = sample.plan.target.columns.iter().filter_map(|target| {
         let source = find(columns, target.origin.source_column()?)?;
         let at = columns.iter().position(|one| one.name == source.name)?;
@@ -62,7 +62,7 @@ impl Evidence<'_> {
         let rules = self.rules();
         for Failing { source, wanted, .. } in failing(sample) {
             let named = name_in_cast(&source.name, fixes);
-            let rule = rules.cast.iter().find(|rule| same_name(&rule.column, named));
+            let rule = cast_of(&rules, named);
             let present = match (fixes.get(&source.name), rule) {
                 (Some(fix), _) => fix.edit.clone(),
                 (None, Some(rule)) => PolicyEdit::Cast {
@@ -88,7 +88,7 @@ impl Evidence<'_> {
     pub(super) fn give_up(&self, sample: &Sample) -> Option<Fix> {
         let source = failing(sample).first()?.source;
         let rules = self.rules();
-        let wanted = &rules.cast.iter().find(|rule| same_name(&rule.column, &source.name))?.data_type;
+        let wanted = &cast_of(&rules, &source.name)?.data_type;
         let counts = format!("{} of {} rows", number(sample.result.broken), number(sample.result.read));
         let fix = uncast(source, format!("{counts} have no {wanted} in {}", source.name));
         Some(match shared::find(sample) {
@@ -107,8 +107,7 @@ impl Evidence<'_> {
         let name = &column.name;
         let seen = self.see(sample).await?;
         let rules = self.rules();
-        let stated =
-            rules.cast.iter().find(|rule| same_name(&rule.column, name)).and_then(|rule| rule.format.as_deref());
+        let stated = cast_of(&rules, name).and_then(|rule| rule.format.as_deref());
         let all = seen.values(name);
         let Some(mut reading) = values::read(column, &all, wanted, stated) else { return Ok(None) };
         if let Some(notations) = &reading.two_notations {
@@ -153,7 +152,7 @@ impl Evidence<'_> {
 
     /// The source rows of this sample, of all earlier ones, and of a wide one.
     async fn see(&mut self, sample: &Sample) -> Result<Sample, Failure> {
-        let earlier = self.seen.take().filter(|seen| seen.plan.source.columns == sample.plan.source.columns);
+        let earlier = self.seen.take().filter(|seen| seen.columns() == sample.plan.source.columns);
         let mut seen = match earlier {
             Some(seen) => seen,
             None => sample.widened(self.bench).await?,
@@ -167,7 +166,7 @@ impl Evidence<'_> {
 }
 
 fn by_partition(sample: &Sample, column: &SourceColumn, common: &Reading, wanted: &DataType) -> Option<Reading> {
-    let columns = &sample.plan.source.columns;
+    let columns = sample.columns();
     let at = columns.iter().position(|one| one.name == column.name)?;
     let is_usable =
         |one: &SourceColumn| one.partition && one.name != column.name && !sample.plan.masking.hides(&one.name);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use skein_ledger::proposals::ProposalEffect;
 use skein_model::plan::trial::{RowFate, TrialRow};
 use skein_model::source::SourceColumn;
@@ -73,21 +74,16 @@ pub(super) fn keep_null_keys(policy: &Policy, sample: &Sample) -> Option<Cure> {
 }
 
 fn key_positions(rule: &KeepOne, sample: &Sample) -> Option<Vec<usize>> {
-    let columns = &sample.plan.source.columns;
-    rule.key.iter().map(|name| columns.iter().position(|column| same_name(&column.name, name))).collect()
+    rule.key.iter().map(|name| sample.position(name)).collect()
 }
 
 fn is_named_as_key(column: &SourceColumn) -> bool {
     words(&column.name).iter().any(|word| is_among(KEY_WORDS, word))
 }
 
-fn has_all_rows(sample: &Sample) -> bool {
-    sample.result.is_whole && sample.result.read == sample.result.rows.len() as u64
-}
-
 /// Adds the columns `more` to the rule's key, which has the columns `key`.
 fn longer_key(rule: &KeepOne, sample: &Sample, key: &[usize], more: &[usize]) -> Fix {
-    let columns = &sample.plan.source.columns;
+    let columns = sample.columns();
     let rows = Rows::of(sample);
     let with: Vec<String> = more.iter().map(|at| columns[*at].name.clone()).collect();
     let added = with.join(", ");
@@ -100,7 +96,7 @@ fn longer_key(rule: &KeepOne, sample: &Sample, key: &[usize], more: &[usize]) ->
     );
     let mut fix = Fix::new(PolicyEdit::ExtendKey { key: rule.key.clone(), with }, finding);
     let all: Vec<usize> = (0..columns.len()).collect();
-    if !has_all_rows(sample) || longer < rows.distinct(&all) || !sample.plan.masking.is_empty() {
+    if !sample.has_all_rows() || longer < rows.distinct(&all) || !sample.plan.masking.is_empty() {
         fix = fix.unless("keepOne still removes rows that share the longer key, even if they differ in other columns");
         fix.least_effect = Some(ProposalEffect::Loses);
     }
@@ -116,7 +112,7 @@ fn null_keys(
     removed: Option<u64>,
     doubts: &mut Vec<String>,
 ) -> Option<Cure> {
-    let columns = &sample.plan.source.columns;
+    let columns = sample.columns();
     let is_masked = |at: &usize| sample.plan.masking.hides(&columns[*at].name);
     let has_null_key = |row: &&TrialRow| {
         let is_null = |at: &usize| row.before[*at].is_none();
@@ -132,7 +128,7 @@ fn null_keys(
         return None;
     }
     let key_name = rule.key.join(", ");
-    let sampled = if has_all_rows(sample) { "" } else { "sampled " };
+    let sampled = if sample.has_all_rows() { "" } else { "sampled " };
     let are_all = if key.iter().any(is_masked) {
         Some(repeated as u64) == removed
     } else {
@@ -157,7 +153,7 @@ fn null_keys(
             .to_owned();
         return Some(Cure::Ask { cause, next });
     };
-    let added = more.iter().map(|at| columns[*at].name.as_str()).collect::<Vec<_>>().join(", ");
+    let added = more.iter().map(|at| columns[*at].name.as_str()).join(", ");
     let mut fix = longer_key(rule, sample, key, &more);
     let offer = format!(
         "{cause}. The longer key keeps them, but also keeps rows that share the key {key_name} and differ in {added}"
@@ -168,8 +164,7 @@ fn null_keys(
 
 fn examine_rule(rule: &KeepOne, sample: &Sample, removed: RemovedRows, mut tolerate: Fix) -> Cure {
     let percent = removed.percent;
-    let columns = &sample.plan.source.columns;
-    let position = |name: &String| columns.iter().position(|column| same_name(&column.name, name));
+    let columns = sample.columns();
     let names = |some: &[usize]| some.iter().map(|at| columns[*at].name.clone()).collect::<Vec<_>>();
     let Some(key) = key_positions(rule, sample) else { return tolerate.into() };
     if let Some(cure) = null_keys(rule, sample, &key, Some(removed.count), &mut tolerate.doubts) {
@@ -196,7 +191,7 @@ fn examine_rule(rule: &KeepOne, sample: &Sample, removed: RemovedRows, mut toler
     let differing: Vec<usize> =
         all.into_iter().filter(|at| rows.distinct(&[&key[..], &[*at]].concat()) > keys).collect();
     let ordered: Vec<usize> =
-        key.iter().copied().chain(rule.order_by.iter().filter_map(|term| position(&term.column))).collect();
+        key.iter().copied().chain(rule.order_by.iter().filter_map(|term| sample.position(&term.column))).collect();
     // If the order tells the rows of a key apart, they may be the versions that the rule is meant to remove.
     let may_be_versions = rows.distinct(&ordered) == different;
     let base = if may_be_versions { &key } else { &ordered };

@@ -97,7 +97,7 @@ pub(super) async fn prove(
 
 fn strict_form(edit: &PolicyEdit, sample: &Sample) -> Option<PolicyEdit> {
     let PolicyEdit::Cast { column, data_type, format } = edit else { return None };
-    let source = find(&sample.plan.source.columns, column)?;
+    let source = find(sample.columns(), column)?;
     spelling::strict_cast(source, &data_type.parse::<DataType>().ok()?, format, &sample.values(column))
 }
 

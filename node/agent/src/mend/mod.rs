@@ -17,6 +17,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use skein_ledger::proposals::ProposalEffect;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
@@ -25,7 +26,7 @@ use skein_model::types::DataType;
 use skein_policy::{EditScope, Policy, PolicyChange, PolicyEdit, Tolerance};
 
 use crate::model::{Question, without_values};
-use crate::values::{same_name, spelling};
+use crate::values::{computed, spelling};
 use crate::verify::{self, Focus, Sample, Setback};
 use crate::{Advice, Model, PolicyText, Workbench, effect};
 pub(crate) use formats::infer_format;
@@ -113,8 +114,8 @@ fn explain(advice: &mut Advice, fixes: impl IntoIterator<Item = Fix>, difference
     }
     losses.extend(risks::rejected(sample));
     if !losses.is_empty() {
-        let lost: Vec<&str> = losses.iter().map(|loss| loss.what.as_str()).collect();
-        advice.summary = format!("{table} loses {}: {}", lost.join(", "), advice.summary);
+        let lost = losses.iter().map(|loss| &loss.what).join(", ");
+        advice.summary = format!("{table} loses {lost}: {}", advice.summary);
         advice.effect = Some(ProposalEffect::Loses);
         let lines = losses.iter().map(|loss| format!("{table} loses {}: {}.", loss.what, loss.which));
         advice.body.doubts.splice(0..0, lines);
@@ -289,7 +290,7 @@ fn casts_to_prove(policy: &PolicyText, fixes: &[Fix], sample: &Sample) -> Vec<Po
         edits.filter(|edit| effect::of(edit, &source.columns, &rules) != ProposalEffect::Lossless).cloned().collect();
     // The cast of a computed column reads the expression's result, and the strict form would replace that expression.
     let is_plain_cast = |edit: &PolicyEdit| match edit {
-        PolicyEdit::Cast { column, .. } => !rules.compute.iter().any(|rule| same_name(&rule.name, column)),
+        PolicyEdit::Cast { column, .. } => computed(&rules, column).is_none(),
         _ => false,
     };
     let is_harmless =
@@ -345,11 +346,8 @@ async fn verified(
     focus: &Focus,
     edits: Vec<PolicyEdit>,
 ) -> Result<Advice, Setback> {
-    let change = stuck.change(edits);
-    let changed = verify::lint(policy, &change)?;
-    let sample = verify::check(bench, Arc::new(changed.policy.clone()), focus).await?;
-    let mut advice = verify::passed(&policy.policy, change, &changed, std::slice::from_ref(&sample), &[])?;
-    explain(&mut advice, [], &stated::differences(&policy.policy, &changed.policy, &sample.plan), &sample);
+    let (mut advice, changed, sample) = verify::try_change(bench, policy, stuck.change(edits), focus).await?;
+    explain(&mut advice, [], &stated::differences(&policy.policy, &changed, &sample.plan), &sample);
     Ok(finish(advice, stuck, focus.clone()))
 }
 

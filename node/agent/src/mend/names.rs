@@ -13,7 +13,7 @@ use super::personal::{PersonalKind, could_hold};
 use super::risks::{Loss, some_of};
 use super::rules::{Cure, Evidence, Fix, sampled};
 use crate::values::personal::personal_sign;
-use crate::values::{find, same_name, words};
+use crate::values::{computed, find, same_name, words};
 use crate::verify;
 
 /// Whether one name is a slip, a longer or shorter form, the initials or a synonym of the other.
@@ -101,7 +101,7 @@ impl Evidence<'_> {
         let Some(ProblemKind::RuleLacksColumn { rule, column }) = &kind else { return Ok(None) };
         Ok(match rule.as_str() {
             "mask" | "drop" => Some(self.withheld(rule, column, columns).await?),
-            "compute" => self.rules().compute.iter().find(|rule| same_name(&rule.name, column)).map(|rule| {
+            "compute" => computed(&self.rules(), column).map(|rule| {
                 let fix = Fix {
                     finding: format!("it has no column from which to compute {column}"),
                     ..skip("compute", column)

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use itertools::Itertools;
 use skein_model::plan::trial::TrialRow;
 use skein_model::shown::number;
 use skein_policy::PolicyEdit;
@@ -25,9 +26,9 @@ pub(super) struct Loss {
 }
 
 pub(super) fn some_of(items: &[impl AsRef<str>]) -> String {
-    let named: Vec<&str> = items.iter().take(NAMED).map(AsRef::as_ref).collect();
+    let named = items.iter().take(NAMED).map(AsRef::<str>::as_ref).join(", ");
     let more = if items.len() > NAMED { " and others" } else { "" };
-    named.join(", ") + more
+    named + more
 }
 
 /// Where rows are. A proposal is stored, so it does not quote them.

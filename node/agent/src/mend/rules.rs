@@ -17,7 +17,7 @@ use skein_policy::{IfMissing, Policy, PolicyEdit, RowCheck, SchemaRules, Toleran
 use super::keys::{self, RemovedRows};
 use super::risks::Loss;
 use crate::Workbench;
-use crate::values::{find, free_name, is_time, same_name};
+use crate::values::{cast_of, find, free_name, is_time, same_name};
 use crate::verify::{self, Focus, Obstacle, Sample, Setback};
 
 /// Tolerances that are proposed, so that tables with like counts share a proposal.
@@ -138,9 +138,7 @@ impl<'a> Evidence<'a> {
     async fn no_time(&mut self, problem: &Problem) -> Result<Option<Fix>, Failure> {
         let rules = self.rules();
         let (cast, partitioned) = match problem.kind() {
-            Some(ProblemKind::RuleDoesNotFit { rule, column }) if rule == "cast" => {
-                (rules.cast.iter().find(|rule| same_name(&column, &rule.column)), None)
-            }
+            Some(ProblemKind::RuleDoesNotFit { rule, column }) if rule == "cast" => (cast_of(&rules, &column), None),
             Some(ProblemKind::TransformDoesNotFit { transform, column }) => {
                 (None, transform.parse::<Transform>().ok().map(|transform| (transform, column)))
             }
@@ -160,7 +158,7 @@ impl<'a> Evidence<'a> {
         let Some(sample) = sampled(verify::raw_sample(self.bench, self.policy, &self.focus).await)? else {
             return Ok(None);
         };
-        let Some(column) = find(&sample.plan.source.columns, name) else { return Ok(None) };
+        let Some(column) = find(sample.columns(), name) else { return Ok(None) };
         self.read(&sample, column, &wanted).await
     }
 

@@ -30,7 +30,7 @@ pub(super) fn find(sample: &Sample) -> Option<SharedTrait> {
         Some(column) => sample.inputs_of(column),
         None => inputs_of_row_checks(sample),
     };
-    let columns = &sample.plan.source.columns;
+    let columns = sample.columns();
     inputs.into_iter().filter(|at| !sample.plan.masking.hides(&columns[*at].name)).find_map(|at| {
         let what = in_column(sample, &offenders, at)?;
         let column = columns[at].name.clone();

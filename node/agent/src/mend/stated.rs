@@ -5,13 +5,14 @@
 //! Take a policy that renames `usr` to `user_id`, and a table that has both columns. The fix renames the table's own `user_id` to
 //! `user_id_source`. No value is lost, but the policy leaves that column its name, so the fix differs from the policy.
 
+use itertools::Itertools;
 use skein_model::partitioning::Transform;
 use skein_model::plan::{Origin, Plan, TargetColumn};
 use skein_model::source::SourceColumn;
 use skein_model::types::DataType;
 use skein_policy::{IfMissing, Policy, SchemaRules};
 
-use crate::values::{find, same_name};
+use crate::values::{computed, find, same_name};
 
 /// How the target of `plan`, which was made under the `fixed` policy, differs from what `policy` states. Each is a clause.
 pub(super) fn differences(policy: &Policy, fixed: &Policy, plan: &Plan) -> Vec<String> {
@@ -28,11 +29,11 @@ pub(super) fn differences(policy: &Policy, fixed: &Policy, plan: &Plan) -> Vec<S
         }
     }
     if fixed.spec.target.partitioning != policy.spec.target.partitioning {
-        let fields: Vec<&str> = plan.target.partitioning.iter().map(|field| field.name.as_str()).collect();
+        let fields = plan.target.partitioning.iter().map(|field| &field.name).join(", ");
         all.push(if fields.is_empty() {
             "the table would not be partitioned".to_owned()
         } else {
-            format!("the table would be partitioned by {}", fields.join(", "))
+            format!("the table would be partitioned by {fields}")
         });
     }
     all
@@ -77,7 +78,7 @@ fn other_names(policy: &Policy, rules: &SchemaRules, plan: &Plan) -> Vec<String>
     }
     for column in &plan.target.columns {
         let is_new = matches!(column.origin, Origin::Computed { replaces: None, .. });
-        if is_new && !rules.compute.iter().any(|rule| same_name(&rule.name, &column.name)) {
+        if is_new && computed(rules, &column.name).is_none() {
             all.push(format!("there would be a further column {}", column.name));
         }
     }

@@ -208,11 +208,9 @@ impl Model {
 
     fn settle(&self, reserved: (u64, u64), tokens: u64) {
         let mut spent = self.spent.lock().unwrap_or_else(PoisonError::into_inner);
-        spent
-            .iter_mut()
-            .find(|call| **call == reserved)
-            .into_iter()
-            .for_each(|call| call.1 = tokens.min(self.settings.tokens_per_hour));
+        if let Some(call) = spent.iter_mut().find(|call| **call == reserved) {
+            call.1 = tokens.min(self.settings.tokens_per_hour);
+        }
     }
 
     /// The text of a reply, with the tokens of the call if the endpoint counts them.

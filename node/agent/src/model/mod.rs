@@ -62,9 +62,9 @@ fn withheld(policy: &Policy) -> Vec<&str> {
 /// Whether a policy masks or drops a column, or computes a masked one from it.
 fn is_withheld(policy: &Policy, column: &str) -> bool {
     let withheld = withheld(policy);
-    let has = |name: &str| withheld.iter().any(|one| same_name(one, name));
-    let masked = all_rules(policy).flat_map(|rules| &rules.compute).filter(|rule| has(&rule.name));
-    has(column) || masked.flat_map(|rule| rule.sql.columns()).any(|input| same_name(&input.name, column))
+    let masked = all_rules(policy).flat_map(|rules| &rules.compute).filter(|rule| has_name(&withheld, &rule.name));
+    has_name(&withheld, column)
+        || masked.flat_map(|rule| rule.sql.columns()).any(|input| same_name(&input.name, column))
 }
 
 /// Whether a wrong separator could move a withheld value into another column.
@@ -78,15 +78,13 @@ pub(crate) fn permitted(edits: &[PolicyEdit], policy: &Policy) -> Result<(), Pro
     let validate = &policy.spec.validate;
     let checks = validate.checks.iter().map(|check| &check.sql).chain(validate.rows.iter().map(|check| &check.sql));
     let mut checked: Vec<&str> = checks.flat_map(Expression::columns).map(|column| column.name.as_str()).collect();
-    let renamed = all_rules(policy)
-        .flat_map(|rules| &rules.rename)
-        .filter(|rule| checked.iter().any(|name| same_name(name, &rule.to)));
+    let renamed = all_rules(policy).flat_map(|rules| &rules.rename).filter(|rule| has_name(&checked, &rule.to));
     checked.extend(renamed.map(|rule| rule.from.as_str()).collect::<Vec<_>>());
-    let (withheld, has) = (withheld(policy), |names: &[&str], name: &str| names.iter().any(|one| same_name(one, name)));
+    let withheld = withheld(policy);
     for edit in edits {
-        let hidden = read_columns(edit).into_iter().find(|name| has(&withheld, name));
+        let hidden = read_columns(edit).into_iter().find(|name| has_name(&withheld, name));
         let why = match (edit, hidden) {
-            (E::Drop { column } | E::Rename { column, .. }, _) if has(&checked, column) => {
+            (E::Drop { column } | E::Rename { column, .. }, _) if has_name(&checked, column) => {
                 format!("a check reads {column}")
             }
             (E::Mask { column, .. }, _)
@@ -192,4 +190,8 @@ pub(crate) async fn consult<F: Future<Output = Result<Advice, Setback>>>(
     }
     advice.body.exchanges = exchanges;
     advice
+}
+
+fn has_name(names: &[&str], name: &str) -> bool {
+    names.iter().any(|one| same_name(one, name))
 }

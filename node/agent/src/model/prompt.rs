@@ -72,7 +72,7 @@ impl Question<'_> {
                 && personal_sign(name, &sample.values(name)).is_none()
         };
         let columns: Vec<(usize, &SourceColumn)> =
-            sample.plan.source.columns.iter().enumerate().filter(|(_, column)| is_sent(column)).collect();
+            sample.columns().iter().enumerate().filter(|(_, column)| is_sent(column)).collect();
         let rows =
             sample.offenders().chain(sample.result.rows.iter().filter(|row| row.reason.is_none())).take(SENT_ROWS);
         let cell = |value: &Option<String>| json!(value.as_deref().map(|value| truncated(value, MAX_VALUE_CHARS)));
@@ -125,20 +125,13 @@ impl Question<'_> {
 
     /// The reply's JSON Schema, in the subset that OpenAI's strict mode, Anthropic and llama.cpp all enforce.
     pub(super) fn schema(&self) -> Value {
-        let object = |properties: Vec<(&str, Value)>| {
+        let object = |properties: &[(&str, &Value)]| {
             let required: Vec<&str> = properties.iter().map(|(name, _)| *name).collect();
-            let properties: Map<String, Value> =
-                properties.into_iter().map(|(name, schema)| (name.to_owned(), schema)).collect();
+            let properties: Value = properties.iter().map(|(name, schema)| (*name, (*schema).clone())).collect();
             json!({ "type": "object", "properties": properties, "required": required, "additionalProperties": false })
         };
         let one_of = |names: &[&str]| json!({ "type": "string", "enum": names });
-        let edit = |op: &str, fields: &[(&'static str, &Value)]| {
-            object(
-                std::iter::once(("op", one_of(&[op])))
-                    .chain(fields.iter().map(|(name, schema)| (*name, (*schema).clone())))
-                    .collect(),
-            )
-        };
+        let edit = |op: &str, fields: &[(&str, &Value)]| object(&[&[("op", &one_of(&[op]))], fields].concat());
         let (text, flag, column) =
             (json!({ "type": "string" }), json!({ "type": "boolean" }), json!({ "$ref": "#/$defs/column" }));
         let edits = [
@@ -168,7 +161,7 @@ impl Question<'_> {
             edit("checkRows", &[("sql", &text)]),
         ];
         let mut schema =
-            object(vec![("edits", json!({ "type": "array", "items": { "anyOf": edits } })), ("cannot", text.clone())]);
+            object(&[("edits", &json!({ "type": "array", "items": { "anyOf": edits } })), ("cannot", &text)]);
         let names: Vec<&str> = self.sent_columns().into_iter().map(|column| column.name.as_str()).collect();
         schema["$defs"] = json!({ "column": if names.is_empty() { text } else { one_of(&names) } });
         schema

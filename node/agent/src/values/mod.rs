@@ -10,11 +10,12 @@ mod times;
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
 use skein_model::expr::{quote_identifier, quote_text};
 use skein_model::shown::{form, truncated};
 use skein_model::source::SourceColumn;
 use skein_model::types::DataType;
-use skein_policy::PolicyEdit;
+use skein_policy::{CastColumn, ComputeColumn, PolicyEdit, SchemaRules};
 
 use ambiguity::Ambiguity;
 
@@ -82,7 +83,7 @@ pub(crate) fn visible_form(value: &str) -> String {
 }
 
 fn sql_list<'a>(values: impl IntoIterator<Item = &'a str>) -> String {
-    values.into_iter().map(quote_text).collect::<Vec<_>>().join(", ")
+    values.into_iter().map(quote_text).join(", ")
 }
 
 /// A column as a string, in SQL.
@@ -249,4 +250,14 @@ fn booleans(text: &str, values: &[&str]) -> Option<Reading> {
     });
     let reading = Reading { format, doubt, ..Reading::new(sql, DataType::Boolean, "booleans".to_owned(), &misfits) };
     (misfits.len() < values.len()).then_some(reading)
+}
+
+/// The rule that computes a column.
+pub(crate) fn computed<'a>(rules: &'a SchemaRules, column: &str) -> Option<&'a ComputeColumn> {
+    rules.compute.iter().find(|rule| same_name(&rule.name, column))
+}
+
+/// The rule that casts a column.
+pub(crate) fn cast_of<'a>(rules: &'a SchemaRules, column: &str) -> Option<&'a CastColumn> {
+    rules.cast.iter().find(|rule| same_name(&rule.column, column))
 }

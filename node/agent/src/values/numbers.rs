@@ -21,7 +21,7 @@ struct Separators {
 
 const PLAIN: Separators = Separators { thousands: None, point: '.' };
 
-fn is_digits(part: &str) -> bool {
+pub(super) fn is_digits(part: &str) -> bool {
     part.bytes().all(|byte| byte.is_ascii_digit())
 }
 
@@ -250,7 +250,7 @@ pub(super) fn read(text: &str, values: &[&str], wanted: &DataType) -> Option<Rea
     let zero_doubt = bare.values.iter().any(|value| has_leading_zero(value)).then(|| {
         "leading zeros are removed, so 0123 and 123 become the same number; if the values are codes, keep the strings".to_owned()
     });
-    let doubts: Vec<String> = [doubt, unit_doubt, sign_doubt, zero_doubt].into_iter().flatten().collect();
+    let doubt = [doubt, unit_doubt, sign_doubt, zero_doubt].into_iter().flatten().reduce(|all, one| all + "; " + &one);
 
     bare.traits.extend(best.thousands.map(|separator| format!("\"{separator}\" between thousands")));
     bare.traits.extend((best.point == ',').then(|| "a decimal comma".to_owned()));
@@ -261,7 +261,7 @@ pub(super) fn read(text: &str, values: &[&str], wanted: &DataType) -> Option<Rea
     };
     Some(Reading {
         format: bare.traits.is_empty().then(String::new),
-        doubt: (!doubts.is_empty()).then(|| doubts.join("; ")),
+        doubt,
         rewrites_separators: best.thousands.is_some() || best.point == ',',
         two_notations: percent_beside_fractions(values),
         ambiguity: bare.values.iter().any(|value| value.contains([',', '.'])).then_some(Ambiguity::Separator),

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::LazyLock;
 
+use itertools::Itertools;
 use skein_model::expr::quote_text;
 use skein_model::expr::typed::times::{Piece, by_pattern, pattern};
 use skein_model::time::civil::date_parts;
@@ -11,6 +12,7 @@ use skein_model::types::DataType;
 
 use super::Reading;
 use super::ambiguity::Ambiguity;
+use super::numbers::is_digits;
 
 /// Each of these may have one of `CLOCKS` behind it, and that one of `ZONES`.
 const DATES: [&str; 22] = [
@@ -129,7 +131,7 @@ impl TimeFormat {
     }
 
     fn reads(&self, value: &str) -> bool {
-        let may_be_any_year = || self.text == "yyyyMMdd" || !is_number(value);
+        let may_be_any_year = || self.text == "yyyyMMdd" || !is_digits(value);
         self.year(value).is_some_and(|year| is_likely(year) || may_be_any_year())
     }
 
@@ -178,10 +180,6 @@ impl TimeFormat {
             None
         }
     }
-}
-
-fn is_number(value: &str) -> bool {
-    value.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 /// The year 9999 commonly stands for an open end.
@@ -269,9 +267,8 @@ fn in_iso_form(text: &str, formats: &[&str], data_type: &DataType) -> String {
         }
         _ => format!("{text}, {}", quote_text(format)),
     };
-    let parsed: Vec<String> =
-        formats.iter().map(|format| format!("cast({parse}({}) as string)", arguments(format))).collect();
-    format!("coalesce({}, {text})", parsed.join(", "))
+    let parsed = formats.iter().map(|format| format!("cast({parse}({}) as string)", arguments(format))).join(", ");
+    format!("coalesce({parsed}, {text})")
 }
 
 /// The count of its digits tells the unit of each number, so a column may have several units.
@@ -283,7 +280,7 @@ fn since_1970(text: &str, values: &[&str], data_type: &DataType) -> Option<Readi
     for (most, function, unit) in EPOCH_UNITS {
         let least = most - 1;
         let unread = misfits.len();
-        misfits.retain(|value| !(is_number(value) && (least..=most).contains(&value.len())));
+        misfits.retain(|value| !(is_digits(value) && (least..=most).contains(&value.len())));
         if misfits.len() < unread {
             let time = format!("cast({function}(cast({text} as bigint)) as string)");
             sql = format!("if({text} rlike '^[0-9]{{{least},{most}}}$', {time}, {sql})");

@@ -65,13 +65,13 @@ async fn answer(
         return Err(problem);
     }
     let mut columns: Vec<SourceColumn> = Vec::new();
-    for column in samples.iter().flat_map(|sample| &sample.plan.source.columns) {
+    for column in samples.iter().flat_map(|sample| sample.columns()) {
         columns.extend(find(&columns, &column.name).is_none().then(|| column.clone()));
     }
     let readable =
         Tables { tried: samples.iter().map(|sample| sample.plan.source.dataset.clone()).collect(), ..tables.clone() };
-    let are_alike = samples.len() == tables.selected
-        && samples.iter().all(|sample| sample.plan.source.columns.len() == columns.len());
+    let are_alike =
+        samples.len() == tables.selected && samples.iter().all(|sample| sample.columns().len() == columns.len());
     let scope = match tables.is_named {
         true => EditScope::Tables(tables.tried.clone()),
         false if are_alike => EditScope::All,

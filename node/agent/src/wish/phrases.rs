@@ -4,7 +4,7 @@ use skein_model::source::SourceColumn;
 use skein_model::types::DataType;
 use skein_policy::{MaskWith, PolicyEdit, SchemaRules};
 
-use crate::values::{in_sql, is_time, same_name};
+use crate::values::{computed, in_sql, is_time, same_name};
 
 /// Words that say nothing about which column is meant.
 const FILLERS: [&str; 10] = ["the", "all", "each", "every", "column", "columns", "field", "values", "please", "only"];
@@ -161,12 +161,7 @@ impl Phrases<'_> {
             edits.iter().position(|edit| matches!(edit, PolicyEdit::Compute { column: own, .. } if *own == column));
         let inner = match earlier.map(|at| edits.remove(at)) {
             Some(PolicyEdit::Compute { sql, .. }) => sql,
-            _ => self
-                .rules
-                .compute
-                .iter()
-                .find(|rule| same_name(&rule.name, &column))
-                .map_or_else(|| in_sql(&column), |rule| rule.sql.source().to_owned()),
+            _ => computed(self.rules, &column).map_or_else(|| in_sql(&column), |rule| rule.sql.source().to_owned()),
         };
         edits.push(PolicyEdit::Compute { sql: format!("{function}({inner})"), column, data_type: String::new() });
         Some(())

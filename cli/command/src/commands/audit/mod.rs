@@ -1,6 +1,5 @@
 //! `audit`: who changed what; and whether what is recorded of it is as it was written.
 
-use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -13,12 +12,11 @@ use skein_model::hash::Hash256;
 use skein_protocol::api::{self, MAX_PAGE, WhoAmI};
 
 use crate::args::{AuditCommand, AuditFilterArgs, Connection};
-use crate::client::names::Names;
-use crate::client::{Client, given, sessions};
+use crate::client::{Client, Names, given, sessions};
 use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, Table, note};
 use crate::progress::Progress;
+use crate::{files, input};
 
 /// Actions are read as strings, so that records with the actions of a later release keep their hashes.
 type Record = audit::Record<String>;
@@ -27,18 +25,16 @@ type AuditPage = api::AuditPage<String>;
 /// What takes longer shows how far it is.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-pub(crate) fn run(connection: &Connection, command: &AuditCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(connection: &Connection, command: &AuditCommand) -> Result<Exit> {
     match command {
-        AuditCommand::List { filter, limit } => {
-            list(&Client::new(&sessions::resolve(connection)?)?, filter, *limit, format)
-        }
+        AuditCommand::List { filter, limit } => list(&Client::new(&sessions::resolve(connection)?)?, filter, *limit),
         AuditCommand::Export { filter } => export(&Client::new(&sessions::resolve(connection)?)?, filter),
         AuditCommand::Verify { file: Some(file), heads } if !connection.names_nodes => {
-            verify(connection, &[], Some(file), heads, format)
+            verify(connection, &[], Some(file), heads)
         }
         AuditCommand::Verify { file, heads } => {
             let connection = sessions::resolve(connection)?;
-            verify(&connection, &connection.server, file.as_deref(), heads, format)
+            verify(&connection, &connection.server, file.as_deref(), heads)
         }
     }
 }
@@ -48,7 +44,7 @@ fn query(filter: &AuditFilterArgs) -> Vec<(&'static str, String)> {
     given([("actor", actor), ("action", action), ("text", text), ("since", since), ("until", until)])
 }
 
-fn list(client: &Client, filter: &AuditFilterArgs, limit: u32, format: Format) -> Result<Exit> {
+fn list(client: &Client, filter: &AuditFilterArgs, limit: u32) -> Result<Exit> {
     let mut gathered = AuditPage { items: Vec::new(), next: None };
     loop {
         let mut query = query(filter);
@@ -62,7 +58,7 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32, format: Format) -
             break;
         }
     }
-    if output::document(format, &gathered)? {
+    if output::document(&gathered)? {
         return Ok(Exit::Success);
     }
     let mut table = Table::new(&["?>NUMBER", "WHEN", "WHO", "WHAT", "~SUBJECT AND REASON", "??>MIGRATIONS"]);
@@ -73,7 +69,7 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32, format: Format) -
             "" => subject,
             reason => format!("{subject} ({reason})"),
         };
-        let count = if record.migrations == 0 { "-".to_owned() } else { output::number(u64::from(record.migrations)) };
+        let count = if record.migrations == 0 { "-".to_owned() } else { output::number(record.migrations.into()) };
         table.row(&[
             &record.sequence,
             &output::time(record.at_millis),
@@ -183,13 +179,7 @@ fn differs(sequence: u64, ours: Hash256, node: &Client, theirs: Hash256) -> Stri
     format!("record {sequence} has the hash {ours}, and {theirs} on {}", node.server())
 }
 
-fn verify(
-    connection: &Connection,
-    named: &[String],
-    file: Option<&Path>,
-    kept: &[Hash256],
-    format: Format,
-) -> Result<Exit> {
+fn verify(connection: &Connection, named: &[String], file: Option<&Path>, kept: &[Hash256]) -> Result<Exit> {
     let witness = |server: &String| {
         let client = Client::new(&Connection { server: vec![server.clone()], ..connection.clone() })?;
         let head: Head = client.get("/v1/audit/head", &[])?;
@@ -220,19 +210,14 @@ fn verify(
     if misfit.is_none() {
         misfit = witnesses.end(head, file.is_some())?;
     }
-    tell(&Verdict { head, compared, misfit }, format)
+    tell(&Verdict { head, compared, misfit })
 }
 
 /// Gives each record of a file to `each`, until that has seen enough.
 fn read_file(file: &Path, each: &mut impl FnMut(Result<Record, String>) -> bool) -> Result<()> {
-    let broken = || format!("{} cannot be read", file.display());
-    let lines: Box<dyn BufRead> = if file == Path::new("-") {
-        Box::new(std::io::stdin().lock())
-    } else {
-        Box::new(BufReader::new(File::open(file).with_context(broken)?))
-    };
-    for (number, line) in lines.lines().enumerate() {
-        let line = line.with_context(broken)?;
+    let (_, input) = input::open(file)?;
+    for (number, line) in BufReader::new(input).lines().enumerate() {
+        let line = line.with_context(|| files::unreadable(file))?;
         let record =
             serde_json::from_str(&line).map_err(|error| format!("line {} is not a record: {error}", number + 1));
         if !each(record) {
@@ -259,9 +244,9 @@ fn read_node(client: &Client, each: &mut impl FnMut(Result<Record, String>) -> b
     })
 }
 
-fn tell(verdict: &Verdict, format: Format) -> Result<Exit> {
-    let exit = if verdict.misfit.is_none() { Exit::Success } else { Exit::Altered };
-    if output::document(format, verdict)? {
+fn tell(verdict: &Verdict) -> Result<Exit> {
+    let exit = Exit::Altered.unless(verdict.misfit.is_none());
+    if output::document(verdict)? {
         return Ok(exit);
     }
     let Verdict { head, compared, misfit } = verdict;

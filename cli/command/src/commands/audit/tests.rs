@@ -30,7 +30,7 @@ fn connection(servers: &[String]) -> Connection {
 
 fn verified(test: &str, lines: &str, servers: &[String], kept: &[Hash256]) -> Exit {
     let file = Written::new(test, lines);
-    verify(&connection(servers), servers, Some(&file.0), kept, Format::Json).unwrap()
+    verify(&connection(servers), servers, Some(&file.0), kept).unwrap()
 }
 
 fn heads() -> Vec<Head> {

@@ -6,7 +6,7 @@ mod show;
 pub(crate) mod tools;
 pub(crate) mod usage;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -26,7 +26,6 @@ use skein_protocol::consumers::{Mapping, TableMapping};
 use crate::args::{CodeArgs, ConsumersCommand, TablesArgs};
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, note};
 use crate::{files, input};
 
@@ -182,7 +181,7 @@ fn planned(client: &Client, file: &Path) -> Result<Mapping> {
     Ok(Mapping { policy: policy.metadata.name, catalog, keeps_names, tables: tables.collect(), ..Mapping::default() })
 }
 
-pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersCommand) -> Result<Exit> {
     let read = |code: &CodeArgs| {
         let (files, tables) = (Files::read(Path::new(""), &code.paths)?, Tables::of(&client, &code.tables)?);
         for warning in files.warnings() {
@@ -208,12 +207,14 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             if *sarif {
                 output::line(&scan.sarif())?
             } else {
-                show::scan(&scan, format)?
+                show::scan(&scan)?
             }
-            if let (Some(client), Some(_), Format::Table) = (&tables.client, &code.report, format) {
+            if let (Some(client), Some(_)) = (&tables.client, &code.report)
+                && output::is_text()
+            {
                 crate::next_step::of_policy(client, &tables.options.mapping.policy.0);
             }
-            Ok(if scan.is_clean() { Exit::Success } else { Exit::Changes })
+            Ok(Exit::Changes.unless(scan.is_clean()))
         }
         ConsumersCommand::Rewrite { code, engine, diff } => {
             let (files, tables) = read(code)?;
@@ -225,7 +226,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
                 output::tell(&show::questions(&scan));
             } else {
                 report::changed(&files, &new).try_for_each(|(_, file)| file.save())?;
-                show::scan(&scan, format)?;
+                show::scan(&scan)?;
             }
             tables.report(repository_name(code)?.as_ref(), || scan.recorded(None))?;
             let changed = output::counted(report::changed(&files, &new).count() as u64, "file");
@@ -237,7 +238,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
                     .count(ConsumerState::NeedsPerson)
                     .max(scan.count(ConsumerState::NeedsPerson))
             );
-            if tables.is_applied && format == Format::Table {
+            if tables.is_applied && output::is_text() {
                 note!(
                     "next: commit the edits to a branch, and scan it with the same --report. Merge a writer's edit only when its job is stopped for the cut-over"
                 );
@@ -252,15 +253,13 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             let (old, new) = engine::with_verifier(engine, &tables.options, verified)?;
             tables
                 .report(repository_name(code)?.as_ref(), || if since.is_some() { &new } else { &old }.recorded(None))?;
-            show::scan(&old, format)?;
-            Ok(if is_proved(&old)? { Exit::Success } else { Exit::NotCommitted })
+            show::scan(&old)?;
+            Ok(Exit::NotCommitted.unless(is_proved(&old)?))
         }
         ConsumersCommand::PullRequests { repositories, forge, gitlab_root, forge_ca_file, commit, tables, engine } => {
             let forge = pulls::forge(repositories, *forge, gitlab_root.as_deref(), forge_ca_file.as_deref())?;
             let tables = Tables::of(&client, tables)?;
-            engine::with_verifier(engine, &tables.options, |verifier| {
-                pulls::run(&tables, &forge, commit, verifier, format)
-            })
+            engine::with_verifier(engine, &tables.options, |verifier| pulls::run(&tables, &forge, commit, verifier))
         }
         ConsumersCommand::Views { tables, bridges: true, .. } => {
             let bridges = views::bridges(&Tables::of(&client, tables)?.options);
@@ -278,22 +277,22 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             if tables.is_applied && *create {
                 tables.record_created_views(&views)?;
             }
-            show::views(&views, format)?;
+            show::views(&views)?;
             let is_done = views.iter().all(|view| view.statement.is_some() && view.is_created == *create);
-            Ok(if is_done { Exit::Success } else { Exit::NotCommitted })
+            Ok(Exit::NotCommitted.unless(is_done))
         }
         ConsumersCommand::Mapping(tables) => {
-            output::document(Format::Json, &Tables::of(&client, tables)?.options.mapping).map(|_| Exit::Success)
+            output::json(&Tables::of(&client, tables)?.options.mapping).map(|()| Exit::Success)
         }
         ConsumersCommand::List { policy, forget } => {
             let (client, path) = (client()?, format!("/v1/policies/{policy}/consumers"));
-            if let Some(repository) = forget.clone() {
+            if let Some(repository) = forget {
                 client.post::<Option<ScannedRepository>>(&path, &json!({ "repository": repository, "scan": null }))?;
             }
             let repositories: Vec<ScannedRepository> = client.get(&path, &[])?;
-            show::repositories(&repositories, format)?;
+            show::repositories(&repositories)?;
             let mut uses = repositories.iter().flat_map(|one| &one.scan.consumers);
-            if format == Format::Table && uses.any(|one| one.state == ConsumerState::NeedsEdit) {
+            if output::is_text() && uses.any(|one| one.state == ConsumerState::NeedsEdit) {
                 let command = ["consumers", "rewrite", ".", "--policy", policy, "--diff"];
                 output::next("see the edits in each repository; stop a job before you merge its edit", &command);
             }
@@ -313,13 +312,8 @@ fn verify(tables: &Tables, files: &Files, since: Option<&str>, verifier: &Verifi
         }
     };
     verifier.verify(&mut old, &mut new)?;
-    old.unread.extend(
-        new.unread
-            .iter()
-            .filter(|one| !old.unread.iter().any(|known| known.file == one.file))
-            .cloned()
-            .collect::<Vec<_>>(),
-    );
+    let known: BTreeSet<String> = old.unread.iter().map(|one| one.file.clone()).collect();
+    old.unread.extend(new.unread.iter().filter(|one| !known.contains(&one.file)).cloned());
     // An old use that has no edit is in the new code too, and is not shown twice.
     let is_news = |one: &&Finding| {
         let is_shown = one.consumer.state.is_left() || one.mark.is_some();

@@ -16,7 +16,6 @@ use skein_trust::Authorities;
 use super::Tables;
 use crate::args::{CommitArgs, ForgeName};
 use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, Table, note, one_line};
 use crate::{client, input};
 
@@ -93,7 +92,6 @@ pub(super) fn run(
     (forge, repositories): &(Forge, Vec<Repository>),
     commit: &CommitArgs,
     verifier: Option<&Verifier<'_>>,
-    format: Format,
 ) -> Result<Exit> {
     let policy = &tables.options.mapping.policy.0;
     let commit = CommitSettings {
@@ -145,10 +143,10 @@ pub(super) fn run(
             Delivery::Unchanged => "unchanged",
             Delivery::LeftToPeople => "left to people",
         };
-        let pull = pull.map(|pull| format!("{} ({})", one_line(&pull.url), pull.state)).unwrap_or_default();
+        let pull = pull.map(|pull| format!("{} ({})", pull.url, pull.state)).unwrap_or_default();
         table.row(&[&name, &done, &edits, &people, &pull]);
     }
-    if !output::document(format, &rows)? {
+    if !output::document(&rows)? {
         output::print(&table.render())?;
     }
     Ok(exit)

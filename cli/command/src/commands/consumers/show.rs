@@ -1,13 +1,13 @@
 //! Scans, views and repositories in a terminal.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anyhow::Result;
+use itertools::Itertools;
 use skein_consumers::views::NewView;
-use skein_consumers::{AsideReason, Finding, Scan, SetAside};
-use skein_ledger::consumers::{ConsumerState, ProofLevel, ScannedRepository};
+use skein_consumers::{Finding, Scan, SetAside};
+use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, ScannedRepository};
 
-use crate::output::Format;
 use crate::output::{self, Table, counted, field, one_line};
 
 /// Most files that a group of mentions names.
@@ -15,8 +15,8 @@ const MAX_GROUPED_FILES: usize = 5;
 const STATES: [ConsumerState; 4] =
     [ConsumerState::NeedsEdit, ConsumerState::NeedsPerson, ConsumerState::Fine, ConsumerState::Moved];
 
-pub(super) fn scan(scan: &Scan, format: Format) -> Result<()> {
-    if output::document(format, scan)? {
+pub(super) fn scan(scan: &Scan) -> Result<()> {
+    if output::document(scan)? {
         return Ok(());
     }
     let mut text: String = scan.uses.iter().filter(|one| !one.is_done()).map(finding).collect();
@@ -26,18 +26,17 @@ pub(super) fn scan(scan: &Scan, format: Format) -> Result<()> {
     }
     for one in &scan.unread {
         text += &format!("{}  not understood\n", output::bold(&one_line(&format!("{}:{}", one.file, one.line))));
-        text += &field("", 2, &one_line(&one.why));
+        text += &field("", 2, &one.why);
         text.extend(one.mark.as_deref().map(person_mark));
     }
     // Many uses have the same note, which is about their engine.
     let fine = scan.uses.iter().filter(|one| one.consumer.state == ConsumerState::Fine);
     let notes: BTreeSet<&str> =
         fine.flat_map(|one| one.consumer.note.split("; ")).filter(|note| !note.is_empty()).collect();
-    text.extend(notes.into_iter().map(|note| output::hanging("note: ", &one_line(note))));
-    let mut levels = BTreeMap::<ProofLevel, usize>::new();
-    for one in scan.uses.iter().filter(|one| !one.is_done()) {
-        one.consumer.level.into_iter().for_each(|level| *levels.entry(level).or_default() += 1);
-    }
+    text.extend(notes.into_iter().map(|note| output::hanging("note: ", note)));
+    let levels = output::by_key(
+        scan.uses.iter().filter(|one| !one.is_done()).filter_map(|one| Some((one.consumer.level?, one))),
+    );
     text += &set_aside(&scan.set_aside);
     text += &questions(scan);
     let states = STATES.map(|state| format!("{}: {}", state.name(), scan.count(state))).join(", ");
@@ -46,12 +45,7 @@ pub(super) fn scan(scan: &Scan, format: Format) -> Result<()> {
     if !levels.is_empty() {
         summary += &format!(
             "verified: {}\n",
-            levels
-                .iter()
-                .rev()
-                .map(|(level, count)| format!("{}: {count}", level.name()))
-                .collect::<Vec<_>>()
-                .join(", ")
+            levels.iter().rev().map(|(level, uses)| format!("{}: {}", level.name(), uses.len())).join(", ")
         );
     }
     output::print(&format!("{text}{}{}", if text.is_empty() { "" } else { "\n" }, output::fitted_lines(&summary)))
@@ -65,7 +59,7 @@ fn finding(Finding { consumer: one, open, evidence, engine, mark, .. }: &Finding
     };
     let mut text = format!(
         "{}  {access} {}: {}{}\n",
-        output::bold(&one_line(&format!("{}:{}", one.file, one.line))),
+        output::bold(&one_line(&place(one))),
         one_line(&one.table.to_string()),
         if *open { "open mention, needs a person" } else { one.state.name() },
         if one.by_model { ", by a model" } else { "" }
@@ -74,7 +68,7 @@ fn finding(Finding { consumer: one, open, evidence, engine, mark, .. }: &Finding
     let engine = if one.state == ConsumerState::NeedsEdit { engine.as_deref() } else { None };
     let note = if one.state == ConsumerState::Fine { "" } else { &one.note };
     let notes = note.split("; ").filter(|note| !note.is_empty()).chain(engine).chain(proof.as_deref());
-    text.extend(notes.map(|note| field("", 2, &one_line(note))));
+    text.extend(notes.map(|note| field("", 2, note)));
     match mark {
         Some(mark) if one.state.is_left() => text + &person_mark(mark),
         Some(mark) => text + &field("", 2, &format!("for later scans, add the comment: {mark}")),
@@ -88,17 +82,15 @@ fn person_mark(mark: &str) -> String {
 
 /// One paragraph for each reason, with the files that have the most lines.
 fn set_aside(all: &[SetAside]) -> String {
-    let mut groups: BTreeMap<AsideReason, Vec<&SetAside>> = BTreeMap::new();
-    all.iter().for_each(|one| groups.entry(one.reason).or_default().push(one));
     let mut text = String::new();
-    for (reason, mut files) in groups {
+    for (reason, mut files) in output::by_key(all.iter().map(|one| (one.reason, one))) {
         files.sort_by_key(|one| std::cmp::Reverse(one.lines.len()));
         let lines = counted(files.iter().map(|one| one.lines.len() as u64).sum(), "line");
         text += &format!("{}  {}: {lines}\n", output::bold("set aside"), reason.heading());
         for SetAside { file, lines, .. } in files.iter().take(MAX_GROUPED_FILES) {
             let Some(first) = lines.first() else { continue };
             let more = if lines.len() > 1 { format!(" and {} more", lines.len() - 1) } else { String::new() };
-            text += &field("", 2, &one_line(&format!("{file}:{first}{more}")));
+            text += &field("", 2, &format!("{file}:{first}{more}"));
         }
         if files.len() > MAX_GROUPED_FILES {
             let more = counted((files.len() - MAX_GROUPED_FILES) as u64, "more file");
@@ -114,7 +106,7 @@ pub(super) fn questions(scan: &Scan) -> String {
     for (question, uses) in scan.questions() {
         let uses = counted(uses as u64, "use");
         text += &format!("{}  {} ({uses})\n", output::bold("question"), one_line(&question.text));
-        text += &field("", 2, &one_line(&format!("add this line to {}, with {}:", question.file, question.answers)));
+        text += &field("", 2, &format!("add this line to {}, with {}:", question.file, question.answers));
         text += &format!("    {}\n", one_line(&question.line));
     }
     text
@@ -124,15 +116,14 @@ pub(super) fn questions(scan: &Scan) -> String {
 pub(super) fn briefly(scan: &Scan) -> Result<()> {
     let mut table = Table::new(&["PLACE", "USE", "STATE"]);
     for Finding { consumer: one, .. } in &scan.uses {
-        let access = format!("{} {}", if one.writes { "writes" } else { "reads" }, one.table);
-        table.row(&[&format!("{}:{}", one.file, one.line), &access, &one.state.name()]);
+        table.row(&[&place(one), &access(one), &one.state.name()]);
     }
     output::print(&table.render())
 }
 
 /// Prints a script of the statements that are left to run.
-pub(super) fn views(views: &[NewView], format: Format) -> Result<()> {
-    if output::document(format, &views)? {
+pub(super) fn views(views: &[NewView]) -> Result<()> {
+    if output::document(&views)? {
         return Ok(());
     }
     let one = |view: &NewView| {
@@ -161,8 +152,8 @@ pub(super) fn views(views: &[NewView], format: Format) -> Result<()> {
     })
 }
 
-pub(super) fn repositories(repositories: &[ScannedRepository], format: Format) -> Result<()> {
-    if output::document(format, &repositories)? {
+pub(super) fn repositories(repositories: &[ScannedRepository]) -> Result<()> {
+    if output::document(&repositories)? {
         return Ok(());
     }
     let mut table =
@@ -170,11 +161,7 @@ pub(super) fn repositories(repositories: &[ScannedRepository], format: Format) -
     for ScannedRepository { repository, at_millis, scan, .. } in repositories {
         let [edits, people, fine, moved] =
             STATES.map(|state| scan.consumers.iter().filter(|one| one.state == state).count());
-        let pull = scan
-            .pull_request
-            .as_ref()
-            .map(|pull| format!("{} ({})", one_line(&pull.url), pull.state))
-            .unwrap_or_default();
+        let pull = scan.pull_request.as_ref().map(|pull| format!("{} ({})", pull.url, pull.state)).unwrap_or_default();
         table.row(&[repository, &output::time(*at_millis), &edits, &people, &fine, &moved, &scan.unread_files, &pull]);
     }
     output::print(&if repositories.is_empty() {
@@ -197,9 +184,16 @@ fn unmoved_uses(repositories: &[ScannedRepository]) -> String {
     uses.sort_by_key(|(_, one)| !one.writes);
     let mut table = Table::new(&["NOT MOVED", "REPOSITORY", "USE", "~STATE"]);
     for (repository, one) in uses {
-        let access = format!("{} {}", if one.writes { "writes" } else { "reads" }, one.table);
-        table.row(&[&format!("{}:{}", one.file, one.line), repository, &access, &one.state.name()]);
+        table.row(&[&place(one), repository, &access(one), &one.state.name()]);
     }
     let advice = "A scan replaces only the record with the same name. `--forget REPOSITORY` removes an outdated one.\n";
     format!("\n{}\n{}", table.render(), output::fitted(advice))
+}
+
+fn place(consumer: &Consumer) -> String {
+    format!("{}:{}", consumer.file, consumer.line)
+}
+
+fn access(consumer: &Consumer) -> String {
+    format!("{} {}", if consumer.writes { "writes" } else { "reads" }, consumer.table)
 }

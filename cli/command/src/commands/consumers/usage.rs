@@ -1,38 +1,36 @@
 //! `usage`: imports query histories, and shows who reads a table.
 
-use std::io::Read;
 use std::path::Path;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use skein_protocol::api::MigrationRow;
 use skein_protocol::usage::{MAX_FILE_BYTES, NOT_IMPORTED, TableUsage, UsageImportRow, day};
 
 use crate::args::{UsageCommand, UsageFileArgs};
 use crate::client::Client;
-use crate::exit::Exit;
 use crate::input;
-use crate::output::{self, Format, Table, note};
+use crate::output::{self, Table, note};
 
-pub(crate) fn run(client: &Client, command: &UsageCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, command: &UsageCommand) -> Result<()> {
     match command {
         UsageCommand::Import { file, connection, name, reading } => {
             let row = import(client, connection, name, file, reading)?;
-            if !output::document(format, &row)? {
+            if !output::document(&row)? {
                 output::say(&format!("{}\n", row.summary))?;
                 warn(&row.warnings);
             }
         }
-        UsageCommand::List => list(&client.get::<Vec<UsageImportRow>>("/v1/usage", &[])?, format)?,
-        UsageCommand::Show { migration } => show(&of_table(client, migration)?, format)?,
+        UsageCommand::List => list(&client.get::<Vec<UsageImportRow>>("/v1/usage", &[])?)?,
+        UsageCommand::Show { migration } => show(&of_table(client, migration)?)?,
         UsageCommand::Forget { name, connection } => {
             let path = format!("/v1/connections/{connection}/usage");
             let left: Vec<UsageImportRow> = client.delete(&path, &[("import", name.clone())])?;
-            if !output::document(format, &left)? {
+            if !output::document(&left)? {
                 output::say(&format!("Forgot the import {name} of {connection}.\n"))?;
             }
         }
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// Sends a file as it is. The node detects its encoding and its notation.
@@ -43,10 +41,7 @@ pub(crate) fn import(
     file: &Path,
     reading: &UsageFileArgs,
 ) -> Result<UsageImportRow> {
-    let (shown, opened) = input::open(file)?;
-    let mut bytes = Vec::new();
-    let read = opened.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes);
-    read.with_context(|| format!("{shown} cannot be read"))?;
+    let (shown, bytes) = input::read_at_most(file, MAX_FILE_BYTES as u64 + 1)?;
     if bytes.len() > MAX_FILE_BYTES {
         let limit = output::bytes(MAX_FILE_BYTES as u64);
         bail!("{shown} is larger than {limit}\nnext: export one row for each table and reader");
@@ -71,17 +66,17 @@ pub(crate) fn warn_of_readers(client: &Client, tables: &[MigrationRow]) {
 }
 
 fn of_table(client: &Client, migration: &str) -> Result<TableUsage> {
-    client.get(&format!("/v1/migrations/{migration}/usage"), &[])
+    client.part_of(migration, "usage")
 }
 
 fn warn(sentences: &[String]) {
     for sentence in sentences {
-        output::tell(&output::hanging("warning: ", &output::one_line(sentence)));
+        output::tell(&output::hanging("warning: ", sentence));
     }
 }
 
-fn list(rows: &[UsageImportRow], format: Format) -> Result<()> {
-    if output::document(format, &rows)? {
+fn list(rows: &[UsageImportRow]) -> Result<()> {
+    if output::document(&rows)? {
         return Ok(());
     }
     if rows.is_empty() {
@@ -104,8 +99,8 @@ fn list(rows: &[UsageImportRow], format: Format) -> Result<()> {
     Ok(())
 }
 
-fn show(usage: &TableUsage, format: Format) -> Result<()> {
-    if output::document(format, usage)? {
+fn show(usage: &TableUsage) -> Result<()> {
+    if output::document(usage)? {
         return Ok(());
     }
     output::say(&format!("{}\n", usage.summary))?;
@@ -120,9 +115,7 @@ fn show(usage: &TableUsage, format: Format) -> Result<()> {
             &one.recency(),
         ]);
     }
-    if !usage.readers.is_empty() {
-        output::print(&format!("\n{}", table.render()))?;
-    }
+    output::print(&output::section(&table.render()))?;
     if usage.more > 0 {
         note!("and {} more", output::number(usage.more));
     }

@@ -1,14 +1,13 @@
 //! `fleet demand`: how many nodes the work needs, and how the fleet has followed.
 
 use anyhow::Result;
+use itertools::Itertools;
 use skein_model::shown;
 use skein_protocol::api::FleetDemand;
 
-use crate::client::Client;
-use crate::client::names::Names;
-use crate::exit::Exit;
+use crate::client::{Client, Names};
 use crate::output;
-use crate::output::{Format, Tone};
+use crate::output::Tone;
 
 const COLUMNS: u64 = 72;
 const MAX_ROWS: u32 = 10;
@@ -18,10 +17,10 @@ pub(crate) fn get(client: &Client) -> Result<FleetDemand> {
     client.get("/v1/fleet/demand", &[])
 }
 
-pub(crate) fn run(client: &Client, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client) -> Result<()> {
     let demand = get(client)?;
-    if output::document(format, &demand)? {
-        return Ok(Exit::Success);
+    if output::document(&demand)? {
+        return Ok(());
     }
     let mut lines: Vec<String> = demand.trouble.iter().map(|trouble| output::tinted(Tone::Bad, trouble)).collect();
     lines.push(format!("needed   {}", demand.reason));
@@ -43,9 +42,8 @@ pub(crate) fn run(client: &Client, format: Format) -> Result<Exit> {
     } else {
         "this fleet does not scale; see `skein docs scaling`\n".to_owned()
     };
-    let lines: Vec<String> = lines.iter().map(|line| output::one_line(line)).collect();
-    output::say_lines(&format!("{}\n\n{end}", lines.join("\n")))?;
-    Ok(Exit::Success)
+    let lines = lines.iter().map(|line| output::one_line(line)).join("\n");
+    output::say_lines(&format!("{lines}\n\n{end}"))
 }
 
 /// Nodes over the last hours, as a chart of text.
@@ -62,7 +60,7 @@ pub(crate) fn curve(demand: &FleetDemand) -> String {
             (false, true) => '░',
             (false, false) => ' ',
         });
-        text.push_str(&format!("{:>4} │{}\n", (row + 1) * most / rows, cells.collect::<String>().trim_end()));
+        text += &format!("{:>4} │{}\n", (row + 1) * most / rows, cells.collect::<String>().trim_end());
     }
     let span = shown::seconds(points.first().map_or(0, |first| now.saturating_sub(first.at) / 1000));
     format!("{text}     └{}\n      nodes in the last {span}:  █ running  ░ wanted\n", "─".repeat(points.len()))

@@ -6,15 +6,14 @@ use skein_protocol::api::{MessageTest, MessageTests};
 use crate::args::MessagesCommand;
 use crate::client::Client;
 use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, Table, Tone};
 
-pub(crate) fn run(client: &Client, command: MessagesCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, command: MessagesCommand) -> Result<Exit> {
     let MessagesCommand::Test { receiver } = command;
     let tests: MessageTests = client.post("/v1/messages/test", &MessageTest { receiver })?;
     let failed = tests.receivers.iter().any(|test| !test.delivered);
     let exit = if failed { Exit::Failure } else { Exit::Success };
-    if output::document(format, &tests)? {
+    if output::document(&tests)? {
         return Ok(exit);
     }
     if !tests.receivers.is_empty() {

@@ -17,11 +17,8 @@ use skein_protocol::api::{FleetView, JoinToken, RevokedToken, TokenRequest, Toke
 use skein_protocol::rpc::peer::Secret;
 
 use crate::args::{FleetCommand, FleetInit};
-use crate::client::Client;
-use crate::client::names::Names;
-use crate::exit::Exit;
+use crate::client::{Client, Names};
 use crate::node_program;
-use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 
 /// What `skein-node init` says that it made.
@@ -39,34 +36,34 @@ pub(crate) struct Founded {
     /// Where its API will listen.
     pub(crate) listen: String,
     /// Where other nodes will reach it.
-    pub(crate) fleet_address: String,
+    fleet_address: String,
     /// The first join token.
     pub(crate) token: String,
     /// Until when it is valid, milliseconds since 1970.
     pub(crate) expires_at: u64,
     /// Whether the node had a configuration before.
     #[serde(default)]
-    pub(crate) existed: bool,
+    existed: bool,
 }
 
-pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &FleetCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &FleetCommand) -> Result<()> {
     match command {
-        FleetCommand::Init(init) => found(init, format),
+        FleetCommand::Init(init) => found(init),
         FleetCommand::Token { valid, pool, from, reason } => {
             let pool = pool.map(|nodes| PoolLimits { nodes, networks: from.clone() });
-            token(&client()?, *valid, pool, reason, format)
+            token(&client()?, *valid, pool, reason)
         }
-        FleetCommand::Demand => demand::run(&client()?, format),
-        FleetCommand::Tokens => tokens(&client()?, format),
-        FleetCommand::Revoke { join_token, reason } => revoke(&client()?, join_token, reason, format),
-        FleetCommand::Show => show(&client()?, format),
+        FleetCommand::Demand => demand::run(&client()?),
+        FleetCommand::Tokens => tokens(&client()?),
+        FleetCommand::Revoke { join_token, reason } => revoke(&client()?, join_token, reason),
+        FleetCommand::Show => show(&client()?),
     }
 }
 
-fn found(init: &FleetInit, format: Format) -> Result<Exit> {
+fn found(init: &FleetInit) -> Result<()> {
     let founded = init_node(&node_program::find()?, init)?;
-    if output::document(format, &founded)? {
-        return Ok(Exit::Success);
+    if output::document(&founded)? {
+        return Ok(());
     }
     let Founded { config, data_dir, ca_file, listen, fleet_address, token, expires_at, .. } = &founded;
     let field = |key, value: String| output::field(key, 15, &value);
@@ -104,8 +101,7 @@ next: start the first node
   skein-node --config {config}
 ",
         files.concat()
-    ))?;
-    Ok(Exit::Success)
+    ))
 }
 
 /// Lets the node's program found a fleet; this one knows nothing of certificates.
@@ -128,32 +124,32 @@ pub(crate) fn init_node(binary: &Path, init: &FleetInit) -> Result<Founded> {
         .with_context(|| format!("the output of {} init cannot be parsed", binary.display()))
 }
 
-fn token(client: &Client, valid: u64, pool: Option<PoolLimits>, reason: &str, format: Format) -> Result<Exit> {
+fn token(client: &Client, valid: u64, pool: Option<PoolLimits>, reason: &str) -> Result<()> {
     let admits = pool.as_ref().map_or_else(|| "one node".to_owned(), bounds);
     let token = issue(client, valid, pool, reason)?;
-    if output::document(format, &token)? {
-        return Ok(Exit::Success);
+    if output::document(&token)? {
+        return Ok(());
     }
     note!("valid until {}, for {admits}:", output::time(token.expires_at));
     output::print(&format!("{}\n", token.token))?;
     note!("next: start the new node, with the ADDRESS of any node in `skein node list`");
     note!("  skein-node --config FILE --join ADDRESS --token TOKEN");
-    Ok(Exit::Success)
+    Ok(())
 }
 
 fn bounds(pool: &PoolLimits) -> String {
     format!("a pool of {} from {}", pool.nodes, pool.networks.join(", "))
 }
 
-fn tokens(client: &Client, format: Format) -> Result<Exit> {
+fn tokens(client: &Client) -> Result<()> {
     let rows: Vec<TokenRow> = client.get("/v1/fleet/tokens", &[])?;
-    if output::document(format, &rows)? {
-        return Ok(Exit::Success);
+    if output::document(&rows)? {
+        return Ok(());
     }
     if rows.is_empty() {
         output::none("join tokens", false);
         output::next("make one", &["fleet", "token"]);
-        return Ok(Exit::Success);
+        return Ok(());
     }
     let names = Names::get(client);
     let mut table = Table::new(&["TOKEN", "VALID UNTIL", "MADE BY", "~STATE"]);
@@ -167,18 +163,17 @@ fn tokens(client: &Client, format: Format) -> Result<Exit> {
         };
         table.row(&[&row.token, &output::time(row.expires_at), &row.issued_by, &state]);
     }
-    output::print(&table.render())?;
-    Ok(Exit::Success)
+    output::print(&table.render())
 }
 
-fn revoke(client: &Client, token: &str, reason: &str, format: Format) -> Result<Exit> {
+fn revoke(client: &Client, token: &str, reason: &str) -> Result<()> {
     let hash = hash_of(token)?;
     let query = [("reason", reason.to_owned())];
     let revoked: RevokedToken = client.delete(&format!("/v1/fleet/tokens/{hash}"), &query)?;
-    if !output::document(format, &revoked)? {
+    if !output::document(&revoked)? {
         note!("the token is revoked");
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// What the fleet knows of a token: the secret itself stays here.
@@ -198,10 +193,10 @@ pub(crate) fn issue(client: &Client, valid: u64, pool: Option<PoolLimits>, reaso
     client.post("/v1/fleet/tokens", &request)
 }
 
-fn show(client: &Client, format: Format) -> Result<Exit> {
+fn show(client: &Client) -> Result<()> {
     let view = client.fleet()?;
-    if output::document(format, &view)? {
-        return Ok(Exit::Success);
+    if output::document(&view)? {
+        return Ok(());
     }
     let active = view.nodes.iter().filter(|row| row.standing == Standing::Active).count() as u64;
     let causes = &view.causes;
@@ -217,7 +212,7 @@ fn show(client: &Client, format: Format) -> Result<Exit> {
     output::say_lines(&format!("{}\n\n", output::one_line(&head(&view))))?;
     output::print(&node::table(&view.nodes, false))?;
     suggest_silent(&view);
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// Leads to a node that does not answer; false if all do.

@@ -8,23 +8,21 @@ use crate::args::NodeCommand;
 use crate::client::Client;
 use crate::client::names::{self, Names};
 use crate::commands::migrations::list;
-use crate::exit::Exit;
 use crate::input::require_consent;
-use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 
-pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, command: &NodeCommand) -> Result<()> {
     match command {
         NodeCommand::List { all } => {
             let mut rows = client.fleet()?.nodes;
             rows.retain(|row| *all || row.standing != Standing::Removed);
-            if !output::document(format, &rows)? {
+            if !output::document(&rows)? {
                 output::print(&table(&rows, true))?;
             }
         }
         NodeCommand::Show { node } => {
             let detail: NodeDetail = client.get(&path(client, node)?, &[])?;
-            if !output::document(format, &detail)? {
+            if !output::document(&detail)? {
                 output::print(&text(&detail))?;
                 for cause in client.fleet()?.causes.iter().filter(|cause| cause.node == Some(detail.row.node)) {
                     output::verdict(Tone::Attention, &cause.summary)?;
@@ -38,15 +36,15 @@ pub(crate) fn run(client: &Client, command: &NodeCommand, format: Format) -> Res
         NodeCommand::Drain { node, cancel, reason } => {
             let request = DrainRequest { cancel: *cancel, reason: reason.clone() };
             let row: NodeRow = client.post(&format!("{}/drain", path(client, node)?), &request)?;
-            if !output::document(format, &row)? {
+            if !output::document(&row)? {
                 let said = if *cancel { "takes work again" } else { "hands its work over" };
                 note!("node {} {said}", title(&row));
                 output::next("see what it owns", &["node", "show", node]);
             }
         }
-        NodeCommand::Remove { node, reason, yes } => return remove(client, node, reason, *yes, format),
+        NodeCommand::Remove { node, reason, yes } => return remove(client, node, reason, *yes),
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 fn path(client: &Client, node: &str) -> Result<String> {
@@ -58,7 +56,7 @@ pub(crate) fn title(row: &NodeRow) -> String {
     row.name.as_deref().map_or_else(|| row.node.to_string(), output::one_line)
 }
 
-fn remove(client: &Client, node: &str, reason: &str, yes: bool, format: Format) -> Result<Exit> {
+fn remove(client: &Client, node: &str, reason: &str, yes: bool) -> Result<()> {
     let detail: NodeDetail = client.get(&path(client, node)?, &[])?;
     let row = &detail.row;
     output::tell(&table(std::slice::from_ref(row), true));
@@ -70,10 +68,10 @@ fn remove(client: &Client, node: &str, reason: &str, yes: bool, format: Format) 
     );
     require_consent(&question, yes)?;
     let row: NodeRow = client.delete(&format!("/v1/nodes/{}", row.node), &[("reason", reason.to_owned())])?;
-    if !output::document(format, &row)? {
+    if !output::document(&row)? {
         note!("node {} is removed", title(&row));
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// One line for each node.
@@ -103,8 +101,8 @@ pub(crate) fn table(rows: &[NodeRow], addresses: bool) -> String {
             &row.role.as_str(),
             &slots(row),
             &row.backlog_seconds.map(output::seconds).unwrap_or_default(),
-            &output::number(u64::from(row.owned)),
-            &output::number(u64::from(row.unstarted)),
+            &output::number(row.owned.into()),
+            &output::number(row.unstarted.into()),
             &row.zone,
             &row.version,
             &heard(row),
@@ -135,7 +133,7 @@ pub(crate) fn heard(row: &NodeRow) -> String {
 fn text(detail: &NodeDetail) -> String {
     let row = &detail.row;
     let mut text = format!("node {}\n", output::bold(&title(row)));
-    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, 11, value));
+    let mut line = |key: &str, value: &str| text += &output::field(key, 11, value);
     line("standing", row.standing_word());
     line("role", row.role.as_str());
     if output::is_verbose() {
@@ -153,11 +151,6 @@ fn text(detail: &NodeDetail) -> String {
     if !row.note.is_empty() {
         line("note", &row.note);
     }
-    if !detail.phases.is_empty() {
-        text.push_str(&format!("\n{}", output::phase_counts(">MIGRATIONS", &detail.phases)));
-    }
-    if !detail.running.is_empty() {
-        text.push_str(&format!("\n{}", list::table(&detail.running)));
-    }
-    text
+    text += &output::section(&output::phase_counts(">MIGRATIONS", &detail.phases));
+    text + &output::section(&list::table(&detail.running))
 }

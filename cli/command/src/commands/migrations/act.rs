@@ -2,7 +2,7 @@
 
 use std::io::IsTerminal;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use skein_ledger::Phase;
 use skein_model::ids::MigrationId;
 use skein_model::shown;
@@ -16,17 +16,16 @@ use crate::args::ActionArgs;
 use crate::client::Client;
 use crate::commands::warnings;
 use crate::exit::Exit;
-use crate::input::confirm;
+use crate::input::require_consent;
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, note};
 
-pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs, format: Format) -> Result<Exit> {
-    carry_out(client, action, &chosen(client, action, arguments, format)?, arguments, format)
+pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs) -> Result<Exit> {
+    carry_out(client, action, &chosen(client, action, arguments)?, arguments)
 }
 
 /// The migrations that an action is about; at least one.
-pub(super) fn chosen(client: &Client, action: Action, arguments: &ActionArgs, format: Format) -> Result<Selection> {
+pub(super) fn chosen(client: &Client, action: Action, arguments: &ActionArgs) -> Result<Selection> {
     let selection = match (&arguments.phase, filter_of(&arguments.choice)) {
         (None, Some(filter)) => {
             let phases = allowed_phases(client, action, &filter)?;
@@ -35,7 +34,7 @@ pub(super) fn chosen(client: &Client, action: Action, arguments: &ActionArgs, fo
         (phases, _) => Selection::read_in_phases(client, &arguments.choice, phases.clone(), |_| None)?,
     };
     let verb = BulkAction::from(action).as_str();
-    selection.announced(format, &format!("no migration is chosen: none of these is in a phase that allows {verb}"))
+    selection.announced(&format!("no migration is chosen: none of these is in a phase that allows {verb}"))
 }
 
 /// `phases` are those in which a first copy allows the action. A published table has rules of its own.
@@ -67,7 +66,6 @@ pub(super) fn carry_out(
     action: Action,
     selection: &Selection,
     arguments: &ActionArgs,
-    format: Format,
 ) -> Result<Exit> {
     let chosen = selection.tables.as_slice();
     if action == Action::Resume && chosen.iter().any(|row| row.missing_rows().is_some()) {
@@ -86,9 +84,7 @@ pub(super) fn carry_out(
     if asks && action == Action::Cancel && !chosen.iter().all(is_published) {
         note!("Policies with `run.after` do not wait for cancelled tables. To keep them waiting, use `skein pause`.");
     }
-    if asks && !confirm(&question, arguments.yes)? {
-        bail!("nothing was done");
-    }
+    require_consent(&question, !asks || arguments.yes)?;
     let mut whole = client.post_in_parts("/v1/actions", &ids, |part| ActionRequest {
         action,
         migrations: part.to_vec(),
@@ -99,7 +95,7 @@ pub(super) fn carry_out(
         await_ends(client, &mut whole, chosen)?;
     }
     let goes_on = matches!(action, Action::Resume | Action::Retry);
-    finish(&whole, verb, if goes_on { Then::Wait } else { Then::List }, chosen, &selection.skipped, format)
+    finish(&whole, verb, if goes_on { Then::Wait } else { Then::List }, chosen, &selection.skipped)
 }
 
 /// What a person does after an action.
@@ -120,9 +116,8 @@ pub(crate) fn finish(
     then: Then,
     chosen: &[MigrationRow],
     skipped: &[SkippedTable],
-    format: Format,
 ) -> Result<Exit> {
-    if !output::document(format, &WithSkipped { answer, skipped })? {
+    if !output::document(&WithSkipped { answer, skipped })? {
         let migrations = |count: u32| output::counted(count.into(), "table");
         if answer.done > 0 || answer.pending == 0 && answer.versions.is_empty() {
             note!("{verb}: done for {}", migrations(answer.done));
@@ -156,7 +151,7 @@ pub(crate) fn finish(
         }
     }
     let is_done = answer.refused.is_empty() && answer.versions.iter().all(|version| version.refused.is_none());
-    Ok(if is_done { Exit::Success } else { Exit::Failure })
+    Ok(Exit::Failure.unless(is_done))
 }
 
 /// Refusals with each cause once, and the name of every table.

@@ -5,13 +5,11 @@ use skein_protocol::api::{Anomalies, AnomalyRow, ExpectRequest};
 
 use crate::args::AnomaliesArgs;
 use crate::client::Client;
-use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, field, one_line};
 
 const BARS: [char; 8] = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
-pub(crate) fn run(client: &Client, arguments: &AnomaliesArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, arguments: &AnomaliesArgs) -> Result<()> {
     let AnomaliesArgs { migration, expect, unexpect, reason } = arguments;
     let (path, expected) = (format!("/v1/migrations/{migration}/anomalies"), unexpect.is_empty());
     let partitions = if expected { expect } else { unexpect }.clone();
@@ -20,14 +18,14 @@ pub(crate) fn run(client: &Client, arguments: &AnomaliesArgs, format: Format) ->
     } else {
         client.post(&path, &ExpectRequest { partitions, expected, reason: reason.clone() })?
     };
-    if !output::document(format, &anomalies)? {
+    if !output::document(&anomalies)? {
         output::print(&render(&anomalies, usize::MAX))?;
         if let Some(row) = anomalies.findings().find(|row| row.expected_by.is_none()) {
             let purpose = if row.holds { "if its data is right, publish it" } else { "if its data is right, say so" };
             output::next(purpose, &["anomalies", migration, "--expect", &row.partition]);
         }
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// The summary, and at most `most` findings under their causes.
@@ -36,16 +34,16 @@ pub(crate) fn render(anomalies: &Anomalies, most: usize) -> String {
     for cause in &anomalies.causes {
         for (position, row) in cause.findings.iter().take(left).enumerate() {
             if position == 0 {
-                text.push_str(&format!("\n{}\n", output::bold(&one_line(&cause.cause))));
+                text += &format!("\n{}\n", output::bold(&one_line(&cause.cause)));
             }
-            text.push_str(&field("", 2, &one_line(&row.sentence)));
-            text.push_str(&field("", 4, &one_line(format!("{}  {}", chart(row), row.remarks()).trim_end())));
+            text += &field("", 2, &row.sentence);
+            text += &field("", 4, format!("{}  {}", chart(row), row.remarks()).trim_end());
             left -= 1;
         }
     }
     let hidden = anomalies.more + anomalies.findings().count().saturating_sub(most) as u64;
     if hidden > 0 {
-        text.push_str(&format!("\nand {}\n", output::counted(hidden, "more finding")));
+        text += &format!("\nand {}\n", output::counted(hidden, "more finding"));
     }
     text
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use itertools::Itertools;
 use serde::Serialize;
 use skein_ledger::cutover::CutoverDecision;
 use skein_planner::difference::{PlanDifference, PlanPart};
@@ -12,7 +13,6 @@ use crate::args::ApprovalArgs;
 use crate::client::{Client, given};
 use crate::commands::warnings;
 use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, Table, Tone};
 
 /// The document of `--output json`.
@@ -23,19 +23,15 @@ struct ApprovalsDocument<'a> {
     versions: &'a [PendingVersion],
 }
 
-pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Result<Exit> {
-    let mut query = Vec::new();
-    if !wanted.all {
-        query.push(("mine", "true".to_owned()));
-    }
-    query.extend(wanted.policy.iter().map(|policy| ("policy", policy.clone())));
+pub(crate) fn run(client: &Client, wanted: &ApprovalArgs) -> Result<()> {
+    let query = given([("mine", &(!wanted.all).then_some("true")), ("policy", &wanted.policy.as_deref())]);
     // Grouped diffs are short, and the suggested command approves all of the plans.
-    let limit = wanted.limit.unwrap_or(if format == Format::Table { u32::MAX } else { DEFAULT_PAGE });
+    let limit = wanted.limit.unwrap_or(if output::is_text() { u32::MAX } else { DEFAULT_PAGE });
     let page: Page<ApprovalRow> = client.pages("/v1/approvals", &query, limit)?;
     let mut versions = pending_versions(client, wanted.policy.as_deref(), None)?;
     versions.retain(|version| wanted.all || version.refused.is_none() || is_approved_with(version, &page.items));
-    if output::document(format, &ApprovalsDocument { plans: &page, versions: &versions })? {
-        return Ok(Exit::Success);
+    if output::document(&ApprovalsDocument { plans: &page, versions: &versions })? {
+        return Ok(());
     }
     let cutovers = waiting_cutovers(client, wanted)?;
     let whose = if wanted.all { "approval" } else { "your approval" };
@@ -44,10 +40,11 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
     if total == 0 {
         output::none(&format!("plans and cut-overs that wait for {whose}"), false);
         suggest(&[], &[], &[], wanted);
-        return Ok(Exit::Success);
+        return Ok(());
     }
-    let kinds = counts.into_iter().filter(|(count, _)| *count > 0).map(|(count, noun)| output::counted(count, noun));
-    let subject = Vec::from_iter(kinds).join(" and ");
+    let mut kinds =
+        counts.into_iter().filter(|(count, _)| *count > 0).map(|(count, noun)| output::counted(count, noun));
+    let subject = kinds.join(" and ");
     let verb = if total == 1 { "waits" } else { "wait" };
     output::verdict(Tone::Attention, &format!("{subject} {verb} for {whose}."))?;
     output::print(&warnings::of_rows(page.items.iter().map(|waiting| &waiting.row)))?;
@@ -67,7 +64,7 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs, format: Format) -> Res
         output::end_of_page(&page, "plans", false);
     }
     suggest(&page.items, &versions, &cutovers, wanted);
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// The pending versions, of all policies or of those with this name or these labels.
@@ -112,7 +109,7 @@ pub(crate) fn of_version(version: &PendingVersion) -> String {
 }
 
 pub(crate) fn names(approvals: &[GivenApproval]) -> String {
-    Vec::from_iter(approvals.iter().map(|approval| output::one_line(&approval.by))).join(", ")
+    approvals.iter().map(|approval| output::one_line(&approval.by)).join(", ")
 }
 
 fn waiting_cutovers(client: &Client, wanted: &ApprovalArgs) -> Result<Vec<CutoverView>> {
@@ -158,14 +155,14 @@ pub(super) fn of_policy(plans: &[ApprovalRow]) -> String {
         text += &format!("\nSince the last approval:\n{since}");
     }
 
-    let mut remarks: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let mut remarks: BTreeMap<&str, Vec<_>> = BTreeMap::new();
     for waiting in plans {
         let question = waiting.row.question.as_deref();
         let lacks_diff =
             waiting.diff.is_none() || waiting.approved_before.is_some() && waiting.since_approval.is_none();
         let missing = lacks_diff.then_some("the node sent no diff; use `skein show TABLE --plan` or `--diff`");
         for remark in question.into_iter().chain(missing) {
-            remarks.entry(remark).or_default().push(waiting.row.dataset.to_string());
+            remarks.entry(remark).or_default().push(&waiting.row.dataset);
         }
     }
     for (remark, names) in remarks {
@@ -182,7 +179,7 @@ fn table(rows: &[ApprovalRow]) -> String {
         Table::new(&["TABLE", "?POLICY", "??TEAM", "?>ROWS TO READ", "??>SIZE", ">NOTES", "?BEFORE", "APPROVALS"]);
     for waiting in rows {
         let row = &waiting.row;
-        let by: Vec<&str> = waiting.given.iter().map(|given| given.by.as_str()).collect();
+        let by = waiting.given.iter().map(|given| &given.by).join(" ");
         table.row(&[
             &row.dataset,
             &row.policy.0,
@@ -191,17 +188,17 @@ fn table(rows: &[ApprovalRow]) -> String {
             &output::bytes(row.bytes),
             &waiting.notes,
             &waiting.approved_before.map_or_else(|| "first plan".to_owned(), |plan| plan.short()),
-            &format!("{}/{} {}", waiting.given.len(), waiting.wanted, by.join(" ")).trim_end(),
+            &format!("{}/{} {by}", waiting.given.len(), waiting.wanted).trim_end(),
         ]);
     }
     table.render()
 }
 
 /// Shows what changed since an earlier plan: by default the one that was approved last.
-pub(crate) fn difference(client: &Client, migration: &str, from: &str, format: Format) -> Result<Exit> {
+pub(crate) fn difference(client: &Client, migration: &str, from: &str) -> Result<Exit> {
     let query: Vec<(&str, String)> = if from.is_empty() { Vec::new() } else { vec![("from", from.to_owned())] };
     let difference: PlanDifference = client.get(&format!("/v1/migrations/{migration}/difference"), &query)?;
-    if !output::document(format, &difference)? {
+    if !output::document(&difference)? {
         if difference.is_same() {
             output::verdict(Tone::Good, "The columns, rules and checks are the same.")?;
         } else {
@@ -214,14 +211,14 @@ pub(crate) fn difference(client: &Client, migration: &str, from: &str, format: F
         }
         output::print(&text(&difference))?;
     }
-    Ok(if difference.is_same() { Exit::Success } else { Exit::Changes })
+    Ok(Exit::Changes.unless(difference.is_same()))
 }
 
 /// A difference for people. The script's lines follow on request, or if nothing else shows the change.
 fn text(difference: &PlanDifference) -> String {
     let mut text = output::diff::lines(&PlanDiff::of_changes(&difference.changes));
     for (change, partition) in difference.partitions.each() {
-        text.push_str(&format!("partition {} {change}\n", output::one_line(partition)));
+        text += &format!("partition {} {change}\n", output::one_line(partition));
     }
     for note in difference.changes.iter().filter(|change| change.part == PlanPart::Note) {
         text += &output::field(if note.after.is_some() { "new note" } else { "old note" }, 10, &note.name);
@@ -233,9 +230,9 @@ fn text(difference: &PlanDifference) -> String {
         let first = part.first();
         let at = |number: Option<u32>| number.unwrap_or_default();
         let (before, after) = (at(first.and_then(|line| line.before)), at(first.and_then(|line| line.after)));
-        text.push_str(&format!("@@ -{before} +{after} @@\n"));
+        text += &format!("@@ -{before} +{after} @@\n");
         for line in part {
-            text.push_str(&format!("{}{}\n", line.fate.sign(), line.text));
+            text += &format!("{}{}\n", line.fate.sign(), line.text);
         }
     }
     text

@@ -1,6 +1,7 @@
 //! The failures that `status` and `wait` print below their verdict.
 
 use anyhow::Result;
+use itertools::Itertools;
 use skein_ledger::Phase;
 use skein_model::problem::Code;
 use skein_protocol::api::{CauseRow, FacetName, Facets, MigrationRow, Page, QuarantineRow, Status};
@@ -115,7 +116,7 @@ impl Scope<'_> {
         let Some(row) = first.first() else { return Ok(()) };
         let detail = self.client.migration(row.id)?;
         let Some(problem) = &detail.problem else { return Ok(()) };
-        let mut names = Vec::from_iter(first.iter().map(|row| row.dataset.to_string())).join(", ");
+        let mut names = first.iter().map(|row| &row.dataset).join(", ");
         if total > first.len() as u64 {
             names += &format!(" and {} more", output::number(total - first.len() as u64));
         }

@@ -20,9 +20,7 @@ use crate::client::{Client, UPGRADE};
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::input::{confirm, is_dialogue};
-use crate::next_step;
-use crate::output;
-use crate::output::Format;
+use crate::{next_step, output};
 
 /// More plans than this are read before their approval only if the fleet's format allows plans of a later release.
 const ALWAYS_READ: usize = 20;
@@ -36,7 +34,7 @@ pub(crate) struct Options<'a> {
     pub(crate) then: Then,
 }
 
-pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Result<Exit> {
     let why_skipped = |row: &MigrationRow| {
         (row.phase != Phase::Approval).then(|| format!("no plan waits for an approval (phase {})", row.phase))
     };
@@ -58,8 +56,8 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
         && !pending.iter().any(|version| version.policy == waiting.policy)
     {
         // A script that approves new plans must not begin to approve cut-overs, which can stop the writers.
-        if choice.is_policy_an_argument || !options.yes && is_dialogue(format) {
-            return cutover::approve(client, &waiting, options.reason, options.yes, format);
+        if choice.is_policy_an_argument || !options.yes && is_dialogue() {
+            return cutover::approve(client, &waiting, options.reason, options.yes);
         }
         output::note!(
             "Cut-over {} waits for an approval: `skein approve {}` gives it.",
@@ -72,8 +70,7 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
         // Nobody expects a decision about a table that is published and needs none.
         selection.skipped.retain(|table| table.lacks_rows || !table.is_at_rest);
     }
-    let rows =
-        if selection.tables.is_empty() && !is_empty { Vec::new() } else { selection.announced(format, none)?.tables };
+    let rows = if selection.tables.is_empty() && !is_empty { Vec::new() } else { selection.announced(none)?.tables };
     let verb = if options.approve { "approve" } else { "reject" };
     let mut items = items(&rows)?;
     if let Some(wanted) = options.plan {
@@ -90,7 +87,7 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
         output::tell(&warnings::of_rows(&rows));
     }
     let asks = options.plan.is_none() && !options.yes;
-    let shows_plans = options.approve && asks && format == Format::Table;
+    let shows_plans = options.approve && asks && output::is_text();
     let may_approve_version =
         options.approve && pending.iter().any(|version| rows.iter().any(|row| row.policy == version.policy));
     let waiting = if shows_plans || may_approve_version { waiting_plans(client, &rows)? } else { Vec::new() };
@@ -131,8 +128,9 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>, forma
             attention::tell_old_rules(client, &version.policy.0);
         }
     }
-    let exit = finish(&answer, verb, options.then, &rows, &skipped, format)?;
-    if let ([], [version], Format::Table, Exit::Success) = (rows.as_slice(), versions.as_slice(), format, &exit)
+    let exit = finish(&answer, verb, options.then, &rows, &skipped)?;
+    if let ([], [version], Exit::Success) = (rows.as_slice(), versions.as_slice(), exit)
+        && output::is_text()
         && options.then == Then::Wait
         && version.given.len() + 1 >= usize::from(version.wanted)
     {

@@ -7,12 +7,11 @@ use skein_protocol::lineage::DataCatalogRow;
 use crate::args::LineageArgs;
 use crate::client::{Client, given};
 use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, Table, number};
 
-pub(crate) fn run(client: &Client, arguments: &LineageArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, arguments: &LineageArgs) -> Result<Exit> {
     if arguments.status {
-        return status(client, format);
+        return status(client);
     }
     let mut names = arguments.migrations.clone();
     if names.is_empty() {
@@ -21,24 +20,20 @@ pub(crate) fn run(client: &Client, arguments: &LineageArgs, format: Format) -> R
     }
     let mut all = Vec::new();
     for name in &names {
-        let events: Vec<Value> = client.get(&format!("/v1/migrations/{name}/lineage"), &[])?;
+        let events: Vec<Value> = client.part_of(name, "lineage")?;
         // A line for each event is what OpenLineage's file transport writes.
-        if format == Format::Table {
-            events.iter().try_for_each(|event| output::line(event))?
-        } else {
-            all.extend(events)
-        }
+        if output::is_text() { events.iter().try_for_each(|event| output::line(event))? } else { all.extend(events) }
     }
-    output::document(format, &all)?;
+    output::document(&all)?;
     if names.is_empty() {
         output::none("migrations", arguments.policy.is_some());
     }
     Ok(Exit::Success)
 }
 
-fn status(client: &Client, format: Format) -> Result<Exit> {
+fn status(client: &Client) -> Result<Exit> {
     let rows: Vec<DataCatalogRow> = client.get("/v1/data-catalogs", &[])?;
-    if !output::document(format, &rows)? {
+    if !output::document(&rows)? {
         let mut table = Table::new(&["NAME", "KIND", ">SENT", ">WAITING", ">LOST", "~PROBLEM"]);
         for row in &rows {
             let [sent, waiting, lost] = [row.sent, row.waiting, row.lost].map(number);

@@ -1,47 +1,35 @@
 //! `list`: migrations, page by page.
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result};
 use skein_ledger::Phase;
 use skein_protocol::api::{Facets, Filter, MigrationRow, Page, ViewRow};
 use skein_protocol::stage::TableStage;
 
 use super::lifecycle::outages::OutageNotices;
-use crate::args::FilterArgs;
-use crate::client::Client;
-use crate::client::names;
-use crate::client::subjects::is_table;
+use crate::args::{FilterArgs, ListArgs};
+use crate::client::{Client, is_table, names};
 use crate::commands::warnings;
-use crate::exit::Exit;
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Table, note};
 use crate::progress::Progress;
 
-/// What `list` is asked for.
-pub(crate) struct Wanted<'a> {
-    pub(crate) filter: &'a FilterArgs,
-    pub(crate) view: Option<&'a str>,
-    pub(crate) facets: bool,
-    pub(crate) limit: u32,
-}
-
-pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Result<Exit> {
-    let query = filter(client, wanted.filter)?.parameters();
+pub(crate) fn run(client: &Client, wanted: &ListArgs) -> Result<()> {
+    let query = filter(client, &wanted.filter)?.parameters();
     // What is said here takes the place of what the view says of the same thing.
     let said = |part: &&str| !query.iter().any(|(name, _)| part.split('=').next() == Some(*name));
-    let view = wanted.view.map(|name| find_view(client, name)).transpose()?;
+    let view = wanted.view.as_ref().map(|name| find_view(client, name)).transpose()?;
     let kept: Vec<&str> = view.iter().flat_map(|view| view.query.split('&')).filter(said).collect();
     let kept = kept.join("&");
     if wanted.facets {
         let facets: Facets = client.get(&format!("/v1/migrations/facets?{kept}"), &query)?;
-        if !output::document(format, &facets)? {
+        if !output::document(&facets)? {
             output::print(&counts(&facets))?;
         }
-        return Ok(Exit::Success);
+        return Ok(());
     }
     let page: Page<MigrationRow> = client.pages(&format!("/v1/migrations?{kept}"), &query, wanted.limit)?;
-    if output::document(format, &page)? {
-        return Ok(Exit::Success);
+    if output::document(&page)? {
+        return Ok(());
     }
     if !page.items.is_empty() {
         note!("{}", verdict(&page.items));
@@ -58,18 +46,16 @@ pub(crate) fn run(client: &Client, wanted: &Wanted<'_>, format: Format) -> Resul
         output::suggest_first();
     }
     next_step::after(client, &page.items);
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// The view of this name; one's own, where others share one that is called the same.
 fn find_view(client: &Client, name: &str) -> Result<ViewRow> {
-    let mut named: Vec<ViewRow> = client.get("/v1/views", &[])?;
-    named.retain(|view| view.name == name);
-    named.sort_by(|one, other| one.audience.cmp(&other.audience));
-    match named.into_iter().next() {
-        Some(view) => Ok(view),
-        None => bail!("there is no view {name:?}; `skein view list` shows the saved views"),
-    }
+    let views: Vec<ViewRow> = client.get("/v1/views", &[])?;
+    let named = views.into_iter().filter(|view| view.name == name);
+    named
+        .min_by_key(|view| view.audience.clone())
+        .with_context(|| format!("there is no view {name:?}; `skein view list` shows the saved views"))
 }
 
 fn verdict(rows: &[MigrationRow]) -> String {
@@ -98,12 +84,10 @@ pub(crate) fn filter(client: &Client, arguments: &FilterArgs) -> Result<Filter> 
         sort,
     } = arguments.clone();
     let superseded = superseded.then_some(true);
-    let (limit, cursor) = (None, None);
     let owner = owner.map(|nodes| names::resolve_all(client, &nodes)).transpose()?;
     Ok(Filter {
         state,
         stage,
-        consumers: None,
         phase,
         team,
         policy,
@@ -115,8 +99,7 @@ pub(crate) fn filter(client: &Client, arguments: &FilterArgs) -> Result<Filter> 
         text,
         superseded,
         sort,
-        limit,
-        cursor,
+        ..Filter::default()
     })
 }
 
@@ -181,7 +164,7 @@ pub(crate) fn table(rows: &[MigrationRow]) -> String {
             &row.stage.map(TableStage::name).unwrap_or_default(),
             &format!("{}/{}", row.batches_done, row.batches),
             &row.rows_cell(),
-            &row.problem.map(|code| code.to_string()).unwrap_or_default(),
+            &row.problem.map_or("", |code| code.as_str()),
             &row.follow
                 .as_ref()
                 .map(|follow| follow.summary.clone())

@@ -3,20 +3,17 @@
 use anyhow::Result;
 use skein_protocol::api::MigrationLog;
 
-use crate::client::Client;
-use crate::client::names::Names;
-use crate::exit::Exit;
-use crate::output::Format;
+use crate::client::{Client, Names};
 use crate::output::{self, note};
 
-pub(crate) fn run(client: &Client, migration: &str, limit: u32, warnings: bool, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, migration: &str, limit: u32, warnings: bool) -> Result<()> {
     let mut query = vec![("limit", limit.to_string())];
     if warnings {
         query.push(("warnings", true.to_string()));
     }
     let log: MigrationLog = client.get(&format!("/v1/migrations/{migration}/logs"), &query)?;
-    if output::document(format, &log)? {
-        return Ok(Exit::Success);
+    if output::document(&log)? {
+        return Ok(());
     }
     if log.lines.is_empty() {
         note!("no log lines; recent warnings and errors are stored, but other lines are lost when their node stops");
@@ -37,5 +34,5 @@ pub(crate) fn run(client: &Client, migration: &str, limit: u32, warnings: bool, 
     if log.dropped {
         note!("some warnings and errors were dropped because of the size limits of the stored log");
     }
-    Ok(Exit::Success)
+    Ok(())
 }

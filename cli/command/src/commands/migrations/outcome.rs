@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use itertools::Itertools;
 use skein_ledger::Phase;
 use skein_ledger::migration::history::HistoryEvent;
 use skein_model::ids::MigrationId;
@@ -11,7 +12,7 @@ use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{ActionAnswer, Filter, MigrationDetail, MigrationRow, RefusedAction};
 
 use super::lifecycle::outages::OutageNotices;
-use crate::client::Client;
+use crate::client::{Client, ids, refused_ids};
 use crate::progress::Progress;
 
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -19,14 +20,14 @@ const INTERVAL: Duration = Duration::from_millis(100);
 
 /// Takes those of the `chosen` out of `answer.done` that failed or are still pending.
 pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[MigrationRow]) -> Result<()> {
-    let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
+    let refused = refused_ids(answer);
     let accepted: BTreeSet<MigrationId> = chosen.iter().map(|row| row.id).filter(|id| !refused.contains(id)).collect();
     // The fleet's lists may be long, so a few migrations are asked for one by one.
     let in_phases = |phases: &[Phase]| -> Result<Vec<MigrationRow>> {
         let mut rows: Vec<MigrationRow> = if accepted.len() <= 10 {
             accepted.iter().map(|id| Ok(client.migration(id)?.row)).collect::<Result<_>>()?
         } else {
-            let phase = Some(phases.iter().map(|phase| phase.as_str()).collect::<Vec<_>>().join(","));
+            let phase = Some(phases.iter().map(|phase| phase.as_str()).join(","));
             client.all_migrations(&Filter { phase, ..Filter::default() }.parameters())?
         };
         rows.retain(|row| phases.contains(&row.phase) && accepted.contains(&row.id));
@@ -40,9 +41,8 @@ pub(crate) fn await_ends(client: &Client, answer: &mut ActionAnswer, chosen: &[M
         std::thread::sleep(INTERVAL);
         pending = in_phases(&[Phase::RollingBack])?;
     }
-    let ids = |rows: Vec<MigrationRow>| -> BTreeSet<MigrationId> { rows.into_iter().map(|row| row.id).collect() };
-    let pending = ids(pending);
-    let ended = ids(in_phases(&[Phase::RolledBack, Phase::Cancelled])?);
+    let pending: BTreeSet<_> = ids(&pending);
+    let ended = ids(&in_phases(&[Phase::RolledBack, Phase::Cancelled])?);
     for id in accepted.difference(&ended) {
         answer.done = answer.done.saturating_sub(1);
         if pending.contains(id) {

@@ -14,32 +14,31 @@ use crate::client::{Client, given};
 use crate::exit::Exit;
 use crate::input::require_consent;
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Table, note};
 
 /// Migrations that the preview of a bulk action names.
 const PREVIEW: usize = 10;
 
-pub(crate) fn run(client: &Client, command: &QuarantineCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, command: &QuarantineCommand) -> Result<Exit> {
     match command {
-        QuarantineCommand::List { filter, limit } => list(client, filter, *limit, format),
-        QuarantineCommand::Causes { filter } => causes(client, filter, format),
+        QuarantineCommand::List { filter, limit } => list(client, filter, *limit)?,
+        QuarantineCommand::Causes { filter } => causes(client, filter)?,
         QuarantineCommand::Show { migration } => {
             let row: QuarantineRow = client.get(&format!("/v1/quarantine/{migration}"), &[])?;
-            if output::document(format, &row)? {
-                return Ok(Exit::Success);
+            if !output::document(&row)? {
+                show::run(client, &row.row.id.to_string(), false, false)?;
             }
-            show::run(client, &row.row.id.to_string(), false, false, format)
         }
-        QuarantineCommand::Replay(action) => act(client, "replay", action, format),
-        QuarantineCommand::Discard(action) => act(client, "discard", action, format),
+        QuarantineCommand::Replay(action) => return act(client, "replay", action),
+        QuarantineCommand::Discard(action) => return act(client, "discard", action),
     }
+    Ok(Exit::Success)
 }
 
-fn list(client: &Client, filter: &QuarantineFilterArgs, limit: u32, format: Format) -> Result<Exit> {
+fn list(client: &Client, filter: &QuarantineFilterArgs, limit: u32) -> Result<()> {
     let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query(filter), limit)?;
-    if output::document(format, &page)? {
-        return Ok(Exit::Success);
+    if output::document(&page)? {
+        return Ok(());
     }
     if page.total > 0 {
         note!("{} quarantined", output::counted(page.total, "table"));
@@ -48,31 +47,31 @@ fn list(client: &Client, filter: &QuarantineFilterArgs, limit: u32, format: Form
     let query = query(filter);
     output::end_of_page(&page, "quarantined migrations", !query.is_empty());
     if page.items.is_empty() {
-        return Ok(Exit::Success);
+        return Ok(());
     }
     let mut steps = BTreeMap::new();
     let mut problems = Vec::new();
     for QuarantineRow { row, problem, .. } in &page.items {
         let step =
             steps.entry(Cause::of(problem)).or_insert_with(|| next_step::read_of_table(client, &row.id.to_string()));
-        problems.push((row.dataset.to_string(), next_step::with_fix(problem, step.as_ref())));
+        problems.push((&row.dataset, next_step::with_fix(problem, step.as_ref())));
     }
-    let problems = problems.iter().map(|(name, problem)| (name.clone(), problem));
+    let problems = problems.iter().map(|(name, problem)| (name, problem));
     output::print(&format!("\n{}", output::by_cause("quarantined", problems)))?;
     if let Some(fix) = steps.values().find(|step| next_step::fix(step.as_ref()).is_some()) {
         next_step::print(fix.as_ref(), None);
-        return Ok(Exit::Success);
+        return Ok(());
     }
-    let options = if query.is_empty() { vec!["--all".to_owned()] } else { options(query) };
-    let words: Vec<&str> = ["quarantine", "replay"].into_iter().chain(options.iter().map(String::as_str)).collect();
+    let mut words = command("replay", &query);
+    words.extend(query.is_empty().then(|| "--all".to_owned()));
     output::next("once the cause is gone, retry them", &words);
-    Ok(Exit::Success)
+    Ok(())
 }
 
-fn causes(client: &Client, filter: &QuarantineFilterArgs, format: Format) -> Result<Exit> {
+fn causes(client: &Client, filter: &QuarantineFilterArgs) -> Result<()> {
     let causes: Vec<CauseRow> = client.get("/v1/quarantine/causes", &query(filter))?;
-    if output::document(format, &causes)? {
-        return Ok(Exit::Success);
+    if output::document(&causes)? {
+        return Ok(());
     }
     let mut table = Table::new(&[">COUNT", "CAUSE", "PROBLEM", "~WHY", "?LAST"]);
     for cause in &causes {
@@ -82,13 +81,11 @@ fn causes(client: &Client, filter: &QuarantineFilterArgs, format: Format) -> Res
     match causes.first() {
         None => output::none("quarantined migrations", !query(filter).is_empty()),
         Some(first) => {
-            let options = options(query(&QuarantineFilterArgs { cause: Some(first.key.clone()), ..filter.clone() }));
-            let words: Vec<&str> =
-                ["quarantine", "list"].into_iter().chain(options.iter().map(String::as_str)).collect();
-            output::next("see the tables with the most frequent cause", &words);
+            let of_first = query(&QuarantineFilterArgs { cause: Some(first.key.clone()), ..filter.clone() });
+            output::next("see the tables with the most frequent cause", &command("list", &of_first));
         }
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 fn query(filter: &QuarantineFilterArgs) -> Vec<(&'static str, String)> {
@@ -96,12 +93,7 @@ fn query(filter: &QuarantineFilterArgs) -> Vec<(&'static str, String)> {
     given([("policy", policy), ("code", code), ("cause", cause), ("label", label), ("text", text)])
 }
 
-/// A filter as it is typed: its options have the names of its parameters.
-fn options(query: Vec<(&'static str, String)>) -> Vec<String> {
-    query.into_iter().flat_map(|(name, value)| [format!("--{name}"), value]).collect()
-}
-
-fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -> Result<Exit> {
+fn act(client: &Client, verb: &str, action: &QuarantineAction) -> Result<Exit> {
     let (chosen, total) = preview(client, action)?;
     if total == 0 {
         bail!("nothing is chosen: skein quarantine list shows what there is");
@@ -129,7 +121,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction, format: Format) -
     if verb == "discard" {
         await_ends(client, &mut answer, &rows)?;
     }
-    finish(&answer, verb, if verb == "replay" { Then::Wait } else { Then::List }, &rows, &[], format)
+    finish(&answer, verb, if verb == "replay" { Then::Wait } else { Then::List }, &rows, &[])
 }
 
 /// What is chosen (of a filter the first page), and how many that are.
@@ -138,8 +130,7 @@ fn preview(client: &Client, action: &QuarantineAction) -> Result<(Vec<Quarantine
         let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query(&action.filter), PREVIEW as u32)?;
         return Ok((page.items, page.total));
     }
-    let asked = query(&action.filter);
-    if !asked.is_empty() {
+    if !query(&action.filter).is_empty() {
         bail!("name migrations or give a filter, not both");
     }
     if action.migrations.len() > MAX_PAGE as usize {
@@ -170,4 +161,10 @@ fn table(rows: &[QuarantineRow]) -> String {
         ]);
     }
     table.render()
+}
+
+/// The words of a subcommand with the filters of `query` as its options.
+fn command(verb: &str, query: &[(&str, String)]) -> Vec<String> {
+    let options = query.iter().flat_map(|(name, value)| [format!("--{name}"), value.clone()]);
+    ["quarantine".to_owned(), verb.to_owned()].into_iter().chain(options).collect()
 }

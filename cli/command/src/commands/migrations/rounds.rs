@@ -1,6 +1,7 @@
 //! `sync` and `rounds`: published tables whose sources are still written.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
 use std::time::Instant;
 
 use anyhow::Result;
@@ -15,32 +16,31 @@ use super::lifecycle::removals::{self, TableRemoval};
 use super::list::brief_table;
 use super::selection::{Selection, WithSkipped, unless_published};
 use crate::args::Choice;
-use crate::client::Client;
+use crate::client::{Client, ids, refused_ids};
 use crate::commands::wait::poll_interval;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 use crate::progress::Progress;
 
 /// More tables are read from their policies' lists.
 const READ_SINGLY: usize = 10;
 
-pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format) -> Result<Exit> {
-    let Selection { tables, skipped } = published(client, choice, format)?;
+pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool) -> Result<Exit> {
+    let Selection { tables, skipped } = published(client, choice)?;
     output::tell(&warnings::missing_rows(&tables));
     let skipped_lacking = skipped.iter().filter(|table| table.lacks_rows).count();
     let lacks_rows = skipped_lacking > 0 || tables.iter().any(|row| row.missing_rows().is_some());
     let rounds_before = round_counts(&tables);
     let (rows, answer) = request(client, tables, wait)?;
-    let accepted = if answer.refused.is_empty() { Exit::Success } else { Exit::Failure };
+    let accepted = Exit::Failure.unless(answer.refused.is_empty());
     if !wait {
-        if !output::document(format, &WithSkipped { answer: &answer, skipped: &skipped })? && answer.done > 0 {
+        if !output::document(&WithSkipped { answer: &answer, skipped: &skipped })? && answer.done > 0 {
             note!("sync: requested for {}", output::counted(answer.done.into(), "table"));
         }
         output::tell(&refusals(&answer.refused));
-        if format == Format::Table {
+        if output::is_text() {
             next_step::after(client, &rows);
         }
         return Ok(accepted);
@@ -49,7 +49,7 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
     let behind = rows.iter().find(|row| !is_in_sync(row));
     let document =
         serde_json::json!({ "tables": rows, "refused": answer.refused, "skipped": skipped, "removals": removals });
-    if output::document(format, &document)? {
+    if output::document(&document)? {
         removals::tell(&removals);
     } else {
         let in_sync = rows.iter().filter(|row| is_in_sync(row)).count();
@@ -66,7 +66,7 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool, format: Format)
     output::tell(&refusals(&answer.refused));
     behind.into_iter().for_each(explain_lag);
     match behind {
-        _ if format != Format::Table => {}
+        _ if !output::is_text() => {}
         Some(row) if row.phase == Phase::Committed => next_step::of_table(client, &row.id.to_string()),
         _ => next_step::after(client, &rows),
     }
@@ -136,8 +136,7 @@ pub(crate) fn round_counts(rows: &[MigrationRow]) -> BTreeMap<MigrationId, u64> 
 pub(crate) fn rounds_after(client: &Client, row: &MigrationRow, number: u64) -> Result<Vec<RoundRow>> {
     let mut newest = round_count(row);
     while newest > number {
-        let limit = [("limit", (newest - number).to_string())];
-        let rounds: Vec<RoundRow> = client.get(&format!("/v1/migrations/{}/rounds", row.id), &limit)?;
+        let rounds = self::newest(client, row.id, newest - number)?;
         match rounds.first() {
             // A poll has added a round since, which pushes an earlier one out of the answer.
             Some(round) if round.number > newest => newest = round.number,
@@ -181,25 +180,24 @@ pub(crate) fn request(
     mut chosen: Vec<MigrationRow>,
     wait: bool,
 ) -> Result<(Vec<MigrationRow>, ActionAnswer)> {
-    let answer = client.post_in_parts("/v1/sync", &chosen, |part| SyncRequest {
-        migrations: part.iter().map(|row| row.id).collect(),
-    })?;
-    let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
+    let answer = client.post_in_parts("/v1/sync", &chosen, |part| SyncRequest { migrations: ids(part) })?;
+    let refused = refused_ids(&answer);
     chosen.retain(|row| !refused.contains(&row.id));
-    Ok((if wait { await_rounds(client, chosen)? } else { chosen }, answer))
+    if wait {
+        // Only the syncs that were requested by now are awaited.
+        let mut wanted = BTreeMap::new();
+        chosen = await_tables(client, chosen, |id, follow| {
+            follow.syncs_answered < *wanted.entry(id).or_insert(follow.syncs_requested)
+        })?;
+    }
+    Ok((chosen, answer))
 }
 
 /// The tables that are named, and the published ones that the filters select.
-pub(super) fn published(client: &Client, choice: &Choice, format: Format) -> Result<Selection> {
+pub(super) fn published(client: &Client, choice: &Choice) -> Result<Selection> {
     // A published table that waits for a person is asked for too: a pipeline must hear that it is not in step.
     Selection::read(client, choice, unless_published)?
-        .announced(format, "none of these tables is published\nnext: `skein list` shows their phases")
-}
-
-/// Waits until each table has answered the syncs that were requested so far, or needs a person.
-fn await_rounds(client: &Client, open: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
-    let mut wanted = BTreeMap::new();
-    await_tables(client, open, |id, follow| follow.syncs_answered < *wanted.entry(id).or_insert(follow.syncs_requested))
+        .announced("none of these tables is published\nnext: `skein list` shows their phases")
 }
 
 /// Waits until no table is busy any more. One that needs a person is not waited for.
@@ -244,10 +242,9 @@ fn read_again(client: &Client, rows: &[MigrationRow]) -> Result<Vec<MigrationRow
     Ok(found)
 }
 
-pub(crate) fn list(client: &Client, migration: &str, limit: u32, format: Format) -> Result<Exit> {
-    let rounds: Vec<RoundRow> =
-        client.get(&format!("/v1/migrations/{migration}/rounds"), &[("limit", limit.to_string())])?;
-    if !output::document(format, &rounds)? {
+pub(crate) fn list(client: &Client, migration: &str, limit: u32) -> Result<()> {
+    let rounds = newest(client, migration, limit.into())?;
+    if !output::document(&rounds)? {
         output::print(&table(&rounds))?;
         if let Some(removal) = rounds.first().and_then(|round| round.removal.as_ref()) {
             note!("the last round {}", removal.summary);
@@ -260,7 +257,7 @@ pub(crate) fn list(client: &Client, migration: &str, limit: u32, format: Format)
             output::next("copy what has changed in its source", &["sync", migration, "--wait"]);
         }
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// One line for each round. Only a round whose rows were read back with the expected checksum has a record.
@@ -290,4 +287,9 @@ pub(crate) fn table(rounds: &[RoundRow]) -> String {
         ]);
     }
     table.render()
+}
+
+/// The last rounds of a table, the newest first.
+pub(crate) fn newest(client: &Client, migration: impl Display, limit: u64) -> Result<Vec<RoundRow>> {
+    client.get(&format!("/v1/migrations/{migration}/rounds"), &[("limit", limit.to_string())])
 }

@@ -1,6 +1,6 @@
 //! Chooses the tables of a command by name and by filter, and names each table that the filter matches but the command skips.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
 use serde::Serialize;
@@ -10,9 +10,8 @@ use skein_protocol::api::{Filter, MigrationRow, split_values};
 use skein_protocol::stage::TableStage;
 
 use crate::args::Choice;
-use crate::client::Client;
+use crate::client::{Client, ids};
 use crate::output;
-use crate::output::Format;
 
 /// A table that a command's filter matches, and that the command leaves as it is.
 #[derive(Debug, Clone, Serialize)]
@@ -72,11 +71,10 @@ impl Selection {
     ) -> Result<Self> {
         let mut selection = Self { tables: Vec::new(), skipped: Vec::new() };
         for name in &choice.migrations {
-            let detail = client.migration(name)?;
-            selection.tables.push(detail.row);
+            selection.tables.push(client.migration(name)?.row);
         }
         let Some(filter) = filter_of(choice) else { return Ok(selection) };
-        let named: BTreeSet<MigrationId> = selection.tables.iter().map(|row| row.id).collect();
+        let named: BTreeSet<MigrationId> = ids(&selection.tables);
         let matching = client.all_migrations(&Filter { phase: phases, ..filter }.parameters())?;
         if matching.is_empty() {
             for policy in choice.policy.iter().flat_map(|values| split_values(values)) {
@@ -93,10 +91,10 @@ impl Selection {
     }
 
     /// Names the skipped tables on standard error. Fails with `if_empty` when no table is left.
-    pub(crate) fn announced(self, format: Format, if_empty: &str) -> Result<Self> {
+    pub(crate) fn announced(self, if_empty: &str) -> Result<Self> {
         output::tell(&skipped_text(&self.skipped));
         if self.tables.is_empty() {
-            output::document(format, &serde_json::json!({ "skipped": self.skipped }))?;
+            output::document(&serde_json::json!({ "skipped": self.skipped }))?;
             bail!("{if_empty}");
         }
         Ok(self)
@@ -136,14 +134,11 @@ pub(crate) fn unless_published(row: &MigrationRow) -> Option<String> {
 
 /// One paragraph for each reason, with the name of every table.
 fn skipped_text(skipped: &[SkippedTable]) -> String {
-    let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for table in skipped {
-        by_reason.entry(&table.why).or_default().push(table.dataset.to_string());
-    }
+    let by_reason = output::by_key(skipped.iter().map(|table| (table.why.as_str(), table.dataset.to_string())));
     let paragraph = |(why, names): (&str, Vec<String>)| {
         let count = output::number(names.len() as u64);
         let head = output::fitted(&format!("{count} skipped: {}\n", output::one_line(&names.join(", "))));
-        head + &output::field("  why", 10, &output::one_line(why))
+        head + &output::field("  why", 10, why)
     };
     by_reason.into_iter().map(paragraph).collect()
 }

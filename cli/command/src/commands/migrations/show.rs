@@ -1,6 +1,7 @@
 //! `show`: one migration.
 
 use anyhow::Result;
+use itertools::Itertools;
 use skein_ledger::Phase;
 use skein_ledger::migration::HistoryItem;
 use skein_model::problem::Code;
@@ -9,13 +10,10 @@ use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail, MigrationRow, 
 use skein_protocol::readiness::ReadinessItem;
 use skein_protocol::stage::TableStage;
 
-use crate::client::Client;
-use crate::client::names::Names;
+use crate::client::{Client, Names};
 use crate::commands::plan::whole;
 use crate::commands::warnings;
-use crate::exit::Exit;
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Table, Tone};
 
 /// Batches that are shown one by one to people.
@@ -23,15 +21,15 @@ const SHOWN_BATCHES: usize = 20;
 /// The width of the keys.
 const KEYS: usize = 12;
 
-pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool) -> Result<()> {
     if script {
         let script = client.get_text(&format!("/v1/migrations/{migration}/script"), &[])?;
         output::print(&output::sql(&script))?;
-        return Ok(Exit::Success);
+        return Ok(());
     }
     if plan {
-        let planned: PlannedDataset = client.get(&format!("/v1/migrations/{migration}/plan"), &[])?;
-        if !output::document(format, &planned)? {
+        let planned: PlannedDataset = client.part_of(migration, "plan")?;
+        if !output::document(&planned)? {
             output::print(&whole(&planned))?;
             let detail = client.migration(migration)?;
             if let Some(hash) = planned.hash.filter(|_| detail.row.phase == Phase::Approval) {
@@ -39,34 +37,30 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool, fo
                 output::next("approve exactly this plan", &["approve", migration, "--plan", &hash.short()]);
             }
         }
-        return Ok(Exit::Success);
+        return Ok(());
     }
     let detail = client.migration(migration)?;
-    if !output::document(format, &detail)? {
+    if !output::document(&detail)? {
         print_verdict(&detail.row)?;
         output::print(&warnings::of_row(&detail.row))?;
         output::print(&text(&detail))?;
         if detail.row.stage.is_some_and(|stage| (TableStage::Copied..TableStage::HandedOver).contains(&stage)) {
-            let mut items: Vec<ReadinessItem> =
-                client.get(&format!("/v1/migrations/{}/readiness", detail.row.id), &[])?;
+            let mut items: Vec<ReadinessItem> = client.part_of(detail.row.id, "readiness")?;
             items.retain(|item| item.is_required || output::is_verbose());
-            let open = super::lifecycle::cutover::readiness(&items);
-            if !open.is_empty() {
-                output::print(&format!("\n{open}"))?;
-            }
+            output::print(&output::section(&super::lifecycle::cutover::readiness(&items)))?;
         }
         if output::is_verbose() {
             output::print(&format!("\n{}", details(&detail, &Names::get(client))))?;
         }
         next_step::print(detail.next.as_ref(), Some(&detail.row.policy.0));
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// A plan alone does not show a rule that was removed, such as a mask.
 fn for_approver(client: &Client, row: &MigrationRow) -> Result<String> {
     let mut text = warnings::of_row(row);
-    let waiting: Option<ApprovalRow> = client.get(&format!("/v1/migrations/{}/approval", row.id), &[])?;
+    let waiting: Option<ApprovalRow> = client.part_of(row.id, "approval")?;
     let Some(waiting) = waiting else { return Ok(text) };
     let since = output::diff::grouped(waiting.changes_since_approval(), PlanDiff::AS_APPROVED);
     if !since.is_empty() {
@@ -99,7 +93,7 @@ fn print_verdict(row: &MigrationRow) -> Result<()> {
 fn text(detail: &MigrationDetail) -> String {
     let row = &detail.row;
     let mut text = String::new();
-    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, KEYS, value));
+    let mut line = |key: &str, value: &str| text += &output::field(key, KEYS, value);
     let is_warned_of = row.missing_rows().is_some() && row.problem == Some(Code::LateWrite) && !output::is_verbose();
     if !is_warned_of && let Some(problem) = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref()) {
         let problem = next_step::with_fix(problem, detail.next.as_ref());
@@ -145,7 +139,7 @@ fn text(detail: &MigrationDetail) -> String {
 fn details(detail: &MigrationDetail, names: &Names) -> String {
     let row = &detail.row;
     let mut text = String::new();
-    let mut line = |key: &str, value: &str| text.push_str(&output::field(key, KEYS, value));
+    let mut line = |key: &str, value: &str| text += &output::field(key, KEYS, value);
     line("id", &row.id.to_string());
     line("generation", &row.generation.to_string());
     let from = row.from.map(|from| format!(" (from {})", from.label())).unwrap_or_default();
@@ -192,11 +186,11 @@ fn details(detail: &MigrationDetail, names: &Names) -> String {
             &output::number(batch.rows_removed),
             &output::number(batch.rows_out),
             &output::bytes(batch.bytes_out),
-            &batch.problem.as_ref().map(|problem| problem.code.to_string()).unwrap_or_default(),
+            &batch.problem.as_ref().map(|problem| problem.code.as_str()).unwrap_or_default(),
         ]);
     }
     let parts = [text, batches.render(), history(&detail.history)];
-    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join("\n")
+    parts.into_iter().filter(|part| !part.is_empty()).join("\n")
 }
 
 /// How long a batch took that is done.

@@ -7,11 +7,9 @@ use skein_protocol::api::{ViewRequest, ViewRow};
 use super::list;
 use crate::args::ViewCommand;
 use crate::client::Client;
-use crate::exit::Exit;
-use crate::output::Format;
 use crate::output::{self, Table};
 
-pub(crate) fn run(client: &Client, command: &ViewCommand, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, command: &ViewCommand) -> Result<()> {
     let rows: Vec<ViewRow> = match command {
         ViewCommand::List => client.get("/v1/views", &[])?,
         ViewCommand::Save { name, filter, share, everybody } => {
@@ -25,7 +23,7 @@ pub(crate) fn run(client: &Client, command: &ViewCommand, format: Format) -> Res
         }
         ViewCommand::Delete { id } => vec![client.delete(&format!("/v1/views/{id}"), &[])?],
     };
-    if !output::document(format, &rows)? {
+    if !output::document(&rows)? {
         output::print(&table(&rows))?;
         match command {
             ViewCommand::List if rows.is_empty() => {
@@ -36,7 +34,7 @@ pub(crate) fn run(client: &Client, command: &ViewCommand, format: Format) -> Res
             _ => {}
         }
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 fn table(rows: &[ViewRow]) -> String {

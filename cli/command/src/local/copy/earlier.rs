@@ -8,13 +8,14 @@ use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_model::ids::TableName;
 use skein_model::pages::Page;
-use skein_model::plan::{PlanSource, Planned};
+use skein_model::plan::PlanSource;
 use skein_model::source::{DescribedBy, LoadedPages, RecordFormat, SourceFormat};
 use skein_policy::Policy;
 use skein_protocol::api::{MigrationRow, PlannedDataset};
 
 use super::kept_rules::OtherRules;
 use crate::client::Client;
+use crate::commands::plan::ready;
 use crate::local::source::list_paths;
 use crate::local::state::{LedgerFolder, are_nested, is_within};
 use crate::local::{advice, plan_afresh_with};
@@ -58,13 +59,12 @@ pub(super) fn check_layout(
     let listed = list_paths(connection)?;
     for (table, path) in published.iter().filter(|(table, _)| !listed.contains_key(**table)) {
         let again = listed.iter().filter(|(name, other)| policy.spec.source.selects(name) && are_nested(path, other));
-        let again: Vec<String> = again.map(|(name, _)| name.to_string()).collect();
+        let again = output::some_of(again.map(|(name, _)| name));
         if !again.is_empty() {
             let layout = if is_within(source, path) { "table" } else { "database (or warehouse)" };
             bail!(
-                "the files of the published table {table} now look like {}, so their rows would be in the target twice\n\
-                 next: add --layout {layout} to read the folder as before, or run `skein rollback {table}` and copy again",
-                output::some_of(&again)
+                "the files of the published table {table} now look like {again}, so their rows would be in the target twice\n\
+                 next: add --layout {layout} to read the folder as before, or run `skein rollback {table}` and copy again"
             );
         }
     }
@@ -127,7 +127,7 @@ pub(in crate::local) fn published_sources(client: &Client, row: &MigrationRow) -
     if row.phase != Phase::Committed {
         return Ok(Vec::new());
     }
-    Ok(sources(&client.get(&format!("/v1/migrations/{}/plan", row.id), &[])?))
+    Ok(sources(&client.part_of(row.id, "plan")?))
 }
 
 /// Loads the pages of a stored plan's table.
@@ -143,10 +143,7 @@ fn with_files(client: &Client, mut source: PlanSource) -> Result<PlanSource> {
 }
 
 fn sources(one: &PlannedDataset) -> Vec<PlanSource> {
-    match &one.planned {
-        Planned::Ready(plan) => plan.sources().to_vec(),
-        Planned::Refused(_) => Vec::new(),
-    }
+    ready(one).map(|plan| plan.sources().to_vec()).unwrap_or_default()
 }
 
 fn is_text(format: &SourceFormat) -> bool {

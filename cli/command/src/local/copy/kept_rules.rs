@@ -1,7 +1,5 @@
 //! Records the rules of each `copy`. A published table keeps its rules, so a later command with other ones is refused.
 
-use std::collections::BTreeMap;
-use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
@@ -9,7 +7,7 @@ use serde_json::Value;
 use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
 use skein_policy::{CharRule, Policy};
-use skein_protocol::api::{MigrationRow, PolicyDetail};
+use skein_protocol::api::MigrationRow;
 
 use super::keeps_target;
 use super::result::is_published;
@@ -17,18 +15,14 @@ use crate::client::Client;
 use crate::commands::status;
 use crate::local::state::settings_of;
 use crate::local::write;
+use crate::output::by_key;
 
 const FILE_PREFIX: &str = "rules-";
 
 /// The refusal to update a published table with other rules or options than those of its copy.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
 pub(super) struct OtherRules(pub(super) String);
-
-impl fmt::Display for OtherRules {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.0)
-    }
-}
 
 /// The parts of a policy that decide a table's rows and types.
 pub(in crate::local) struct KeptRules {
@@ -78,11 +72,8 @@ impl KeptRules {
 
     /// Refuses unless the published ones among `rows` were copied with these rules.
     pub(super) fn check(&self, folder: &Path, rows: &[MigrationRow], policy: &Policy) -> Result<()> {
-        let mut generations: BTreeMap<Generation, Vec<&MigrationRow>> = BTreeMap::new();
-        for row in rows.iter().filter(|row| is_published(row)) {
-            generations.entry(row.generation).or_default().push(row);
-        }
-        for (generation, rows) in generations {
+        let published = rows.iter().filter(|row| is_published(row));
+        for (generation, rows) in by_key(published.map(|row| (row.generation, row))) {
             // A command that is killed just after it has applied the policy leaves no file.
             let Ok(earlier) = std::fs::read_to_string(file(folder, generation)) else { continue };
             if !self.are_in(&earlier) {
@@ -128,7 +119,7 @@ pub(super) fn with_earlier_limit(client: &Client, document: &str) -> Result<Stri
     const LIMIT: &str = "/spec/approval/maxRemovedPercent";
     let mut document: Value = serde_json::from_str(document)?;
     if document.pointer(LIMIT).is_none() && status::get(client, None)?.policies > 0 {
-        let earlier: PolicyDetail = client.get(&format!("/v1/policies/{}", super::POLICY), &[])?;
+        let earlier = client.policy(super::POLICY)?;
         let default = skein_policy::Approval::default().removal_limit().value();
         if let Some(limit) = earlier.document.pointer(LIMIT).filter(|limit| limit.as_f64() < Some(default)) {
             document["spec"]["approval"]["maxRemovedPercent"] = limit.clone();

@@ -3,7 +3,6 @@
 use anyhow::Result;
 use serde_json::{Value, json};
 use skein_model::loss::LossAnswer;
-use skein_protocol::api::PolicyDetail;
 use skein_protocol::programme::InboxItem;
 
 use super::POLICY;
@@ -20,8 +19,7 @@ pub(super) fn with_answers(client: &Client, document: &str, flags: &[LossAnswer]
     let inbox: Vec<InboxItem> = client.get("/v1/inbox", &[])?;
     let mut asked: Vec<LossAnswer> = inbox.iter().filter_map(|item| Some(item.loss?.answer)).collect();
     if !asked.is_empty() {
-        let previous: PolicyDetail = client.get(&format!("/v1/policies/{POLICY}"), &[])?;
-        let previous = answers_of(&previous.document)?;
+        let previous = answers_of(&client.policy(POLICY)?.document)?;
         asked.retain(|answer| previous.iter().all(|earlier| earlier.kind != answer.kind));
     }
     let mut document: Value = serde_json::from_str(document)?;

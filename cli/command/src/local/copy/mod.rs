@@ -17,7 +17,7 @@ use skein_model::ids::TableName;
 use skein_model::plan::Planned;
 use skein_model::problem::Code;
 use skein_policy::{Policy, UnusedMask};
-use skein_protocol::api::{Action, ApplyAnswer, MigrationRow, PlanDiff};
+use skein_protocol::api::{Action, MigrationRow, PlanDiff};
 
 use super::connections::{absolute, lake, warehouse_below};
 use super::rules::{PolicyArguments, policy_of};
@@ -25,11 +25,10 @@ use super::source::{check_outside, is_iceberg, legacy, table_of, tell_assumption
 use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing};
 use super::{OwnNode, advice, anew, scratch, secrets, understood};
 use crate::args::CopyArgs;
-use crate::client::Client;
+use crate::client::{Client, refused_ids};
 use crate::commands::{plan, wait};
 use crate::exit::Exit;
 use crate::input::on_interrupt;
-use crate::output::Format;
 use crate::output::{self, Tone, note};
 use kept_rules::{KeptRules, OtherRules};
 use overlap::Overlap;
@@ -52,7 +51,7 @@ struct CopyJob<'a> {
     policy: &'a Policy,
 }
 
-pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(arguments: &CopyArgs) -> Result<Exit> {
     let named = absolute(&arguments.source)?;
     // All metadata files of a table share one ledger, so that a later one updates the copy.
     let source = table_of(&named).to_owned();
@@ -108,10 +107,10 @@ pub(crate) fn run(arguments: &CopyArgs, format: Format) -> Result<Exit> {
         let published = ledgers.published_from(&source, &connections, &document, &KeptRules::of(&policy)?);
         let published = published.unwrap_or_else(|error| unchecked(&error));
         let node = OwnNode::start(folder.path(), &connections)?;
-        return dry_run(&node.client, &arguments.source, &document, &published, format);
+        return dry_run(&node.client, &arguments.source, &document, &published);
     }
     let (ledger, lock) = job.enter(&ledgers, ledger)?;
-    match job.record_in(&ledgers, &ledger, lock, format) {
+    match job.record_in(&ledgers, &ledger, lock) {
         // Scripts get this exit code for every table that the copy of another source has published under other rules.
         Err(error) if error.is::<OtherRules>() && ledger.path != ledgers.begun_by(&source).path => {
             output::error(&error);
@@ -162,7 +161,7 @@ impl CopyJob<'_> {
         Ok((sharing, json!({ "legacy": legacy, "lake": self.connections["lake"] })))
     }
 
-    fn record_in(self, ledgers: &Ledgers, ledger: &LedgerFolder, lock: LedgerLock, format: Format) -> Result<Exit> {
+    fn record_in(self, ledgers: &Ledgers, ledger: &LedgerFolder, lock: LedgerLock) -> Result<Exit> {
         let (mut sharing, mut connections) = self.shared_in(ledger)?;
         let mut node = OwnNode::start(&ledger.path, &connections)?;
         on_interrupt(if self.arguments.anew {
@@ -178,7 +177,7 @@ impl CopyJob<'_> {
             node = OwnNode::start(&ledger.path, &connections)?;
         }
         let (published, unpublished): (Vec<_>, Vec<_>) =
-            node.client.migrations(&[], u32::MAX)?.items.into_iter().partition(is_published);
+            node.client.all_migrations(&[])?.into_iter().partition(is_published);
         let names: BTreeSet<&TableName> = published.iter().map(|row| &row.dataset).collect();
         let own = sharing.own.iter().filter(|(table, _)| names.contains(table)).collect();
         earlier::check_layout(self.source, &own, &connections["legacy"], self.policy)?;
@@ -203,7 +202,7 @@ impl CopyJob<'_> {
         // Two commands that hold one ledger each must not wait for the other's.
         drop(lock);
         job.update_overlaps(ledgers, &mut tables)?;
-        result::show(&self.arguments.source, &tables, &unused_masks, &ledger.path, format)
+        result::show(&self.arguments.source, &tables, &unused_masks, &ledger.path)
     }
 }
 
@@ -211,9 +210,8 @@ impl CopyJob<'_> {
 fn warn_of_dropped(unpublished: &[MigrationRow], own: &[MigrationRow]) {
     let stopped = unpublished.iter().filter(|row| row.phase.is_stopped());
     let dropped = stopped.filter(|row| own.iter().all(|one| one.dataset != row.dataset));
-    let names: Vec<String> = dropped.map(|row| row.dataset.to_string()).collect();
+    let names = output::some_of(dropped.map(|row| &row.dataset));
     if !names.is_empty() {
-        let names = output::some_of(&names);
         note!("warning: an earlier copy has not published {names}. Only repeating that copy shows the cause again.");
     }
 }
@@ -325,13 +323,7 @@ impl CopyJob<'_> {
 }
 
 /// Shows the plans. The targets of the `published` tables are expected to exist.
-pub(super) fn dry_run(
-    client: &Client,
-    source: &str,
-    document: &str,
-    published: &BTreeSet<TableName>,
-    format: Format,
-) -> Result<Exit> {
+pub(super) fn dry_run(client: &Client, source: &str, document: &str, published: &BTreeSet<TableName>) -> Result<Exit> {
     let (mut planned, mut totals, remarks) = plan::planned(client, document)?;
     let mut earlier = Vec::new();
     planned.retain_mut(|one| {
@@ -361,8 +353,8 @@ pub(super) fn dry_run(
     // As a tree of JSON values, a plan takes several times its own memory.
     let answer =
         || json!({ "datasets": planned, "totals": totals, "published": earlier, "unusedMasks": remarks.unused_masks });
-    if format == Format::Table || !output::document(format, &answer())? {
-        let plans = || planned.iter().filter_map(result::plan_of);
+    if output::is_text() || !output::document(&answer())? {
+        let plans = || planned.iter().filter_map(plan::ready);
         let tone = if totals.refused == 0 { Tone::Good } else { Tone::Bad };
         plan::print_verdict(tone, &format!("Dry run: {}", plan::summary(&totals).trim()), &remarks.unused_masks)?;
         output::say(&understood::tables(source, names.iter()))?;
@@ -383,11 +375,11 @@ pub(super) fn dry_run(
             }
         })?;
     }
-    Ok(if totals.refused == 0 { Exit::Success } else { Exit::NotCommitted })
+    Ok(Exit::NotCommitted.unless(totals.refused == 0))
 }
 
 pub(super) fn selected(client: &Client, policy: &Policy) -> Result<Vec<MigrationRow>> {
-    let mut rows = client.migrations(&[], u32::MAX)?.items;
+    let mut rows = client.all_migrations(&[])?;
     rows.retain(|row| row.phase != Phase::Cancelled);
     let mut rows = with_selected_source(client, policy, rows)?;
     // A migration that was rolled back counts only until another one has taken its place.
@@ -418,8 +410,7 @@ fn discard_stopped_rounds(client: &Client, policy: &Policy) -> Result<()> {
     loads.retain(|row| row.question.is_some());
     anew::act(client, Action::Pause, &loads)?;
     rows.retain(|row| matches!(row.phase, Phase::Approval | Phase::Paused | Phase::Quarantined));
-    let refused: BTreeSet<_> =
-        anew::act(client, Action::Cancel, &rows)?.refused.iter().map(|one| one.migration).collect();
+    let refused = refused_ids(&anew::act(client, Action::Cancel, &rows)?);
     // A round whose commit may have been applied cannot be discarded. If it cannot go on either, its problem is shown at the end.
     rows.retain(|row| refused.contains(&row.id));
     anew::act(client, Action::Resume, &rows).map(drop)
@@ -439,7 +430,7 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
     let rules = KeptRules::of(policy)?;
     rules.check(folder, &before, policy)?;
     let document = &kept_rules::with_earlier_limit(client, document)?;
-    let applied: ApplyAnswer = client.post_policy("/v1/policies", &[("reason", "skein copy")], document, None)?;
+    let applied = client.apply(document, "skein copy")?;
     rules.record(folder, applied.generation)?;
     ledger.mark_unfinished(source)?;
     let done: u64 =

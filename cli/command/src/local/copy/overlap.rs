@@ -87,7 +87,7 @@ impl Ledgers {
 /// The command's policy for these tables alone.
 pub(super) fn narrowed<'a>(document: &str, tables: impl Iterator<Item = &'a TableName>) -> Result<String> {
     let mut document: Value = serde_json::from_str(document)?;
-    document["spec"]["source"]["include"] = json!(tables.map(ToString::to_string).collect::<Vec<_>>());
+    document["spec"]["source"]["include"] = tables.map(ToString::to_string).collect();
     Ok(document.to_string())
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::Result;
+use itertools::Itertools;
 use serde::Serialize;
 use skein_ledger::Phase;
 use skein_ledger::tasks::Comparison;
@@ -109,9 +110,7 @@ pub(super) fn run(client: &Client, tables: Vec<MigrationRow>, reads_rows: bool) 
 }
 
 fn sorted(notes: Notes) -> Notes {
-    let mut notes: Vec<Note> = notes.into_iter().collect();
-    notes.sort_by_cached_key(Note::to_string);
-    notes.into_iter().collect()
+    notes.into_iter().sorted_by_cached_key(Note::to_string).collect()
 }
 
 /// The rows that a round added, removed and rejected, and the values that changed in reading.

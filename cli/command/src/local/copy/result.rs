@@ -1,13 +1,12 @@
 //! The result of `copy`: its verdict, the tables that stopped, the published tables with their notes, and a next step.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use serde_json::json;
 use skein_decisions::lifecycle::verify::VerificationReport;
 use skein_ledger::Phase;
-use skein_model::plan::{Plan, PlanSource, Planned};
+use skein_model::plan::PlanSource;
 use skein_model::problem::Code;
 use skein_model::source::with_window;
 use skein_policy::UnusedMask;
@@ -17,9 +16,10 @@ use super::recheck::{Checked, Recheck, Rechecks};
 use crate::client::Client;
 use crate::commands::migrations::lifecycle::removals::{self, TableRemoval};
 use crate::commands::migrations::{anomalies, rounds};
+use crate::commands::plan::ready;
 use crate::exit::Exit;
 use crate::local::{advice, understood};
-use crate::output::{self, Format, Table, Tone, counted, counted_as, note, number};
+use crate::output::{self, Table, Tone, counted, counted_as, note, number};
 
 /// Tables that are listed one by one.
 pub(super) const LISTED: usize = 20;
@@ -69,7 +69,7 @@ impl CopiedTable {
     }
 
     fn removals(&self) -> Vec<TableRemoval> {
-        let options = format!(" --ledger {}", output::quoted(&self.ledger.to_string_lossy()));
+        let options = format!(" --ledger {}", output::quoted_path(&self.ledger));
         let rounds = self.recheck.iter().flat_map(|recheck| &recheck.removals);
         rounds.filter_map(|round| TableRemoval::of(&self.row().target, round, &options)).collect()
     }
@@ -96,13 +96,6 @@ pub(in crate::local) fn is_published(row: &MigrationRow) -> bool {
     row.phase == Phase::Committed || (row.follow.is_some() && row.phase != Phase::RolledBack)
 }
 
-pub(super) fn plan_of(one: &PlannedDataset) -> Option<&Plan> {
-    match &one.planned {
-        Planned::Ready(plan) => Some(plan),
-        Planned::Refused(_) => None,
-    }
-}
-
 /// Reads all that [`show`] needs, so that the node can stop.
 pub(super) fn gather(
     client: &Client,
@@ -112,12 +105,11 @@ pub(super) fn gather(
 ) -> Result<Vec<CopiedTable>> {
     let mut tables = Vec::new();
     for row in rows {
-        let report = client.get(&format!("/v1/migrations/{}/report", row.id), &[])?;
+        let report = client.part_of(row.id, "report")?;
         let recheck = rechecks.remove(&row.id);
         let mut is_shared = row.is_change;
         if recheck.as_ref().is_some_and(|recheck| recheck.checked == Checked::Rows) {
-            let verified: Option<VerificationReport> =
-                client.get(&format!("/v1/migrations/{}/verification", row.id), &[])?;
+            let verified: Option<VerificationReport> = client.part_of(row.id, "verification")?;
             is_shared |= verified.is_some_and(|report| report.has_other_rows);
         }
         tables.push(CopiedTable {
@@ -130,31 +122,25 @@ pub(super) fn gather(
         });
     }
     for table in tables.iter_mut().filter(|table| table.is_done() && table.recheck.is_none()).take(LISTED) {
-        let planned: PlannedDataset = client.get(&format!("/v1/migrations/{}/plan", table.row().id), &[])?;
-        table.source = plan_of(&planned).map(|plan| plan.source.clone());
+        let planned: PlannedDataset = client.part_of(table.row().id, "plan")?;
+        table.source = ready(&planned).map(|plan| plan.source.clone());
     }
     Ok(tables)
 }
 
-pub(super) fn show(
-    source: &str,
-    tables: &[CopiedTable],
-    unused_masks: &[UnusedMask],
-    folder: &Path,
-    format: Format,
-) -> Result<Exit> {
+pub(super) fn show(source: &str, tables: &[CopiedTable], unused_masks: &[UnusedMask], folder: &Path) -> Result<Exit> {
     let (done, stopped): (Vec<_>, Vec<_>) = tables.iter().partition(|table| table.is_done());
     let exit = if stopped.is_empty() && !done.is_empty() { Exit::Success } else { Exit::NotCommitted };
     let removals: Vec<TableRemoval> = tables.iter().flat_map(CopiedTable::removals).collect();
     let masked_nothing =
         unused_masks.iter().map(|mask| format!("The mask of {} masked nothing: {}.", mask.column, mask.reason()));
-    if format != Format::Table {
+    if !output::is_text() {
         let reports: Vec<_> = tables.iter().map(|table| &table.report).collect();
         let rechecks: Vec<_> = tables.iter().flat_map(|table| &table.recheck).collect();
         let document = json!({
             "tables": reports, "publishedEarlier": rechecks, "removals": removals, "unusedMasks": unused_masks,
         });
-        output::document(format, &document)?;
+        output::document(&document)?;
         removals::tell(&removals);
         masked_nothing.for_each(|sentence| note!("{sentence}"));
         tell_obstacles(&stopped);
@@ -175,11 +161,8 @@ pub(super) fn show(
         output::say(&format!("\n{}", understood::tables(source, tables.iter().map(|table| &table.row().dataset))))?;
         output::print(&understood::sources(&sources))?;
     }
-    for section in [listing(&done), remarks(tables) + &understood::layout_warning(&sources)] {
-        if !section.is_empty() {
-            output::print(&format!("\n{section}"))?;
-        }
-    }
+    output::print(&output::section(&listing(&done)))?;
+    output::print(&output::section(&(remarks(tables) + &understood::layout_warning(&sources))))?;
     for table in done.iter().filter(|table| !table.report.anomalies.causes.is_empty()).take(LISTED) {
         let title = output::bold(&format!("anomalies of {}", table.row().target));
         output::print(&format!("\n{title}\n{}", anomalies::render(&table.report.anomalies, SHOWN_ANOMALIES)))?;
@@ -259,24 +242,17 @@ fn tell_failures(stopped: &[&CopiedTable]) {
     {
         note!("to take the source as it is now, however many rows that removes, {}", advice::ANEW);
     }
-    let named = problems.iter().map(|(name, problem)| (name.to_string(), problem));
+    let named = problems.iter().map(|(name, problem)| (*name, problem));
     output::tell(&output::losses_of_copy(named));
     problems.retain(|(_, problem)| problem.code != Code::LossNotAccepted);
-    if !problems.is_empty() {
-        let problems = problems.iter().map(|(name, problem)| (name.to_string(), problem));
-        output::tell(&format!("\n{}", output::all_by_cause("stopped", problems)));
-    }
+    let named = problems.iter().map(|(name, problem)| (name, problem));
+    output::tell(&output::section(&output::all_by_cause("stopped", named)));
     tell_obstacles(stopped);
 }
 
 fn tell_obstacles(stopped: &[&CopiedTable]) {
-    let mut by_obstacle: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-    for table in stopped {
-        if let Some(obstacle) = &table.obstacle {
-            by_obstacle.entry(obstacle).or_default().push(table.row().dataset.to_string());
-        }
-    }
-    for (obstacle, names) in by_obstacle {
+    let obstacles = stopped.iter().filter_map(|table| Some((table.obstacle.as_ref()?, &table.row().dataset)));
+    for (obstacle, names) in output::by_key(obstacles) {
         output::tell(&output::fitted_lines(&format!("\n{} cannot be updated: {obstacle}\n", output::some_of(&names))));
     }
 }
@@ -302,8 +278,7 @@ fn listing(done: &[&CopiedTable]) -> String {
         } else {
             output::tinted(Tone::Good, "equal")
         };
-        let cells = [table.row().target.to_string(), table.row().rows_cell(), removed, checksum, read_back];
-        listing.push(cells);
+        listing.row(&[&table.row().target, &table.row().rows_cell(), &removed, &checksum, &read_back]);
     }
     listing.render() + &understood::rest(done.len(), listed)
 }

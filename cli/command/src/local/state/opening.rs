@@ -10,13 +10,12 @@ use skein_model::problem::Code;
 
 use super::{FOR_STORE, IN_TARGET, LedgerFolder};
 use crate::args::Connection;
-use crate::client::refusal_code;
-use crate::client::subjects::is_table;
+use crate::client::{is_table, refusal_code};
 use crate::commands::migrations::rounds;
 use crate::commands::{status, wait};
 use crate::exit::Exit;
 use crate::local::OwnNode;
-use crate::output::{self, quoted};
+use crate::output;
 
 /// Finds the ledger for a command about these tables or policies. `named` is a target, a state folder or a ledger's own folder.
 /// Without it, the working folder and the folders in it are searched, and there may be no ledger.
@@ -42,7 +41,7 @@ pub(crate) fn find(named: Option<&Path>, subjects: &[String]) -> Result<Option<L
             let mut options = String::new();
             for ledger in several {
                 let sources = Vec::from_iter(ledger.sources()?).join(", ");
-                options += &format!("\n  --ledger {}  # from {sources}", quoted(&ledger.path.to_string_lossy()));
+                options += &format!("\n  --ledger {}  # from {sources}", output::quoted_path(&ledger.path));
             }
             bail!("`skein copy` has left several ledgers that could be meant\nnext: add one of these options{options}")
         }

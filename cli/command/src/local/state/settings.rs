@@ -74,12 +74,11 @@ pub(crate) fn require_own_settings(client: &Client, ledger: &LedgerFolder, choic
         Some(settings) => *settings != present,
         None => rules.differ_for(&ledger.path, row),
     };
-    let names: Vec<String> = rows.iter().filter(|row| differs(row)).map(|row| row.dataset.to_string()).collect();
+    let names = output::some_of(rows.iter().filter(|row| differs(row)).map(|row| &row.dataset));
     if !names.is_empty() {
         bail!(
-            "the last `skein copy` into this target had other rules or options than the copy of {}\nnext: repeat that copy with \
-             its own --policy and other options. It copies the changes, and --verify compares every row",
-            output::some_of(&names)
+            "the last `skein copy` into this target had other rules or options than the copy of {names}\nnext: repeat that copy with \
+             its own --policy and other options. It copies the changes, and --verify compares every row"
         );
     }
     Ok(())

@@ -5,20 +5,16 @@ mod sources;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::Range;
 
+use itertools::Itertools;
 use skein_protocol::consumers::TableMapping;
 
 use crate::Unread;
 use crate::code::{Hole, range_in};
 use crate::mentions::{expects_table, words_before};
 use crate::names::{Named, Tables, catalog_in, has_same_shape};
-use crate::reader::unchanged;
-use crate::reader::{Reader, Reading, Repository, Unit};
+use crate::reader::{Reader, Reading, Repository, Unit, unchanged};
 use crate::repository::dbt::{Manifest, Node, PROJECT_FILE, Project};
-use crate::repository::engine::{Engine, Evidence};
-use crate::repository::files::Language;
-use crate::repository::runner::Runner;
-use crate::repository::source::Source;
-use crate::repository::variables::{Setting, Value};
+use crate::repository::{Engine, Evidence, Language, Runner, Setting, Source, Value};
 use crate::sql::Use;
 use crate::sql::moved::check_catalog;
 use crate::sql::rules::{self, computed_columns};
@@ -48,7 +44,7 @@ fn calls(text: &str) -> Vec<Call> {
             Some(source) if &found[1] == "source" => format!("source:{}.{last}", source.as_str()),
             _ => format!("ref:{last}"),
         };
-        Call { hole: Hole { range: range_in(text, found.get(0).map_or("", |whole| whole.as_str())), name }, last }
+        Call { hole: Hole { range: range_in(text, &found[0]), name }, last }
     });
     each.collect()
 }
@@ -271,8 +267,8 @@ impl Graph<'_> {
             found.faults.extend(obstacle);
             found.faults.extend(computed_columns(found.table).map(rules::unapplied));
             if !has_same_shape(found.table) {
-                let names: Vec<&str> = found.table.new_columns.iter().map(|new| new.name.as_str()).collect();
-                found.object(format!("check that it gives exactly the new columns: {}", names.join(", ")));
+                let names = found.table.new_columns.iter().map(|new| &new.name).join(", ");
+                found.object(format!("check that it gives exactly the new columns: {names}"));
             }
             if hooks(node).any(|sql| has_write(sql) && pattern!(r"\bthis\b").is_match(sql)) {
                 found.object("a hook of it writes its table: check that it keeps the other rows");

@@ -2,12 +2,14 @@
 
 use std::collections::HashMap;
 
+use itertools::Itertools;
 use skein_protocol::consumers::{ColumnFate, TableMapping};
 
 use crate::code::line_start;
 use crate::edit::{Edit, Nesting};
+use crate::mentions::has_word;
 use crate::names::{Legacy, Named, Tables};
-use crate::repository::variables::Setting;
+use crate::repository::Setting;
 use crate::repository::yaml::{Leaf, leaves};
 
 /// How each table that the file defines is moved, by `source.table`. A table whose schema Jinja fills is left out.
@@ -43,8 +45,7 @@ pub(super) fn settings(tables: &Tables<'_>, file: usize, text: &str) -> Result<H
         let old = |name: &str| if let Named::Old(table) = tables.find(name, None) { Some(table) } else { None };
         let schema_of =
             |table: &TableMapping| tables.new_name(table).rsplit_once('.').map(|(schema, _)| schema.replace('`', ""));
-        let schemas: Vec<Option<String>> = own.iter().map(|(_, name)| old(name).and_then(schema_of)).collect();
-        let common = schemas.first().cloned().flatten().filter(|_| schemas.iter().all(|one| *one == schemas[0]));
+        let common = own.iter().map(|(_, name)| old(name).and_then(schema_of)).all_equal_value().ok().flatten();
         // The schema is shared, so all tables of a source move together.
         let edits = common.filter(|_| beside(source, "database").is_none()).and_then(|schema| {
             let renamed = own
@@ -81,11 +82,7 @@ fn column_edits(text: &str, leaves: &[Leaf], name: &Leaf, table: &TableMapping) 
     };
     let edit = |leaf: &Leaf| {
         let key = leaf.path.last()?.as_str();
-        let words = || leaf.text.split(|c: char| !c.is_alphanumeric() && c != '_');
-        let column = table
-            .columns
-            .iter()
-            .find(|column| !column.stays() && words().any(|word| word.eq_ignore_ascii_case(&column.name)))?;
+        let column = table.columns.iter().find(|column| !column.stays() && has_word(&leaf.text, &column.name))?;
         if key == "description" || leaf.path == name.path {
             return None;
         }

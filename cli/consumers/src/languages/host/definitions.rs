@@ -1,12 +1,10 @@
 //! The variables that a program sets: by assignment, keyword or key, as arguments, and in strings such as `-d name=value`.
 
 use super::lexer::{Program, Text, argument_name, variable};
+use crate::code::Hole;
 use crate::lexer::{Kind, Span};
 use crate::reader::script::beginning;
-use crate::repository::files::Language;
-use crate::repository::settings;
-use crate::repository::source::Source;
-use crate::repository::variables::{Definition, UNKNOWN};
+use crate::repository::{Definition, Language, Source, UNKNOWN, settings};
 
 pub(crate) fn definitions(source: &Source<'_>) -> Vec<Definition> {
     let programs = [Language::Python, Language::Scala].into_iter().filter_map(|language| Program::of(source, language));
@@ -46,7 +44,7 @@ impl Program<'_> {
                 let name = argument_name(&self.tokens[text.tokens.start]);
                 found.push(Definition::new(&name, 0..0, self.template(text), text.range.clone()));
             }
-            if beginning(&self.code.text[text.range.clone()]).is_none() {
+            if beginning(self.content(text)).is_none() {
                 let original = self.code.original;
                 for mut one in settings::definitions(original, text.range.clone()) {
                     if original[..one.range.start].ends_with('=') {
@@ -61,7 +59,7 @@ impl Program<'_> {
 
     fn template(&self, text: &Text) -> String {
         let is_plain = |name: &str| !name.contains(['{', '}', ':']);
-        let name = |hole: &crate::code::Hole| {
+        let name = |hole: &Hole| {
             if is_plain(&hole.name) { format!("${{{}}}", hole.name) } else { UNKNOWN.to_owned() }
         };
         self.code.filled(text.range.clone(), |hole| Some(name(hole)))
@@ -75,8 +73,7 @@ impl Program<'_> {
     fn definition(&self, key: usize, first: usize) -> Option<Definition> {
         let token = self.tokens.get(first)?;
         let key = &self.tokens[key];
-        let define =
-            |value: String, range| Definition::new(key.text.trim_matches(['"', '\'']), key.range(), value, range);
+        let define = |value: String, range| Definition::new(key.unquoted(), key.range(), value, range);
         let ends = |end: usize| !self.cursor(end).sees(".|(|[|%|+|if|or|and|?") || self.starts[end] == end;
         if let Some(text) = self.text_at(first) {
             let end = self.format_arguments(text).map_or(text.tokens.end, |format| format.end);
@@ -104,14 +101,12 @@ impl Program<'_> {
     /// The values that this file's calls give to the parameters of the function `name`. Without one, a parameter has no known value.
     fn parameters(&self, name: usize) -> Vec<Definition> {
         let items = |open: usize| -> Vec<Span> {
-            let mut cursor = self.cursor(open);
-            let all = cursor.group().map(|group| cursor.items(group)).unwrap_or_default();
+            let all = self.arguments(open).unwrap_or_default();
             all.into_iter()
                 .filter(|item| !(item.is_empty() || item.len() == 1 && self.tokens[item.start].is("self|cls")))
                 .collect()
         };
-        let is_call = |at: &usize| self.tokens[*at].text == self.tokens[name].text && !self.follows(*at, "def");
-        let calls: Vec<Vec<Span>> = (0..self.tokens.len()).filter(is_call).map(|at| items(at + 1)).collect();
+        let calls: Vec<Vec<Span>> = self.callers(name).map(|at| items(at + 1)).collect();
         let mut found = Vec::new();
         for (position, parameter) in items(name + 1).into_iter().enumerate() {
             let key = parameter.start;

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
+
 use super::Host;
 use super::flow::{COLLECTORS, Flow};
 use super::lexer::{Program, Text};
 use crate::code::indentation;
 use crate::lexer::Kind;
-use crate::repository::engine::Engine;
-use crate::repository::runner::Runner;
+use crate::repository::{Engine, Runner};
 
 /// How many variables lead from a cursor to its driver.
 const MAX_DRIVER_STEPS: usize = 3;
@@ -35,7 +36,7 @@ impl Program<'_> {
     }
 
     pub(super) fn function_name(&self, open: usize) -> String {
-        self.chain(open).into_iter().map(|word| self.tokens[word].text).collect::<Vec<_>>().join(".")
+        self.chain(open).into_iter().map(|word| self.tokens[word].text).join(".")
     }
 
     /// The program that a call shows: by its name, its URL, or the origin of its connection.
@@ -49,8 +50,7 @@ impl Program<'_> {
             return Some(runner);
         }
         let connection = if self.calls(open, "read_sql|read_sql_query") {
-            let arguments = self.cursor(open).group().map(|group| self.cursor(open).items(group))?;
-            arguments.get(1)?.end - 1
+            self.arguments(open)?.get(1)?.end - 1
         } else {
             self.chain(open)[0]
         };
@@ -90,12 +90,12 @@ impl Program<'_> {
             if self.cursor(end).sees("if|or|?") && self.starts[end] != end {
                 return None;
             }
-            let expression = &self.code.original[self.bytes(&(first..end))];
+            let expression = self.written(&(first..end));
             let own = Runner::named_in(expression).next();
             own.or_else(|| self.driver(first, steps.checked_sub(1)?))
         };
         let mut seen = BTreeSet::new();
-        let is_new = |first: &usize| seen.insert(&self.code.original[self.bytes(&(*first..self.operand_end(*first)))]);
+        let is_new = |first: &usize| seen.insert(self.written(&(*first..self.operand_end(*first))));
         let origins: Option<Vec<Runner>> = all.filter_map(value).filter(is_new).map(origin).collect();
         Runner::common(origins?).filter(|runner| *runner != Runner::Unclear)
     }
@@ -121,10 +121,13 @@ impl Program<'_> {
 
     /// The other occurrences of the name of the function whose body has a token.
     pub(super) fn callers_of_body(&self, token: usize) -> Vec<usize> {
-        let Some(name) = self.enclosing_function(token) else { return Vec::new() };
+        self.enclosing_function(token).into_iter().flat_map(|name| self.callers(name)).collect()
+    }
+
+    /// The tokens that have the name of the function that is defined at `name`, outside of definitions.
+    pub(super) fn callers(&self, name: usize) -> impl Iterator<Item = usize> {
         (0..self.tokens.len())
-            .filter(|at| self.tokens[*at].text == self.tokens[name].text && !self.follows(*at, "def"))
-            .collect()
+            .filter(move |at| self.tokens[*at].text == self.tokens[name].text && !self.follows(*at, "def"))
     }
 
     /// The words and the format strings that read a variable, within its function if it is local.
@@ -147,11 +150,14 @@ impl Program<'_> {
     pub(super) fn parameter(&self, open: usize, argument: usize) -> Option<usize> {
         let [name] = self.chain(open)[..] else { return None };
         let defines = |at: &usize| self.follows(*at, "def") && self.tokens[*at].text == self.tokens[name].text;
-        let [definition] = (0..self.tokens.len()).filter(defines).collect::<Vec<_>>()[..] else { return None };
-        let items = |open: usize| self.cursor(open).group().map(|group| self.cursor(open).items(group));
-        let mut parameters =
-            items(definition + 1)?.into_iter().map(|item| item.start).filter(|at| !self.tokens[*at].is("self|cls"));
-        let (position, item) = items(open)?.into_iter().enumerate().find(|(_, item)| item.contains(&argument))?;
+        let definition = (0..self.tokens.len()).filter(defines).exactly_one().ok()?;
+        let mut parameters = self
+            .arguments(definition + 1)?
+            .into_iter()
+            .map(|item| item.start)
+            .filter(|at| !self.tokens[*at].is("self|cls"));
+        let (position, item) =
+            self.arguments(open)?.into_iter().enumerate().find(|(_, item)| item.contains(&argument))?;
         if self.cursor(item.start + 1).sees("=") {
             return parameters.find(|at| self.tokens[*at].text == self.tokens[item.start].text);
         }
@@ -198,7 +204,7 @@ impl Host<'_, '_> {
     pub(super) fn engine(&self, text: &Text, flow: &Flow) -> Engine {
         let Self { reader, program, .. } = self;
         let source = reader.source();
-        let sql = &program.code.text[text.range.clone()];
+        let sql = program.content(text);
         let mut engines = Vec::new();
         let mut seen = BTreeSet::new();
         let is_followed = !flow.calls.is_empty() && !flow.is_partial;
@@ -257,7 +263,7 @@ impl Host<'_, '_> {
         if !program.calls(open, "run|call|check_call|check_output|Popen|system|getstatusoutput|BashOperator") {
             return None;
         }
-        let command = &program.code.original[program.bytes(&(open..argument + 1))];
+        let command = program.written(&(open..argument + 1));
         let head = &command[..pattern!(r#"["'\s]-e\b"#).find(command)?.end()];
         Some(Engine::by_call(Runner::named_in(head).last()?, &program.function_name(open)))
     }

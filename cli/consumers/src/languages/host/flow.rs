@@ -1,7 +1,6 @@
 //! Follows a string to the calls that get it, through formatting and one variable. That tells whether the statement is whole.
 
 use super::lexer::{Program, Text};
-use crate::code::indentation;
 use crate::lexer::{Kind, Span};
 
 /// Methods that give their string back, filled or trimmed.
@@ -121,11 +120,10 @@ impl Program<'_> {
             && (self.tokens[first - 2].is("]|)")
                 || self.tokens[first - 2].is_name() && !self.tokens[first - 2].is("in|return|else|or"));
         let names_column = self.receiver(&text.tokens).is_some_and(|open| self.calls(open, COLUMN_CALLS));
-        let content = &self.code.text[text.range.clone()];
+        let content = self.content(text);
         // The value is a mention itself.
         let repeats = |value: &Text| {
-            self.cursor(text.tokens.end).sees(":|->")
-                && self.code.text[value.range.clone()].contains(&format!(".{content}"))
+            self.cursor(text.tokens.end).sees(":|->") && self.content(value).contains(&format!(".{content}"))
         };
         (is_subscript || names_column || self.text_at(text.tokens.end + 1).is_some_and(repeats))
             && !content.contains(['.', '/', ' '])
@@ -161,7 +159,7 @@ impl Program<'_> {
         match self.receiver(span) {
             _ if self.is_message(span) => {}
             _ if span.start > 1
-                && self.tokens[span.start - 2].text.trim_matches(['"', '\'']) == "-e"
+                && self.tokens[span.start - 2].unquoted() == "-e"
                 && self.cursor(span.end).sees("]|,") =>
             {
                 flow.is_shared = true;
@@ -203,7 +201,7 @@ impl Program<'_> {
     /// Follows the variable `holder` from the token `from` up to the next assignment that certainly replaces its value.
     fn follow_variable(&self, holder: usize, from: usize, flow: &mut Flow) {
         let name = self.tokens[holder].text;
-        let depth = |token: usize| indentation(self.code.original, self.anchor(token)).len();
+        let depth = |token: usize| self.depth(token);
         let all = (0..self.tokens.len()).filter(|at| self.tokens[*at].text == name && !self.cursor(at + 1).sees("("));
         let (mut assignments, reads): (Vec<usize>, Vec<usize>) =
             all.partition(|at| self.cursor(at + 1).sees("=") || self.cursor(at + 1).eat(": str|String ="));
@@ -239,7 +237,7 @@ impl Program<'_> {
 
     /// Whether a call takes a table or a query of a JDBC source.
     pub(super) fn is_jdbc(&self, open: usize) -> bool {
-        let option = self.tokens.get(open + 1).map_or("", |first| first.text.trim_matches(['"', '\'']));
+        let option = self.tokens.get(open + 1).map_or("", |first| first.unquoted());
         self.calls(open, "jdbc|options") || self.calls(open, "option") && ["query", "dbtable"].contains(&option)
     }
 

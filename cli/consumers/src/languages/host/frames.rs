@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use skein_protocol::consumers::{ColumnFate, TableMapping};
+use itertools::Itertools;
+use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 
 use super::lexer::{Program, Text, variable};
 use crate::edit::{Edit, Nesting};
 use crate::lexer;
 use crate::mentions::has_word;
 use crate::names::{Legacy, Named, has_same_shape, lost_columns, lost_name, old_shape, quoted, was_partitioned};
-use crate::reader::unchanged;
-use crate::reader::{Reader, Reading};
-use crate::repository::engine::Engine;
-use crate::repository::runner::Runner;
+use crate::reader::{Reader, Reading, unchanged};
+use crate::repository::{Engine, Runner};
 use crate::sql::moved::{check_catalog, overwrite_fault, repartitioned};
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
 use crate::sql::writes::{has_same_layout, new_items};
@@ -133,7 +132,7 @@ pub(super) fn read<'m>(
             if is_folder {
                 found.change("it reads the table: Iceberg's folder also keeps replaced rows");
                 let table = format!("table({})", literal(&site.tables.new_name(found.table)));
-                rewrite.edits.push(Edit::replace(program.bytes(&(call.method..call.arguments.end + 1)), table));
+                rewrite.replace(program.bytes(&(call.method..call.arguments.end + 1)), table);
             } else {
                 site.rename(&mut found, false, &mut rewrite);
             }
@@ -183,12 +182,12 @@ pub(super) fn read<'m>(
 /// Lists a writer whose table an expression names, unless its last string is the table's name, and so a mention.
 fn note_computed_writer(program: &Program<'_>, call: &Call, reading: &mut Reading<'_>) {
     let Some(last) = program.texts.iter().rfind(|text| call.first.contains(&text.tokens.start)) else { return };
-    let string = &program.code.text[last.range.clone()];
+    let string = program.content(last);
     let ends_name =
         last.tokens.end == call.first.end && string.contains('.') && program.code.holes_in(&last.range).is_empty();
     if !ends_name {
         reading.writes_any_table = true;
-        reading.unread.push((call.range.start, "it writes a table whose name the program computes".to_owned(), false));
+        reading.not_understood(call.range.start, "it writes a table whose name the program computes");
     }
 }
 
@@ -198,12 +197,7 @@ pub(super) fn literal(text: &str) -> String {
 }
 
 fn list(items: impl IntoIterator<Item = String>) -> String {
-    items.into_iter().map(|item| literal(&item)).collect::<Vec<_>>().join(", ")
-}
-
-/// Whether the program has a name as a word.
-fn is_named(program: &Program<'_>, name: &str) -> bool {
-    has_word(program.code.original, name)
+    items.into_iter().map(|item| literal(&item)).join(", ")
 }
 
 /// The columns of the DataFrame that a call is made on, if the call before it lists them all as strings.
@@ -215,7 +209,7 @@ fn listed_columns(program: &Program<'_>, call: &Call) -> Option<Vec<String>> {
         let text = program
             .text_at(item.start)
             .filter(|text| text.tokens == item && program.code.holes_in(&text.range).is_empty())?;
-        let found = pattern!(r"(?:^|[\s.])`?(\w+)`?$").captures(&program.code.text[text.range.clone()])?;
+        let found = pattern!(r"(?:^|[\s.])`?(\w+)`?$").captures(program.content(text))?;
         Some(found[1].to_owned())
     };
     let names: Vec<String> =
@@ -233,10 +227,10 @@ fn statement<'a>(program: &Program<'a>, call: &Call) -> &'a str {
 /// Gives the DataFrame its old columns. What the program does with them is not known.
 fn select(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<Edit>, String> {
     let table = found.table;
-    let is_other = |column: &&skein_protocol::consumers::OldColumn| {
-        column.padding().is_some() || matches!(column.now, ColumnFate::Changed(_))
-    };
-    if let Some(column) = table.columns.iter().filter(is_other).find(|column| is_named(program, &column.name)) {
+    let is_other = |column: &&OldColumn| column.padding().is_some() || matches!(column.now, ColumnFate::Changed(_));
+    if let Some(column) =
+        table.columns.iter().filter(is_other).find(|column| has_word(program.code.original, &column.name))
+    {
         return Err(format!("the program names {}, whose values or comparisons change", column.name));
     }
     lost_columns(table).map_or(Ok(()), Err)?;
@@ -244,10 +238,7 @@ fn select(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec
         return Ok(Vec::new());
     }
     found.change("selectExpr gives the old columns");
-    let qualifies = program
-        .texts
-        .iter()
-        .any(|text| program.code.text[text.range.clone()].contains(&format!("{}.", table.old.table)));
+    let qualifies = program.texts.iter().any(|text| program.content(text).contains(&format!("{}.", table.old.table)));
     let alias = if qualifies { format!(".alias({})", literal(&table.old.table)) } else { String::new() };
     Ok(vec![Edit::insert(
         program.tokens[call.arguments.end].end(),
@@ -274,7 +265,7 @@ fn chain(program: &Program<'_>, call: &Call) -> Option<(usize, String)> {
         if !is_constant {
             return false;
         }
-        let last = program.tokens[argument.end - 1].text.trim_matches(['"', '\'']).to_lowercase();
+        let last = program.tokens[argument.end - 1].unquoted().to_lowercase();
         mode = match last.as_str() {
             "overwrite" | "true" => "overwrite".to_owned(),
             "append" | "false" => "append".to_owned(),
@@ -373,7 +364,7 @@ fn check_moved(program: &Program<'_>, call: &Call, found: &mut Use<'_>) {
         }
         let converts = after.eat(". selectExpr") && after.group().is_some();
         if !converts {
-            let named = table.columns.iter().filter(|old| is_named(program, &old.name));
+            let named = table.columns.iter().filter(|old| has_word(program.code.original, &old.name));
             found.faults.extend(named.filter_map(|old| lost_name(table, &old.name)));
         }
         let own = program.bytes(&(call.method..after.at));

@@ -4,10 +4,9 @@ use std::ops::Range;
 
 use crate::code::{Code, braces_length, range_in};
 use crate::edit::on_one_line;
-use crate::lexer::{Cursor, FILLER, Kind, Span, Token};
+use crate::lexer::{Cursor, FILLER, Kind, Span, Token, ends_name};
 use crate::reader::script::beginning;
-use crate::repository::files::Language;
-use crate::repository::source::Source;
+use crate::repository::{Language, Source};
 
 /// One literal.
 #[derive(Debug, Clone)]
@@ -102,7 +101,7 @@ impl Literal {
                     2
                 }
                 _ if self.interpolates && rest.starts_with(opener) => {
-                    let name = 1 + rest[1..].find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len() - 1);
+                    let name = 1 + rest[1..].find(ends_name).unwrap_or(rest.len() - 1);
                     let length = if is_python || rest.starts_with("${") {
                         braces_length(rest).unwrap_or(rest.len())
                     } else {
@@ -167,7 +166,7 @@ fn lex(program: &mut Program<'_>, cell: Range<usize>) -> Option<()> {
     let mut is_new_line = true;
     while let Some(first) = text[start..].chars().next() {
         let rest = &text[start..];
-        let word = rest.find(|c: char| !c.is_alphanumeric() && c != '_').unwrap_or(rest.len());
+        let word = rest.find(ends_name).unwrap_or(rest.len());
         let is_prefix = rest[word..].starts_with('"') || (is_python && rest[word..].starts_with('\''));
         let (kind, length) = match first {
             '\\' if rest[1..].starts_with(['\r', '\n']) => (None, rest.find('\n').map_or(2, |end| end + 1)),
@@ -265,6 +264,22 @@ impl<'a> Program<'a> {
 
     pub(super) fn bytes(&self, tokens: &Range<usize>) -> Range<usize> {
         self.tokens[tokens.start].start..self.tokens[tokens.end - 1].end()
+    }
+
+    /// The items between the bracket at `open` and its partner.
+    pub(super) fn arguments(&self, open: usize) -> Option<Vec<Span>> {
+        let mut cursor = self.cursor(open);
+        cursor.group().map(|group| cursor.items(group))
+    }
+
+    /// A string with its variables masked.
+    pub(super) fn content(&self, text: &Text) -> &str {
+        &self.code.text[text.range.clone()]
+    }
+
+    /// The program's text from the first of these tokens to the last.
+    pub(super) fn written(&self, tokens: &Span) -> &'a str {
+        &self.code.original[self.bytes(tokens)]
     }
 
     /// Masks the string that begins with the token `first`.

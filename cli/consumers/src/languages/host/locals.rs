@@ -3,8 +3,7 @@
 use std::ops::Range;
 
 use super::lexer::{Program, Text};
-use crate::code::indentation;
-use crate::lexer::{Kind, Span};
+use crate::lexer::{Kind, Span, has_token};
 use crate::mentions::is_word_char;
 
 /// How many local variables a label may pass through.
@@ -14,16 +13,16 @@ impl Program<'_> {
     /// The tokens of each function and class of Python, from its keyword, in their order.
     pub(super) fn blocks(&self) -> Vec<Span> {
         let count = self.tokens.len();
-        let depth = |at: usize| indentation(self.code.original, self.anchor(at)).len();
         let heads = (0..count).filter(|at| self.is_python && ["def", "class"].contains(&self.tokens[*at].text));
-        let end = |head: usize| (head + 1..count).find(|at| self.starts[*at] == *at && depth(*at) <= depth(head));
+        let end =
+            |head: usize| (head + 1..count).find(|at| self.starts[*at] == *at && self.depth(*at) <= self.depth(head));
         heads.map(|head| head..end(head).unwrap_or(count)).collect()
     }
 
     /// The function in which the token `name` is a local variable, unless its variables can leave it without being named.
     fn function_of<'b>(&self, blocks: &'b [Span], name: usize) -> Option<&'b Span> {
         let block = blocks.iter().rfind(|block| block.contains(&name))?;
-        let escapes = self.tokens[block.clone()].iter().any(|token| token.is("global|nonlocal|locals|vars"));
+        let escapes = has_token(&self.tokens[block.clone()], "global|nonlocal|locals|vars");
         (self.tokens[block.start].is("def") && !self.follows(name, ".") && !escapes).then_some(block)
     }
 

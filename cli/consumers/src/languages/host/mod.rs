@@ -20,10 +20,10 @@ use crate::lexer::{Kind, token_at};
 use crate::names::base_name;
 use crate::reader::script::{Script, beginning, surround};
 use crate::reader::{Reader, Reading, Unit};
-use crate::repository::files::Language;
-use crate::repository::runner::Runner;
+use crate::repository::{Language, Runner};
 pub(crate) use definitions::definitions;
 use flow::Flow;
+use itertools::Itertools;
 use lexer::{Program, Text};
 pub(crate) use mode::sets_mode;
 
@@ -77,7 +77,7 @@ impl<'a, 'm> Host<'a, 'm> {
         let calls = frames::calls(&mut program);
         let sensors = sensors::read(reader, &program, reading);
         sensors.iter().for_each(|tokens| reading.mentions.explain(program.bytes(tokens)));
-        let is_use = |text: &&Text| pattern!(r"(?i)^\s*use\s+\S+\s*$").is_match(&program.code.text[text.range.clone()]);
+        let is_use = |text: &&Text| pattern!(r"(?i)^\s*use\s+\S+\s*$").is_match(program.content(text));
         let switches_database = program.texts.iter().filter(is_use).count() > 1;
         Some(Self { reader, program, calls, switches_database, sensors })
     }
@@ -86,7 +86,7 @@ impl<'a, 'm> Host<'a, 'm> {
     pub(crate) fn read(&self, cell: &Range<usize>, reading: &mut Reading<'m>) {
         let Self { reader, program, .. } = self;
         if program.broken.contains(cell) {
-            return reading.unread.push((cell.start, "a string or a comment is not closed".to_owned(), false));
+            return reading.not_understood(cell.start, "a string or a comment is not closed");
         }
         let tokens = &program.tokens;
         // Only a string can name a table: all else is an identifier or a comment.
@@ -136,7 +136,7 @@ impl<'a, 'm> Host<'a, 'm> {
     fn read_text(&self, text: &Text, reading: &mut Reading<'m>) {
         let Self { reader, program, .. } = self;
         let first = text.tokens.start;
-        let content = &program.code.text[text.range.clone()];
+        let content = program.content(text);
         let span = program.widened(text.tokens.clone());
         let call = program.receiver(&span);
         let is_given_to = |functions: &str| call.is_some_and(|open| program.calls(open, functions));
@@ -192,7 +192,7 @@ impl<'a, 'm> Host<'a, 'm> {
         let name = self.program.tokens[holder].text;
         let is_local = name.contains(char::is_lowercase)
             && self.program.tokens[..holder].iter().any(|token| token.is("def"))
-            && !indentation(self.program.code.original, self.program.anchor(holder)).is_empty();
+            && self.program.depth(holder) > 0;
         let own = self.reader.source();
         let module = base_name(own.name).split('.').next().unwrap_or_default();
         let imports =
@@ -219,9 +219,9 @@ impl<'a, 'm> Host<'a, 'm> {
         // A program need not run its strings in the order of its lines, nor all of them.
         reading.session.mode = None;
         reading.session.is_mode_unknown = false;
-        let modes: Vec<Option<String>> = flow.calls.iter().map(|open| program.mode_at(*open)).collect();
-        if !is_script && !flow.is_shared && modes.windows(2).all(|pair| pair[0] == pair[1]) {
-            reading.session.outer_mode = modes.into_iter().next().flatten();
+        if !is_script && !flow.is_shared {
+            reading.session.outer_mode =
+                flow.calls.iter().map(|open| program.mode_at(*open)).all_equal_value().ok().flatten();
         }
         let script = Script { code: &program.code, range: text.range.clone(), engine, is_partial: flow.is_partial };
         reader.script(&script, reading, &|unit, session| {

@@ -7,9 +7,7 @@ use crate::edit::{Edit, Nesting};
 use crate::lexer::Kind;
 use crate::reader::script::mode_statements;
 use crate::reader::{Reader, Unit};
-use crate::repository::files::Language;
-use crate::repository::source::Source;
-use crate::repository::stated::MODE;
+use crate::repository::{MODE, Source};
 use crate::sql::Session;
 
 const NO_PLACE: &str = "no rule finds a place for that";
@@ -17,7 +15,7 @@ const NO_PLACE: &str = "no rule finds a place for that";
 /// Whether a file is a program that may change the mode in a running session. `RESET` would undo that, but keeps a builder's value.
 pub(crate) fn sets_mode(file: &Source<'_>) -> bool {
     let changes = |line: &str| line.contains(MODE) && !line.contains(".config(");
-    matches!(file.language, Language::Python | Language::Scala | Language::Notebook) && file.text.lines().any(changes)
+    file.language.is_program() && file.text.lines().any(changes)
 }
 
 /// Drops a unit's need for the static mode, if the user states that every session has it and no code may change it.
@@ -105,7 +103,7 @@ impl Program<'_> {
         if !self.is_in_block(first) {
             return Err("is a body without braces: add them");
         }
-        let callee = &self.code.original[self.bytes(&callee)];
+        let callee = self.written(&callee);
         let indent = indentation(self.code.original, self.anchor(first));
         let mut before = format!("{callee}(\"{set}\"){end_mark}");
         let mut after = format!("{callee}(\"{reset}\"){end_mark}");

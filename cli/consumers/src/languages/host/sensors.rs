@@ -2,14 +2,16 @@
 
 use std::ops::Range;
 
+use itertools::Itertools;
+
 use super::frames::literal;
 use super::lexer::{Program, Text};
+use crate::code::Hole;
 use crate::edit::Edit;
 use crate::reader::{Reader, Reading, Unit};
-use crate::repository::engine::{Engine, Question};
-use crate::repository::runner::Runner;
 use crate::repository::versions::CommonSql;
-use crate::sql::{self, Rewrite, Use};
+use crate::repository::{Engine, Question, Runner};
+use crate::sql::{self, Use};
 
 const SENSORS: &str = "HivePartitionSensor|NamedHivePartitionSensor|MetastorePartitionSensor";
 const IMPORT: &str = "from airflow.providers.common.sql.sensors.sql import SqlSensor";
@@ -44,7 +46,7 @@ fn sensor<'m>(
                 && item.len() <= text.tokens.len() + if key == "partition_names" { 4 } else { 2 }
         };
         let text = program.texts.iter().find(is_alone)?;
-        let word = |hole: &crate::code::Hole| {
+        let word = |hole: &Hole| {
             program.code.original[hole.range.clone()]
                 .starts_with("{{")
                 .then(|| format!("{TEMPLATE}{}_", hole.range.start))
@@ -55,11 +57,7 @@ fn sensor<'m>(
         .and_then(|name| name.split_once('/').map(|(table, path)| (table.to_owned(), path.to_owned())));
     let table = named.as_ref().map(|(table, _)| table.clone()).or_else(|| string("table"));
     let Some(table) = table.filter(|table| !table.contains(TEMPLATE)) else {
-        reading.unread.push((
-            program.tokens[at].start,
-            "a sensor has several tables, or one that is not written out".to_owned(),
-            false,
-        ));
+        reading.not_understood(program.tokens[at].start, "a sensor has several tables, or one that is not written out");
         return None;
     };
     let table = if table.contains('.') {
@@ -70,8 +68,7 @@ fn sensor<'m>(
     let mut found = Use::new(reader.tables.find(&table, None), program.tokens[at].range(), false)?;
     // A sensor for the new table would wait for ever too, so it gets the same edit.
     found.is_moved = false;
-    let of_path =
-        |path: String| path.split('/').map(|part| part.replacen('=', "='", 1) + "'").collect::<Vec<_>>().join(" AND ");
+    let of_path = |path: String| path.split('/').map(|part| part.replacen('=', "='", 1) + "'").join(" AND ");
     let condition =
         named.map(|(_, path)| path).or_else(|| string("partition_name")).map(of_path).or_else(|| string("partition"));
     let is_default = argument("metastore_conn_id|mysql_conn_id").is_none() && !program.tokens[at - at.min(1)].is(".");
@@ -118,7 +115,6 @@ fn sensor<'m>(
             edits.extend(own[1..].iter().map(|item| Edit::replace(program.bytes(&(item.start - 1..item.end)), "")));
         }
     }
-    let (range, rewrite) = (found.range.clone(), Rewrite { uses: vec![found], edits, ..Rewrite::default() });
     let version = common_sql.is_none().then(|| Question {
         text: "Which version of Airflow runs the DAGs?".to_owned(),
         file: source.stated.name.clone(),
@@ -126,7 +122,8 @@ fn sensor<'m>(
         answers: "a version such as 2.7",
     });
     let question = version.or_else(|| engine.question().cloned());
-    let mut unit = Unit { range, rewrite, engine: Some(engine), anchor: Some(program.anchor(at)), ..Unit::default() };
+    let mut unit = Unit { engine: Some(engine), anchor: Some(program.anchor(at)), ..Unit::of(found) };
+    unit.rewrite.edits = edits;
     if let Some(question) = question
         && !unit.rewrite.is_held()
     {

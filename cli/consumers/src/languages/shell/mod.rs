@@ -4,17 +4,15 @@ mod lexer;
 
 use std::ops::Range;
 
+use itertools::Itertools;
+
 use crate::code::{Code, braces_length, range_in};
 use crate::edit::{Edit, on_one_line};
 use crate::lexer::FILLER;
 use crate::names::base_name;
 use crate::reader::script::{Finish, Script, beginning, surround};
 use crate::reader::{Reader, Reading, Unit};
-use crate::repository::engine::Engine;
-use crate::repository::runner::Runner;
-use crate::repository::settings;
-use crate::repository::stated::MODE;
-use crate::repository::variables::{Definition, UNKNOWN};
+use crate::repository::{Definition, Engine, MODE, Runner, UNKNOWN, settings};
 use crate::sql::Session;
 use lexer::{Command, Quoting, Word};
 
@@ -174,8 +172,7 @@ impl<'m> Shell<'_, 'm> {
             || command.piped_to.is_some_and(|next| {
                 !["tee", "mail", "mailx"].contains(&self.commands[next].arguments(&self.code.text).0)
             });
-        let printed: Vec<String> = words.iter().map(|word| word.template(&self.code.text)).collect();
-        let printed = printed.join(" ");
+        let printed = words.iter().map(|word| word.template(&self.code.text)).join(" ");
         !is_kept
             && printed.contains(' ')
             && !pattern!(

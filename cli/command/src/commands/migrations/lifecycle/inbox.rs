@@ -4,17 +4,15 @@ use anyhow::Result;
 use skein_protocol::programme::{InboxItem, InboxKind};
 
 use crate::client::Client;
-use crate::exit::Exit;
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 
-pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()> {
     let mut items: Vec<InboxItem> = client.get("/v1/inbox", &[])?;
     items.retain(|item| policy.is_none_or(|policy| item.policy.0 == policy));
     let (shown, others): (Vec<_>, Vec<_>) = items.into_iter().partition(|item| all || item.is_mine);
-    if output::document(format, &shown)? {
-        return Ok(Exit::Success);
+    if output::document(&shown)? {
+        return Ok(());
     }
     let whom = if all { "a person" } else { "you" };
     if shown.is_empty() {
@@ -49,12 +47,12 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool, format: Form
         Some(InboxItem { next: Some(step), .. }) => next_step::print(Some(step), None),
         Some(item) => {
             let label = if item.kind == InboxKind::Blocking { "see the details" } else { item.summary.as_str() };
-            output::next(label, &Vec::from_iter(item.command.iter().map(String::as_str)));
+            output::next(label, &item.command);
         }
         None if others.is_empty() => next_step::of_scope(client, policy),
         None => {}
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 /// The order in which the node chooses the step of a policy.

@@ -9,8 +9,6 @@ pub(crate) mod rollback;
 pub(crate) mod tasks;
 pub(crate) mod verify;
 
-use std::collections::BTreeSet;
-
 use anyhow::Result;
 use serde::Serialize;
 use skein_model::ids::MigrationId;
@@ -20,10 +18,9 @@ use skein_protocol::api::{HandoverStatus, MigrationRow, RefusedAction};
 use super::rounds::await_tables;
 use super::selection::{Selection, unless_published};
 use crate::args::Choice;
-use crate::client::Client;
+use crate::client::{Client, ids, refused_ids};
 use crate::input::require_consent;
 use crate::output;
-use crate::output::Format;
 
 /// The tables whose task has ended, and why that of the others has not.
 #[derive(Debug, Default)]
@@ -39,8 +36,8 @@ pub(crate) fn run_tasks<T: Serialize>(
     mut tables: Vec<MigrationRow>,
     request: impl Fn(Vec<MigrationId>) -> T,
 ) -> Result<TaskOutcome> {
-    let answer = client.post_in_parts(path, &tables, |part| request(part.iter().map(|row| row.id).collect()))?;
-    let refused: BTreeSet<MigrationId> = answer.refused.iter().map(|one| one.migration).collect();
+    let answer = client.post_in_parts(path, &tables, |part| request(ids(part)))?;
+    let refused = refused_ids(&answer);
     tables.retain(|row| !refused.contains(&row.id));
     let mut outcome = await_tasks(client, tables)?;
     outcome.refused.extend(answer.refused);
@@ -78,14 +75,13 @@ pub(crate) fn handover(row: &MigrationRow) -> Option<&HandoverStatus> {
 fn select(
     client: &Client,
     choice: &Choice,
-    format: Format,
     described: &str,
     wanted: impl Fn(&MigrationRow) -> bool,
 ) -> Result<Selection> {
     let why_skipped =
         |row: &MigrationRow| unless_published(row).or_else(|| (!wanted(row)).then(|| format!("it is not {described}")));
     Selection::read(client, choice, why_skipped)?
-        .announced(format, &format!("none of these tables is {described}\nnext: `skein list` shows how far they are"))
+        .announced(&format!("none of these tables is {described}\nnext: `skein list` shows how far they are"))
 }
 
 /// Ends the command unless the caller agrees to `verb` the tables.

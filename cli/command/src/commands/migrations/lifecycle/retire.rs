@@ -1,6 +1,6 @@
 //! `retire`: ends the probation of tables, and prints how to set their sources aside and delete them later.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anyhow::{Result, bail};
 use skein_decisions::lifecycle::retire::Retirement;
@@ -18,15 +18,13 @@ use crate::commands::consumers::usage;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Table, note};
 
 /// The node makes dozens of requests to the store and the catalog for each table's advice, and mostly waits for them.
 const REQUESTS_AT_ONCE: usize = 8;
 
-pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Result<Exit> {
-    let Selection { tables, skipped } =
-        select(client, &arguments.choice, format, "cut over", |row| handover(row).is_some())?;
+pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
+    let Selection { tables, skipped } = select(client, &arguments.choice, "cut over", |row| handover(row).is_some())?;
     output::tell(&warnings::missing_rows(&tables));
     let chosen = tables.clone();
     // The statements of a table that is retired already are proved and printed again.
@@ -35,7 +33,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Re
     let mut refused = Vec::new();
     if !open.is_empty() {
         if !arguments.yes {
-            if shown.is_empty() && format == Format::Table {
+            if shown.is_empty() && output::is_text() {
                 refuse_during_probation(client, &open)?;
             }
             let general = "After this, late writes are no longer noticed and the cut-over cannot be reverted.";
@@ -64,11 +62,11 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Re
     }
     let sources = read_advice(client, &shown)?;
     let retired = sources.iter().filter(|source| source.retired_at.is_some()).count();
-    if !output::document(format, &serde_json::json!({ "tables": sources, "refused": refused, "skipped": skipped }))? {
+    if !output::document(&serde_json::json!({ "tables": sources, "refused": refused, "skipped": skipped }))? {
         print_share(retired, chosen.len(), if arguments.dry_run { "retired (dry run)" } else { "retired" })?;
     }
     output::tell(&refusals(&refused));
-    if format == Format::Table {
+    if output::is_text() {
         if !sources.is_empty() {
             output::print(&format!("\n{}", text(&sources)))?;
         }
@@ -88,7 +86,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs, format: Format) -> Re
             next_step::after(client, &chosen);
         }
     }
-    Ok(if refused.is_empty() { Exit::Success } else { Exit::Failure })
+    Ok(Exit::Failure.unless(refused.is_empty()))
 }
 
 /// Spares the caller a question if the node would refuse every table.
@@ -148,30 +146,28 @@ fn text(sources: &[Retirement]) -> String {
     let bytes =
         output::bytes(sources.iter().filter(|source| source.withheld.is_empty()).map(|source| source.bytes).sum());
     let mut text = format!("{}\n{bytes} can be freed. Skein deletes no source file.\n", table.render());
-    let mut alike: BTreeMap<_, Vec<String>> = BTreeMap::new();
-    for source in sources {
-        source.findings().for_each(|finding| alike.entry(finding).or_default().push(source.dataset.to_string()));
-    }
-    for ((heading, lines), names) in alike {
-        text.push_str(&output::fitted(&format!("\n{}: {}\n", names.join(", "), heading.to_lowercase())));
-        lines.iter().for_each(|line| text.push_str(&format!("  {}\n", output::one_line(line))));
+    let findings =
+        sources.iter().flat_map(|source| source.findings().map(|finding| (finding, source.dataset.to_string())));
+    for ((heading, lines), names) in output::by_key(findings) {
+        text += &output::fitted(&format!("\n{}: {}\n", names.join(", "), heading.to_lowercase()));
+        lines.iter().for_each(|line| text += &format!("  {}\n", output::one_line(line)));
     }
     let premature: Vec<String> =
         sources.iter().filter(|source| source.is_premature()).map(|source| source.dataset.to_string()).collect();
     if !premature.is_empty() {
-        text.push_str(&output::fitted(&format!("\n{}: {NOT_RETIRED}\n", output::bold("warning"))));
-        premature.iter().for_each(|name| text.push_str(&format!("  {}\n", output::one_line(name))));
+        text += &output::fitted(&format!("\n{}: {NOT_RETIRED}\n", output::bold("warning")));
+        premature.iter().for_each(|name| text += &format!("  {}\n", output::one_line(name)));
     }
     for step in RemovalStep::all(sources) {
-        text.push_str(&format!("\n{}\n", output::bold(step.title)));
-        step.advice.iter().for_each(|sentence| text.push_str(&output::hanging("  ", sentence)));
+        text += &format!("\n{}\n", output::bold(step.title));
+        step.advice.iter().for_each(|sentence| text += &output::hanging("  ", sentence));
         let sql: Vec<String> = step.sql.iter().map(|statement| output::sql(statement)).collect();
         let shell: Vec<String> = step.shell.iter().map(|command| output::shell(command)).collect();
         for (head, lines) in [("in Hive or Spark", sql), ("in a shell", shell)] {
             if !lines.is_empty() {
-                text.push_str(&format!("\n{head}\n"));
+                text += &format!("\n{head}\n");
             }
-            lines.iter().for_each(|line| text.push_str(&format!("{line}\n")));
+            lines.iter().for_each(|line| text += &format!("{line}\n"));
         }
     }
     text

@@ -11,20 +11,19 @@ use crate::args::RollbackArgs;
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Table, Tone, note};
 
 /// Tables that are listed before the question; `--dry-run` lists all.
 const LISTED: usize = 20;
 
-pub(crate) fn run(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {
     if arguments.round.is_some() || !arguments.partition.is_empty() {
-        return partly(client, arguments, format);
+        return partly(client, arguments);
     }
-    let selection = act::chosen(client, Action::Rollback, &arguments.action, format)?;
+    let selection = act::chosen(client, Action::Rollback, &arguments.action)?;
     let chosen = &selection.tables;
     if arguments.dry_run {
-        if !output::document(format, chosen)? {
+        if !output::document(chosen)? {
             let tables = output::counted(chosen.len() as u64, "table");
             output::verdict(Tone::Attention, &format!("{tables} would be rolled back"))?;
             output::print(&targets(chosen))?;
@@ -32,10 +31,10 @@ pub(crate) fn run(client: &Client, arguments: &RollbackArgs, format: Format) -> 
         }
         return Ok(Exit::Success);
     }
-    if format == Format::Table && (!arguments.action.yes || output::is_verbose()) {
+    if output::is_text() && (!arguments.action.yes || output::is_verbose()) {
         output::tell(&targets(&chosen[..chosen.len().min(LISTED)]));
     }
-    act::carry_out(client, Action::Rollback, &selection, &arguments.action, format)
+    act::carry_out(client, Action::Rollback, &selection, &arguments.action)
 }
 
 fn targets(rows: &[MigrationRow]) -> String {
@@ -51,9 +50,9 @@ fn targets(rows: &[MigrationRow]) -> String {
     lists.into_iter().filter(|(_, rows)| !rows.is_empty()).map(render).collect()
 }
 
-fn partly(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<Exit> {
+fn partly(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {
     let RollbackArgs { action, partition, remove, round, dry_run } = arguments;
-    let tables = published(client, &action.choice, format)?.tables;
+    let tables = published(client, &action.choice)?.tables;
     let [table] = tables.as_slice() else {
         bail!("--partition and --round are about one table, and {} are chosen\nnext: name one table", tables.len())
     };
@@ -68,7 +67,7 @@ fn partly(client: &Client, arguments: &RollbackArgs, format: Format) -> Result<E
         reason: action.reason.clone(),
     };
     let preview: RollbackPreview = client.post(&path, &request)?;
-    if !output::document(format, &preview)? {
+    if !output::document(&preview)? {
         let mut lines = Table::new(&["PARTITION", "~GOES"]);
         preview.partitions.iter().for_each(|one| lines.row(&[&one.partition, &one.summary()]));
         output::print(&lines.render())?;

@@ -20,7 +20,6 @@ use crate::client::Client;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, Table, Tone, field, note, one_line};
 
 /// Tables whose findings are printed; `-o json` has those of all.
@@ -33,13 +32,13 @@ struct VerifiedTable {
     verification: Option<VerificationReport>,
 }
 
-pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, arguments: &VerifyArgs) -> Result<Exit> {
     let VerifyArgs { choice, quick, repair, last } = arguments;
     let why_skipped = |row: &MigrationRow| {
         unless_published(row).or_else(|| (!*last && handover(row).is_some()).then(|| "it is cut over".to_owned()))
     };
     let none = "none of these tables can be verified: they are cut over, or not published\nnext: `skein list` shows how far they are";
-    let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(format, none)?;
+    let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(none)?;
     output::tell(&warnings::missing_rows(&tables));
     // A verification ends this pause, but the next round meets the same files again, as after a recovery from a backup.
     let modified: BTreeSet<MigrationId> =
@@ -54,13 +53,13 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
         })?
     };
     let read = |row: &MigrationRow| -> Result<VerifiedTable> {
-        let verification = client.get(&format!("/v1/migrations/{}/verification", row.id), &[])?;
+        let verification = client.part_of(row.id, "verification")?;
         Ok(VerifiedTable { migration: row.id, dataset: row.dataset.clone(), verification })
     };
     let result = |row: &MigrationRow| Some(row.follow.as_ref()?.verified.as_ref()?.result);
     let unequal: Vec<&MigrationRow> = done.iter().filter(|row| result(row) != Some(Comparison::Equal)).collect();
     let mut has_own_rows = false;
-    if format == Format::Table {
+    if output::is_text() {
         let state = within_windows("equal to the source", &done);
         print_verdict(done.len() - unequal.len(), done.len() + refused.len(), &state, &skipped)?;
         let lists_all = output::is_verbose() || *last || unequal.is_empty() && done.len() <= EXPLAINED;
@@ -74,11 +73,11 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
         }
     } else {
         let tables: Vec<VerifiedTable> = done.iter().map(read).collect::<Result<_>>()?;
-        output::document(format, &serde_json::json!({ "tables": tables, "refused": refused, "skipped": skipped }))?;
+        output::document(&serde_json::json!({ "tables": tables, "refused": refused, "skipped": skipped }))?;
     }
     output::tell(&refusals(&refused));
     match unequal.iter().map(|row| (result(row), *row)).max_by_key(|(result, _)| *result) {
-        _ if format != Format::Table => {}
+        _ if !output::is_text() => {}
         Some((Some(Comparison::Differs), row)) if !repair => suggest_repair(client, row, has_own_rows),
         Some((Some(Comparison::Behind), row)) if !repair && modified.contains(&row.id) => {
             output::next("let it sync again", &["verify", &next_step::name_of(client, row), "--repair"]);
@@ -93,11 +92,7 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs, format: Format) -> Re
         },
     }
     let is_whole = unequal.is_empty() && !skipped.iter().any(|table| table.lacks_rows);
-    Ok(match (refused.is_empty(), is_whole) {
-        (false, _) => Exit::Failure,
-        (true, false) => Exit::NotCommitted,
-        (true, true) => Exit::Success,
-    })
+    Ok(if refused.is_empty() { Exit::NotCommitted.unless(is_whole) } else { Exit::Failure })
 }
 
 /// Names the skipped tables too, because a reader of standard output alone would take "1 of 1" for all tables.
@@ -146,17 +141,17 @@ pub(crate) fn findings(dataset: &TableName, report: &VerificationReport) -> Stri
     for Finding { partition, what, cause, columns, samples, .. } in &report.findings {
         let place =
             partition.as_ref().map_or_else(|| dataset.to_string(), |partition| format!("{dataset} {partition}"));
-        text.push_str(&format!("\n{}\n{}", output::bold(&one_line(&place)), field("  found", 10, &one_line(what))));
+        text += &format!("\n{}\n{}", output::bold(&one_line(&place)), field("  found", 10, what));
         if !columns.is_empty() {
-            text.push_str(&field("  columns", 10, &one_line(&columns.join(", "))));
+            text += &field("  columns", 10, &columns.join(", "));
         }
         if let Some(cause) = cause {
-            text.push_str(&field("  likely", 10, &one_line(cause)));
+            text += &field("  likely", 10, cause);
         }
         // A column's name must not be read as a mark of the table's head.
-        let names: Vec<String> =
-            report.columns.iter().map(|name| one_line(name.trim_start_matches(['>', '~', '?']))).collect();
-        let mut rows = Table::new(&["ONLY IN"].into_iter().chain(names.iter().map(String::as_str)).collect::<Vec<_>>());
+        let mut heads = vec!["ONLY IN".to_owned()];
+        heads.extend(report.columns.iter().map(|name| one_line(name.trim_start_matches(['>', '~', '?']))));
+        let mut rows = Table::new(&heads);
         for sample in samples {
             let side = if sample.is_source { "source" } else { "target" };
             let values = sample.values.iter().map(|value| value.as_deref().map_or("NULL".to_owned(), shown::visible));
@@ -165,7 +160,7 @@ pub(crate) fn findings(dataset: &TableName, report: &VerificationReport) -> Stri
         text.push_str(&rows.render());
     }
     if report.more > 0 {
-        text.push_str(&format!("\nand {} more findings\n", output::number(report.more)));
+        text += &format!("\nand {} more findings\n", output::number(report.more));
     }
     text
 }

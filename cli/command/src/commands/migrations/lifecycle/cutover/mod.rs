@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use itertools::Itertools;
 use skein_ledger::Phase;
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_model::problem::{Code, Problem};
@@ -17,11 +18,10 @@ use skein_protocol::readiness::ReadinessState;
 use super::super::selection::{Selection, SkippedTable};
 use super::{ask, handover, run_tasks, select};
 use crate::args::{Choice, CutoverArgs};
-use crate::client::Client;
+use crate::client::{Client, ids};
 use crate::exit::Exit;
 use crate::input::{confirm, is_dialogue, on_interrupt, require_consent};
 use crate::next_step;
-use crate::output::Format;
 use crate::output::{self, note};
 use crate::progress::Progress;
 pub(crate) use view::{list, readiness};
@@ -29,21 +29,21 @@ use view::{print, suggest, text, verdict};
 
 const INTERVAL: Duration = Duration::from_millis(100);
 
-pub(crate) fn run(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
+pub(crate) fn run(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     match arguments {
-        CutoverArgs { approve: true, .. } => decide(client, arguments, CutoverDecision::Approve, format),
-        CutoverArgs { confirm: true, .. } => decide(client, arguments, CutoverDecision::Confirm, format),
-        CutoverArgs { abort: true, .. } => decide(client, arguments, CutoverDecision::Abort, format),
-        CutoverArgs { revert: true, .. } => revert(client, arguments, format),
-        _ => request(client, arguments, format),
+        CutoverArgs { approve: true, .. } => decide(client, arguments, CutoverDecision::Approve),
+        CutoverArgs { confirm: true, .. } => decide(client, arguments, CutoverDecision::Confirm),
+        CutoverArgs { abort: true, .. } => decide(client, arguments, CutoverDecision::Abort),
+        CutoverArgs { revert: true, .. } => revert(client, arguments),
+        _ => request(client, arguments),
     }
 }
 
-fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
+fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     let selection = tables_to_hand_over(client, arguments)?;
     if selection.tables.is_empty() {
         let none = "none of these tables is left to cut over\nnext: `skein list` shows how far they are";
-        return selection.announced(format, none).map(|_| Exit::Failure);
+        return selection.announced(none).map(|_| Exit::Failure);
     }
     let Selection { mut tables, skipped } = selection;
     if !arguments.dry_run
@@ -54,12 +54,11 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         let open = read(client, number)?;
         if open.tables.len() == tables.len() {
             note!("Cut-over {number} of these tables is under way.");
-            return accompany(client, open, arguments, format);
+            return accompany(client, open, arguments);
         }
     }
-    let migrations = tables.iter().map(|row| row.id).collect();
     let mut request = CutoverRequest {
-        migrations,
+        migrations: ids(&tables),
         dry_run: true,
         ignore_writers: arguments.ignore_writers,
         accepted_window: None,
@@ -67,7 +66,7 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         reason: arguments.reason.clone(),
     };
     let mut preview: CutoverView = client.post("/v1/cutovers", &request)?;
-    let may_ask = is_dialogue(format) && !arguments.yes && !arguments.dry_run;
+    let may_ask = is_dialogue() && !arguments.yes && !arguments.dry_run;
     if let Some(window) = preview.window.clone() {
         let asks = may_ask && !arguments.window_only;
         if asks {
@@ -88,8 +87,8 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         note!("warning: {} may lack the policy's new rules. Sync it first, or the cut-over can fail.", row.dataset);
     }
     if arguments.dry_run || preview.problem.is_some() {
-        print(&preview, format)?;
-        if format == Format::Table {
+        print(&preview)?;
+        if output::is_text() {
             suggest_after_preview(client, &preview, &tables);
         }
         return Ok(if preview.problem.is_some() { Exit::Failure } else { Exit::Success });
@@ -105,11 +104,11 @@ fn request(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<E
         }
     }
     ask("cut over", &tables, arguments.yes)?;
-    let migrations = tables.iter().map(|row| row.id).collect();
+    let migrations = ids(&tables);
     let mut cutover: CutoverView =
         client.post("/v1/cutovers", &CutoverRequest { migrations, dry_run: false, ..request })?;
     cutover.skipped.extend(preview.skipped);
-    accompany(client, cutover, arguments, format)
+    accompany(client, cutover, arguments)
 }
 
 /// The last cut-over of these tables, if it is the same for all of them.
@@ -129,10 +128,10 @@ fn send(client: &Client, number: u64, decision: CutoverDecision, reason: &str) -
 }
 
 /// Follows a cut-over. A person at a terminal is asked for each decision that is theirs to make.
-fn accompany(client: &Client, mut cutover: CutoverView, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
-    let asks = is_dialogue(format) && !arguments.yes;
+fn accompany(client: &Client, mut cutover: CutoverView, arguments: &CutoverArgs) -> Result<Exit> {
+    let asks = is_dialogue() && !arguments.yes;
     if !asks {
-        return follow(client, cutover, format);
+        return follow(client, cutover);
     }
     on_interrupt("interrupted: the cut-over is still open. The same command goes on with it, and --abort ends it")?;
     loop {
@@ -150,7 +149,7 @@ fn accompany(client: &Client, mut cutover: CutoverView, arguments: &CutoverArgs,
         cutover =
             CutoverView { skipped: cutover.skipped, ..send(client, cutover.number, decision, &arguments.reason)? };
     }
-    follow(client, cutover, format)
+    follow(client, cutover)
 }
 
 fn suggest_after_preview(client: &Client, preview: &CutoverView, tables: &[MigrationRow]) {
@@ -207,11 +206,10 @@ fn left_out(table: SkippedTable) -> CutoverTable {
 
 fn open_cutovers(tables: &[MigrationRow]) -> Vec<u64> {
     let last = tables.iter().filter_map(|row| row.follow.as_ref()?.cutover);
-    let open: BTreeSet<u64> = last.filter(|(_, step)| !step.is_end()).map(|(number, _)| number).collect();
-    open.into_iter().collect()
+    last.filter(|(_, step)| !step.is_end()).map(|(number, _)| number).sorted().dedup().collect()
 }
 
-fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision, format: Format) -> Result<Exit> {
+fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision) -> Result<Exit> {
     // The tables only identify the cut-over, and the decision holds for all of its tables. So none is skipped.
     let tables = Selection::read(client, &arguments.choice, |_| None)?.tables;
     let is_confirmation = decision == CutoverDecision::Confirm;
@@ -220,7 +218,7 @@ fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision, f
         && let Some((number, CutoverStep::Done)) = shared_cutover(&tables)
         && tables.iter().all(|row| handover(row).is_some())
     {
-        return follow(client, read(client, number)?, format);
+        return follow(client, read(client, number)?);
     }
     let numbers = open_cutovers(&tables);
     let number = match numbers[..] {
@@ -236,14 +234,14 @@ fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision, f
     if is_confirmation {
         let cutover = read(client, number)?;
         if cutover.step > CutoverStep::Stop && !cutover.settings.has_command {
-            return follow(client, cutover, format);
+            return follow(client, cutover);
         }
     }
     let cutover = send(client, number, decision, &arguments.reason)?;
     if decision == CutoverDecision::Approve {
-        return show_approved(cutover, format);
+        return show_approved(cutover);
     }
-    let exit = follow(client, cutover, format)?;
+    let exit = follow(client, cutover)?;
     Ok(if decision == CutoverDecision::Abort { Exit::Success } else { exit })
 }
 
@@ -269,29 +267,29 @@ pub(crate) fn waiting_for_approval(client: &Client, choice: &Choice) -> Result<O
 }
 
 /// Shows a waiting cut-over, asks unless `yes`, and approves it.
-pub(crate) fn approve(client: &Client, cutover: &CutoverView, reason: &str, yes: bool, format: Format) -> Result<Exit> {
+pub(crate) fn approve(client: &Client, cutover: &CutoverView, reason: &str, yes: bool) -> Result<Exit> {
     if !yes {
         note!("{}", verdict(cutover));
         output::tell(&text(cutover, true));
     }
     require_consent(&format!("approve cut-over {}?", cutover.number), yes)?;
-    show_approved(send(client, cutover.number, CutoverDecision::Approve, reason)?, format)
+    show_approved(send(client, cutover.number, CutoverDecision::Approve, reason)?)
 }
 
-fn show_approved(mut cutover: CutoverView, format: Format) -> Result<Exit> {
-    if format == Format::Table && cutover.waits_for.is_none() && cutover.step <= CutoverStep::Verify {
+fn show_approved(mut cutover: CutoverView) -> Result<Exit> {
+    if output::is_text() && cutover.waits_for.is_none() && cutover.step <= CutoverStep::Verify {
         "approved".clone_into(&mut cutover.summary);
     }
-    print(&cutover, format)?;
+    print(&cutover)?;
     suggest(&cutover);
     Ok(Exit::Success)
 }
 
-fn revert(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Exit> {
+fn revert(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     let is_stuck = |row: &MigrationRow| {
         row.follow.as_ref().and_then(|follow| follow.cutover).is_some_and(|(_, step)| step == CutoverStep::HandOver)
     };
-    let Selection { tables, skipped } = select(client, &arguments.choice, format, "on probation", |row| {
+    let Selection { tables, skipped } = select(client, &arguments.choice, "on probation", |row| {
         handover(row).map_or(is_stuck(row), |one| one.retired_at.is_none())
     })?;
     ask("revert the cut-over of", &tables, arguments.yes)?;
@@ -299,29 +297,29 @@ fn revert(client: &Client, arguments: &CutoverArgs, format: Format) -> Result<Ex
         migrations,
         reason: arguments.reason.clone(),
     })?;
-    let exit = super::tasks::tell("revert", &outcome, &skipped, "writers must use the sources again", format)?;
-    if format == Format::Table {
+    let exit = super::tasks::tell("revert", &outcome, &skipped, "writers must use the sources again")?;
+    if output::is_text() {
         next_step::after(client, &outcome.done);
     }
     Ok(exit)
 }
 
-pub(crate) fn show(client: &Client, number: u64, wait: bool, format: Format) -> Result<Exit> {
+pub(crate) fn show(client: &Client, number: u64, wait: bool) -> Result<Exit> {
     let cutover = read(client, number)?;
     if wait {
-        return follow(client, cutover, format);
+        return follow(client, cutover);
     }
-    print(&cutover, format)?;
+    print(&cutover)?;
     suggest(&cutover);
     Ok(Exit::Success)
 }
 
 /// Shows a cut-over until it ends or needs a person. It goes on if the caller leaves.
-fn follow(client: &Client, cutover: CutoverView, format: Format) -> Result<Exit> {
+fn follow(client: &Client, cutover: CutoverView) -> Result<Exit> {
     let cutover = await_rest(client, cutover)?;
-    print(&cutover, format)?;
+    print(&cutover)?;
     suggest(&cutover);
-    Ok(if cutover.step == CutoverStep::Done { Exit::Success } else { Exit::NotCommitted })
+    Ok(Exit::NotCommitted.unless(cutover.step == CutoverStep::Done))
 }
 
 pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<CutoverView> {

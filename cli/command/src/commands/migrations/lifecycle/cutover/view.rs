@@ -1,24 +1,24 @@
 //! Cut-overs in a terminal.
 
 use anyhow::Result;
+use itertools::Itertools;
 use skein_ledger::cutover::CutoverStep;
 use skein_protocol::api::{CutoverView, NextKind};
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
 use crate::client::Client;
-use crate::exit::Exit;
 use crate::next_step;
-use crate::output::{self, Format, Table, Tone, note};
+use crate::output::{self, Table, Tone, note};
 
-pub(crate) fn list(client: &Client, format: Format) -> Result<Exit> {
+pub(crate) fn list(client: &Client) -> Result<()> {
     let cutovers: Vec<CutoverView> = client.get("/v1/cutovers", &[])?;
-    if !output::document(format, &cutovers)? {
+    if !output::document(&cutovers)? {
         let mut table = Table::new(&[">NUMBER", "POLICY", ">TABLES", "?BY", "~STATE", "PROBLEM"]);
         let mut problems = Vec::new();
         for CutoverView { number, policy, tables, requested_by, summary, step, problem, .. } in &cutovers {
             let problem = if step.is_end() { None } else { problem.as_ref() };
             problems.extend(problem.map(|problem| (number, problem)));
-            let code = problem.map(|problem| problem.code.to_string()).unwrap_or_default();
+            let code = problem.map_or("", |problem| problem.code.as_str());
             table.row(&[number, policy, &tables.len(), requested_by, summary, &code]);
         }
         output::print(&table.render())?;
@@ -29,7 +29,7 @@ pub(crate) fn list(client: &Client, format: Format) -> Result<Exit> {
             output::none("cut-overs", false);
         }
     }
-    Ok(Exit::Success)
+    Ok(())
 }
 
 pub(super) fn suggest(cutover: &CutoverView) {
@@ -47,8 +47,8 @@ pub(super) fn suggest(cutover: &CutoverView) {
     }
 }
 
-pub(super) fn print(cutover: &CutoverView, format: Format) -> Result<()> {
-    if output::document(format, cutover)? {
+pub(super) fn print(cutover: &CutoverView) -> Result<()> {
+    if output::document(cutover)? {
         return Ok(());
     }
     let can_begin = cutover.number == 0 && cutover.problem.is_none();
@@ -80,8 +80,7 @@ pub(super) fn tables(cutover: &CutoverView) -> String {
     // With a swap of names, a table's state can have a warning about its folder.
     let needs_states = cutover.number == 0 || cutover.settings.rename && cutover.step == CutoverStep::Done;
     if !needs_states && !output::is_verbose() {
-        let names = Vec::from_iter(cutover.tables.iter().map(|table| table.dataset.to_string()));
-        return output::field("tables", 8, &names.join(", "));
+        return output::field("tables", 8, &cutover.tables.iter().map(|table| &table.dataset).join(", "));
     }
     let mut tables = Table::new(&["TABLE", "NEW NAME", "~STATE"]);
     for table in &cutover.tables {
@@ -92,9 +91,8 @@ pub(super) fn tables(cutover: &CutoverView) -> String {
 
 /// Everything below the verdict, with the failures first.
 pub(super) fn text(cutover: &CutoverView, with_steps: bool) -> String {
-    let of_tables =
-        cutover.tables.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
-    let skipped = cutover.skipped.iter().filter_map(|table| Some((table.dataset.to_string(), table.problem.as_ref()?)));
+    let of_tables = cutover.tables.iter().filter_map(|table| Some((&table.dataset, table.problem.as_ref()?)));
+    let skipped = cutover.skipped.iter().filter_map(|table| Some((&table.dataset, table.problem.as_ref()?)));
     let is_own = cutover.number > 0 || cutover.tables.iter().all(|table| table.problem.is_none());
     let own = cutover.problem.as_ref().filter(|_| is_own).map(|problem| output::explained(problem, false));
     let writers = cutover.unmoved_writers.iter().map(|writer| format!("has not moved: {}\n", output::one_line(writer)));
@@ -107,7 +105,7 @@ pub(super) fn text(cutover: &CutoverView, with_steps: bool) -> String {
         readiness(&cutover.readiness),
         if with_steps || output::is_verbose() { steps(cutover) } else { String::new() },
     ];
-    parts.into_iter().filter(|part| !part.is_empty()).map(|part| format!("\n{part}")).collect()
+    parts.iter().map(|part| output::section(part)).collect()
 }
 
 /// The readiness items of a cut-over, the most pressing first. Items that are met need `--verbose`.
