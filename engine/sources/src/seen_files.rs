@@ -18,7 +18,8 @@ use skein_engine_storage::places::Places;
 use skein_model::note::{NameList, TextNote};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::FilePositions;
-use skein_model::source::{SourceColumn, SourceFile};
+use skein_model::source::{RecordedReading, SourceColumn, SourceFile};
+use skein_model::types::NameIndex;
 
 use crate::columns::parquet_types::MAX_NOTED;
 use crate::findings::Findings;
@@ -97,6 +98,19 @@ impl Tails {
             if !added.is_empty() {
                 findings
                     .note(TextNote::RepeatedNames { file: file.clone(), columns: NameList::first(MAX_NOTED, &added) });
+            }
+        }
+        let stored =
+            NameIndex::of(self.known.iter().flat_map(|tail| tail.schema.fields.iter().map(|field| field.name())));
+        for tail in &self.known {
+            for (field, column) in tail.schema.fields.iter().zip(&names.with_suffixes(&tail.schema.fields)) {
+                if field.name() == column.name() {
+                    continue;
+                }
+                findings.notation(column.name(), RecordedReading::SUFFIXED);
+                if stored.contains(column.name()) {
+                    findings.add(ambiguous_suffix(field.name(), column.name()));
+                }
             }
         }
         self.use_suffixes(&names);
@@ -292,4 +306,14 @@ fn refused(
 /// A listed file in the form of the plan, without rows.
 pub(crate) fn source_file(found: &Found) -> SourceFile {
     found.identity.clone().into_file(found.relative.clone(), found.partition.clone())
+}
+
+/// The refusal of files that disagree on which of two spellings a column with a suffix stands for.
+pub(crate) fn ambiguous_suffix(spelling: &str, column: &str) -> Problem {
+    Problem::new(
+        Code::ColumnAmbiguous,
+        format!("The files' {spelling:?} may belong to the column {column:?}, or to another"),
+        "the files have names that differ only in case, and use them in different ways",
+        "Give the columns the same names in all files",
+    )
 }

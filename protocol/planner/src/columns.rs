@@ -8,7 +8,7 @@ use skein_model::note::{IcebergNote, Notes, RuleNote, TargetNote, Warning};
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::{Conversion, IdentifierField, Masking, OrderBy, Origin, SqlCheck, TargetColumn};
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::source::{Numerals, SourceColumn};
+use skein_model::source::{Numerals, RecordedReading, SourceColumn};
 use skein_model::types::{DataType, NameIndex, without_suffix};
 use skein_policy::rules::projection::{Absent, ColumnValue, NotLowered, Projected, Projection};
 use skein_policy::{CharRule, IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules, Strategy};
@@ -42,6 +42,12 @@ pub(super) struct Columns {
 
 pub(super) fn find<'a>(columns: &'a [SourceColumn], name: &str) -> Option<&'a SourceColumn> {
     columns.iter().find(|column| same_name(&column.name, name))
+}
+
+/// Whether the files repeat a name, which is read as the column `name`.
+pub(super) fn has_suffix(inspection: &Inspection, name: &str) -> bool {
+    let mut suffixed = inspection.readings.iter().flat_map(|reading| reading.columns_in(RecordedReading::SUFFIXED));
+    suffixed.any(|column| same_name(column, name))
 }
 
 /// The dropped columns and fields that are not read, because their type is not supported.
@@ -85,9 +91,7 @@ impl Columns {
         for column in &all {
             columns.lower(schema, column, &projection, is_strict);
         }
-        if is_strict {
-            columns.check_namesakes(&all);
-        }
+        columns.check_namesakes(&all, inspection);
         columns.notes.append(&mut projection.notes);
         columns.identifier_fields = identifiers::kept(policy, inspection, &all, &mut columns.notes);
         columns.required.extend(columns.identifier_fields.iter().map(identifiers::check));
@@ -230,15 +234,16 @@ impl Columns {
     }
 
     /// A rule's name knows no case, so a mask or drop of `email` may also mean the files' `Email`, which is read as `Email_2`.
-    fn check_namesakes(&mut self, columns: &[Projected]) {
+    fn check_namesakes(&mut self, columns: &[Projected], inspection: &Inspection) {
         let is_withheld = |column: &&Projected| column.is_hidden || column.is_dropped;
         let withheld: Vec<&str> = columns.iter().filter(is_withheld).filter_map(|one| one.source.as_deref()).collect();
         let names = NameIndex::of(&withheld);
         for column in columns.iter().filter(|column| !is_withheld(column)) {
-            self.check_namesakes(&column.fields);
+            self.check_namesakes(&column.fields, inspection);
             if let Some(spelling) = without_suffix(&column.name)
                 && let Some(other) = names.position(spelling).map(|position| withheld[position])
-                && other != spelling
+                && (inspection.inputs.reading.is_strict && other != spelling
+                    || self.masking.hides(other) && has_suffix(inspection, &column.name))
                 && column.source.as_ref() == Some(&column.name)
             {
                 self.problems.push(Problem::new(

@@ -10,11 +10,11 @@ use skein_model::omission::Omission;
 use skein_model::plan::merge::{partition_positions, united_file, united_path};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::FilePositions;
-use skein_model::source::{SourceColumn, SourceFiles};
-use skein_model::types::{DataType, StructField};
+use skein_model::source::{DescribedBy, PlainFormat, SourceColumn, SourceFiles, SourceFormat};
+use skein_model::types::{DataType, StructField, without_suffix};
 use skein_policy::Policy;
 
-use super::columns::find;
+use super::columns::{find, has_suffix};
 use super::masked_paths;
 use super::uses::{self, EarlierColumns};
 
@@ -68,7 +68,11 @@ pub fn unite(policy: &Policy, mut tables: Vec<Inspection>, earlier: &EarlierColu
     for column in &settled.columns {
         add_column(&mut union, column, &found[&column.name.to_lowercase()], tables.len());
     }
+    for table in &tables {
+        union.problems.extend(check_suffixes(table, &found).err());
+    }
     settled.add_to(&mut union);
+    union.problems.extend(check_widths(&tables).err());
     union.columns.sort_by_key(|column| column.partition);
     union.partitioned_columns = tables.iter().flat_map(masked_paths::partitioned_columns).cloned().collect();
     union.partitioning.retain(|field| tables.iter().all(|table| table.partitioning.contains(field)));
@@ -81,6 +85,50 @@ pub fn unite(policy: &Policy, mut tables: Vec<Inspection>, earlier: &EarlierColu
     union.absent_columns = absent_columns(&union, &tables);
     union.inputs.merged = tables.iter().filter_map(Inspection::as_source).collect();
     union
+}
+
+/// Refuses a spelling that has a suffix in `table` and none in another, as `Id` has beside `id`. `found` has all tables' columns.
+fn check_suffixes(
+    table: &Inspection,
+    found: &BTreeMap<String, Vec<(&TableName, &SourceColumn)>>,
+) -> Result<(), Problem> {
+    for spelling in
+        table.columns.iter().filter(|one| has_suffix(table, &one.name)).filter_map(|one| without_suffix(&one.name))
+    {
+        let mut namesakes = found.get(&spelling.to_lowercase()).into_iter().flatten();
+        if table.columns.iter().all(|own| own.name != spelling)
+            && let Some((other, _)) = namesakes.find(|(_, column)| column.name == spelling)
+        {
+            let why = format!("{} has it beside another spelling, and {other} has it first or alone", table.dataset);
+            let next = "Give the columns the same names in all tables";
+            return Err(Problem::new(Code::ColumnAmbiguous, format!("merge of column {spelling}"), why, next));
+        }
+    }
+    Ok(())
+}
+
+/// Without a header, only their positions name the columns, so a further field may put every value into another column.
+fn check_widths(tables: &[Inspection]) -> Result<(), Problem> {
+    let width = |table: &Inspection| table.columns.iter().filter(|column| !column.partition).count();
+    let mut headerless = tables.iter().filter(|table| {
+        let lacks_header =
+            matches!(&table.format, Some(SourceFormat::Plain(PlainFormat { csv: Some(csv), .. })) if !csv.header);
+        lacks_header && table.described_by == DescribedBy::Footers && table.inputs.reading.is_strict
+    });
+    let Some(first) = headerless.next() else { return Ok(()) };
+    let Some(other) = headerless.find(|table| width(table) != width(first)) else { return Ok(()) };
+    Err(Problem::new(
+        Code::SchemaConflict,
+        "Files without a header have another number of fields",
+        format!(
+            "the rows of {} have {}, and those of {} have {}",
+            first.dataset,
+            width(first),
+            other.dataset,
+            width(other)
+        ),
+        "Describe the columns of each table, so that they are matched by name",
+    ))
 }
 
 /// For each column that some files lack, their positions in the union.

@@ -57,7 +57,8 @@ class Arrival:
         """The last copy's rows, or its error code."""
         said = self.answer.stdout
         if self.answer.returncode:
-            assert re.search(r'[Cc]olumn "?[kab]\b', said), f"the refusal names no column: {said}"
+            cause = r'[Cc]olumn "?[kab]\b' + ("" if self.drawing.expected() else "|rows that the filter keeps")
+            assert re.search(cause, said), f"the refusal does not name its cause: {said}"
             return re.search(r"[A-Z]+_[A-Z_]+", said)[0]
         with closing(sqlite3.connect(self.folder / "lake/catalog.db")) as catalog:
             [(metadata,)] = catalog.execute("SELECT metadata_location FROM iceberg_tables")

@@ -102,6 +102,13 @@ impl StoredTypes<'_> {
             let valueless = self.valueless_parts(&column.name, stored, &disputed, findings)?;
             candidates.push(Candidate { data_type: &stored.data_type, valueless });
         }
+        // A type that was published without any value has no say either.
+        if self.inspector.reading.is_strict
+            && let Some(same) = column.types.iter().position(|stored| Some(&stored.data_type) == published)
+            && candidates[same + 1].valueless.contains(&PartPath::new())
+        {
+            candidates[0].valueless.insert(PartPath::new());
+        }
         let of_files = &candidates[usize::from(published.is_some())..];
         let mut with_values = Vec::new();
         for (stored, candidate) in column.types.iter().zip(of_files) {

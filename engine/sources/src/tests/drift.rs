@@ -123,3 +123,15 @@ fn a_published_type_stays_if_it_holds_the_new_values() {
         assert_eq!(number(&rows(&found)[0]), value);
     }
 }
+
+#[test]
+fn files_that_disagree_on_the_column_of_a_spelling_are_refused() {
+    let warehouse = Warehouse::new(None);
+    let one = || array("int", Some(1.0));
+    write(&warehouse, "t/a", vec![("Name", one()), ("name_2", one())]);
+    write(&warehouse, "t/b", vec![("name", one())]);
+    assert_eq!(codes(&warehouse.inspect("t")), [Code::ColumnAmbiguous]);
+    warehouse.text("c/a.csv", "id,Id\n1,2\n");
+    warehouse.text("c/b.csv", "Id,id\n2,1\n");
+    assert_eq!(codes(&warehouse.inspect_with("c", &ReadOptions::of_new_table())), [Code::ColumnAmbiguous]);
+}

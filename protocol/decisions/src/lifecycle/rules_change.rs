@@ -66,7 +66,13 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
         Some(format!("columns of {} were changed, moved or removed", replaced.join(", ")))
     } else if !replaced.is_empty() || !source_columns::is_appended(&before.columns, &after.columns) {
         let changed = before.columns.iter().find(|column| !after.columns.contains(column));
-        let example = changed.map(|column| format!(", such as {}", column.name)).unwrap_or_default();
+        let example = changed.map(|was| match after.columns.iter().find(|now| now.name == was.name) {
+            Some(now) => {
+                format!(", such as {}, which was read as {} and is {} now", was.name, was.data_type, now.data_type)
+            }
+            None => format!(", such as {}", was.name),
+        });
+        let example = example.unwrap_or_default();
         Some(format!("columns of the source were changed, moved or removed{example}"))
     } else {
         (is_complete && has_other_format).then(|| "the source's files are read in another way now".to_owned())

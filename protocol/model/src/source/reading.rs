@@ -137,6 +137,9 @@ pub struct RecordedReading {
 }
 
 impl RecordedReading {
+    /// The notation of a column whose name has got a suffix, because its files repeat it.
+    pub const SUFFIXED: &str = "suffixed";
+
     /// The columns and fields that have this notation.
     pub fn columns_in<'a>(&'a self, notation: &'a str) -> impl Iterator<Item = &'a String> {
         self.notations.iter().filter(move |(_, found)| found.contains(notation)).map(|(column, _)| column)

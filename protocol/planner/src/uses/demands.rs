@@ -11,13 +11,15 @@ use skein_policy::{CleanRule, MaskWith, Policy};
 #[derive(Debug, Clone, Default)]
 pub(super) struct Demands {
     pub(super) cast: Option<DataType>,
-    /// Whether a rule casts, computes or drops it, so that the type in which it is read is not published.
+    /// Whether a rule casts, computes, hashes or drops it, so that the type in which it is read is not published.
     pub(super) is_replaced: bool,
     pub(super) is_dropped: bool,
     /// Whether a mask or an expression takes its text.
     pub(super) as_text: bool,
     /// Whether an expression compares it, or computes with it.
     pub(super) as_number: bool,
+    /// Whether an expression reads it in any way.
+    pub(super) is_evaluated: bool,
     pub(super) is_key: bool,
     pub(super) is_order: bool,
 }
@@ -40,6 +42,7 @@ pub(super) fn of(policy: &Policy, dataset: &TableName) -> BTreeMap<String, Deman
     for rule in &schema.cast {
         let demands = on(&mut all, &rule.column);
         demands.cast = Some(rule.data_type.clone());
+        demands.as_text = rule.format.is_some();
         demands.is_replaced = true;
     }
     for rule in &schema.drop {
@@ -48,7 +51,9 @@ pub(super) fn of(policy: &Policy, dataset: &TableName) -> BTreeMap<String, Deman
         demands.is_replaced = true;
     }
     for rule in schema.mask.iter().filter(|rule| rule.with != MaskWith::Redact) {
-        on(&mut all, &rule.column).as_text = true;
+        let demands = on(&mut all, &rule.column);
+        demands.as_text = true;
+        demands.is_replaced = true;
     }
     let mut uses = spec.filter.as_ref().map(|filter| filter.uses(ValueUse::AsPublished)).unwrap_or_default();
     for rule in &schema.compute {
@@ -59,6 +64,7 @@ pub(super) fn of(policy: &Policy, dataset: &TableName) -> BTreeMap<String, Deman
     }
     for (path, usage) in uses {
         let demands = on(&mut all, &path);
+        demands.is_evaluated = true;
         demands.as_text |= usage == ValueUse::Text;
         demands.as_number |= usage == ValueUse::Number;
     }

@@ -109,8 +109,8 @@ pub(crate) fn settle(policy: &Policy, tables: &mut [Inspection], earlier: &Earli
     }
     let known = earlier.columns.iter().map(|column| (column.name.to_lowercase(), &column.data_type)).collect();
     settler.settled.columns = settler.fields("", fields, &known, &Demands::default());
-    if tables.len() > 1 && settler.is_strict {
-        json_text::share(tables, &settler.tables);
+    if settler.is_strict {
+        settler.settled.problems.extend(json_text::settle(tables, &settler.tables, &settler.demands));
     }
     for (table, TableFacts { retyped, .. }) in tables.iter_mut().zip(settler.tables) {
         if !retyped.is_empty() {
@@ -131,7 +131,7 @@ struct TableFacts {
     is_blank: bool,
     /// The paths that are read in another type than its inspection has said.
     retyped: Vec<String>,
-    /// The paths at which it has other values than strings and times, and which become strings without a cast.
+    /// The paths at which it has other values than strings and times, and which a merge makes strings.
     become_strings: Vec<String>,
 }
 
@@ -249,9 +249,14 @@ impl Settler<'_> {
             return nested;
         }
         let mut inspected: Vec<DataType> = parts.iter().map(|(_, data_type)| (*data_type).clone()).collect();
-        let stands_in = self.earlier.is_partial && self.tables.len() > 1 && published.is_some() && !had_no_value;
-        if inspected.is_empty() || stands_in && !inferred_tables.is_empty() {
+        let is_partial = self.earlier.is_partial && published.is_some() && !inferred_tables.is_empty();
+        if inspected.is_empty() || is_partial && !had_no_value && (self.tables.len() > 1 || recorded.is_some()) {
             inspected.push(without_values);
+        } else if is_partial && self.is_strict && facts.is_declared && published == Some(&DataType::Double) {
+            // pandas writes a column of nulls as doubles. Only all files tell whether integers must become doubles.
+            if facts.types.iter().all(|(data_type, _)| *data_type == DataType::BigInt) {
+                inspected = vec![DataType::BigInt];
+            }
         }
         if let Some(published) = published.filter(|_| !inferred_tables.is_empty()) {
             self.add_published(&mut facts, recorded, published);
@@ -278,7 +283,7 @@ impl Settler<'_> {
             matches!(data_type, DataType::String | DataType::Decimal { .. }) && (self.is_strict || facts.is_respelled);
         for (table, own) in parts {
             let is_bare = own.is_number() || !own.is_primitive() || *own == DataType::Boolean;
-            if is_bare && data_type == DataType::String && demands.cast.is_none() {
+            if is_bare && data_type == DataType::String && self.tables.len() > 1 {
                 self.tables[table].become_strings.push(path.replace("[]", ""));
             }
             if *own != data_type && inferred_tables.contains(&table) && (needs_files || self.tables.len() == 1) {

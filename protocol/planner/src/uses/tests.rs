@@ -100,6 +100,25 @@ fn a_column_whose_text_an_expression_needs_is_still_published_as_numbers() {
 }
 
 #[test]
+fn a_format_or_a_quoted_alternative_needs_the_text_and_a_cast_gets_a_decimal_point() {
+    for rule in
+        ["cast: [{ column: i, type: date, format: yyyy.M }]", "compute: [{ name: j, sql: \"coalesce(i, 'none')\" }]"]
+    {
+        let spec = format!("  schema: {{ {rule} }}\n");
+        assert_eq!(outcome(&settled(&spec, table("t", &["double"], &[(1, 2)]), &EarlierColumns::default())), "string");
+    }
+    let spec = "  filter: try_cast(i as double) > 5\n";
+    let mut found = table("t", &["double"], &[(1, 1), (1, 2)]);
+    found.facts.get_mut("i").unwrap().digits.has_commas = true;
+    let plan = plan(spec, &settled(spec, found, &EarlierColumns::default()));
+    assert!(
+        matches!(&plan.rules[0].rule, Rule::Filter { sql } if sql.contains("replace(`i`, ',', '.')")),
+        "{:?}",
+        plan.rules
+    );
+}
+
+#[test]
 fn a_round_judges_its_files_together_with_the_published_ones() {
     let round = |first: Inspection, mut later: Inspection, scope: PartitionScope| {
         let published = plan("", &settled("", first, &EarlierColumns::default()));

@@ -221,16 +221,15 @@ impl<'a> Projection<'a> {
         }
     }
 
-    /// Makes numbers again of the columns that are read as strings only because a rule needs their text.
+    /// Makes numbers again of the columns and fields that are read as strings only because a rule needs their text.
     pub fn parse_numerals(&mut self) -> Result<(), NotLowered> {
-        for position in 0..self.columns.len() {
-            let column = &self.columns[position];
-            let numerals = self.source.numerals(&column.path.to_lowercase());
-            if let (ColumnValue::Source(sql), Some(numerals)) = (&column.value, numerals)
-                && !numerals.stay_strings
+        for (path, facts) in &self.source.facts {
+            if let Some(numerals) = facts.numerals.as_ref().filter(|numerals| !numerals.stay_strings)
+                && let Ok(Projected { value: ColumnValue::Source(sql), .. }) = self.field(path)
             {
-                let (sql, _) = self.typed(&Expression::of_plan(sql, Kind::Row).expect("it is a quoted name"))?;
-                self.columns[position].compute(sql, numerals.data_type.clone())?;
+                let read = Expression::of_plan(sql, Kind::Row).expect("it is a quoted path");
+                let (sql, _) = self.typed(&read)?;
+                self.field(path)?.compute(sql, numerals.data_type.clone())?;
             }
         }
         Ok(())

@@ -245,6 +245,34 @@ fn the_origin_column_does_not_hide_a_masked_file_that_two_merged_tables_share() 
 }
 
 #[test]
+fn merged_text_tables_are_read_as_the_files_of_one_folder_would_be() {
+    let world = World::empty();
+    let files = r#"mkdir -p j.db/{a,b} h.db/{a,b}; echo '{"v":5}' > j.db/a/x.json; echo '{"v":"5"}' > j.db/b/x.json
+                   echo 1,2 > h.db/a/x.csv; echo 3,4,5 > h.db/b/x.csv"#;
+    without_node(&world, files, 0);
+    let merge = |source: &str, rules: &str, code| {
+        let policy = format!("{{strategy: merge, target: {{name: m.all}}, {rules}}}");
+        without_node(&world, &format!("rm -rf new; skein copy {source} new --policy - <<<'{policy}'"), code)
+    };
+    let exact = "clean: [{dropDuplicates: exact}]";
+    let said = merge("j.db", exact, 0);
+    assert!(said.contains(": 2 rows."), "{said}");
+    let said = merge("j.db", &format!("{exact}, schema: {{cast: [{{column: v, type: int}}]}}"), 0);
+    assert!(said.contains(": 1 row."), "{said}");
+    let refusal = merge("j.db", "filter: v = 5", 3);
+    assert!(refusal.contains("keep their quotes"), "{refusal}");
+    let refusal = merge("--header false h.db", "", 3);
+    assert!(refusal.contains("SCHEMA_CONFLICT"), "{refusal}");
+
+    let files = r"mkdir -p c.db/{a,b} d.db/a; printf 'id,Id\n1,2\n' > c.db/a/x.csv; printf 'Id,id\n4,3\n' > c.db/b/x.csv
+                  printf 'id,id\n1,2\n' > d.db/a/x.csv";
+    without_node(&world, files, 0);
+    for refusal in [merge("c.db", "", 3), merge("d.db", "schema: {mask: [{column: id, with: redact}]}", 3)] {
+        assert!(refusal.contains("COLUMN_AMBIGUOUS"), "{refusal}");
+    }
+}
+
+#[test]
 fn tables_with_equal_rows_are_merged_only_after_a_person_has_allowed_it() {
     let world = World::with(&[("a.db/de/x", FEW), ("a.db/fr/x", OTHERS)]);
     let merge = |name: &str, properties: &str, code| {

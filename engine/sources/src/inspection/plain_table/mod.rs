@@ -18,10 +18,10 @@ use skein_model::note::{ListingNote, NameList, TextNote};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{
-    InspectionPurpose, OtherFormat, PlainFormat, RuleInputs, SourceColumn, SourceFile, SourceFiles, SourceFormat,
-    even_borders,
+    InspectionPurpose, OtherFormat, PlainFormat, RecordedReading, RuleInputs, SourceColumn, SourceFile, SourceFiles,
+    SourceFormat, even_borders,
 };
-use skein_model::types::{DataType, StructField};
+use skein_model::types::{DataType, StructField, is_same_name, without_suffix};
 
 use super::large_text::surveys::{KnownSurvey, KnownSurveys, SurveySettings, unless_unreadable};
 use super::text_table::Columns;
@@ -29,7 +29,7 @@ use super::{Inspector, Seen};
 use crate::findings::Findings;
 use crate::listing::{Found, Listing};
 use crate::read::failures::decode_failure;
-use crate::seen_files::source_file;
+use crate::seen_files::{ambiguous_suffix, source_file};
 use names::{ColumnNames, DESCRIBE, EarlierFiles, FirstRows, MAX_NOTED, check_described};
 use quoting::{BareQuotes, Escapes};
 use refusal::refusal;
@@ -183,6 +183,18 @@ impl Inspector<'_> {
         Ok(())
     }
 
+    /// A header's later spelling gets the suffix, so `id,Id` and `Id,id` would exchange their columns.
+    fn check_suffixes(&self, suffixed: &[String], earlier: &[String]) -> Result<(), Problem> {
+        let known = self.reading.known.iter().filter(|known| known.purpose != InspectionPurpose::Comparison);
+        let all = known.flat_map(|known| &known.columns).map(|column| &column.name).chain(earlier);
+        for name in suffixed {
+            if let Some(other) = all.clone().find(|other| *other != name && is_same_name(other, name)) {
+                return Err(ambiguous_suffix(without_suffix(name).unwrap_or(name), other));
+            }
+        }
+        Ok(())
+    }
+
     fn known_names(&self) -> ColumnNames {
         ColumnNames::of(self.reading.known.iter().flat_map(|known| &known.columns).map(|column| &column.name))
     }
@@ -301,6 +313,10 @@ impl Inspector<'_> {
                         );
                     }
                 }
+                if survey.format.csv.is_some() && self.reading.is_strict {
+                    self.check_suffixes(&survey.renamed, table.fields.names())?;
+                }
+                survey.renamed.iter().for_each(|name| findings.notation(name, RecordedReading::SUFFIXED));
                 if survey.shares_lines {
                     findings.note(ListingNote::ReadAsExport);
                 }

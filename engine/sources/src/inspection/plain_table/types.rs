@@ -1,7 +1,7 @@
 //! Infers the columns of CSV and JSON files, and reports the facts by which the planner judges them.
 
 use skein_engine_formats::text::plain::KnownTypes;
-use skein_model::note::{NameList, StringReason, TextNote};
+use skein_model::note::{NameList, TextNote};
 use skein_model::source::{InspectionPurpose, KnownColumns, RuleInputs, SourceColumn};
 use skein_model::types::{DataType, StructField};
 
@@ -75,8 +75,7 @@ pub(super) fn inferred(
     columns
 }
 
-/// Whether a note only says that a column would need a cast, and the policy has one.
+/// Whether a note says that a column stays a string, although the policy casts it.
 fn is_settled_by_cast(note: &TextNote, rules: &RuleInputs) -> bool {
-    let TextNote::StaysString { column, why } = note else { return false };
-    matches!(why, StringReason::UnclearForm { .. } | StringReason::NumbersAsStrings) && rules.cast_of(column).is_some()
+    matches!(note, TextNote::StaysString { column, .. } if rules.cast_of(column).is_some())
 }

@@ -40,7 +40,7 @@ impl Widths {
                 "Without a header, nothing tells which fields belong together. Move the files of each width into a folder of their own",
             ),
             None if *width == columns.len() => {
-                // Lets a round or a merge notice files of another width.
+                // Lets a round notice files of another width.
                 findings.notation(&columns[0].0, &format!("rows of {width} fields"));
                 return Ok(());
             }

@@ -11,8 +11,10 @@ use crate::source::Numerals;
 /// How a value is used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ValueUse {
-    /// It is passed on, parsed, or tested for null or for a quoted constant.
+    /// It is passed on, or tested for null or for a quoted constant.
     AsPublished,
+    /// It is cast to a number.
+    Parsed,
     /// Its characters matter.
     Text,
     /// It is compared with other values, or computed with.
@@ -42,7 +44,10 @@ impl Expression {
                 let replace = function_named("replace").expect("it is on the list");
                 text = Node::Call(replace, vec![text, Node::Text(",".to_owned()), Node::Text(".".to_owned())]);
             }
-            *node = Node::Cast { value: Box::new(text), to: numerals.data_type.clone(), lenient: false };
+            *node = match usage {
+                ValueUse::Parsed if numerals.stay_strings => text,
+                _ => Node::Cast { value: Box::new(text), to: numerals.data_type.clone(), lenient: false },
+            };
         });
         parsed
     }
@@ -63,13 +68,26 @@ fn beside(other: &Node) -> ValueUse {
 }
 
 fn walk(node: &mut Node, usage: ValueUse, see: &mut impl FnMut(&mut Node, String, ValueUse)) {
-    use ValueUse::{AsPublished, Number, Text};
+    use ValueUse::{AsPublished, Number, Parsed, Text};
     if let Some(path) = path_of(node) {
         return see(node, path, usage);
     }
+    // Beside a quoted constant, as in `coalesce(code, 'none')`, an alternative becomes a string.
+    let has_text = |node: &Node| matches!(node, Node::Text(_));
+    let usage = match &*node {
+        _ if usage != AsPublished => usage,
+        Node::Call(function, arguments) if function.name == "coalesce" && arguments.iter().any(has_text) => Text,
+        Node::Case { branches, otherwise, .. }
+            if branches.iter().map(|(_, then)| then).chain(otherwise.as_deref()).any(has_text) =>
+        {
+            Text
+        }
+        _ => usage,
+    };
     let of_operands = match &*node {
         Node::Like { .. } | Node::Binary(_, Operator::Concat, _) => Text,
         Node::Cast { to, .. } if to.is_text() => Text,
+        Node::Cast { to, .. } if to.is_number() => Parsed,
         Node::Cast { .. } | Node::Is { .. } | Node::Aggregate { function: Aggregate::Count, .. } => AsPublished,
         Node::Binary(
             left,

@@ -16,8 +16,10 @@ pub(super) fn best_rank(removed: &str, kept: &str, descending: bool) -> Option<O
         return None;
     }
     let directed = |order: Ordering| if descending { order.reverse() } else { order };
-    let removed_number = number(removed);
-    if let (Some(removed), Some(kept)) = (removed_number, number(kept)) {
+    // Beside `10,5`, the comma of `9,125` groups no thousands.
+    let has_comma = has_decimal_comma(removed) || has_decimal_comma(kept);
+    let removed_number = number(removed, has_comma);
+    if let (Some(removed), Some(kept)) = (removed_number, number(kept, has_comma)) {
         return Some(directed(removed.cmp(&kept)));
     }
     let removed_times = instants(removed);
@@ -51,13 +53,18 @@ fn are_codes(one: &str, other: &str) -> bool {
         && !(month(one).is_some() && month(other).is_some())
 }
 
-/// Reads `-9.5`, `1e3`, `$1,234.50` and `1.234,5`.
-fn number(text: &str) -> Option<i128> {
-    let text = text.trim_matches([' ', '$', '€', '£', '%']);
-    let has_decimal_comma = text
-        .rsplit_once(',')
-        .is_some_and(|(before, after)| !after.contains('.') && (after.len() != 3 || before.contains('.')));
-    let plain = if has_decimal_comma { text.replace('.', "").replace(',', ".") } else { text.replace(',', "") };
+const AROUND_NUMBERS: [char; 5] = [' ', '$', '€', '£', '%'];
+
+fn has_decimal_comma(text: &str) -> bool {
+    let parts = text.trim_matches(AROUND_NUMBERS).rsplit_once(',');
+    parts.is_some_and(|(before, after)| !after.contains('.') && (after.len() != 3 || before.contains('.')))
+}
+
+/// Reads `-9.5`, `1e3` and `$1,234.50`, or `1.234,5`.
+fn number(text: &str, has_comma: bool) -> Option<i128> {
+    let text = text.trim_matches(AROUND_NUMBERS);
+    let plain =
+        if has_comma && text.contains(',') { text.replace('.', "").replace(',', ".") } else { text.replace(',', "") };
     numbers::decimal(&plain, SCALE)
 }
 
@@ -166,6 +173,7 @@ mod tests {
             "9999|1e4",
             "$999|$1,234.50",
             "999,5|1.234,5",
+            "9,125|10,5",
             "99999999999999999|100000000000000000",
             "10|NA",
             "v9|v10",
