@@ -144,3 +144,14 @@ fn a_single_file_is_listed_in_its_place_and_where_it_is_set_aside() {
     warehouse.write("db.db/.one.csv.skein-retired/one.csv", "id\n1\n2\n");
     assert_ne!(contents().folders[0].single_file, before.folders[0].single_file);
 }
+
+#[test]
+fn only_a_known_manifest_holds_no_rows() {
+    let warehouse = TestWarehouse::new();
+    let count = |text: &str| {
+        warehouse.write("db.db/t/manifest.json", text);
+        warehouse.contents("t", "db.db/t").files.iter().filter(|file| file.is_manifest).count()
+    };
+    assert_eq!(count(r#"{"id": 1, "origin": "t/a.csv"}"#), 0);
+    assert_eq!(count(r#"{"assemblyId": "1", "reportKeys": ["t/a.csv"]}"#), 1);
+}

@@ -39,6 +39,7 @@ use super::description::known::keepers::ManagedFormat;
 use super::description::metastore::PlacedPartition;
 use super::description::own_format::OwnFormat;
 use super::findings::Findings;
+use super::location::names::is_of_explorer;
 use super::location::tree::{Kind, Tree};
 use super::location::{Located, Roots, unreadable};
 use super::window::WindowFilter;
@@ -340,6 +341,9 @@ impl Walk<'_> {
             }
             match self.tree.look(&path, self.roots) {
                 Ok(Kind::Folder) => self.subfolder(&path, name, &below, values),
+                Ok(Kind::File(_)) if is_of_explorer(name) && matches!(self.partitions, Partitions::FromFolders) => {
+                    self.omit_unread(&below, "hidden files of Windows Explorer");
+                }
                 Ok(Kind::File(_)) if self.is_document(name) => self.omit_unread(&below, "documents or code"),
                 Ok(Kind::File(identity)) if self.reads_lists => self.list(&path, &below, &identity, values),
                 Ok(Kind::File(identity)) => self.file(path, below, identity, values),

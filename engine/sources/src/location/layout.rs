@@ -77,7 +77,7 @@ impl FolderLayout {
         let may_be_data = |file: &PathBuf| !name_of(file).ends_with(".json");
         let has_data = files.iter().any(may_be_data) || (told.is_none() && side_files.iter().any(may_be_data));
         let has_keys = folders.iter().any(|folder| name_of(folder).contains('='));
-        let is_table = *is_managed || *has_manifest || has_data || has_keys || parent.is_some() || folders.is_empty();
+        let is_table = *is_managed || has_data || has_keys || parent.is_some() || folders.is_empty();
         let has_several_tables = || {
             let files: Vec<&Path> = files.iter().map(PathBuf::as_path).collect();
             !contents.has_partitions()
@@ -97,7 +97,7 @@ impl FolderLayout {
             }
             _ if is_database(root) && !folders.is_empty() => database(FileTables::NamedAsData),
             _ if is_database(root) || has_several_tables() => database(FileTables::All),
-            _ if is_table || contents.has_partitions() => Self::Table(table(&name)),
+            _ if is_table || *has_manifest || contents.has_partitions() => Self::Table(table(&name)),
             _ if folders.iter().any(|folder| holds_tables(reader, folder)) => Self::Warehouse,
             _ => database(FileTables::NamedAsData),
         })
@@ -289,7 +289,7 @@ struct FolderContents {
     /// Folder markers and the side files of exports, which are not among the `files`.
     side_files: Vec<PathBuf>,
     is_rds_export: bool,
-    /// Whether a manifest lists files below it, so that it is the export of one table.
+    /// Whether a manifest lists the files of one folder below it, so that it is the export of one table.
     has_manifest: bool,
 }
 
@@ -306,7 +306,9 @@ impl FolderContents {
                 contents.folders.push(path);
             } else if name.ends_with(FOLDER_MARK) {
                 contents.side_files.push(path);
-            } else if let Some(side_file) = readable_side_file(reader.places, &path)? {
+            } else if let Some(side_file) = readable_side_file(reader.places, &path)?
+                && !side_file.spans_folders()
+            {
                 contents.is_rds_export |= matches!(side_file, SideFile::RdsReport(_));
                 contents.has_manifest |= matches!(side_file, SideFile::Manifest(_));
                 contents.side_files.push(path);

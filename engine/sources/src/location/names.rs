@@ -29,6 +29,16 @@ pub(crate) fn without_compression(name: &str) -> &str {
     without_ending(name, &COMPRESSIONS).unwrap_or(name)
 }
 
+/// The name or path of the file that an editor would back up under this one.
+pub(crate) fn original_of_backup(name: &str) -> Option<&str> {
+    name.strip_suffix('~').or_else(|| without_ending(name, &["bak", "orig", "old"]))
+}
+
+/// Whether Windows Explorer writes a file of this name, and hides it.
+pub(crate) fn is_of_explorer(name: &str) -> bool {
+    name.eq_ignore_ascii_case("Thumbs.db") || name.eq_ignore_ascii_case("desktop.ini")
+}
+
 /// A data file's name without the endings of its format and compression. None if it has no format's ending. Published tables
 /// have their names by this rule, so the list of formats must not grow.
 pub(crate) fn data_stem(name: &str) -> Option<&str> {
@@ -36,10 +46,12 @@ pub(crate) fn data_stem(name: &str) -> Option<&str> {
     Some(without_compression(stem))
 }
 
-/// Whether a file is documentation, code or a checksum.
+/// Whether a file is documentation, code, a checksum or Windows Explorer's.
 pub(crate) fn is_document(name: &str) -> bool {
     let stem = without_ending(name, &["txt"]).unwrap_or(name).to_lowercase();
-    ["readme", "license", "licence", "notice"].contains(&stem.as_str()) || without_ending(name, &DOCUMENTS).is_some()
+    ["readme", "license", "licence", "notice"].contains(&stem.as_str())
+        || without_ending(name, &DOCUMENTS).is_some()
+        || is_of_explorer(name)
 }
 
 /// Whether a file is hidden, and named as data. `._NAME` holds the attributes that macOS keeps for `NAME`.

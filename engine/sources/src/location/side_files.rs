@@ -9,8 +9,6 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 use skein_engine_storage::places::{Places, object};
 
-use super::names::data_stem;
-
 /// A longer file is taken as data.
 const MAX_BYTES: u64 = 64 << 20;
 /// Athena's metadata shows its form within so many bytes.
@@ -18,8 +16,15 @@ const METADATA_HEAD_BYTES: u64 = 256;
 const ATHENA_MANIFEST: &str = "-manifest.csv";
 /// Each address may cost requests, and an incomplete export may lack its first files.
 const TRIED_ADDRESSES: usize = 16;
-/// The keys under which the manifests of DynamoDB and of Azure's cost exports count the rows of a file.
-const ROW_COUNTS: [&str; 2] = ["itemCount", "dataRowCount"];
+/// The manifests that are one JSON object: those of DynamoDB's exports, of both versions of AWS's cost reports, of Azure's cost
+/// exports, and of S3 Inventory.
+const MANIFEST_FORMS: [ManifestForm; 5] = [
+    ManifestForm { list: "manifestFilesS3Key", address: "", sign: "itemCount" },
+    ManifestForm { list: "reportKeys", address: "", sign: "assemblyId" },
+    ManifestForm { list: "dataFiles", address: "", sign: "executionId" },
+    ManifestForm { list: "blobs", address: "/blobName", sign: "manifestVersion" },
+    ManifestForm { list: "files", address: "/key", sign: "sourceBucket" },
+];
 /// The beginning of the names of Databricks' commit markers.
 pub(crate) const COMMITTED: &str = "_committed_";
 
@@ -28,7 +33,7 @@ pub(crate) const COMMITTED: &str = "_committed_";
 pub(crate) enum SideFile {
     /// With the files that `UNLOAD` wrote.
     RedshiftManifest(Vec<ListedFile>),
-    /// Any other JSON manifest, with the data files that it lists below its own folder.
+    /// Another known JSON manifest, with the data files that it lists below its own folder.
     Manifest(Vec<ListedFile>),
     AthenaManifest,
     AthenaMetadata,
@@ -40,6 +45,15 @@ pub(crate) enum SideFile {
 pub(crate) struct ListedFile {
     pub(crate) address: String,
     pub(crate) rows: Option<u64>,
+}
+
+struct ManifestForm {
+    /// The key of the listed file or files.
+    list: &'static str,
+    /// The JSON pointer from an item of that list to its address.
+    address: &'static str,
+    /// A row may have such a list too, so an object with further keys must have this one.
+    sign: &'static str,
 }
 
 /// An RDS snapshot export, or one of its tables, that may lack rows.
@@ -152,6 +166,12 @@ impl SideFile {
         })
     }
 
+    /// Whether it is a manifest whose files are in several folders, which may be several tables.
+    pub(crate) fn spans_folders(&self) -> bool {
+        let Self::Manifest(files) = self else { return false };
+        files.windows(2).any(|pair| Path::new(&pair[0].address).parent() != Path::new(&pair[1].address).parent())
+    }
+
     /// Its detail in the list of omissions.
     pub(crate) fn detail(&self) -> &'static str {
         match self {
@@ -165,7 +185,7 @@ impl SideFile {
     }
 }
 
-/// `None` unless the stream is JSON that lists data files: in Redshift's form, or by addresses of which one `is_own`.
+/// `None` unless the whole stream is a manifest: in Redshift's form, or in another known one with an address that `is_own`.
 fn manifest(stream: impl Read, is_own: impl Fn(&str) -> bool) -> io::Result<Option<SideFile>> {
     let mut files = Vec::new();
     let mut documents = serde_json::Deserializer::from_reader(stream).into_iter::<Value>().enumerate().peekable();
@@ -175,17 +195,20 @@ fn manifest(stream: impl Read, is_own: impl Fn(&str) -> bool) -> io::Result<Opti
             Err(error) if error.is_io() => return Err(error.into()),
             Err(_) => return Ok(None),
         };
+        let is_alone = number == 0 && documents.peek().is_none();
         if let Ok(UnloadManifest { entries, .. }) = UnloadManifest::deserialize(&value)
             && entries.iter().all(|entry| entry.url.starts_with("s3://"))
-            && number == 0
-            && documents.peek().is_none()
+            && is_alone
         {
             let files = entries.into_iter().map(|entry| ListedFile { address: entry.url, rows: None });
             return Ok(Some(SideFile::RedshiftManifest(files.collect())));
         }
-        add_listed(&value, None, &mut files);
-        // Manifests begin with their files, so a table of such a name is not read to its end.
-        if files.is_empty() {
+        // DynamoDB writes a line for each file.
+        if let Some(address) = value["dataFileS3Key"].as_str() {
+            files.push(ListedFile { address: address.to_owned(), rows: value["itemCount"].as_u64() });
+        } else if is_alone && let Some(listed) = listed_files(&value) {
+            files = listed;
+        } else {
             return Ok(None);
         }
     }
@@ -203,26 +226,19 @@ fn leads_below(places: &Places, path: &Path, address: &str) -> bool {
         || address.match_indices('/').any(|(slash, _)| is_there(&address[slash + 1..]))
 }
 
-/// Adds the strings in `value` that are addresses of data files. `rows` is the count that stands beside it.
-fn add_listed(value: &Value, rows: Option<u64>, files: &mut Vec<ListedFile>) {
-    match value {
-        Value::String(address) => {
-            if let Some((_, name)) = address.rsplit_once('/')
-                && data_stem(name).is_some()
-                && !address.starts_with("http")
-            {
-                // The count beside another manifest is that of the whole export.
-                let rows = rows.filter(|_| !SideFile::may_be_named(name));
-                files.push(ListedFile { address: address.clone(), rows });
-            }
-        }
-        Value::Array(items) => items.iter().for_each(|item| add_listed(item, None, files)),
-        Value::Object(members) => {
-            let rows = ROW_COUNTS.iter().find_map(|key| members.get(*key)?.as_u64());
-            members.values().for_each(|member| add_listed(member, rows, files));
-        }
-        _ => {}
+/// `None` unless the `document` has one of the [`MANIFEST_FORMS`].
+fn listed_files(document: &Value) -> Option<Vec<ListedFile>> {
+    let members = document.as_object()?;
+    let form = MANIFEST_FORMS
+        .iter()
+        .find(|form| members.contains_key(form.list) && (members.len() == 1 || members.contains_key(form.sign)))?;
+    let list = &document[form.list];
+    let mut files = Vec::new();
+    for item in list.as_array().map_or(std::slice::from_ref(list), Vec::as_slice) {
+        let address = item.pointer(form.address)?.as_str()?.to_owned();
+        files.push(ListedFile { address, rows: item["dataRowCount"].as_u64() });
     }
+    Some(files)
 }
 
 /// `None` unless the whole stream is one JSON document of this form.

@@ -177,6 +177,66 @@ fn a_table_that_is_named_like_a_manifest_is_read() {
 }
 
 #[test]
+fn rows_that_hold_the_path_of_another_file_are_no_manifest() {
+    for rows in [
+        "{\"id\":1,\"origin\":\"in/loads_2.json\"}\n{\"id\":2}\n",
+        "{\"id\":1,\"origin\":\"in/loads_2.json\"}\n",
+        "{\"id\":1,\"files\":[{\"key\":\"in/loads_2.json\"}]}\n",
+        "{\"id\":1,\"dataFileS3Key\":\"in/loads_2.json\"}\n{\"id\":2}\n",
+    ] {
+        let files = [("manifest_1.json", rows), ("loads_2.json", rows)];
+        assert_eq!(read(&only(tables(&files))), ["loads_2.json", "manifest_1.json"], "{rows}");
+    }
+}
+
+#[test]
+fn an_unrelated_manifest_does_not_make_a_database_one_table() {
+    let count = |manifest: serde_json::Value, layout: Option<FolderKind>| {
+        let manifest = manifest.to_string();
+        let rows = "id,total\n1,5\n";
+        let files = [("manifest.json", manifest.as_str()), ("orders/a.csv", rows), ("refunds/a.csv", rows)];
+        tables_with(&files, |config, _| config.layout = layout).len()
+    };
+    let addresses = ["s3://b/x/orders/a.csv", "s3://b/x/refunds/a.csv"];
+    for layout in [None, Some(FolderKind::Auto)] {
+        assert_eq!(count(json!({ "files": addresses }), layout), 2);
+        assert_eq!(count(json!({ "reportKeys": addresses }), layout), 2);
+    }
+    assert_eq!(count(json!({ "reportKeys": [addresses[0]] }), None), 2);
+}
+
+#[test]
+fn an_unrelated_manifest_makes_no_leftovers_and_can_be_excluded() {
+    let manifest = r#"{"last_written":"/data/x/part-2.csv"}"#;
+    let files = [("part-1.csv", "id,n\n1,1\n"), ("part-2.csv", "id,n\n2,2\n"), ("manifest.json", manifest)];
+    let table = only(tables_with(&files, |_, reading| reading.exclude_files = vec!["manifest.json".to_owned()]));
+    assert_eq!(read(&table), ["part-1.csv", "part-2.csv"]);
+    assert_eq!(losses(&table), []);
+}
+
+#[test]
+fn a_backup_is_a_leftover_only_beside_its_original() {
+    const ROWS: &str = "id,n\n1,2\n";
+    for backup in ["orders.csv~", "orders.csv.bak", "orders.csv.orig", "orders.csv.OLD"] {
+        let table = only(tables(&[("orders.csv", ROWS), (backup, ROWS)]));
+        assert_eq!(read(&table), ["orders.csv"]);
+        assert_eq!(losses(&table), [LossKind::LeftoverFiles], "{backup}");
+        assert_eq!(read(&only(tables(&[(backup, ROWS)]))), [backup]);
+    }
+    assert_eq!(read(&only(tables(&[("orders.csv", ROWS), ("orders.csv.tmp", ROWS)]))), ["orders.csv"]);
+}
+
+#[test]
+fn the_files_of_windows_explorer_are_skipped() {
+    let files = [("a.csv", "id,n\n1,2\n"), ("Thumbs.db", "\u{1}\u{2}"), ("desktop.ini", "[.ShellClassInfo]\n")];
+    for layout in [None, Some(FolderKind::Auto)] {
+        let table = only(tables_with(&files, |config, _| config.layout = layout));
+        assert_eq!(read(&table), ["a.csv"]);
+        assert_eq!(losses(&table), []);
+    }
+}
+
+#[test]
 fn a_description_overrides_only_what_it_states() {
     let typed = r#""partition_columns": [{"name": "day", "type": "date"}]"#;
     let inspect = |entry: &str, write: &dyn Fn(&Warehouse, &str)| {

@@ -17,7 +17,7 @@ use super::{invalid, json};
 use crate::text::json::tree::Members;
 use crate::text::{TextAccount, TextError};
 
-const HEAD_BYTES: u64 = 64 << 10;
+pub(super) const HEAD_BYTES: u64 = 64 << 10;
 const ENDS_WITH_TOTALS: &str = "seems to end with a row of totals, which is kept as a row";
 
 /// Why a file cannot be planned.

@@ -1,4 +1,5 @@
-//! Leaves out the data files that probably repeat rows: those that their writer's own list lacks, and compressed copies of others.
+//! Leaves out the data files that probably repeat rows: those that their writer's own list lacks, and compressed copies or backups of
+//! others.
 //!
 //! Every walk does so, and so polls, inspections and verifications agree on a table's files.
 
@@ -13,7 +14,7 @@ use skein_model::source::{SourceFile, SourceFiles};
 
 use self::streaming::is_in_log;
 use super::Walk;
-use crate::location::names::without_compression;
+use crate::location::names::{original_of_backup, without_compression};
 use crate::location::tree::Tree;
 
 /// The leftovers that a poll must notice. A streaming sink's are not among them: each running batch has some.
@@ -25,7 +26,7 @@ pub(crate) struct Leftovers {
     pub(crate) unlisted: BTreeSet<String>,
     /// The rows of files by their paths, as far as such a manifest counts them.
     pub(crate) stated_rows: BTreeMap<String, u64>,
-    /// The paths of the compressed copies in each partition.
+    /// The paths of the compressed copies and backups in each partition.
     pub(crate) twins: BTreeMap<Partition, Vec<String>>,
 }
 
@@ -58,10 +59,10 @@ impl Walk<'_> {
             leftovers.stated_rows = differences.stated_rows;
             omit(files, self.unloads.why_unlisted(), &|file| leftovers.unlisted.contains(&file.path));
         }
-        leftovers.twins = compressed_twins(files);
+        leftovers.twins = find_twins(files);
         if !leftovers.twins.is_empty() {
             let twins: BTreeSet<&String> = leftovers.twins.values().flatten().collect();
-            let why = "each is beside a file whose name differs only in the ending of its compression";
+            let why = "each is beside a file whose name differs only in the ending of a compression or a backup";
             omit(files, why, &|file| twins.contains(&file.path));
         }
         if let Some(first) = missing.first().filter(|_| notes_missing) {
@@ -71,15 +72,17 @@ impl Walk<'_> {
     }
 }
 
-/// Of the sorted `files` whose paths are equal without the ending of a compression, all but the first.
-fn compressed_twins(files: &SourceFiles) -> BTreeMap<Partition, Vec<String>> {
+/// Of the sorted `files` whose paths are equal without the ending of a compression, all but the first. Also the backups of
+/// other files.
+fn find_twins(files: &SourceFiles) -> BTreeMap<Partition, Vec<String>> {
     let mut twins: BTreeMap<Partition, Vec<String>> = BTreeMap::new();
     // All paths between `a.csv` and `a.csv.gz` begin with `a.csv`, so only the stems that begin the current path are kept.
     let mut stems: Vec<String> = Vec::new();
     for file in files {
         stems.retain(|stem| file.path.starts_with(stem));
         let stem = without_compression(&file.path).to_owned();
-        if stems.contains(&stem) {
+        let is_backup = original_of_backup(&file.path).is_some_and(|original| files.position_of(original).is_some());
+        if is_backup || stems.contains(&stem) {
             twins.entry(file.partition).or_default().push(file.path);
         } else {
             stems.push(stem);

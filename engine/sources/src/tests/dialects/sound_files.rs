@@ -3,6 +3,7 @@
 use skein_model::inspection::Inspection;
 use skein_model::note::{NoteKind, TextNote};
 use skein_model::plan::{PlanSource, description_entry};
+use skein_model::problem::Code;
 use skein_model::random::Random;
 use skein_model::source::{InspectionPurpose, KnownColumns, PlainFormat, ReadOptions};
 use skein_model::types::DataType;
@@ -10,6 +11,7 @@ use skein_model::types::DataType;
 use super::{Warehouse, columns, rows, shown_rows, with_rejects};
 
 const NO_HEADER: &str = r#""t": {"csv": {"header": false}}"#;
+const HEADER: &str = r#""t": {"csv": {"header": true}}"#;
 
 fn table(description: Option<&str>, ending: &str, files: &[&str]) -> Warehouse {
     let warehouse = Warehouse::new(description);
@@ -52,6 +54,32 @@ fn random_comments_are_read_past_and_no_header_or_row_with_a_hash_is() {
         assert_eq!(found.problems, [], "{files:?}");
         assert_eq!(names(&found), header.unwrap_or("column_1|column_2"), "{files:?}");
         assert_eq!(rows(&found), [written, written].concat(), "{files:?}");
+    }
+}
+
+#[test]
+fn rows_with_a_hash_are_kept_wherever_the_head_ends() {
+    const ROW: &str = "#ff0000,a rather long name of a colour,warm\n";
+    for padding in (0..ROW.len()).step_by(4) {
+        let file = format!("#hex,name,kind{}\n{}", "s".repeat(padding), ROW.repeat(2_000));
+        assert_eq!(rows(&as_new(&table(Some(HEADER), "csv", &[&file]))).len(), 2_000, "{padding}");
+    }
+    let damaged = as_new(&table(Some(HEADER), "csv", &["#hex,name,kind\n#f00,red,warm\n#00f,bl"]));
+    assert_ne!(damaged.problems, []);
+}
+
+#[test]
+fn a_line_that_may_be_a_comment_or_a_part_of_the_table_needs_an_answer() {
+    for (description, file) in [
+        (NO_HEADER, "#bug: login fails,3\n#ui: too dark,4\nother,5\n"),
+        (HEADER, "#bug: login fails,3\n#ui: too dark,4\nother,5\n"),
+        (NO_HEADER, "#bug: login fails\nother\n"),
+        (HEADER, "#id,name\n# exported today\nann,bob\ncy,di\n"),
+    ] {
+        let found = as_new(&table(Some(description), "csv", &[file]));
+        assert_eq!(found.problems.len(), 1, "{file:?}");
+        assert_eq!(found.problems[0].code, Code::SettingNeeded, "{file:?}");
+        assert!(found.problems[0].next.contains("--skip-lines 0"), "{file:?}");
     }
 }
 

@@ -12,7 +12,7 @@ use crate::text::plain::inference::is_null_word;
 use crate::text::plain::survey::is_value;
 
 /// The number of lines of `head` up to its last leading comment. Fails if a line may be a comment or a part of the table.
-pub(super) fn count(head: &str, settings: &PlainSettings) -> Result<u32, SurveyError> {
+pub(super) fn count(head: &str, is_cut_off: bool, settings: &PlainSettings) -> Result<u32, SurveyError> {
     let leading: Vec<&str> =
         head.split_inclusive('\n').take_while(|line| line.starts_with('#') || line.trim().is_empty()).collect();
     let marked: Vec<(&str, u32)> = leading.iter().copied().zip(1..).filter(|(line, _)| line.starts_with('#')).collect();
@@ -21,19 +21,22 @@ pub(super) fn count(head: &str, settings: &PlainSettings) -> Result<u32, SurveyE
     if settings.is_json != Some(false) && begins_json(rest.trim_start().lines().next().unwrap_or_default()) {
         return Ok(possible);
     }
+    // Only a whole line shows the table's width.
+    if is_cut_off && !rest.contains('\n') {
+        return Ok(0);
+    }
     // If every line begins with #, the last one shows the table's width.
     let Some(table) = TableBelow::of(if rest.is_empty() { last } else { rest }, settings) else { return Ok(0) };
-    let mut certain = 0;
-    for (line, number) in marked {
-        if table.is_comment(line, number == possible) {
-            certain = number;
-        } else if !table.may_have_header() {
-            // This line is the header or the first row. Above a header, a later comment would settle it.
-            break;
-        }
-    }
+    let is_comment = |(line, number): (&str, u32)| {
+        // The last line may be damaged, so another width than its own does not make a comment.
+        let may_be_comment = !rest.is_empty() || is_remark(line) || line.trim_end() == "#";
+        may_be_comment && table.is_comment(line, number == possible)
+    };
+    let Some(kept) = marked.iter().copied().position(|line| !is_comment(line)) else { return Ok(possible) };
+    let certain = marked[..kept].last().map_or(0, |(_, number)| *number);
+    let is_above_comment = table.may_have_header() && marked[kept..].iter().copied().any(is_comment);
     let may_be_text = settings.header == Some(false) && table.has_one_column() && is_remark(last);
-    if certain < possible && (table.shows_header() || may_be_text) {
+    if is_directive(marked[kept].0) || is_above_comment || table.shows_header() || may_be_text {
         return Err(SurveyError::Comments { certain, possible });
     }
     Ok(certain)
@@ -99,7 +102,7 @@ impl<'a> TableBelow<'a> {
         let is_only_header = is_last && self.settings.header != Some(false) && self.begins_with_values();
         if self.has_one_column() {
             let is_unlike_rows = self.may_have_header() || self.begins_with_values();
-            return !is_only_header && (is_directive(line) || is_remark(line) && is_unlike_rows);
+            return !is_only_header && is_remark(line) && is_unlike_rows;
         }
         let mut is_cut = false;
         for (separator, first) in &self.cuts {
@@ -111,7 +114,7 @@ impl<'a> TableBelow<'a> {
                 // In a sentence, a blank follows a comma.
                 let has_blanks = |row: &[String]| row[1..].iter().any(|field| field.starts_with(' '));
                 let is_sentence = is_remark(line) && has_blanks(&fields) && !has_blanks(first);
-                return !is_only_header && (is_sentence || is_directive(line));
+                return !is_only_header && is_sentence && !is_directive(line);
             }
         }
         let may_be_short_row = self.settings.pad_short_rows && !is_remark(line);

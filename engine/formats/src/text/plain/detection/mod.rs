@@ -114,6 +114,7 @@ pub fn detect(head: &[u8], settings: &PlainSettings) -> Result<PlainFormat, Surv
         }
         _ => UTF_8,
     };
+    let is_cut_off = head.len() as u64 >= super::survey::HEAD_BYTES;
     let head = encoding.decode(head).0.replace("\r\n", "\n").replace('\r', "\n");
     // Excel's way to name the separator.
     let announced = match head.as_bytes() {
@@ -122,7 +123,7 @@ pub fn detect(head: &[u8], settings: &PlainSettings) -> Result<PlainFormat, Surv
     };
     let separator = settings.separator.or(announced);
     let detects_comments = settings.skip_lines.is_none() && announced.is_none() && !settings.keeps_old_reading;
-    let comments = if detects_comments { comments::count(&head, settings)? } else { 0 };
+    let comments = if detects_comments { comments::count(&head, is_cut_off, settings)? } else { 0 };
     let skip_lines = settings.skip_lines.unwrap_or(comments + u32::from(announced.is_some()));
     let body: String = head.split_inclusive('\n').skip(skip_lines as usize).collect();
     let first = body.trim_start().lines().next().unwrap_or_default();
