@@ -95,7 +95,7 @@ impl LossKind {
             Self::LeftoverFiles => KindWording {
                 name: "leftoverFiles",
                 subject: "data files that look like leftovers and are not read",
-                how_to_keep: "move their writer's list out of the folder, or give a compressed file a name of its own",
+                how_to_keep: "move their writer's list out of the folder, or give a copy a name of its own",
             },
         }
     }
