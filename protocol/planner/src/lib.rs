@@ -428,11 +428,11 @@ fn strategy(policy: &Policy, inspection: &Inspection, columns: &Columns, has_rul
             "remove these rules or choose the strategy auto",
         )),
         skein_policy::Strategy::Transform if copies => {
-            Ok(Strategy::new(StrategyKind::Transform, "the policy asks for it".to_owned()))
+            Ok(Strategy::new(StrategyKind::Transform, "the policy asks for it"))
         }
         _ if copies => Ok(Strategy::new(
             StrategyKind::Copy,
-            "no rule changes or removes anything; rows go as they are into new files".to_owned(),
+            "no rule changes or removes anything; rows go as they are into new files",
         )),
         _ => Ok(Strategy::new(StrategyKind::Transform, reasons.join(", "))),
     }

@@ -178,7 +178,7 @@ impl<'a> Moment<'a> {
             Entry::TaskEnded { fence, .. } => from_history(EventKind::Task, fence, "its task has ended"),
             Entry::WrittenLate { fence, problem, .. } => from_history(EventKind::Differs, fence, &problem.why),
             Entry::LateFilesListed { fence, files } => {
-                let detail = format!("{} with late files", skein_model::shown::partitions(files.partition_count));
+                let detail = format!("{} with late files", shown::partitions(files.partition_count));
                 from_history(EventKind::Round, fence, &detail)
             }
             Entry::CutoverAdvanced { number, migrations, to, .. } => {
@@ -230,10 +230,7 @@ impl<'a> Moment<'a> {
             Entry::TombstoneReleased { fence } => {
                 from_history(EventKind::NameReleased, fence, "the name is free again")
             }
-            Entry::Collected { fence, .. } => {
-                let nothing = "no staged file was left over";
-                from_history(EventKind::Collected, fence, nothing)
-            }
+            Entry::Collected { fence, .. } => from_history(EventKind::Collected, fence, "no staged file was left over"),
             _ => return None,
         })
     }

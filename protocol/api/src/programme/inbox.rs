@@ -113,6 +113,12 @@ pub struct InboxExample {
     pub why: Option<String>,
 }
 
+impl InboxExample {
+    fn of(table: &Migration, why: Option<String>) -> Self {
+        Self { id: table.id, dataset: table.dataset.clone(), why }
+    }
+}
+
 /// What the waits of one item have in common.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct ItemKey<'a> {
@@ -363,7 +369,7 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
     Some(InboxItem {
         tables: waits.len() as u64,
         code,
-        example: Some(InboxExample { id: table.id, dataset: table.dataset.clone(), why }),
+        example: Some(InboxExample::of(table, why)),
         query: filter.query(),
         command,
         migrations: waits.iter().map(|wait| wait.table.id).collect(),
@@ -447,7 +453,7 @@ fn of_missing_documents(state: &State, record: &PolicyRecord) -> Option<InboxIte
     Some(InboxItem {
         tables: lacking.len() as u64,
         code: Some(Code::DocumentMissing),
-        example: Some(InboxExample { id: table.id, dataset: table.dataset.clone(), why }),
+        example: Some(InboxExample::of(table, why)),
         command: words(&["show", &table.id.to_string()]),
         migrations: lacking.iter().map(|(_, table)| table.id).collect(),
         ..of_policy(record, InboxKind::Paused, summary, since)
@@ -469,7 +475,7 @@ fn of_stranded(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
     Some(InboxItem {
         tables: tables.len() as u64,
         code: Some(problem.code),
-        example: Some(InboxExample { id: table.id, dataset: table.dataset.clone(), why: Some(problem.why) }),
+        example: Some(InboxExample::of(table, Some(problem.why))),
         command: words(&["fleet", "show"]),
         migrations: tables.iter().map(|table| table.id).collect(),
         ..of_policy(record, InboxKind::Lagging, summary, since)

@@ -188,6 +188,24 @@ pub(super) fn tainted_context(context: u64) -> u64 {
     context.wrapping_add(1)
 }
 
+/// The rows that each partition of a table gains or loses.
+#[derive(Default)]
+pub(super) struct RowChanges<'a>(pub(super) BTreeMap<&'a String, i128>);
+
+impl<'a> RowChanges<'a> {
+    pub(super) fn gain(&mut self, files: impl IntoIterator<Item = &'a TargetFile>) {
+        for file in files {
+            *self.0.entry(&file.partition).or_default() += i128::from(file.rows);
+        }
+    }
+
+    pub(super) fn lose(&mut self, files: impl IntoIterator<Item = &'a TargetFile>) {
+        for file in files {
+            *self.0.entry(&file.partition).or_default() -= i128::from(file.rows);
+        }
+    }
+}
+
 /// The same group with a context that no listing has, so that a round replaces it.
 pub(super) fn tainted(group: &FileGroup) -> FileGroup {
     let mut group = group.clone();

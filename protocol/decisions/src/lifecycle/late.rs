@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_ledger::entry::RulesApproval;
 use skein_model::data_plane::{FileDelta, Survey};
 use skein_model::defects::{self, Defect};
-use skein_model::lifecycle::{FileId, Fingerprint, Output, Partition, SourceListing, TargetFile};
+use skein_model::lifecycle::{Fingerprint, Output, Partition, SourceListing, TargetFile};
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{Plan, Rule};
 use skein_model::problem::{Code, Problem};
@@ -53,12 +53,11 @@ pub fn partitions(
     if copies_removals() {
         return Ok(index.changed(listing));
     }
-    let sources = index.groups.iter().flat_map(|group| &group.sources);
-    let copied: BTreeSet<&FileId> = sources.clone().flat_map(|source| &source.files).collect();
+    let copied = index.source_files();
     let written: BTreeSet<&Partition> = listing.files.partitions_with(|file| !copied.contains(&file.id()));
     let listed = listing.partitions();
     let mut shrunk: BTreeMap<String, Loss> = BTreeMap::new();
-    for source in sources {
+    for source in index.sources() {
         let now = listed.get(&source.partition);
         if now.is_none_or(|now| source.files.iter().any(|file| !now.files.contains(file))) {
             shrunk.insert(index.name(&source.partition), Loss::Files);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use skein_ledger::Migration;
 use skein_ledger::late_files::LateFiles;
-use skein_model::lifecycle::{FileId, Partition};
+use skein_model::lifecycle::Partition;
 
 use super::retire::HandoverFacts;
 
@@ -33,8 +33,7 @@ pub fn late_files(
 /// The names of the partitions that have a file which was never copied, as every view may show them.
 pub(super) fn late_partitions(facts: &HandoverFacts) -> BTreeSet<String> {
     let Some(listing) = &facts.listing else { return BTreeSet::new() };
-    let known = facts.index.groups.iter().flat_map(|group| &group.sources);
-    let copied: BTreeSet<&FileId> = known.flat_map(|source| &source.files).collect();
+    let copied = facts.index.source_files();
     let changed = facts.index.changed(listing);
     let partitions: BTreeSet<&Partition> =
         listing.files.partitions_with(|file| changed.contains_key(&file.partition) && !copied.contains(&file.id()));

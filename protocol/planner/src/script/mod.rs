@@ -76,7 +76,7 @@ fn declare_rules(script: &mut Script, plan: &Plan) -> String {
     for (number, rule) in (1..).zip(&plan.rules) {
         let view = format!("skein_rule_{number}");
         if let Some(query) = rule_query(script, plan, rule, &rows) {
-            script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {view} AS\n{query}"));
+            script.view(&view, &query);
             rows = view;
         }
     }

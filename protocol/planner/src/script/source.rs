@@ -57,7 +57,7 @@ pub(super) fn declare(
     // The condition of a range names partitions within the window.
     let only = condition(source).or_else(|| source.window_sql());
     let only = only.map(|condition| format!("\nWHERE {condition}")).unwrap_or_default();
-    script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {view} AS\nSELECT\n{values}\nFROM {from}{only}"));
+    script.view(view, &format!("SELECT\n{values}\nFROM {from}{only}"));
     external
 }
 

@@ -21,6 +21,11 @@ impl Script {
         self.statements.push(sql.to_owned());
     }
 
+    /// Declares a temporary view of a query.
+    pub(super) fn view(&mut self, name: &str, query: &str) {
+        self.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {name} AS\n{query}"));
+    }
+
     /// Users' text cannot end the comment, nor extend it: in Spark a backslash at its end would swallow the next line.
     pub(super) fn comment(&mut self, text: &str) {
         let text = text.replace(['\n', '\r'], " ");

@@ -41,7 +41,7 @@ pub(super) fn write(script: &mut Script, plan: &Plan, rows: &str) -> String {
         script.statement(&format!("INSERT INTO {table}\n{query}"));
         return table;
     };
-    script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {ROWS} AS\n{query}"));
+    script.view(ROWS, &query);
     match upsert {
         Some((key, order)) => script.statement(&merge_into(&table, key, order)),
         None if change.mode == ChangeMode::Append => {

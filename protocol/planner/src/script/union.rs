@@ -22,7 +22,7 @@ pub(super) fn declare(script: &mut Script, plan: &Plan, condition: Condition<'_>
         selects.push(format!("SELECT\n{}\nFROM {view}", lines(values.chain([origin]))));
     }
     script.section("The union of the tables, with columns found by name.");
-    script.statement(&format!("CREATE OR REPLACE TEMPORARY VIEW {SOURCE} AS\n{}", selects.join("\nUNION ALL\n")));
+    script.view(SOURCE, &selects.join("\nUNION ALL\n"));
     external
 }
 

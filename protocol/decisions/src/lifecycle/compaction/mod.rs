@@ -13,7 +13,7 @@ use skein_model::note::RoundNote;
 use skein_model::plan::{Batch, Plan, Stage, StageKind};
 use skein_model::sums::Sum128;
 
-use super::groups::merged_sources;
+use super::groups::{RowChanges, merged_sources};
 use super::restore::cut::owners;
 use super::{TableIndex, rules};
 use crate::lifecycle::sets::Sets;
@@ -150,10 +150,10 @@ impl SharingGroups<'_> {
 
     /// Compares the united group with what the index has recorded of its members.
     fn difference(&self, united: &FileGroup) -> Option<String> {
-        let mut balance: BTreeMap<&String, i128> = BTreeMap::new();
-        self.files_before().for_each(|file| *balance.entry(&file.partition).or_default() -= i128::from(file.rows));
-        united.files.iter().for_each(|file| *balance.entry(&file.partition).or_default() += i128::from(file.rows));
-        if let Some((partition, rows)) = balance.into_iter().find(|(_, rows)| *rows != 0) {
+        let mut balance = RowChanges::default();
+        balance.lose(self.files_before());
+        balance.gain(&united.files);
+        if let Some((partition, rows)) = balance.0.into_iter().find(|(_, rows)| *rows != 0) {
             return Some(format!("the compaction would change the row count of partition {partition} by {rows}"));
         }
         let found = Sum128(self.written.iter().fold(0, |total, (_, sum)| sum.0.wrapping_add(total)));

@@ -116,7 +116,7 @@ pub fn undo(index: &TableIndex, table: &ExistingTable) -> Result<FileDelta, Stri
     if index.groups.iter().any(|group| group.is_mixed() || group.kind == GroupKind::Lost) {
         return Err("others have rewritten its data files together with rows of their own".to_owned());
     }
-    let files = |kind| index.of_kind(kind).flat_map(|group| &group.files);
+    let files = |kind| index.files_of_kind(kind);
     let own = keys(files(GroupKind::Copied).chain(files(GroupKind::Carried)));
     let removed: Vec<TargetFile> = table.files.iter().filter(|file| own.contains(&file.key())).cloned().collect();
     if removed.len() != own.len() {

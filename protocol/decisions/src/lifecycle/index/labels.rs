@@ -11,7 +11,7 @@ use super::TableIndex;
 impl TableIndex {
     /// The partitions that have rows, some of them several times, and those that are held.
     fn known_partitions(&self) -> impl Iterator<Item = &Partition> {
-        self.groups.iter().flat_map(|group| &group.sources).map(|source| &source.partition).chain(&self.held)
+        self.sources().map(|source| &source.partition).chain(&self.held)
     }
 
     /// One label decides: files that were written before the source had a partition field have none.

@@ -15,7 +15,8 @@ use skein_model::data_plane::{Aggregates, BatchResult, Survey};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::Run;
 use skein_model::lifecycle::{
-    FileGroup, FileId, Fingerprint, GroupChange, GroupId, GroupKind, Output, Partition, SourceListing, TargetFile,
+    FileGroup, FileId, Fingerprint, GroupChange, GroupId, GroupKind, GroupSource, Output, Partition, SourceListing,
+    TargetFile,
 };
 use skein_model::loss::AcceptedLosses;
 use skein_model::omission::Omissions;
@@ -185,7 +186,22 @@ impl TableIndex {
 
     /// The target's files with rows of the source.
     pub fn copied_files(&self) -> impl Iterator<Item = &TargetFile> {
-        self.of_kind(GroupKind::Copied).flat_map(|group| &group.files)
+        self.files_of_kind(GroupKind::Copied)
+    }
+
+    /// The files of the groups of one kind.
+    pub(crate) fn files_of_kind(&self, kind: GroupKind) -> impl Iterator<Item = &TargetFile> + Clone {
+        self.of_kind(kind).flat_map(|group| &group.files)
+    }
+
+    /// What the groups were made from. It needs the whole index.
+    pub(crate) fn sources(&self) -> impl Iterator<Item = &GroupSource> + Clone {
+        self.groups.iter().flat_map(|group| &group.sources)
+    }
+
+    /// The source files from which the groups were made. It needs the whole index.
+    pub(crate) fn source_files(&self) -> BTreeSet<FileId> {
+        self.sources().flat_map(|source| &source.files).copied().collect()
     }
 
     /// Whether the table existed before its migration.

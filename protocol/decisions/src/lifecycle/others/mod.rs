@@ -14,7 +14,7 @@ use skein_model::lifecycle::{FileGroup, GroupChange, GroupId, GroupKind, Locatio
 use skein_model::sums::Sum128;
 
 use super::TableIndex;
-use super::groups::{self, FIRST_OF_OTHERS, FIRST_OF_OTHERS_IN_REJECTS};
+use super::groups::{self, FIRST_OF_OTHERS, FIRST_OF_OTHERS_IN_REJECTS, RowChanges};
 use crate::lifecycle::sets::Sets;
 use rewrite::Rewrite;
 
@@ -208,7 +208,7 @@ impl<'a> Changes<'a> {
             if self.table.output == Output::Target { FIRST_OF_OTHERS } else { FIRST_OF_OTHERS_IN_REJECTS },
         );
         let mut of_others: Vec<&TargetFile> = Vec::new();
-        let mut balance: BTreeMap<&String, i128> = BTreeMap::new();
+        let mut balance = RowChanges::default();
         for rewrite in &self.rewrites {
             let verdict = match &rewrite.found {
                 _ if is_open && rewrite.groups.is_empty() => Ok((None, rewrite.new.clone())),
@@ -224,14 +224,8 @@ impl<'a> Changes<'a> {
             };
             match verdict {
                 Ok((group, rest)) => {
-                    rewrite
-                        .new
-                        .iter()
-                        .for_each(|file| *balance.entry(&file.partition).or_default() += i128::from(file.rows));
-                    rewrite
-                        .lost
-                        .iter()
-                        .for_each(|file| *balance.entry(&file.partition).or_default() -= i128::from(file.rows));
+                    balance.gain(rewrite.new.iter().copied());
+                    balance.lose(rewrite.lost.iter().copied());
                     accepted.change.removed.extend(rewrite.groups.iter().map(|group| group.id));
                     accepted.change.added.extend(group.map(|group| rewrite.with_unmixed_files(group)));
                     of_others.extend(rest);
@@ -254,22 +248,21 @@ impl<'a> Changes<'a> {
                             file.location
                         ));
                     } else {
-                        kept.iter()
-                            .for_each(|file| *balance.entry(&file.partition).or_default() += i128::from(file.rows));
+                        balance.gain(kept.iter().copied());
                         of_others.extend(kept);
                     }
                 }
             }
         }
         for group in &self.gone {
-            group.files.iter().for_each(|file| *balance.entry(&file.partition).or_default() -= i128::from(file.rows));
+            balance.lose(&group.files);
             accepted.change.removed.push(group.id);
             accepted.change.added.extend((group.kind == GroupKind::Carried).then(|| group.to_kind(GroupKind::Lost)));
         }
         for group in &self.undone {
             let mut sum = group.sum;
             for (partition, theirs) in &group.mixed_in {
-                *balance.entry(partition).or_default() -= i128::from(theirs.rows);
+                *balance.0.entry(partition).or_default() -= i128::from(theirs.rows);
                 sum = sum.map(|sum| Sum128(sum.0.wrapping_sub(theirs.sum.0)));
             }
             let earlier = FileGroup::new(group.id, group.kind, group.unmixed.clone());
@@ -280,7 +273,7 @@ impl<'a> Changes<'a> {
         let returned = displaced.filter(|group| group.files.iter().any(|file| back.contains(&file.key())));
         accepted.change.removed.extend(returned.map(|group| group.id));
         accepted.change.added.extend(groups::one_for_each(next, GroupKind::Others, of_others));
-        accepted.has_other_rows = balance.values().any(|rows| *rows != 0);
+        accepted.has_other_rows = balance.0.values().any(|rows| *rows != 0);
         accepted
     }
 
@@ -298,24 +291,22 @@ impl<'a> Changes<'a> {
         let carried = self.gone.iter().filter(|group| group.kind == GroupKind::Carried).flat_map(|group| &group.files);
         let carried: BTreeSet<&String> = carried.map(|file| &file.partition).collect();
         let matches = rewrite.found.as_ref().and_then(|found| found.as_ref().ok());
-        let mut spare_rows: BTreeMap<&String, i128> = BTreeMap::new();
-        for file in &rewrite.lost {
-            *spare_rows.entry(&file.partition).or_default() += i128::from(file.rows);
-        }
+        let mut spare_rows = RowChanges::default();
+        spare_rows.gain(rewrite.lost.iter().copied());
         let mut effect = RepairEffect { kept: Vec::new(), is_harmful: rewrite.groups.iter().any(|one| one.is_mixed()) };
         for (position, file) in rewrite.new.iter().copied().enumerate() {
             let own_rows = matches.and_then(|matches| matches.get(position)).map(|one| one.found.rows);
             let is_written_over =
                 self.survey.written_over.contains(&file.location) && !carried.contains(&file.partition);
             if !self.is_of_guest(file) && (is_written_over || own_rows == Some(file.rows)) {
-                *spare_rows.entry(&file.partition).or_default() -= i128::from(file.rows);
+                spare_rows.lose([file]);
             } else if own_rows == Some(0) && !effect.is_harmful {
                 effect.kept.push(file);
             } else {
                 effect.is_harmful = true;
             }
         }
-        effect.is_harmful |= spare_rows.values().any(|rows| *rows < 0);
+        effect.is_harmful |= spare_rows.0.values().any(|rows| *rows < 0);
         effect
     }
 }

@@ -41,7 +41,7 @@ impl DisplacedKeys {
     /// The files in an upsert's index.
     #[must_use]
     pub fn of(index: &TableIndex) -> Self {
-        let files = |kind| index.of_kind(kind).flat_map(|group| &group.files).cloned();
+        let files = |kind| index.files_of_kind(kind).cloned();
         Self {
             displaced: files(GroupKind::Displaced).collect(),
             carried: files(GroupKind::Carried).chain(files(GroupKind::Lost)).collect(),

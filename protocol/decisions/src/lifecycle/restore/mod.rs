@@ -145,7 +145,7 @@ impl Rollback {
     fn return_displaced(&mut self, earlier: &TableIndex) -> Result<(), String> {
         let Some(mode) = self.index.rules.change_mode() else { return Ok(()) };
         let keys = |index: &TableIndex, kind| -> BTreeSet<LocationKey> {
-            index.of_kind(kind).flat_map(|group| &group.files).map(TargetFile::key).collect()
+            index.files_of_kind(kind).map(TargetFile::key).collect()
         };
         let only_in = |index: &TableIndex, other: &TableIndex, kind| -> Vec<FileGroup> {
             let known = keys(other, kind);
@@ -205,7 +205,7 @@ impl Rollback {
     pub fn files_afterwards(&self) -> FilesAfterRollback {
         FilesAfterRollback {
             returning: self.earlier.iter().flat_map(|cut| cut.part.files_in(Output::Target)).cloned().collect(),
-            staying: self.index.of_kind(GroupKind::Others).flat_map(|group| &group.files).cloned().collect(),
+            staying: self.index.files_of_kind(GroupKind::Others).cloned().collect(),
             earlier: self.earlier_files.clone(),
         }
     }

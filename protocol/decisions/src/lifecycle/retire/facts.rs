@@ -126,8 +126,7 @@ impl HandoverFacts {
     }
 
     fn migrated(&self) -> BTreeSet<FileId> {
-        let sources = self.index.groups.iter().flat_map(|group| &group.sources);
-        let mut migrated: BTreeSet<FileId> = sources.flat_map(|source| &source.files).copied().collect();
+        let mut migrated = self.index.source_files();
         // A single file gets another id when it is set aside or brought back.
         if let Some((file, lasting_id)) = self.single_file()
             && self.auxiliary.contains(&lasting_id)

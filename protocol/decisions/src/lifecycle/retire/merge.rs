@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::ids::Run;
-use skein_model::lifecycle::{FileGroup, FileId, GroupId, GroupKind, GroupSource, Partition};
+use skein_model::lifecycle::{FileGroup, GroupId, GroupKind, GroupSource, Partition};
 use skein_model::plan::merge::{partition_positions, united_file, united_partition};
 
 use super::{HandoverFacts, RemovalStatements, RetirementRecord};
@@ -18,8 +18,7 @@ pub fn facts_of_merge(tables: &mut [HandoverFacts]) {
     };
     let listings = tables.iter().map(|table| table.listing.clone().unwrap_or_default()).collect();
     let changed = whole.changed(&SourceTables::of_plan(&whole.rules).unite(listings));
-    let migrated: BTreeSet<FileId> =
-        whole.groups.iter().flat_map(|group| &group.sources).flat_map(|one| &one.files).copied().collect();
+    let migrated = whole.source_files();
     let mut unexplained: BTreeSet<&Partition> = changed.keys().collect();
     for (facts, source) in tables.iter_mut().zip(&whole.rules.merged) {
         let positions = partition_positions(&whole.rules.source.columns, &source.columns);

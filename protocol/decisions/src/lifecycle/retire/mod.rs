@@ -189,5 +189,5 @@ fn listed(items: &[String]) -> String {
 }
 
 fn files(count: u64) -> String {
-    if count == 1 { "1 file".to_owned() } else { format!("{} files", shown::number(count)) }
+    shown::counted(count, "file")
 }
