@@ -69,12 +69,20 @@ def members(body: str, outer_attributes: str) -> Iterator[Member]:
         )
 
 
+def sections_as_fields(root: Path) -> str:
+    """The list `SECTIONS` with its comments, in the form of a struct's fields."""
+    source = (root / "node/runtime/src/config/decode.rs").read_text(encoding="utf-8")
+    body = source.split("const SECTIONS")[1].partition("\n")[2].partition("];")[0]
+    snake_case = re.sub(r'"(\w+)",', lambda name: re.sub("([A-Z])", r"_\1", name[1]).lower() + ": Option<Value>,", body)
+    return snake_case.replace("    //", "    ///")
+
+
 class Configuration:
     def __init__(self, root: Path) -> None:
         files = [file for pattern in SOURCES for file in sorted(root.glob(pattern))]
         self.declarations = {match["name"]: match for file in files for match in DECLARATION.finditer(file.read_text(encoding="utf-8"))}
         self.definitions: dict[str, Schema] = {}
-        self.sections: dict[str, Schema] = self.struct(self.declarations["Sections"]["body"], "camelCase")["properties"]
+        self.sections: dict[str, Schema] = self.struct(sections_as_fields(root), "camelCase")["properties"]
         connection = self.declarations["Connection"]
         self.connection_kinds: dict[str, Schema] = self.struct(connection["body"], connection["attributes"])["properties"]
 

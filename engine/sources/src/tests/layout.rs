@@ -229,7 +229,7 @@ fn a_backup_is_a_leftover_only_beside_its_original() {
 #[test]
 fn the_files_of_windows_explorer_are_skipped() {
     let files = [("a.csv", "id,n\n1,2\n"), ("Thumbs.db", "\u{1}\u{2}"), ("desktop.ini", "[.ShellClassInfo]\n")];
-    for layout in [None, Some(FolderKind::Auto)] {
+    for layout in [Some(FolderKind::Table), Some(FolderKind::Auto)] {
         let table = only(tables_with(&files, |config, _| config.layout = layout));
         assert_eq!(read(&table), ["a.csv"]);
         assert_eq!(losses(&table), []);

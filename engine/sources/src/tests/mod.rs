@@ -115,7 +115,7 @@ impl Warehouse {
     }
 }
 
-fn settled(spec: &str, inspection: Inspection) -> Inspection {
+pub(super) fn settled(spec: &str, inspection: Inspection) -> Inspection {
     skein_planner::uses::settle_table(&skein_planner::samples::policy(spec), inspection, &Default::default())
 }
 

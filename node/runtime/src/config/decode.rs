@@ -34,21 +34,38 @@ use crate::checks::Checks;
 
 /// Most characters of a connection's or token's name.
 const MAX_NAME_CHARS: usize = 63;
+/// The comments here, and the doc comments of all keys, become `docs/reference/configuration.md`.
 const SECTIONS: [&str; 15] = [
+    // The node's own settings. This is the only required section.
     "node",
-    "fleet",
-    "scaling",
+    // The sources and targets that policies can name. Every node needs the same connections. Each has a `kind`, the
+    // keys of that kind, and optionally the following rules.
     "connections",
-    "limits",
+    // Fixed tokens, in addition to the administrator's in `dataDir` and those of `skein token create`.
     "tokens",
-    "signIn",
+    // Programs such as Backstage that sign people in, and call the API in their names.
     "portals",
+    // The secrets of `keyedHash` masks, by name. Every node needs the same keys.
     "maskingKeys",
+    // Single sign-on with an OpenID Connect provider. It needs `node.publicUrl`.
+    "signIn",
+    // Notifications for people, by chat or e-mail. They need `node.publicUrl`.
     "messages",
+    // Limits on the load of the whole fleet on each connection. Set them on every node.
+    "limits",
+    // Lets the node found or join a fleet. Give all nodes the same `voters`, `sessionSeconds` and `stableSeconds`.
+    "fleet",
+    // Adds machines while work waits, and removes them afterwards. Every node needs the same section.
+    "scaling",
+    // A webhook that is called when an incident begins and ends. Any node may lead, so every node needs the section.
     "alerts",
+    // The agent, which proposes fixes and rules.
     "agent",
+    // The data catalogs that receive lineage.
     "dataCatalogs",
+    // The node's checks of its own ledger.
     "checks",
+    // How source files are decoded.
     "engine",
 ];
 

@@ -85,8 +85,8 @@ fn two_spellings_in_two_tables_are_read_as_text_and_filtered_as_numbers() {
     }
     let plan = plan(&format!("{FILTER}  validate: {{ checks: [{{ sql: max(i) < 100 }}] }}\n"), &union);
     assert_eq!(plan.target.columns[0].data_type, DataType::String);
-    assert_eq!(plan.rules[0].rule, Rule::Filter { sql: "CAST(`i` AS double) < `Ti`".to_owned() });
-    assert!(plan.checks.sql[0].sql.contains("CAST(`i` AS double)"), "{:?}", plan.checks.sql);
+    assert_eq!(plan.rules[0].rule, Rule::Filter { sql: "CAST(`i` AS DOUBLE) < `Ti`".to_owned() });
+    assert!(plan.checks.sql[0].sql.contains("CAST(`i` AS DOUBLE)"), "{:?}", plan.checks.sql);
 }
 
 #[test]

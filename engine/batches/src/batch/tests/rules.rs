@@ -164,12 +164,14 @@ fn one_row_of_each_key_is_kept_by_the_order() {
         ("{ column: at, nulls: first }, { column: id }", [2, 5, 6]),
         ("{ column: id, direction: desc }", [4, 5, 6]),
     ] {
-        let plan = warehouse.plan(&format!("  clean: [{{ keepOne: {{ key: [k], orderBy: [{order}] }} }}]"));
+        let equal_nulls = "  validate: { tolerances: { changedKeys: true } }";
+        let spec = format!("  clean: [{{ keepOne: {{ key: [k], orderBy: [{order}] }} }}]\n{equal_nulls}");
+        let plan = warehouse.plan(&spec);
         assert_eq!(plan.stages.len(), 3);
         let ran = warehouse.run(plan);
         assert_eq!(ids(&rows_of(&ran.files).unwrap(), "id"), expected, "{order}");
         let stages = warehouse
-            .run(staged(warehouse.plan(&format!("  clean: [{{ keepOne: {{ key: [k], orderBy: [{order}] }} }}]")), 5));
+            .run(staged(warehouse.plan(&spec), 5));
         assert_eq!(ids(&rows_of(&stages.files).unwrap(), "id"), expected, "{order}");
         let keys: Vec<&str> = stages
             .all
@@ -326,15 +328,15 @@ fn keep_one_stops_if_an_expression_turns_a_string_of_its_order_into_null() {
     let spec = r#"  schema: { compute: [{ name: seen, sql: "to_date(seen, 'dd/MM/yyyy')" }] }
   clean: [{ keepOne: { key: [key], orderBy: [{ column: seen, direction: desc }] } }]
 "#;
-    let tolerance = "  validate: { tolerances: { changedKeys: true } }\n";
-    for (newer, more, kept) in
-        [("01.02.2026", "", Err(Code::RuleInapplicable)), ("unknown", tolerance, Ok(vec![1])), ("", "", Ok(vec![1]))]
+    let lenient = spec.replace("to_date(seen, 'dd/MM/yyyy')", "try_cast(to_date(seen, 'dd/MM/yyyy') as date)");
+    for (newer, spec, kept) in
+        [("01.02.2026", spec, Err(Code::ExpressionFailed)), ("unknown", &lenient, Ok(vec![1])), ("", spec, Ok(vec![1]))]
     {
         let warehouse = Warehouse::new();
         let column = |values: [i64; 2]| Arc::new(Int64Array::from(values.to_vec())) as ArrayRef;
         let seen = Arc::new(StringArray::from(vec!["31/01/2026", newer]));
         warehouse.add("a", &table(vec![("key", column([1, 1])), ("n", column([1, 2])), ("seen", seen)]));
-        let ran = warehouse.try_run(&Arc::new(warehouse.plan(&format!("{spec}{more}"))));
+        let ran = warehouse.try_run(&Arc::new(warehouse.plan(spec)));
         let found = ran.map(|ran| ids(&rows_of(&ran.files).unwrap(), "n")).map_err(|failure| failure.code());
         assert_eq!(found, kept, "{newer}");
     }

@@ -16,7 +16,7 @@ use skein_model::source::{
 
 use super::borders::can_be_split;
 use crate::read::tests::disk;
-use crate::tests::Warehouse;
+use crate::tests::{Warehouse, settled};
 use crate::{read_input_as, survey_inputs};
 
 const SEEDS: u64 = 120;
@@ -216,7 +216,7 @@ fn inference_in_pieces_and_batches_equals_one_pass() {
             split += assert_pieces_equal_whole(&source, &mut random, seed);
         }
         found.files.update(|file| (file.borders, file.row_groups) = Default::default());
-        assert_eq!(found, warehouse.inspect("t"), "seed {seed}");
+        assert_eq!(settled("", found), warehouse.inspect("t"), "seed {seed}");
     }
     assert!(split > SEEDS / 2, "{split} files were split");
 }
