@@ -61,6 +61,11 @@ impl Visitor {
         hidden("csrf", &self.csrf)
     }
 
+    /// The beginning of a form that the return key must not send.
+    fn form_start(&self) -> Markup {
+        maud::html! { (parts::form::return_key_sends_nothing()) (self.csrf_input()) }
+    }
+
     /// Whether the visitor has a permission in some team. The fleet and its tokens belong to no team, so they need it for all.
     fn may(&self, permission: Permission) -> bool {
         let has = |rights: &Rights| match permission {
@@ -77,8 +82,7 @@ impl Visitor {
 
     /// The visitor as the API's handlers expect the caller of a route that needs `permission`: with the teams for which it holds.
     fn authorized(&self, permission: Permission, what: &str) -> Result<Self, ErrorPage> {
-        let caller = self.caller.clone().authorized(permission, what);
-        let caller = caller?;
+        let caller = self.caller.clone().authorized(permission, what)?;
         Ok(Self { caller, ..self.clone() })
     }
 }
@@ -100,6 +104,9 @@ pub(crate) struct Waiting {
 
 /// A page, or why there is none.
 type Page = Result<Markup, ErrorPage>;
+
+/// A page, a redirection or a file, or why there is none.
+type Reply = Result<axum::response::Response, ErrorPage>;
 
 /// The console, for `skein_node::Node::start_with`.
 pub const CONSOLE: Frontend = Frontend { pages: router, routes: page_routes };

@@ -26,7 +26,7 @@ use crate::error::{ApiError, JsonResult};
 use crate::request::extract::{Call, Params};
 use crate::request::headers::JSON_LINES;
 use crate::request::paging;
-use crate::request::visibility::sees_policy;
+use crate::request::visibility::visible_policies;
 
 /// Blobs that are searched for one page: 65,000 records take a fraction of a second.
 const MOST_SEARCHED: usize = 16;
@@ -119,7 +119,7 @@ struct AuditScope {
 
 impl AuditScope {
     fn of(state: &LedgerState, rights: &Rights) -> Self {
-        let seen = || state.policies().values().filter(|record| sees_policy(rights, record));
+        let seen = || visible_policies(state, rights);
         let policies = rights.teams.is_some().then(|| seen().map(|record| record.policy.name.clone()).collect());
         Self { general: rights.has_for_all(Permission::Administer), policies }
     }

@@ -8,7 +8,7 @@ use skein_node_runtime::messages::send;
 use skein_protocol::api::{MessageTest, MessageTests, ReceiverTest};
 use skein_protocol::messages::{self, Rule};
 
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::auth;
 use crate::request::extract::{Call, JsonBody};
 
@@ -16,7 +16,7 @@ use crate::request::extract::{Call, JsonBody};
 pub(crate) async fn test(
     Call(api, caller): Call,
     JsonBody(request): JsonBody<MessageTest>,
-) -> Result<Json<MessageTests>, ApiError> {
+) -> JsonResult<MessageTests> {
     let core = &api.core;
     let receiver = request.receiver;
     let wanted = |rule: &&Rule| receiver.as_ref().is_none_or(|name| *name == rule.receiver);

@@ -30,7 +30,7 @@ use crate::Api;
 use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, Params};
-use crate::request::visibility::{seen_policy, sees, sees_policy};
+use crate::request::visibility::{seen_policy, sees, sees_policy, visible_policies, visible_policy};
 
 /// What a status is about.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -68,7 +68,7 @@ pub(crate) async fn status(Call(api, caller): Call, Params(query): Params<Status
     check_policy(&api, &caller, &query)?;
     let status = status_of(&api.core, query.policy.as_ref(), &caller.rights);
     let next = api.core.ledger.read(|state| {
-        let seen = state.policies().values().filter(|record| sees_policy(&caller.rights, record));
+        let seen = visible_policies(state, &caller.rights);
         let asked = seen.filter(|record| query.policy.as_ref().is_none_or(|name| *name == record.policy.name));
         skein_protocol::next_step::of_policies(state, asked, api.core.now())
     });
@@ -101,7 +101,7 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
         if core.config.scaling.is_some() {
             troubles.extend(state.pool().target.trouble.as_ref().map(|trouble| format!("scaling: {trouble}")));
         }
-        for record in state.policies().values().filter(|record| sees_policy(rights, record)) {
+        for record in visible_policies(state, rights) {
             status.policies += 1;
             if policy.is_none_or(|name| *name == record.policy.name) {
                 status.pending_versions += u32::from(record.pending().is_some());
@@ -298,7 +298,7 @@ pub(crate) async fn metrics(Call(api, caller): Call) -> Response {
     core.ledger.read_at(|index, state| {
         scrape.applied_index = index;
         for (policy, as_of) in core.poll_times.oldest_by_policy(state) {
-            let Some(record) = state.policies().get(&policy).filter(|one| sees_policy(&caller.rights, one)) else {
+            let Some(record) = visible_policy(state, &caller.rights, &policy) else {
                 continue;
             };
             let [seconds, behind, overdue] = scrape.lags.entry(policy).or_default();

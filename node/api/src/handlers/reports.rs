@@ -23,7 +23,7 @@ use skein_protocol::report::period;
 use skein_protocol::report::proofs::Adding;
 use skein_protocol::report::summary::{Wanted, summary};
 
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::request::extract::{Call, Params};
 use crate::request::paging::wrong;
 use crate::request::visibility::{seen_policy, sees_policy};
@@ -35,10 +35,7 @@ const READS_AT_ONCE: usize = 16;
 /// The media type of CSV.
 pub(crate) const CSV: &str = "text/csv";
 
-pub(crate) async fn show(
-    Call(api, caller): Call,
-    Params(query): Params<ReportQuery>,
-) -> Result<Json<Summary>, ApiError> {
+pub(crate) async fn show(Call(api, caller): Call, Params(query): Params<ReportQuery>) -> JsonResult<Summary> {
     Ok(Json(of(&api.core, &caller.rights, &query).await?))
 }
 

@@ -20,13 +20,23 @@ pub fn sees_policy(rights: &Rights, record: &PolicyRecord) -> bool {
     rights.cover(&record.policy.owner)
 }
 
+/// The policy of this name, if it is seen.
+pub fn visible_policy<'a>(state: &'a State, rights: &Rights, name: &PolicyName) -> Option<&'a PolicyRecord> {
+    state.policies().get(name).filter(|record| sees_policy(rights, record))
+}
+
+/// The policies that are seen.
+pub fn visible_policies<'a>(state: &'a State, rights: &Rights) -> impl Iterator<Item = &'a PolicyRecord> {
+    state.policies().values().filter(move |record| sees_policy(rights, record))
+}
+
 /// The policy of this name. One that the caller does not see is reported as absent.
 pub(crate) fn seen_policy<'a>(
     state: &'a State,
     rights: &Rights,
     name: &PolicyName,
 ) -> Result<&'a PolicyRecord, ApiError> {
-    let seen = state.policies().get(name).filter(|record| sees_policy(rights, record));
+    let seen = visible_policy(state, rights, name);
     seen.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))
 }
 

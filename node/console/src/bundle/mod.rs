@@ -21,7 +21,7 @@ use skein_model::ids::PolicyName;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::{migrations, reports};
 use skein_node_api::request::auth::Caller;
-use skein_node_api::request::visibility::sees_policy;
+use skein_node_api::request::visibility::visible_policy;
 use skein_node_runtime::core::Core;
 use skein_protocol::api::Summary;
 use skein_protocol::report::proofs::Adding;
@@ -56,7 +56,7 @@ pub(crate) fn migration(core: &Arc<Core>, caller: &Caller, name: &str) -> Result
 /// The bundle of a policy with its migrations of all generations, if it is seen.
 pub(crate) fn policy(core: &Arc<Core>, caller: &Caller, name: &PolicyName) -> Result<Response, ApiError> {
     let contents = core.ledger.read(|state| {
-        let record = state.policies().get(name).filter(|record| sees_policy(&caller.rights, record));
+        let record = visible_policy(state, &caller.rights, name);
         let record = record.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
         let count = record.migrations.len();
         if count > MAX_MIGRATIONS {

@@ -1,6 +1,6 @@
 //! What people do with migrations: the form's buttons, and what becomes of it.
 
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_ledger::tasks::Task;
@@ -24,7 +24,7 @@ use crate::parts::confirm::{CONFIRMED, Question, lacks_comment};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::{Done, empty_until};
 use crate::parts::page::{ErrorPage, explained, inside};
-use crate::{Visit, Visitor};
+use crate::{Reply, Visit, Visitor};
 
 /// A form about migrations.
 #[derive(Debug, Default)]
@@ -40,7 +40,6 @@ struct Asked {
 impl Asked {
     fn read(fields: &Fields) -> Result<Self, ApiError> {
         fields.only(&[
-            "csrf",
             "verb",
             "reason",
             BACK,
@@ -77,7 +76,7 @@ impl Asked {
     }
 }
 
-pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
+pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
     let asked = Asked::read(&fields)?;
     let tables = match fields.one("policy") {
         "" => PolicyTables { chosen: asked.chosen.iter().map(|(id, _)| *id).collect(), skipped: Vec::new() },
@@ -94,11 +93,11 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Result<Re
             .await
             .map_err(ErrorPage::from);
     }
+    let (at, address) = ("/console/migrations", "/console/act");
     let consequence = consequence::of(&api, &visitor, &asked.verb, &migrations);
     let names = consequence::table_list(&api, &visitor, &migrations);
     if let Some((task, button, does)) = tasks::of_verb(&asked.verb) {
         let acting = visitor.authorized(Permission::Operate, button)?;
-        let (at, address) = ("/console/migrations", "/console/act");
         let of = if matches!(task, Task::CopyLate(_)) { " of" } else { "" };
         let title = format!("{button}{of} {}?", asked.subject(&api, &visitor).await);
         let ends = !matches!(task, Task::CopyLate(_) | Task::Detach);
@@ -121,8 +120,7 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Result<Re
         return Ok(back::after(&fields, Done::Synced, &answer).unwrap_or_else(page));
     }
     // What is in quarantine is replayed from its own page.
-    let verbs = BulkAction::ALL.into_iter().filter(|action| *action != BulkAction::Replay);
-    let verb = verbs.into_iter().find(|action| action.as_str() == asked.verb).ok_or_else(|| {
+    let verb = BulkAction::from_name(&asked.verb).filter(|action| *action != BulkAction::Replay).ok_or_else(|| {
         ApiError::invalid("the form", format!("{:?} is not a known action", asked.verb), "press a button")
     })?;
     let Words { button, does, ends } = words(verb);
@@ -130,7 +128,6 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Result<Re
     // A pause takes nothing away and publishes nothing, so its page only collects the comment.
     if verb != BulkAction::Pause || lacks_comment(&fields) {
         let title = format!("{button} {}?", asked.subject(&api, &visitor).await);
-        let (at, address) = ("/console/migrations", "/console/act");
         let versions = versions::of_plans(&api, &visitor, verb, migrations.iter().copied());
         let mut missing = Vec::new();
         if verb == BulkAction::Resume {

@@ -8,7 +8,7 @@ use skein_protocol::api::{Event, EventFilter, EventKind, EventPage};
 
 use crate::live::{About, live};
 use crate::parts::form::{hidden, search_field};
-use crate::parts::page::{badge, inside, time};
+use crate::parts::page::{badge, inside, migration_link, time};
 use crate::parts::with_query;
 use crate::{Page, Visit};
 
@@ -146,7 +146,7 @@ fn several(event: &Event) -> Markup {
     html! {
         details id={ "event-" (event.index) "-migrations" } {
             summary { "Which" }
-            ul { @for one in &event.migrations { li { a href={ "/console/migrations/" (one.id) } { (one.dataset) } " " (badge(one.phase)) } } }
+            ul { @for one in &event.migrations { li { (migration_link(one.id, &one.dataset)) " " (badge(one.phase)) } } }
             @if event.migrations_count > event.migrations.len() as u64 {
                 p.hint { "and " (shown::number(event.migrations_count - event.migrations.len() as u64)) " more" }
             }

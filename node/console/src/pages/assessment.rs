@@ -15,9 +15,9 @@ use skein_protocol::usage::day;
 
 use crate::bundle::pages::standalone;
 use crate::parts::chart::{self, Part};
-use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::form::{Fields, invalid};
 use crate::parts::page::{ErrorPage, encoded, inside, local_time, progress, prose, time, warnings};
-use crate::{Page, Visit, assets};
+use crate::{Page, Reply, Visit, assets};
 
 const AT: &str = "/console/assessments";
 /// Rows of each list. The CSV file has all tables.
@@ -34,8 +34,7 @@ pub(crate) async fn list(Visit(api, visitor): Visit) -> Page {
     let content = html! {
         p.about { "An assessment reads the metadata of every table and a few samples. It writes nothing to source or target." }
         form.filter method="post" action=(AT) {
-            (return_key_sends_nothing())
-            (visitor.csrf_input())
+            (visitor.form_start())
             div { label for="connection" { "Connection" } select #connection name="connection" { @for row in &sources { option { (row.name) } } } }
             div { label for="include" { "Only these tables" } input #include name="include" placeholder="sales.*, crm.*"; }
             button.primary type="submit" { "Assess" }
@@ -49,7 +48,7 @@ pub(crate) async fn list(Visit(api, visitor): Visit) -> Page {
 }
 
 pub(crate) async fn start(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ErrorPage> {
-    fields.only(&["csrf", "connection", "include"])?;
+    fields.only(&["connection", "include"])?;
     let include = fields.one("include").split([',', ' ']).filter(|pattern| !pattern.is_empty()).map(str::parse);
     let include = include.collect::<Result<_, _>>().map_err(|error| invalid(format!("{error}")))?;
     let (connection, request) = (fields.one("connection"), AssessRequest { include, ..AssessRequest::default() });
@@ -57,7 +56,7 @@ pub(crate) async fn start(Visit(api, visitor): Visit, fields: Fields) -> Result<
     Ok(Redirect::to(&format!("{AT}/{}", encoded(connection))))
 }
 
-pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -> Result<Response, ErrorPage> {
+pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -> Reply {
     let (title, own) = (format!("Assessment of {name}"), format!("{AT}/{}", encoded(&name)));
     if let Some((seen, None)) = assessments::last(&api, &visitor.caller, &name.as_str().into()) {
         let content = html! { p.card {
@@ -102,10 +101,7 @@ fn next_wave(api: &Api, assessment: &Assessment) -> Markup {
     } } }
 }
 
-pub(crate) async fn download(
-    Visit(api, visitor): Visit,
-    Path((name, file)): Path<(String, String)>,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn download(Visit(api, visitor): Visit, Path((name, file)): Path<(String, String)>) -> Reply {
     let assessment = assessments::result(&api, &visitor.caller, &name)?;
     let mut policies = assessment.waves.iter().flat_map(|wave| &wave.policies);
     let body = match (file.as_str(), policies.find(|policy| file.strip_suffix(".yaml") == Some(&policy.name))) {

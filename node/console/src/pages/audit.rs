@@ -2,7 +2,6 @@
 
 use axum::http::HeaderValue;
 use axum::http::header::CONTENT_DISPOSITION;
-use axum::response::Response;
 use maud::{Markup, html};
 use skein_ledger::audit::{Action, Head, Record};
 use skein_model::shown;
@@ -11,10 +10,10 @@ use skein_node_api::request::extract::Params;
 use skein_protocol::api::{AuditFilter, AuditPage};
 
 use crate::parts::form::search_field;
-use crate::parts::page::{ErrorPage, inside, local_time, policy_address, signed_badge};
+use crate::parts::page::{inside, local_time, policy_address, signed_badge};
 use crate::parts::table::Table;
 use crate::parts::with_query;
-use crate::{Page, Visit};
+use crate::{Page, Reply, Visit};
 
 /// Where the page is.
 const PLACE: &str = "/console/audit";
@@ -34,12 +33,8 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Audi
 }
 
 /// Everything that the filter selects, as a file.
-pub(crate) async fn export(
-    Visit(api, visitor): Visit,
-    Params(filter): Params<AuditFilter>,
-) -> Result<Response, ErrorPage> {
-    let lines = audit::lines(&api, visitor.caller.rights.clone(), filter);
-    let mut response = lines?;
+pub(crate) async fn export(Visit(api, visitor): Visit, Params(filter): Params<AuditFilter>) -> Reply {
+    let mut response = audit::lines(&api, visitor.caller.rights, filter)?;
     let file = HeaderValue::from_static("attachment; filename=\"audit.jsonl\"");
     response.headers_mut().insert(CONTENT_DISPOSITION, file);
     Ok(response)

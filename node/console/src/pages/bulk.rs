@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_model::hash::Hash256;
@@ -23,9 +23,9 @@ use super::policies::versions;
 use crate::parts::back::{self, BACK};
 use crate::parts::form::{Fields, hidden, invalid, return_key_sends_nothing};
 use crate::parts::notice::{Done, empty_until};
-use crate::parts::page::{ErrorPage, badge, code, inside, policy_link};
+use crate::parts::page::{badge, code, inside, policy_link};
 use crate::parts::table::Table;
-use crate::{Page, Visit, Visitor};
+use crate::{Page, Reply, Visit, Visitor};
 
 /// Longest form: a hundred thousand migrations, each with its plan.
 pub(crate) const MAX_FORM_BYTES: usize = 12 << 20;
@@ -97,13 +97,12 @@ pub(crate) fn bar(visitor: &Visitor, total: u64) -> Markup {
 
 fn action(fields: &Fields) -> Result<BulkAction, ApiError> {
     let name = fields.one("action");
-    let found = BulkAction::from_name(name);
-    found.ok_or_else(|| invalid(format!("{name:?} is not a known action")))
+    BulkAction::from_name(name).ok_or_else(|| invalid(format!("{name:?} is not a known action")))
 }
 
 /// The page that says what would be done.
 pub(crate) async fn preview(Visit(api, visitor): Visit, fields: Fields) -> Page {
-    fields.only(&["csrf", "query", "which", "chosen", "action", BACK])?;
+    fields.only(&["query", "which", "chosen", "action", BACK])?;
     let action = action(&fields)?;
     let (filter, query) = views::understood(&visitor.caller, fields.one("query"))?;
     let request = match fields.one("which") {
@@ -208,8 +207,8 @@ fn left_alone(refused: &[Refusals]) -> Markup {
 }
 
 /// Does what the page said.
-pub(crate) async fn confirm(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
-    fields.only(&["csrf", "query", "action", "seen", "reason", BACK])?;
+pub(crate) async fn confirm(Visit(api, visitor): Visit, fields: Fields) -> Reply {
+    fields.only(&["query", "action", "seen", "reason", BACK])?;
     let action = action(&fields)?;
     let caller = visitor.authorized(action.permission(), words(action).button)?.caller;
     let (_, query) = views::understood(&visitor.caller, fields.one("query"))?;

@@ -1,7 +1,7 @@
 //! What failed for good, by its causes: three hundred failures of one cause are one line that opens.
 
 use axum::http::Uri;
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_ledger::entry::Request;
@@ -20,13 +20,13 @@ use skein_protocol::next_step::OpenFixes;
 use super::bulk::words;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
-use crate::parts::form::{Fields, hidden, invalid, return_key_sends_nothing, search_field};
+use crate::parts::form::{Fields, hidden, invalid, search_field};
 use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, code, encoded, inside, prose, refusals, time};
+use crate::parts::page::{code, encoded, inside, migration_link, prose, refusals, time};
 use crate::parts::table::Table;
-use crate::{Page, Visit, Visitor, place};
+use crate::{Page, Reply, Visit, Visitor, place};
 
 /// Where the page stands in the navigation.
 pub(crate) const AT: &str = place::QUARANTINE;
@@ -155,8 +155,7 @@ fn opened(
     html! {
         p.hint { "Policies: " (policies.join(", ")) }
         form.ticks method="post" action=(AT) {
-            (return_key_sends_nothing())
-            (visitor.csrf_input())
+            (visitor.form_start())
             (hidden("cause", &cause.key))
             (hidden("count", &cause.count))
             (back::field(here))
@@ -177,7 +176,7 @@ fn migrations(cause: &CauseRow, rows: &[QuarantineRow], names: &NodeNames, may: 
     html! {
         (table
             .heading("Table", |QuarantineRow { row, .. }| html! {
-                a href={ "/console/migrations/" (row.id) } { (row.dataset) } br; small { (row.policy) ", run " (row.run) }
+                (migration_link(row.id, &row.dataset)) br; small { (row.policy) ", run " (row.run) }
             })
             .column("Failed while", |QuarantineRow { row, .. }| html! {
                 @if let Some(from) = row.from { (from.label()) } br; small { "node " (names.of(row.owner)) }
@@ -231,7 +230,7 @@ fn address(filter: &QuarantineFilter, cause: &str, cursor: Option<&str>) -> Stri
     format!("{AT}?cause={}{}{cursor}", encoded(cause), rest.collect::<String>())
 }
 
-pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
+pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
     let (request, name, all) = match fields.one("verb") {
         "replay" => (Request::Retry, "Retried", false),
         "discard" => (Request::Cancel, "Discarded", false),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_ledger::access::Rights;
@@ -11,16 +11,16 @@ use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::handlers::reports;
 use skein_node_api::request::extract::Params;
-use skein_node_api::request::visibility::sees_policy;
+use skein_node_api::request::visibility::visible_policies;
 use skein_protocol::api::{Failures, OverTime, Proofs, ReportQuery, Summary, Totals};
 use skein_protocol::lake;
 
 use super::programme;
 use crate::parts::chart::{self, Axes, Part};
-use crate::parts::page::{ErrorPage, badge, code, encoded, inside, local_time};
+use crate::parts::page::{badge, code, encoded, inside, local_time, migration_link};
 use crate::parts::table::Table;
 use crate::parts::with_query;
-use crate::{Page, Visit};
+use crate::{Page, Reply, Visit};
 
 /// Where reports stand in the navigation.
 const AT: &str = "/console/reports";
@@ -44,17 +44,14 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Params(query): Params<Repor
     Ok(inside(&visitor, AT, "Reports", content))
 }
 
-pub(crate) async fn json(
-    Visit(api, visitor): Visit,
-    Params(query): Params<ReportQuery>,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn json(Visit(api, visitor): Visit, Params(query): Params<ReportQuery>) -> Reply {
     let summary = reports::of(&api.core, &visitor.caller.rights, &query).await?;
     let headers =
         [(CONTENT_TYPE, "application/json"), (CONTENT_DISPOSITION, "attachment; filename=\"skein-report.json\"")];
     Ok((headers, axum::Json(summary)).into_response())
 }
 
-pub(crate) async fn csv(Visit(api, visitor): Visit, Params(query): Params<ReportQuery>) -> Result<Response, ErrorPage> {
+pub(crate) async fn csv(Visit(api, visitor): Visit, Params(query): Params<ReportQuery>) -> Reply {
     let query = ReportQuery { details: Some(false), ..query };
     let summary = reports::of(&api.core, &visitor.caller.rights, &query).await?;
     let headers =
@@ -68,7 +65,7 @@ const MAX_OFFERED: usize = 500;
 /// What the form offers: the policies that are seen, and their teams.
 fn names(api: &Api, rights: &Rights) -> (Vec<String>, BTreeSet<String>) {
     api.core.ledger.read(|state| {
-        let seen = state.policies().values().filter(|record| sees_policy(rights, record)).take(MAX_OFFERED);
+        let seen = visible_policies(state, rights).take(MAX_OFFERED);
         seen.map(|record| (record.policy.name.0.clone(), record.policy.owner.clone())).unzip()
     })
 }
@@ -300,7 +297,7 @@ fn datasets(summary: &Summary, links: bool) -> Markup {
         (Table::new("By table", summary.datasets.iter().take(listed))
             .class("dense")
             .heading("Table", |line| html! {
-                @if links { a href={ "/console/migrations/" (line.migration) } { (line.dataset) } } @else { (line.dataset) }
+                @if links { (migration_link(line.migration, &line.dataset)) } @else { (line.dataset) }
                 @if line.target != line.dataset { br; small { "to " (line.target) } }
             })
             .column("Phase", |line| html! {

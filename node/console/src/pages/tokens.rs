@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use maud::{Markup, html};
 use skein_ledger::access::{Permission, Role};
 use skein_node_api::Api;
@@ -15,11 +15,11 @@ use skein_node_api::request::extract::{Call, JsonBody, Params};
 use skein_protocol::api::{AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, RevokeQuery};
 
 use crate::parts::confirm::{CONFIRMED, Question};
-use crate::parts::form::{Fields, invalid, return_key_sends_nothing};
+use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::Done;
 use crate::parts::page::{ErrorPage, explained, inside, signed_badge, time};
 use crate::parts::table::Table;
-use crate::{Page, Visit, Visitor, check};
+use crate::{Page, Reply, Visit, Visitor, check};
 
 /// Where the page stands in the navigation.
 const AT: &str = "/console/tokens";
@@ -34,8 +34,8 @@ pub(crate) async fn list(Visit(api, visitor): Visit) -> Page {
 }
 
 /// The answer is the only page that ever has the token's text, so it is no redirect.
-pub(crate) async fn create(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
-    fields.only(&["csrf", "name", "role", "scope", "teams", "days", "reason"])?;
+pub(crate) async fn create(Visit(api, visitor): Visit, fields: Fields) -> Reply {
+    fields.only(&["name", "role", "scope", "teams", "days", "reason"])?;
     let visitor = visitor.authorized(Permission::Administer, "making an access token")?;
     Ok(match issue(&api, &visitor, &fields).await {
         Ok(token) => page(api, &visitor, issued(&token), &Fields::default()).await.into_response(),
@@ -70,12 +70,8 @@ fn request(fields: &Fields) -> Result<AccessTokenRequest, ApiError> {
     })
 }
 
-pub(crate) async fn revoke(
-    Visit(api, visitor): Visit,
-    Path(hash): Path<String>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
-    fields.only(&["csrf", "reason", CONFIRMED])?;
+pub(crate) async fn revoke(Visit(api, visitor): Visit, Path(hash): Path<String>, fields: Fields) -> Reply {
+    fields.only(&["reason", CONFIRMED])?;
     let caller = visitor.authorized(Permission::Administer, "revoking an access token")?.caller;
     let name = api.core.ledger.read(|state| Some(state.access().tokens().get(&hash.parse().ok()?)?.name.clone()));
     let name = name.ok_or_else(|| ApiError::not_found(format!("token {hash}"), "choose one from the list"))?;
@@ -151,8 +147,7 @@ fn form(visitor: &Visitor, filled: &Fields) -> Markup {
     let days = if filled.has("days") { filled.one("days") } else { LIVES[0].0 };
     html! {
         form.token-form method="post" action=(AT) autocomplete="off" {
-            (return_key_sends_nothing())
-            (visitor.csrf_input())
+            (visitor.form_start())
             div.field {
                 label for="name" { "Name" }
                 input #name name="name" value=(filled.one("name")) required maxlength="64" spellcheck="false";

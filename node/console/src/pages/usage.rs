@@ -3,7 +3,7 @@
 use axum::body::Bytes;
 use axum::extract::rejection::BytesRejection;
 use axum::http::HeaderMap;
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
 use skein_model::shown;
 use skein_node_api::Api;
@@ -13,11 +13,11 @@ use skein_node_api::handlers::migrations::usage;
 use skein_protocol::usage::{DateOrder, MAX_FILE_BYTES, NOT_IMPORTED, RECENT_DAYS, UsageImportQuery, UsageImportRow};
 
 use crate::parts::confirm::Question;
-use crate::parts::form::{Fields, hidden, invalid, return_key_sends_nothing};
+use crate::parts::form::{Fields, hidden, invalid};
 use crate::parts::page::{ErrorPage, inside, local_time, warnings};
 use crate::parts::upload::{FILE, Upload};
 use crate::session::check_form;
-use crate::{Page, Visit, Visitor};
+use crate::{Page, Reply, Visit, Visitor};
 
 pub(crate) const AT: &str = "/console/usage";
 pub(crate) const MAX_FORM_BYTES: usize = MAX_FILE_BYTES + (64 << 10);
@@ -71,8 +71,7 @@ fn form(api: &Api, visitor: &Visitor) -> Markup {
             code { "skein docs usage" } " has the queries for Trino and Athena."
         }
         form.filter method="post" action=(AT) enctype="multipart/form-data" {
-            (return_key_sends_nothing())
-            (visitor.csrf_input())
+            (visitor.form_start())
             div { label for="file" { "CSV file" } input #file type="file" name=(FILE) required; }
             div { label for="connection" { "Connection" } select #connection name="connection" { @for row in &sources { option { (row.name) } } } }
             div { label for="import" { "Name" } input #import name="import" placeholder="trino" required; }
@@ -114,7 +113,7 @@ pub(crate) async fn import(
     Ok(Redirect::to(AT))
 }
 
-pub(crate) async fn forget(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
+pub(crate) async fn forget(Visit(api, visitor): Visit, fields: Fields) -> Reply {
     let name = fields.one("import");
     let question = Question {
         at: SECTION,

@@ -107,46 +107,40 @@ pub(crate) struct Axes {
 
 /// Lines over time. `said` tells what one sees in it.
 pub(crate) fn lines(said: &str, axes: &Axes, lines: &[Line]) -> Markup {
-    html! {
-        div.plot {
-            span.top { (axes.top) } span.zero { "0" }
-            svg role="img" aria-label=(said) viewBox="0 0 1000 100" preserveAspectRatio="none" {
-                path.grid d="M0 0H1000M0 50H1000M0 100H1000" {}
-                @for line in lines {
-                    @if line.filled { path class={ "area " (line.kind) } d=(path(line, axes.most, true)) {} }
-                    path class={ "line " (line.kind) } d=(path(line, axes.most, false)) {}
-                }
-            }
-            (ends(axes))
-        }
-    }
+    let shapes = html! { @for line in lines {
+        @if line.filled { path class={ "area " (line.kind) } d=(path(line, axes.most, true)) {} }
+        path class={ "line " (line.kind) } d=(path(line, axes.most, false)) {}
+    } };
+    plot(said, axes, &shapes)
 }
 
 /// Bars beside each other, each cut into its parts. `said` tells what one sees in it.
 pub(crate) fn columns(said: &str, axes: &Axes, columns: &[Vec<Part>]) -> Markup {
     let (room, most) = (1000.0 / columns.len().max(1) as f64, axes.most.max(f64::MIN_POSITIVE));
     let gap = (room * 0.15).min(8.0);
+    let shapes = html! { @for (place, parts) in columns.iter().enumerate() {
+        @for (from, part) in stacks(parts) {
+            rect class=(part.kind) x=(format!("{:.1}", place as f64 * room + gap / 2.0)) width=(format!("{:.1}", room - gap))
+                y=(format!("{:.2}", 100.0 - (from + part.value) as f64 / most * 100.0)) height=(format!("{:.2}", part.value as f64 / most * 100.0)) {}
+        }
+    } };
+    plot(said, axes, &shapes)
+}
+
+/// The grid and the labels of the axes around the `shapes`.
+fn plot(said: &str, axes: &Axes, shapes: &Markup) -> Markup {
     html! {
         div.plot {
             span.top { (axes.top) } span.zero { "0" }
             svg role="img" aria-label=(said) viewBox="0 0 1000 100" preserveAspectRatio="none" {
                 path.grid d="M0 0H1000M0 50H1000M0 100H1000" {}
-                @for (place, parts) in columns.iter().enumerate() {
-                    @for (from, part) in stacks(parts) {
-                        rect class=(part.kind) x=(format!("{:.1}", place as f64 * room + gap / 2.0)) width=(format!("{:.1}", room - gap))
-                            y=(format!("{:.2}", 100.0 - (from + part.value) as f64 / most * 100.0)) height=(format!("{:.2}", part.value as f64 / most * 100.0)) {}
-                    }
-                }
+                (shapes)
             }
-            (ends(axes))
+            @for (class, end) in ["from", "to"].into_iter().zip(axes.ends) {
+                span.(class) { @if let Some(at) = end { (local_time(at)) } }
+            }
         }
     }
-}
-
-fn ends(axes: &Axes) -> Markup {
-    html! { @for (class, end) in ["from", "to"].into_iter().zip(axes.ends) {
-        span.(class) { @if let Some(at) = end { (local_time(at)) } }
-    } }
 }
 
 /// Parts on top of each other, each with where it begins.

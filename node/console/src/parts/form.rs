@@ -41,9 +41,9 @@ impl Fields {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()))
     }
 
-    /// Refuses a form with other fields than these.
+    /// Refuses a form with other fields than these and the `csrf` that every form has.
     pub(crate) fn only(&self, names: &[&str]) -> Result<(), ApiError> {
-        match self.0.iter().find(|(name, _)| !names.contains(&name.as_str())) {
+        match self.0.iter().find(|(name, _)| name != "csrf" && !names.contains(&name.as_str())) {
             Some((other, _)) => Err(invalid(format!("it has a field {other:?}"))),
             None => Ok(()),
         }

@@ -29,7 +29,7 @@ use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, Params};
 use crate::request::paging;
-use crate::request::visibility::sees_policy;
+use crate::request::visibility::visible_policy;
 use crate::rows::migration_row;
 
 /// What refusals are about.
@@ -222,7 +222,7 @@ async fn compared(core: &Core, rights: &Rights, before: Hash256, after: Hash256)
         Err(DocumentError::Bad(_)) => return Err(unknown),
         other => other?,
     };
-    if !core.ledger.read(|state| state.policies().get(&before.policy).is_some_and(|one| sees_policy(rights, one))) {
+    if !core.ledger.read(|state| visible_policy(state, rights, &before.policy).is_some()) {
         return Err(unknown);
     }
     let after: Plan = core.document("the plan", after).await?;

@@ -18,7 +18,7 @@ use skein_protocol::api::{
 
 use super::actions::{MAX_ITEMS, Rules, act_on, decide_on};
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::lists::listing::Wanted;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody};
@@ -30,7 +30,7 @@ const MAX_DATASETS: usize = 200;
 pub(crate) async fn preview(
     Call(api, caller): Call,
     JsonBody(request): JsonBody<PreviewRequest>,
-) -> Result<Json<Preview>, ApiError> {
+) -> JsonResult<Preview> {
     preview_of(&api, &caller, request).map(Json)
 }
 

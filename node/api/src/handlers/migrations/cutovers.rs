@@ -27,7 +27,7 @@ use super::actions::{MAX_ITEMS, check_decision};
 use super::{Api, ApiError, Caller};
 use crate::error::JsonResult;
 use crate::request::extract::{Call, JsonBody, reason};
-use crate::request::visibility::sees_policy;
+use crate::request::visibility::visible_policy;
 
 const CHECKED_AT_ONCE: usize = 8;
 
@@ -223,7 +223,7 @@ fn view(api: &Api, state: &LedgerState, caller: &Caller, cutover: &Cutover) -> C
 }
 
 fn is_seen(state: &LedgerState, caller: &Caller, cutover: &Cutover) -> bool {
-    state.policies().get(&cutover.policy).is_some_and(|record| sees_policy(&caller.rights, record))
+    visible_policy(state, &caller.rights, &cutover.policy).is_some()
 }
 
 fn seen<'a>(state: &'a LedgerState, caller: &Caller, number: u64) -> Result<&'a Cutover, ApiError> {

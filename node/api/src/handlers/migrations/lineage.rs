@@ -9,14 +9,15 @@ use skein_node_runtime::config::{DataCatalog, DataCatalogKind};
 use skein_node_runtime::core::Core;
 use skein_protocol::lineage::DataCatalogRow;
 
-use super::{Api, ApiError};
+use super::Api;
+use crate::error::JsonResult;
 use crate::request::extract::Call;
 
 /// The events, the oldest first.
 ///
 /// # Errors
 /// When the caller sees no such migration, or one of its documents cannot be read.
-pub async fn events(Call(api, caller): Call, Path(name): Path<String>) -> Result<Json<Vec<Value>>, ApiError> {
+pub async fn events(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<Vec<Value>> {
     let migration = super::seen(&api, &caller, &name)?;
     Ok(Json(skein_node_runtime::data_catalogs::lineage(&api.core, &migration).await?))
 }

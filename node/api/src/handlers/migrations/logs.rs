@@ -5,7 +5,7 @@ use axum::extract::Path;
 use skein_node_runtime::fleet;
 use skein_protocol::api::{DEFAULT_LOG_LINES, LogQuery, MAX_LOG_LINES, MigrationLog};
 
-use crate::error::ApiError;
+use crate::error::JsonResult;
 use crate::handlers::migrations;
 use crate::request::extract::{Call, Params};
 use crate::request::paging;
@@ -14,7 +14,7 @@ pub(crate) async fn show(
     Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<LogQuery>,
-) -> Result<Json<MigrationLog>, ApiError> {
+) -> JsonResult<MigrationLog> {
     let most = query.limit.unwrap_or(DEFAULT_LOG_LINES);
     if most == 0 || most > MAX_LOG_LINES {
         return Err(paging::wrong(

@@ -11,8 +11,9 @@ use skein_protocol::programme::{self, InboxItem, InboxKind, ProgrammeOverview};
 use skein_protocol::readiness::ReadinessItem;
 
 use super::{Api, ApiError, Caller, approvals, cutovers, find};
+use crate::error::JsonResult;
 use crate::request::extract::Call;
-use crate::request::visibility::sees_policy;
+use crate::request::visibility::visible_policies;
 
 pub(crate) async fn show(Call(api, caller): Call) -> Json<ProgrammeOverview> {
     Json(overview(&api, &caller))
@@ -49,7 +50,7 @@ pub fn inbox(api: &Api, caller: &Caller) -> Vec<InboxItem> {
 }
 
 fn seen<'a>(state: &'a LedgerState, caller: &Caller) -> Vec<&'a PolicyRecord> {
-    state.policies().values().filter(|record| sees_policy(&caller.rights, record)).collect()
+    visible_policies(state, &caller.rights).collect()
 }
 
 fn is_mine(state: &LedgerState, caller: &Caller, item: &InboxItem) -> bool {
@@ -66,7 +67,7 @@ fn is_mine(state: &LedgerState, caller: &Caller, item: &InboxItem) -> bool {
 pub(crate) async fn show_readiness(
     Call(api, caller): Call,
     Path(name): Path<String>,
-) -> Result<Json<Vec<ReadinessItem>>, ApiError> {
+) -> JsonResult<Vec<ReadinessItem>> {
     readiness_of(&api, &caller, &name).await.map(Json)
 }
 

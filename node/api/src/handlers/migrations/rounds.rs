@@ -8,13 +8,14 @@ use skein_node_runtime::lifecycle::published::documents;
 use skein_protocol::api::{RoundRow, RoundsQuery};
 
 use super::{Api, ApiError, Caller, Disclosure, Params, seen};
+use crate::error::JsonResult;
 use crate::request::extract::Call;
 
 pub(crate) async fn list(
     Call(api, caller): Call,
     Path(name): Path<String>,
     Params(query): Params<RoundsQuery>,
-) -> Result<Json<Vec<RoundRow>>, ApiError> {
+) -> JsonResult<Vec<RoundRow>> {
     newest(&api, &caller, &name, query.limit.map_or(usize::MAX, |limit| limit as usize)).await.map(Json)
 }
 

@@ -10,16 +10,16 @@ use skein_protocol::api::{
 
 use super::actions::{check_decision, rule};
 use crate::Api;
-use crate::error::ApiError;
+use crate::error::{ApiError, JsonResult};
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, Params};
-use crate::request::visibility::sees_policy;
+use crate::request::visibility::visible_policy;
 
 pub(crate) async fn list(
     Call(api, caller): Call,
     Params(filter): Params<ApprovalFilter>,
-) -> Result<Json<Vec<PendingVersion>>, ApiError> {
+) -> JsonResult<Vec<PendingVersion>> {
     api.core.ledger.read(|state| waiting(state, &caller, &filter)).map(Json)
 }
 
@@ -74,7 +74,7 @@ pub(super) fn may_approve(state: &LedgerState, caller: &Caller, record: &PolicyR
 
 /// Refuses a decision that the caller's rights do not allow.
 pub(super) fn check(state: &LedgerState, caller: &Caller, version: &VersionDecision) -> Result<(), Problem> {
-    let seen = state.policies().get(&version.policy).filter(|record| sees_policy(&caller.rights, record));
+    let seen = visible_policy(state, &caller.rights, &version.policy);
     match seen {
         // A later version could have another team or rule than the one that is checked here.
         Some(record) if version.generation <= record.generation => may_decide(caller, record),

@@ -2,7 +2,7 @@
 //!
 //! What is approved is what was seen: a form names plans by their hashes, and for all plans of a policy one hash over all of them.
 
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use maud::{Markup, html};
 use skein_ledger::Migration;
 use skein_ledger::access::Permission;
@@ -23,8 +23,8 @@ use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, explained, inside, policy_address, refusals};
-use crate::{Visit, Visitor};
+use crate::parts::page::{explained, inside, policy_address, refusals};
+use crate::{Reply, Visit, Visitor};
 
 const APPROVES_VERSION: &str = "The version takes effect once it has all its approvals. Published tables then take its rules without another approval.";
 const REJECTS_VERSION: &str = "Its plans are cancelled, and published tables continue under the version in force.";
@@ -43,7 +43,7 @@ struct Decision {
 
 impl Decision {
     fn read(fields: &Fields) -> Result<Self, ApiError> {
-        fields.only(&["csrf", "policy", "seen", "chosen", "version", "reason", "verb", BACK, CONFIRMED])?;
+        fields.only(&["policy", "seen", "chosen", "version", "reason", "verb", BACK, CONFIRMED])?;
         let (approve, all) = match fields.one("verb") {
             "approve" => (true, false),
             "reject" => (false, false),
@@ -131,7 +131,7 @@ pub(super) fn hash_of(items: &[PlanDecision]) -> Hash256 {
     Hash256::of(lines.as_bytes())
 }
 
-pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Result<Response, ErrorPage> {
+pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Reply {
     let decision = Decision::read(&fields)?;
     let caller = visitor.authorized(Permission::Decide, "decisions about plans")?.caller;
     let (approve, reason, policy) = (decision.approve, decision.reason.clone(), decision.policy.clone());

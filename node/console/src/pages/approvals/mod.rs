@@ -28,7 +28,7 @@ use skein_protocol::api::{ApprovalFilter, ApprovalRow, BulkAction, PendingVersio
 use super::migration::{Subject, changes, sample_beside_plan, whole};
 use super::policies::versions;
 use crate::parts::confirm::ask_for_comment;
-use crate::parts::form::{hidden, return_key_sends_nothing, search_field};
+use crate::parts::form::{hidden, search_field};
 use crate::parts::notice::Notice;
 use crate::parts::page::{encoded, inside, policy_address, policy_link, prose, time, warnings};
 use crate::parts::table::Table;
@@ -105,8 +105,7 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Appr
             .collect::<Vec<Group>>())
     });
     let mut groups = groups?;
-    let pending = api.core.ledger.read(|state| waiting_versions(state, &visitor.caller, &filter));
-    let pending = pending?;
+    let pending = api.core.ledger.read(|state| waiting_versions(state, &visitor.caller, &filter))?;
     annotate(&api, &mut groups).await;
     // With one policy on the page, approving all of its plans is the next step.
     let only = match groups.as_slice() {
@@ -281,8 +280,7 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
             (grouped_diffs(group))
             (layout.advice)
             form.ticks method="post" action=(AT) {
-                (return_key_sends_nothing())
-                (visitor.csrf_input())
+                (visitor.form_start())
                 (hidden("policy", policy))
                 (hidden("seen", &group.seen))
                 (back::field(&layout.back))
@@ -410,8 +408,7 @@ fn decision(visitor: &Visitor, waiting: &ApprovalRow) -> Markup {
     html! {
         @if let Some(refused) = &waiting.refused { p.hint { "You cannot approve it: " (refused.why) ". " (refused.next) "." } }
         @if waiting.refused.is_none() || waiting.may_reject { form method="post" action=(AT) {
-            (return_key_sends_nothing())
-            (visitor.csrf_input())
+            (visitor.form_start())
             (hidden("policy", &row.policy))
             (back::field(&format!("{AT}/{}", row.id)))
             input type="hidden" name="chosen" value={ (row.id) ":" (row.plan.unwrap_or_default()) };

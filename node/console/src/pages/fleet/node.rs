@@ -1,7 +1,7 @@
 //! One node: what it is, what it works on, and the buttons that make it hand over its work or take some again.
 
 use axum::extract::Path;
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use maud::{Markup, html};
 use skein_ledger::Standing;
 use skein_ledger::access::Permission;
@@ -14,12 +14,12 @@ use crate::live::{About, live};
 use crate::parts::back::{self, BACK};
 use crate::parts::chart;
 use crate::parts::confirm::{CONFIRMED, Question};
-use crate::parts::form::{Fields, hidden, reason_input, return_key_sends_nothing};
+use crate::parts::form::{Fields, hidden, reason_input};
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, badge, facts, inside, progress, signed_badge, time};
+use crate::parts::page::{badge, facts, inside, migration_link, progress, signed_badge, time};
 use crate::parts::table::Table;
-use crate::{Page, Visit, Visitor};
+use crate::{Page, Reply, Visit, Visitor};
 
 /// Where a node stands, with a sign and a colour that mean the same.
 pub(crate) fn standing(row: &NodeRow) -> Markup {
@@ -106,8 +106,7 @@ fn change(visitor: &Visitor, row: &NodeRow) -> Markup {
     html! {
         @if row.standing != Standing::Removed {
             form method="post" action={ "/console/nodes/" (row.node) "/drain" } {
-                (return_key_sends_nothing())
-                (visitor.csrf_input())
+                (visitor.form_start())
                 h2 { "Before a long shutdown" }
                 div.row {
                     div { (reason_input("Reason")) }
@@ -127,7 +126,7 @@ fn working(running: &[MigrationRow]) -> Markup {
         @if !running.is_empty() {
             h2 { "What it works on" }
             (Table::new("Migrations under work", running)
-                .heading("Table", |row| html! { a href={ "/console/migrations/" (row.id) } { (row.dataset) } })
+                .heading("Table", |row| migration_link(row.id, &row.dataset))
                 .column("Phase", |row| badge(row.phase))
                 .column("Batches", |row| progress(u64::from(row.batches_done), u64::from(row.batches), "batches"))
                 .number("Rows read", |row| shown::number(row.rows_in))
@@ -136,12 +135,8 @@ fn working(running: &[MigrationRow]) -> Markup {
     }
 }
 
-pub(crate) async fn drain(
-    Visit(api, visitor): Visit,
-    Path(name): Path<String>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
-    fields.only(&["csrf", "cancel", "reason", BACK, CONFIRMED])?;
+pub(crate) async fn drain(Visit(api, visitor): Visit, Path(name): Path<String>, fields: Fields) -> Reply {
+    fields.only(&["cancel", "reason", BACK, CONFIRMED])?;
     let caller = visitor.authorized(Permission::Administer, "draining a node")?.caller;
     let request = DrainRequest { cancel: fields.one("cancel") == "true", reason: fields.one("reason").to_owned() };
     let node = fleet::detail(&api, &visitor.caller.rights, &name)?.row.node;

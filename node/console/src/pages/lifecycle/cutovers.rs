@@ -18,11 +18,12 @@ use crate::parts::form::{Fields, invalid};
 use crate::parts::next_step::NextPanel;
 use crate::parts::notice::Done;
 use crate::parts::page::{
-    ErrorPage, countdown, dated, explained, inside, local_time, policy_link, prose, readiness, signed_badge, stopwatch,
+    countdown, dated, explained, inside, local_time, migration_link, policy_link, prose, readiness, signed_badge,
+    stopwatch,
 };
 use crate::parts::steps::{Progress, Step, steps};
 use crate::parts::table::Table;
-use crate::{Page, Visit, Visitor, place};
+use crate::{Page, Reply, Visit, Visitor, place};
 
 const AT: &str = place::CUTOVERS;
 
@@ -61,8 +62,7 @@ fn badge(cutover: &CutoverView) -> Markup {
 }
 
 pub(crate) async fn show(Visit(api, visitor): Visit, Path(number): Path<String>) -> Page {
-    let cutover = cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number));
-    let cutover = cutover?;
+    let cutover = cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number))?;
     let here = format!("{AT}/{}", cutover.number);
     let next = cutover.next.as_ref();
     let next =
@@ -159,7 +159,7 @@ fn plan(cutover: &CutoverView) -> Markup {
         h2 { "Tables" }
         (Table::new("Tables", &cutover.tables)
             .ids(|table| format!("m-{}", table.migration))
-            .heading("Table", |table| html! { a href={ "/console/migrations/" (table.migration) } { (table.dataset) } })
+            .heading("Table", |table| migration_link(table.migration, &table.dataset))
             .column("New name", |table| html! { (table.target) })
             .wrapped("State", |table| html! { (dated(&table.summary)) @if let Some(problem) = &table.problem { (explained(problem)) } }))
     }
@@ -185,12 +185,8 @@ fn words(cutover: &CutoverView, decision: CutoverDecision) -> (&'static str, &'s
     }
 }
 
-pub(crate) async fn decide(
-    Visit(api, visitor): Visit,
-    Path(number): Path<String>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
-    fields.only(&["csrf", "decision", "reason", CONFIRMED])?;
+pub(crate) async fn decide(Visit(api, visitor): Visit, Path(number): Path<String>, fields: Fields) -> Reply {
+    fields.only(&["decision", "reason", CONFIRMED])?;
     let cutover = cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number))?;
     let all = [CutoverDecision::Approve, CutoverDecision::Confirm, CutoverDecision::Abort];
     let decision = all.into_iter().find(|one| words(&cutover, *one).0 == fields.one("decision"));

@@ -1,19 +1,18 @@
 //! The forms that verify, repair, roll back in part, revert and retire published tables.
 
 use axum::extract::Path;
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use maud::html;
 use skein_ledger::tasks::{Depth, Task};
 use skein_model::shown::partitions;
 use skein_node_api::handlers::migrations::tasks;
 use skein_protocol::api::RollbackRequest;
 
-use crate::Visit;
 use crate::pages::migration::Subject;
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, hidden, invalid};
 use crate::parts::notice::Done;
-use crate::parts::page::ErrorPage;
+use crate::{Reply, Visit};
 
 /// The task of a button, its name, and what it does if that must be confirmed.
 pub(crate) fn of_verb(verb: &str) -> Option<(Task, &'static str, Option<&'static str>)> {
@@ -52,12 +51,8 @@ pub(crate) fn of_verb(verb: &str) -> Option<(Task, &'static str, Option<&'static
     })
 }
 
-pub(crate) async fn roll_back(
-    Visit(api, visitor): Visit,
-    Path(name): Path<String>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
-    fields.only(&["csrf", "partitions", "remove", "round", "seen", "reason", CONFIRMED])?;
+pub(crate) async fn roll_back(Visit(api, visitor): Visit, Path(name): Path<String>, fields: Fields) -> Reply {
+    fields.only(&["partitions", "remove", "round", "seen", "reason", CONFIRMED])?;
     let row = Subject::find(&api, &visitor, &name).await?.detail.row;
     let number = |name: &str| match fields.one(name) {
         "" => Ok(None),

@@ -4,7 +4,7 @@ use maud::{Markup, html};
 use skein_ledger::{Migration, Phase};
 use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_node_api::Api;
-use skein_node_api::request::visibility::sees_policy;
+use skein_node_api::request::visibility::visible_policy;
 
 use crate::Visitor;
 
@@ -21,7 +21,7 @@ impl PolicyTables {
     /// Empty if the visitor does not see the policy.
     pub(crate) fn of(api: &Api, visitor: &Visitor, policy: &PolicyName) -> Self {
         api.core.ledger.read(|state| {
-            let record = state.policies().get(policy).filter(|record| sees_policy(&visitor.caller.rights, record));
+            let record = visible_policy(state, &visitor.caller.rights, policy);
             let all = record.into_iter().flat_map(|record| state.all_migrations_of(record));
             let mut tables = Self::default();
             for table in all.filter(|table| !state.is_superseded(table)) {

@@ -9,7 +9,7 @@ use skein_node_api::handlers::migrations::anomalies as handlers;
 use skein_protocol::api::{Anomalies, AnomalyRow, ExpectRequest, MigrationRow};
 
 use super::{AT, Subject};
-use crate::parts::form::{Fields, return_key_sends_nothing};
+use crate::parts::form::Fields;
 use crate::parts::page::ErrorPage;
 use crate::{Visit, Visitor};
 
@@ -18,8 +18,7 @@ pub(super) fn section(visitor: &Visitor, row: &MigrationRow, found: &Anomalies) 
     html! {
         @if found.causes.is_empty() || !visitor.may_in(&row.team, Permission::Operate) { (findings(found, false)) } @else {
             form method="post" action={ (AT) "/" (row.id) "/anomalies" } {
-                (return_key_sends_nothing())
-                (visitor.csrf_input())
+                (visitor.form_start())
                 (findings(found, true))
                 label for="why" { "Why a finding is expected, for the audit log" }
                 input #why name="reason" maxlength="1000";
@@ -34,7 +33,7 @@ pub(crate) async fn expect(
     Path(name): Path<String>,
     fields: Fields,
 ) -> Result<Redirect, ErrorPage> {
-    fields.only(&["csrf", "expect", "unexpect", "reason"])?;
+    fields.only(&["expect", "unexpect", "reason"])?;
     let (row, expected) = (Subject::find(&api, &visitor, &name).await?.detail.row, fields.has("expect"));
     let partitions = fields.all(if expected { "expect" } else { "unexpect" }).map(str::to_owned).collect();
     let request = ExpectRequest { partitions, expected, reason: fields.one("reason").to_owned() };

@@ -42,8 +42,7 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
                 p { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) " batches" (pace(detail)) }
             }
             @if let Some(follow) = &row.follow { (lag(follow, problem.is_some())) }
-            @if let Some(problem) = problem { (problem_box(problem, (!has_fix).then_some(problem.next.as_str()))) }
-            @if let Some(problem) = problem { (super::losses::buttons(visitor, row, problem)) }
+            @if let Some(problem) = problem { (problem_box(problem, (!has_fix).then_some(problem.next.as_str()))) (super::losses::buttons(visitor, row, problem)) }
             @if let Some(next) = next { @if !is_repetition { (next.render()) } }
             (actions(visitor, subject, tab))
         }
@@ -143,6 +142,7 @@ fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
 }
 
 fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
+    let row = &subject.detail.row;
     let mut verbs = Vec::new();
     if let Some(waiting) = &subject.waiting {
         if waiting.refused.is_none() {
@@ -152,10 +152,10 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
             verbs.push(("reject", "Reject", "danger"));
         }
     }
-    if visitor.may_in(&subject.detail.row.team, Permission::Operate) {
-        let (follow, is_committed) = (subject.detail.row.follow.as_ref(), subject.detail.row.phase == Phase::Committed);
+    if visitor.may_in(&row.team, Permission::Operate) {
+        let (follow, is_committed) = (row.follow.as_ref(), row.phase == Phase::Committed);
         let is_cutting_over = follow.and_then(|follow| follow.cutover).is_some_and(|(_, step)| !step.is_end());
-        let lacks_rows = subject.detail.row.missing_rows().is_some();
+        let lacks_rows = row.missing_rows().is_some();
         if lacks_rows {
             verbs.push(("late", "Copy late writes", ""));
         }
@@ -168,9 +168,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
             }
             None if is_committed && !is_cutting_over => {
                 verbs.extend([("sync", "Sync now", ""), ("cutover", "Cut over", "")]);
-                verbs.extend(
-                    (subject.detail.row.strategy.as_deref() == Some("adopt")).then_some(("detach", "Detach", "")),
-                );
+                verbs.extend((row.strategy.as_deref() == Some("adopt")).then_some(("detach", "Detach", "")));
             }
             _ => {}
         }
@@ -179,11 +177,11 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
             Some(follow) if follow.is_followed && !is_cutting_over => verbs.push(("unfollow", "Stop following", "")),
             _ => {}
         }
-        let ended = subject.detail.row.phase.is_abandoned();
+        let ended = row.phase.is_abandoned();
         verbs.extend(subject.detail.allowed.iter().map(|action| match action {
             Action::Pause => ("pause", "Pause", ""),
             Action::Resume if lacks_rows => ("resume", "Resume without the missing rows", ""),
-            Action::Retry if subject.detail.row.compares => ("retry", "Compare again", ""),
+            Action::Retry if row.compares => ("retry", "Compare again", ""),
             Action::Resume => ("resume", "Resume", ""),
             Action::Retry if ended => ("retry", "Migrate again", ""),
             Action::Retry => ("retry", "Retry", ""),

@@ -1,7 +1,7 @@
 //! The buttons that accept the losses for which a table is paused.
 
 use axum::extract::Path;
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_model::loss::{LossAnswer, LossQuestion, UnknownLoss};
@@ -13,8 +13,7 @@ use skein_protocol::api::{AcceptLossRequest, MigrationRow};
 use super::{AT, Subject};
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
 use crate::parts::form::Fields;
-use crate::parts::page::ErrorPage;
-use crate::{Visit, Visitor};
+use crate::{Reply, Visit, Visitor};
 
 pub(super) fn buttons(visitor: &Visitor, row: &MigrationRow, problem: &Problem) -> Markup {
     let questions = LossQuestion::of(problem);
@@ -29,12 +28,8 @@ pub(super) fn buttons(visitor: &Visitor, row: &MigrationRow, problem: &Problem) 
     } }
 }
 
-pub(crate) async fn accept(
-    Visit(api, visitor): Visit,
-    Path(name): Path<String>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
-    fields.only(&["csrf", "answer", "reason", CONFIRMED])?;
+pub(crate) async fn accept(Visit(api, visitor): Visit, Path(name): Path<String>, fields: Fields) -> Reply {
+    fields.only(&["answer", "reason", CONFIRMED])?;
     let row = Subject::find(&api, &visitor, &name).await?.detail.row;
     let invalid = |error: UnknownLoss| ApiError::invalid("the answer", error.to_string(), "use the table's buttons");
     let answer: LossAnswer = fields.one("answer").parse().map_err(invalid)?;

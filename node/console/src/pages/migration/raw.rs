@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Extension;
 use axum::extract::{Path, State};
 use axum::http::header;
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use maud::html;
 use serde::Serialize;
 use skein_model::problem::Problem;
@@ -18,7 +18,7 @@ use skein_node_api::request::extract::Call;
 use super::{AT, Subject};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, script};
-use crate::{Page, Visit, Visitor};
+use crate::{Page, Reply, Visit, Visitor};
 
 /// Longest part of a document that a page shows; all of it is behind a link.
 const SHOWN_BYTES: usize = 100_000;
@@ -44,10 +44,7 @@ pub(crate) async fn json(Visit(api, visitor): Visit, Path(name): Path<String>) -
 }
 
 /// One of the documents, whole.
-pub(crate) async fn document(
-    Visit(api, visitor): Visit,
-    Path((name, document)): Path<(String, String)>,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn document(Visit(api, visitor): Visit, Path((name, document)): Path<(String, String)>) -> Reply {
     let call = Call(api, visitor.caller.clone());
     let path = Path(name);
     let text = match document.as_str() {
@@ -64,11 +61,7 @@ pub(crate) async fn document(
 }
 
 /// Stored evidence, by its hash.
-pub(crate) async fn blob(
-    state: State<Arc<Api>>,
-    Extension(visitor): Extension<Visitor>,
-    hash: Path<String>,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn blob(state: State<Arc<Api>>, Extension(visitor): Extension<Visitor>, hash: Path<String>) -> Reply {
     blobs::by_hash(&state.core, &visitor.caller, &hash).await.map_err(ErrorPage::from)
 }
 

@@ -202,7 +202,7 @@ fn audience(audience: &Audience) -> String {
 
 /// Saves a view, and shows it.
 pub(crate) async fn save(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ErrorPage> {
-    fields.only(&["csrf", "query", "name", "audience"])?;
+    fields.only(&["query", "name", "audience"])?;
     let audience = match fields.one("audience") {
         "own" => Audience::Own,
         "all" => Audience::All,
@@ -222,7 +222,7 @@ pub(crate) async fn delete(
     Path(id): Path<u64>,
     fields: Fields,
 ) -> Result<Redirect, ErrorPage> {
-    fields.only(&["csrf", "query"])?;
+    fields.only(&["query"])?;
     let (_, query) = views::understood(&visitor.caller, fields.one("query"))?;
     views::delete_one(&api, &visitor.caller, id).await?;
     Ok(Redirect::to(&format!("/console/migrations?{query}")))

@@ -22,10 +22,10 @@ use skein_protocol::next_step::OpenFixes;
 use super::bulk;
 use crate::live::{About, live};
 use crate::parts::back;
-use crate::parts::form::{hidden, return_key_sends_nothing};
+use crate::parts::form::hidden;
 use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{code, dated, encoded, inside, policy_link, table_badge, time};
+use crate::parts::page::{code, dated, encoded, inside, migration_link, policy_link, table_badge, time};
 use crate::{Page, Visit, Visitor};
 
 /// Migrations on a page of the console: a few screens.
@@ -136,8 +136,7 @@ fn table(visitor: &Visitor, filter: &Filter, rows: &Rows<Line>) -> Markup {
     html! {
         @if rows.items.is_empty() { p.card.empty { "No migrations match. " a href="/console/migrations" { "Show all migrations" } } } @else {
             form #chosen.ticks method="post" action="/console/bulk" {
-                (return_key_sends_nothing())
-                (visitor.csrf_input())
+                (visitor.form_start())
                 (hidden("query", filter.query()))
                 (back::field(&address(filter, filter.cursor.as_deref())))
                 div.scrolls tabindex="0" role="region" aria-label="Migrations" { table.migrations {
@@ -184,7 +183,7 @@ fn row(line: &Line, chooses: bool) -> Markup {
         tr id={ "m-" (row.id) } {
             @if chooses { td.tick { input id={ "tick-" (row.id) } type="checkbox" name="chosen" value=(row.id) aria-label={ "Tick " (row.dataset) }; } }
             th scope="row" title={ (row.dataset) " to " (row.target) } {
-                a href={ "/console/migrations/" (row.id) } { (row.dataset) } @if *row.present_name() != row.dataset { " " small { "to " (row.target) } }
+                (migration_link(row.id, &row.dataset)) @if *row.present_name() != row.dataset { " " small { "to " (row.target) } }
             }
             td.phase title=[from] { (table_badge(row)) }
             td.why title=[why] { @if let Some(fix) = fix { a href=(fix) { "A fix is ready" } " for " } @if let Some(problem) = row.problem { (code(problem)) @if let Some(why) = why { " " small { (why) } } @else if let Some(missing) = row.missing_rows() { " " small { (missing.summary) } } } @else if let Some(follow) = &row.follow {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::extract::Path;
-use axum::response::{IntoResponse, Redirect, Response};
+use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_ledger::{Migration, Phase, State as LedgerState};
@@ -26,8 +26,8 @@ use super::preview;
 use super::sheet::Sheet;
 use crate::parts::form::{Fields, hidden, invalid, reason_input};
 use crate::parts::highlight;
-use crate::parts::page::{ErrorPage, explained, inside, warnings};
-use crate::{Page, Visit, Visitor};
+use crate::parts::page::{explained, inside, warnings};
+use crate::{Page, Reply, Visit, Visitor};
 
 /// Rows for new columns: more are added by applying these, or in the policy itself.
 const NEW_COLUMNS: usize = 2;
@@ -159,11 +159,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -
     Ok(page(&visitor, &subject, &Form::of(&subject), html! {}))
 }
 
-pub(crate) async fn change(
-    Visit(api, visitor): Visit,
-    Path(name): Path<String>,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn change(Visit(api, visitor): Visit, Path(name): Path<String>, fields: Fields) -> Reply {
     let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
     let subject = Subject::find(&api, &visitor, &name).await?;
     let form = Form::read(&fields, &subject)?;

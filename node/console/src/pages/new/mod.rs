@@ -15,7 +15,7 @@ mod tables;
 use std::sync::Arc;
 
 use axum::http::HeaderMap;
-use axum::response::{IntoResponse, Response};
+use axum::response::IntoResponse;
 use maud::{Markup, html};
 use serde::Deserialize;
 use skein_ledger::access::Permission;
@@ -25,14 +25,14 @@ use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::{assessments, connections, policies};
 use skein_node_api::request::extract::{Params, reason};
-use skein_node_api::request::visibility::sees_policy;
+use skein_node_api::request::visibility::visible_policy;
 use skein_policy::Draft;
 
 use crate::pages::policies::versions;
 use crate::parts::form::{Fields, hidden};
 use crate::parts::notice::{Done, Notice};
-use crate::parts::page::{ErrorPage, explained, inside, policy_address};
-use crate::{Page, Visit, Visitor};
+use crate::parts::page::{explained, inside, policy_address};
+use crate::{Page, Reply, Visit, Visitor};
 use rules::Known;
 use sheet::Sheet;
 use tables::Tables;
@@ -125,7 +125,7 @@ fn begun(api: &Api, visitor: &Visitor) -> Draft {
 fn document(api: &Api, visitor: &Visitor, name: &PolicyName) -> Result<String, ApiError> {
     let rights = &visitor.caller.rights;
     let found = api.core.ledger.read(|state| {
-        let seen = state.policies().get(name).filter(|record| sees_policy(rights, record));
+        let seen = visible_policy(state, rights, name);
         seen.map(|record| record.newest().document.clone())
     });
     let text = found.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
@@ -140,11 +140,7 @@ pub(super) fn without_defaults(name: &PolicyName, stored: &str) -> Result<String
 }
 
 /// A form was sent: by a button, or by a script while somebody types, which wants what changed and nothing else.
-pub(crate) async fn turn(
-    Visit(api, visitor): Visit,
-    headers: HeaderMap,
-    fields: Fields,
-) -> Result<Response, ErrorPage> {
+pub(crate) async fn turn(Visit(api, visitor): Visit, headers: HeaderMap, fields: Fields) -> Reply {
     let visitor = visitor.authorized(Permission::Operate, "a new migration")?;
     let mut sheet = Sheet::read(&fields)?;
     let step = WizardPage::read(fields.one("step")).unwrap_or(WizardPage::Tables);
@@ -195,7 +191,7 @@ impl Turn<'_> {
     }
 
     /// Applies the policy. Whatever hinders that is told with the document still there.
-    async fn submit(&self, sheet: Sheet) -> Result<Response, ErrorPage> {
+    async fn submit(&self, sheet: Sheet) -> Reply {
         let Some(policy) = &sheet.policy else {
             return self.page(WizardPage::Preview, sheet, None).await.map(IntoResponse::into_response);
         };

@@ -34,8 +34,7 @@ const ON_A_PAGE: u32 = 50;
 
 pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<PolicyFilter>) -> Page {
     let filter = PolicyFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
-    let rows = policies::page(&api.core, &visitor.caller.rights, filter.clone());
-    let rows = rows?;
+    let rows = policies::page(&api.core, &visitor.caller.rights, filter.clone())?;
     let content = html! {
         form.filter method="get" action=(AT) role="search" {
             div { label for="text" { "Policy or team" } input #text name="text" type="search" value=[filter.text.as_deref()]; }

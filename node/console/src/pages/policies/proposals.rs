@@ -16,7 +16,7 @@ use skein_protocol::api::{
 };
 
 use crate::pages::migration::sample_rows;
-use crate::parts::form::{Fields, hidden, invalid, reason_input, return_key_sends_nothing};
+use crate::parts::form::{Fields, hidden, invalid, reason_input};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, encoded, explained, facts, inside, prose, script, signed_badge, time};
 use crate::parts::table::Table;
@@ -72,8 +72,7 @@ pub(super) fn card(api: &Api, visitor: &Visitor, policy: &PolicyRow) -> Markup {
         h2 #agent { "Agent" }
         @if open > 0 { p { a href={ (AT) "?policy=" (encoded(&policy.name.0)) } { (counted_as(open, "proposal waits", "proposals wait")) } } }
         @if may { form.row.decide method="post" action=(AT) {
-            (return_key_sends_nothing())
-            (visitor.csrf_input())
+            (visitor.form_start())
             (hidden("policy", &policy.name))
             div.grows { label for="wish" { "What should change? Leave it empty for suggestions from the data" }
                 input #wish name="wish" maxlength=(MAX_WISH_CHARS) placeholder="lower-case e-mails, hash ssn"; }
@@ -83,7 +82,7 @@ pub(super) fn card(api: &Api, visitor: &Visitor, policy: &PolicyRow) -> Markup {
 }
 
 pub(crate) async fn ask(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ErrorPage> {
-    fields.only(&["csrf", "policy", "wish"])?;
+    fields.only(&["policy", "wish"])?;
     let request = AgentRequest {
         wish: fields.one("wish").to_owned(),
         policy: Some(PolicyName(fields.one("policy").to_owned())),
@@ -100,7 +99,7 @@ pub(crate) async fn decide(
     Path(number): Path<String>,
     fields: Fields,
 ) -> Result<Redirect, ErrorPage> {
-    fields.only(&["csrf", "verb", "reason", "generation"])?;
+    fields.only(&["verb", "reason", "generation"])?;
     let decision = ProposalDecision {
         reason: fields.one("reason").to_owned(),
         generation: fields.one("generation").parse().ok().map(Generation),
@@ -178,8 +177,7 @@ fn whole(
             h2 { "Reply" } (script(&exchange.reply))
         } }
         @if row.state == ProposalState::Open && visitor.may_in(&row.team, Permission::Operate) { form.card method="post" action={ (AT) "/" (row.number) } {
-            (return_key_sends_nothing())
-            (visitor.csrf_input())
+            (visitor.form_start())
             input type="hidden" name="generation" value=[generation];
             @if row.effect.is_some() { p.hint {
                 "Accepting makes a new version of the policy, which needs the same approval as any other."

@@ -7,7 +7,7 @@ use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::shown::{counted, counted_as};
 use skein_node_api::Api;
 use skein_node_api::handlers::migrations::versions::of_policy;
-use skein_node_api::request::visibility::sees_policy;
+use skein_node_api::request::visibility::visible_policy;
 use skein_protocol::api::{BulkAction, PendingVersion, PlanDiff};
 
 use crate::Visitor;
@@ -17,7 +17,7 @@ use crate::parts::page::time;
 /// The pending version of a policy, if the visitor sees that policy.
 pub(crate) fn pending(api: &Api, visitor: &Visitor, policy: &PolicyName) -> Option<PendingVersion> {
     api.core.ledger.read(|state| {
-        let record = state.policies().get(policy).filter(|record| sees_policy(&visitor.caller.rights, record))?;
+        let record = visible_policy(state, &visitor.caller.rights, policy)?;
         of_policy(state, &visitor.caller, record)
     })
 }

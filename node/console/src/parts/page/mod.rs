@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, Render, html};
 use skein_ledger::Phase;
-use skein_model::ids::PolicyName;
+use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_api::error::ApiError;
@@ -267,6 +267,11 @@ pub(crate) fn refusals(refused: &[RefusedAction]) -> Markup {
         @for one in refused.iter().take(SHOWN) { (explained(&one.problem)) }
         @if refused.len() > SHOWN { p { "And " (refused.len() - SHOWN) " more were refused." } }
     }
+}
+
+/// The name of a table, as a link to its migration.
+pub(crate) fn migration_link(id: MigrationId, dataset: &TableName) -> Markup {
+    html! { a href={ "/console/migrations/" (id) } { (dataset) } }
 }
 
 #[cfg(test)]

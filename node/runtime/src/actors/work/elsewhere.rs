@@ -13,7 +13,7 @@ use skein_wire::Kind;
 use tokio::time::sleep;
 
 use super::batch::BatchError;
-use super::{Worker, defect};
+use super::{Worker, bad_document};
 use crate::core::DocumentError;
 
 /// As good as no deadline, which a local batch does not have either. A runner that dies is noticed by its connection and its
@@ -36,7 +36,7 @@ impl Worker {
 
     /// The call for a batch that needs nothing but the plan.
     pub(super) fn batch_call(&self, batch: BatchId) -> Result<BatchCall, DocumentError> {
-        let plan = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan").problem))?;
+        let plan = self.context.plan.ok_or_else(|| bad_document("it has no plan"))?;
         let fence = self.context.fence;
         Ok(BatchCall {
             owner: self.core.node,
@@ -87,6 +87,5 @@ impl Worker {
 }
 
 fn read<T: DeserializeOwned>(json: &[u8]) -> Result<T, DocumentError> {
-    serde_json::from_slice(json)
-        .map_err(|error| DocumentError::Bad(defect(&format!("a node's answer cannot be decoded: {error}")).problem))
+    serde_json::from_slice(json).map_err(|error| bad_document(&format!("a node's answer cannot be decoded: {error}")))
 }

@@ -247,7 +247,7 @@ impl Worker {
     /// The migration's present plan.
     async fn load_plan(&self) -> Result<Arc<Plan>, DocumentError> {
         let load = || async {
-            let hash = self.context.plan.ok_or_else(|| DocumentError::Bad(defect("it has no plan").problem))?;
+            let hash = self.context.plan.ok_or_else(|| bad_document("it has no plan"))?;
             self.core.executable_plan(hash).await.map(Arc::new)
         };
         self.plan.get_or_try_init(load).await.cloned()
@@ -350,4 +350,9 @@ fn defect(why: &str) -> Failure {
         why,
         "report this bug with the migration's history",
     ))
+}
+
+/// A [`defect`] that shows when a document is read.
+fn bad_document(why: &str) -> DocumentError {
+    DocumentError::Bad(defect(why).problem)
 }

@@ -9,7 +9,7 @@ use skein_model::ids::{Run, StageNo};
 use skein_model::problem::{Code, Problem};
 
 use super::super::job::{End, JobError, sort};
-use super::{WorkError, Worker, defect};
+use super::{WorkError, Worker, bad_document};
 use crate::actors::context::results_of;
 use crate::core::DocumentError;
 use crate::lifecycle::published::documents;
@@ -69,7 +69,7 @@ impl Worker {
         };
         // After a round, this is the first copy's plan, whose files are not needed.
         let Some(plan) = self.context.plan else {
-            return self.skip_collection(DocumentError::Bad(defect("it has no plan").problem)).await;
+            return self.skip_collection(bad_document("it has no plan")).await;
         };
         let plan = match self.core.executable_root(plan).await {
             Ok(plan) => plan,

@@ -9,7 +9,7 @@ use skein_model::ids::{BatchId, BatchNo};
 use skein_model::plan::pack::Pack;
 use skein_model::plan::{Plan, Reads};
 
-use crate::actors::work::{Worker, defect};
+use crate::actors::work::{Worker, bad_document};
 use crate::core::DocumentError;
 use crate::lifecycle::published::documents;
 
@@ -51,8 +51,7 @@ impl Worker {
 
     /// The results of the writing batches that a packing batch carries on.
     pub(super) async fn load_written(&self, plan: &Plan, pack: Pack) -> Result<Vec<BatchResult>, DocumentError> {
-        let stage =
-            plan.writing_stage().ok_or_else(|| DocumentError::Bad(defect("it packs, but writes nothing").problem))?;
+        let stage = plan.writing_stage().ok_or_else(|| bad_document("it packs, but writes nothing"))?;
         let batches: Vec<BatchId> = pack.carried().map(|number| BatchId { stage, batch: BatchNo(number) }).collect();
         documents(&self.core, "a batch's result", self.result_hashes(&batches)?).await
     }
@@ -74,6 +73,6 @@ impl Worker {
             let migration = state.migration(self.context.id).filter(|one| one.run == self.context.fence.run);
             batches.iter().map(|id| Some(migration?.batch(*id)?.done?.0)).collect()
         });
-        hashes.ok_or_else(|| DocumentError::Bad(defect("the batches whose files it reads are not done").problem))
+        hashes.ok_or_else(|| bad_document("the batches whose files it reads are not done"))
     }
 }

@@ -11,7 +11,7 @@ use skein_model::plan::BatchTotals;
 use skein_protocol::rpc::calls::BatchCall;
 
 use crate::actors::work::batch::BatchError;
-use crate::actors::work::{Worker, defect};
+use crate::actors::work::{Worker, bad_document};
 use crate::core::DocumentError;
 
 impl Worker {
@@ -23,7 +23,7 @@ impl Worker {
         let planned = self.check_plan(checking).await?;
         let task = if batch.stage.0 == checking.first_stage {
             let page = planned.tasks.get(batch.batch.0 as usize);
-            let page = page.ok_or_else(|| DocumentError::Bad(defect("its checks have no such batch").problem))?;
+            let page = page.ok_or_else(|| bad_document("its checks have no such batch"))?;
             self.core.page("the task of a check batch", *page).await?
         } else {
             let files = self.checks.hashes.get_or_try_init(|| self.hash_files(checking)).await?.clone();
@@ -33,7 +33,7 @@ impl Worker {
         let result = match self.runner {
             Some(runner) => {
                 let order = serde_json::to_vec(&(&planned.rules, task));
-                let order = order.map_err(|error| DocumentError::Bad(defect(&error.to_string()).problem))?;
+                let order = order.map_err(|error| bad_document(&error.to_string()))?;
                 self.call_runner(runner, BatchCall { check: Some(order), ..self.batch_call(batch)? }).await?
             }
             None => {

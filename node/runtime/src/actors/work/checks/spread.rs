@@ -13,7 +13,7 @@ use skein_model::pages::Page;
 use skein_model::plan::Plan;
 
 use crate::actors::context::results_of;
-use crate::actors::work::{WorkError, Worker, defect};
+use crate::actors::work::{WorkError, Worker, bad_document};
 use crate::core::DocumentError;
 
 const READS_AT_ONCE: usize = 8;
@@ -44,8 +44,7 @@ impl Worker {
             batches.push(ranges);
         }
         let encode = move || tasks.into_iter().map(|task| Page::of(&task)).collect::<Result<Vec<_>, _>>();
-        let pages =
-            self.core.compute(encode).await?.map_err(|error| DocumentError::Bad(defect(&error.to_string()).problem))?;
+        let pages = self.core.compute(encode).await?.map_err(|error| bad_document(&error.to_string()))?;
         let tasks = pages.iter().map(Page::reference).collect();
         self.core.store_pages(pages).await?;
         let fence = self.context.fence;
