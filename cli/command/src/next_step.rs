@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use skein_model::problem::Problem;
-use skein_protocol::api::{MigrationRow, NextKind, NextStep, Status};
+use skein_protocol::api::{MigrationRow, NextKind, NextStep};
 
-use crate::client::{Client, given};
+use crate::client::Client;
+use crate::commands::status;
 use crate::output::{self, note};
 
 /// Prints a step. Without one, the list of tables is suggested.
@@ -23,7 +24,7 @@ pub(crate) fn of_policy(client: &Client, policy: &str) {
 
 /// Prints the step of the policy of these tables, or the most urgent step of all if they have several.
 pub(crate) fn after(client: &Client, tables: &[MigrationRow]) {
-    if !tables.is_empty() {
+    if output::is_text() && !tables.is_empty() {
         of_scope(client, only_policy(tables));
     }
 }
@@ -43,7 +44,7 @@ pub(crate) fn read_of_table(client: &Client, table: &str) -> Option<NextStep> {
 }
 
 fn read_of_scope(client: &Client, policy: Option<&str>) -> Result<Option<NextStep>> {
-    Ok(client.get::<Status>("/v1/status", &given([("policy", &policy)]))?.next)
+    Ok(status::get(client, policy)?.next)
 }
 
 fn or_warning(read: Result<Option<NextStep>>) -> Option<NextStep> {

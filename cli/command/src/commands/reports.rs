@@ -21,8 +21,7 @@ pub(crate) fn run(client: &Client, arguments: &ReportArgs) -> Result<()> {
         query.push(("details", "true".to_owned()));
     }
     if output::format() == Format::Csv {
-        output::csv(&client.get_text("/v1/reports.csv", &query)?)?;
-        return Ok(());
+        return output::csv(&client.get_text("/v1/reports.csv", &query)?);
     }
     let summary: Summary = client.get("/v1/reports", &query)?;
     if !output::document(&summary)? {

@@ -197,7 +197,7 @@ impl Fleet {
             }
         }
         if output::is_verbose() {
-            output::print(&table.render())?;
+            table.print()?;
         }
         let finished = killed.left.len() - moved;
         output::say(&format!(

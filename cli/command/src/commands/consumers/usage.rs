@@ -94,7 +94,7 @@ fn list(rows: &[UsageImportRow]) -> Result<()> {
             &output::time(row.at_millis),
         ]);
     }
-    output::print(&table.render())?;
+    table.print()?;
     rows.iter().for_each(|row| warn(&row.warnings));
     Ok(())
 }

@@ -163,7 +163,7 @@ fn tokens(client: &Client) -> Result<()> {
         };
         table.row(&[&row.token, &output::time(row.expires_at), &row.issued_by, &state]);
     }
-    output::print(&table.render())
+    table.print()
 }
 
 fn revoke(client: &Client, token: &str, reason: &str) -> Result<()> {
