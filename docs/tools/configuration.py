@@ -5,6 +5,7 @@ understand, on a key without a doc comment, and on a type that it cannot find.
 """
 
 import re
+import textwrap
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -69,6 +70,16 @@ def members(body: str, outer_attributes: str) -> Iterator[Member]:
         )
 
 
+def plain_source(file: Path) -> str:
+    """The file's text, in which each `named_enum!` is written as an ordinary enum."""
+
+    def expanded(macro: re.Match[str]) -> str:
+        lines = re.sub(r'(?m)^( +)(\w+) = (".*"),$', r"\1#[serde(rename = \3)]\n\1\2,", textwrap.dedent(macro[1]))
+        return lines.replace("pub enum", "#[derive(Deserialize)]\npub enum")
+
+    return re.sub(r"(?ms)^named_enum! \{\n(.*?)^\}", expanded, file.read_text(encoding="utf-8"))
+
+
 def sections_as_fields(root: Path) -> str:
     """The list `SECTIONS` with its comments, in the form of a struct's fields."""
     source = (root / "node/runtime/src/config/decode.rs").read_text(encoding="utf-8")
@@ -80,7 +91,7 @@ def sections_as_fields(root: Path) -> str:
 class Configuration:
     def __init__(self, root: Path) -> None:
         files = [file for pattern in SOURCES for file in sorted(root.glob(pattern))]
-        self.declarations = {match["name"]: match for file in files for match in DECLARATION.finditer(file.read_text(encoding="utf-8"))}
+        self.declarations = {match["name"]: match for file in files for match in DECLARATION.finditer(plain_source(file))}
         self.definitions: dict[str, Schema] = {}
         self.sections: dict[str, Schema] = self.struct(sections_as_fields(root), "camelCase")["properties"]
         connection = self.declarations["Connection"]
