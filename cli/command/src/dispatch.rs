@@ -23,11 +23,11 @@ use crate::{agent, demo, local, watch};
 
 /// Carries out what the arguments say.
 pub(crate) fn run(mut arguments: Arguments) -> Result<Exit> {
-    let ledger = ledger_of(&mut arguments)?;
-    output::repeat_options(arguments.repeated.clone());
-    let Some(ledger) = ledger else {
+    let Some(ledger) = ledger_of(&mut arguments)? else {
+        output::repeat_options(arguments.repeated.clone());
         return call(arguments, None, |connection| Client::new(&sessions::resolve(connection)?));
     };
+    output::repeat_options(arguments.repeated.clone());
     state::with_ledger(&ledger, |connection| {
         call(Arguments { connection, ..arguments }, Some(&ledger), Client::of_own_node)
     })

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use skein_model::problem::Problem;
-use skein_protocol::api::{MigrationRow, NextKind, NextStep};
+use skein_protocol::api::{MigrationRow, NextKind, NextStep, Status};
 
-use crate::client::Client;
-use crate::commands::status;
+use crate::client::{Client, given};
 use crate::output::{self, note};
 
 /// Prints a step. Without one, the list of tables is suggested.
@@ -24,7 +23,7 @@ pub(crate) fn of_policy(client: &Client, policy: &str) {
 
 /// Prints the step of the policy of these tables, or the most urgent step of all if they have several.
 pub(crate) fn after(client: &Client, tables: &[MigrationRow]) {
-    if output::is_text() && !tables.is_empty() {
+    if !tables.is_empty() {
         of_scope(client, only_policy(tables));
     }
 }
@@ -44,7 +43,7 @@ pub(crate) fn read_of_table(client: &Client, table: &str) -> Option<NextStep> {
 }
 
 fn read_of_scope(client: &Client, policy: Option<&str>) -> Result<Option<NextStep>> {
-    Ok(status::get(client, policy)?.next)
+    Ok(client.get::<Status>("/v1/status", &given([("policy", &policy)]))?.next)
 }
 
 fn or_warning(read: Result<Option<NextStep>>) -> Option<NextStep> {

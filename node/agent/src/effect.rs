@@ -5,7 +5,7 @@ use skein_model::source::SourceColumn;
 use skein_model::types::DataType;
 use skein_policy::{PolicyEdit, SchemaRules};
 
-use crate::values::{computed, find, is_time};
+use crate::values::{computed, find, is_string, is_time};
 
 /// The effect of an edit on a table with these columns and, so far, these rules.
 pub(crate) fn of(edit: &PolicyEdit, columns: &[SourceColumn], rules: &SchemaRules) -> ProposalEffect {
@@ -53,7 +53,7 @@ pub(crate) fn of_parsing(edit: &PolicyEdit, columns: &[SourceColumn]) -> Option<
     let (PolicyEdit::Cast { column, data_type, .. } | PolicyEdit::Compute { column, data_type, .. }) = edit else {
         return None;
     };
-    if !find(columns, column)?.data_type.is_text() {
+    if !is_string(&find(columns, column)?.data_type) {
         return None;
     }
     let to = data_type.parse::<DataType>().ok()?;

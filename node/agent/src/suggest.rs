@@ -12,7 +12,7 @@ use skein_policy::{EditScope, MaskWith, Partitioning, PartitioningMode, Policy, 
 
 use crate::mend::sentence;
 use crate::values::personal::personal_sign;
-use crate::values::{self, find, free_name, in_sql, is_time, same_name};
+use crate::values::{self, find, free_name, in_sql, is_string, is_time, same_name};
 use crate::verify::{self, Focus, Sample, Setback};
 use crate::{Advice, PolicyText, Tables, Workbench};
 
@@ -108,7 +108,7 @@ fn distinct<'a>(sample: &'a Sample, column: &str) -> Vec<&'a str> {
 
 fn typed(column: &SourceColumn, sample: &Sample) -> Option<Idea> {
     let all = distinct(sample, &column.name);
-    if !column.data_type.is_text() || sample.values(&column.name).len() < MIN_VALUES {
+    if !is_string(&column.data_type) || sample.values(&column.name).len() < MIN_VALUES {
         return None;
     }
     // Postal codes and account numbers begin with zeros, which a number would lose.

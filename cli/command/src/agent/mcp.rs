@@ -161,7 +161,7 @@ impl ToolArguments {
     }
 
     fn query(&self, names: &[&'static str]) -> Vec<(&'static str, String)> {
-        names.iter().filter_map(|name| Some((*name, self.optional(name)?.to_owned()))).collect()
+        names.iter().map(|name| (*name, self.text(name).to_owned())).filter(|(_, value)| !value.is_empty()).collect()
     }
 }
 

@@ -9,7 +9,7 @@ use skein_model::ids::ConnectionName;
 use skein_protocol::api::{ConnectionRow, Page, SourceTable};
 
 use crate::args::ConnectionsArgs;
-use crate::client::{Client, given};
+use crate::client::Client;
 use crate::exit::Exit;
 use crate::output::{self, Table, Tone, note};
 
@@ -108,7 +108,7 @@ fn list(client: &Client) -> Result<Exit> {
         let uses = uses.into_iter().filter(|(is, _)| *is).map(|(_, name)| name).join(", ");
         table.row(&[&row.name.0, &row.kind, &uses, &row.about]);
     }
-    table.print()?;
+    output::print(&table.render())?;
     if let Some(source) = source {
         output::next("list the tables of a source", &["connections", &source]);
     }
@@ -116,7 +116,7 @@ fn list(client: &Client) -> Result<Exit> {
 }
 
 fn tables(client: &Client, connection: &str, (text, free): (Option<String>, bool), limit: u32) -> Result<Exit> {
-    let mut query = given([("text", &text)]);
+    let mut query: Vec<(&str, String)> = text.map(|text| ("text", text)).into_iter().collect();
     if free {
         query.push(("free", "true".to_owned()));
     }
@@ -128,7 +128,7 @@ fn tables(client: &Client, connection: &str, (text, free): (Option<String>, bool
     for row in &page.items {
         table.row(&[&row.name, &row.policies.iter().join(", ")]);
     }
-    table.print()?;
+    output::print(&table.render())?;
     output::end_of_page(&page, "tables", !query.is_empty());
     if page.items.iter().any(|row| row.policies.is_empty()) {
         output::next("write a policy that selects tables", &["docs", "policy"]);

@@ -41,7 +41,8 @@ pub(crate) fn run(client: &Client, events: &EventsArgs) -> Result<()> {
         "" => show(&crate::client::parse::<Event>("an event", &message.data)?),
         GAP_EVENT => show_gap(serde_json::from_str(&message.data).context("a gap is not understood")?),
         _ => Ok(()),
-    })
+    })?;
+    Ok(())
 }
 
 fn show(event: &Event) -> Result<()> {

@@ -98,15 +98,16 @@ const PAGES: &[ManualPage] = pages! {
 /// Prints the page of `topic`, or lists the topics.
 pub(crate) fn docs(topic: Option<&str>) -> Result<()> {
     match topic {
-        Some(topic) => output::print(&output::page(page(topic)?)),
+        Some(topic) => output::print(&output::page(page(topic)?))?,
         None => {
             let mut table = Table::new(&["topic", "~title", "~also"]);
             for page in PAGES {
                 table.row(&[&page.topic(), &page.title(), &page.aliases.join(", ")]);
             }
-            table.print()
+            output::print(&table.render())?;
         }
     }
+    Ok(())
 }
 
 /// Every topic, with the title of its page.
@@ -137,23 +138,22 @@ fn topic_of(path: &str) -> &str {
 }
 
 fn find(name: &str) -> Option<&'static str> {
-    if let Some(page) = error_page(name) {
-        return Some(page);
+    if let Some(code) = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name)) {
+        return Some(error_page(*code));
     }
     let page = PAGES.iter().find(|page| page.topics().any(|topic| topic.eq_ignore_ascii_case(name)))?;
     Some(page.text)
 }
 
-fn error_page(name: &str) -> Option<&'static str> {
+fn error_page(code: Code) -> &'static str {
     const PAGES: &[&str] = skein_model::error_pages!("../../../../docs/errors");
-    let code = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name))?;
-    Some(PAGES[*code as usize])
+    PAGES[code as usize]
 }
 
 pub(crate) fn explain(name: &str) -> Result<()> {
-    let page =
-        error_page(name).with_context(|| format!("{name:?} is not an error code; `skein docs errors` lists them"))?;
-    output::print(&output::page(page))
+    let code = Code::ALL.iter().find(|code| code.as_str().eq_ignore_ascii_case(name));
+    let code = code.with_context(|| format!("{name:?} is not an error code; `skein docs errors` lists them"))?;
+    output::print(&output::page(error_page(*code)))
 }
 
 pub(crate) fn schema() -> Result<()> {
@@ -172,7 +172,8 @@ pub(crate) fn completions(shell: Shell) -> Result<()> {
 
 pub(crate) fn man_pages(folder: &Path) -> Result<()> {
     clap_mangen::generate_to(Arguments::command(), folder)
-        .with_context(|| format!("cannot write into {}", folder.display()))
+        .with_context(|| format!("cannot write into {}", folder.display()))?;
+    Ok(())
 }
 
 #[cfg(test)]
@@ -216,7 +217,7 @@ mod tests {
 
     #[test]
     fn the_type_of_a_problem_document_leads_to_its_page_and_an_unknown_topic_is_refused() {
-        assert_eq!(page("docs/errors/IO.md").unwrap(), error_page(Code::Io.as_str()).unwrap());
+        assert_eq!(page("docs/errors/IO.md").unwrap(), error_page(Code::Io));
         assert!(page("nothing").unwrap_err().to_string().contains("skein docs"));
     }
 }

@@ -176,7 +176,7 @@ fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32) -> Result<()> {
             &output::time(row.applied_at),
         ]);
     }
-    table.print()?;
+    output::print(&table.render())?;
     let filtered = !query(filter).is_empty();
     output::end_of_page(&page, "policies", filtered);
     if page.total == 0 && !filtered {

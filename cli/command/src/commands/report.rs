@@ -40,7 +40,7 @@ pub(crate) fn get(client: &Client, migration: &str) -> Result<Report> {
 pub(crate) fn render(report: &Report, batches: bool) -> String {
     let is_detailed = batches || output::is_verbose();
     let row = &report.migration.row;
-    let mut text = fitted(&output::tinted(tone(row, !row.warnings.is_empty()), &report.verdict)) + "\n";
+    let mut text = fitted(&output::tinted(tone(row), &report.verdict)) + "\n";
     text.push_str(&super::warnings::of_row(row));
     text.push('\n');
     text += &field("source", 10, &row.dataset.to_string());
@@ -123,10 +123,10 @@ fn traffic(traffic: &TrafficReport) -> String {
     format!("\n{}\n{}{}\n", output::bold("requests and bytes"), table.render(), fitted(&traffic.note))
 }
 
-pub(crate) fn tone(row: &MigrationRow, has_caveats: bool) -> Tone {
+fn tone(row: &MigrationRow) -> Tone {
     if row.phase == Phase::Quarantined || row.missing_rows().is_some() {
         Tone::Bad
-    } else if row.phase.is_success() && row.problem.is_none() && !has_caveats {
+    } else if row.phase.is_success() && row.problem.is_none() && row.warnings.is_empty() {
         Tone::Good
     } else {
         Tone::Attention

@@ -21,7 +21,8 @@ pub(crate) fn run(client: &Client, arguments: &ReportArgs) -> Result<()> {
         query.push(("details", "true".to_owned()));
     }
     if output::format() == Format::Csv {
-        return output::csv(&client.get_text("/v1/reports.csv", &query)?);
+        output::csv(&client.get_text("/v1/reports.csv", &query)?)?;
+        return Ok(());
     }
     let summary: Summary = client.get("/v1/reports", &query)?;
     if !output::document(&summary)? {

@@ -1,5 +1,7 @@
 //! `token` and `whoami`: access tokens, and who one is.
 
+use std::collections::BTreeSet;
+
 use anyhow::Result;
 use itertools::Itertools;
 use skein_ledger::access::{Rights, Role};
@@ -38,9 +40,13 @@ fn create(client: &Client, create: &TokenCreate) -> Result<()> {
     let until = issued
         .expires_at
         .map_or_else(|| "until it is revoked".to_owned(), |end| format!("until {}", output::time(end)));
-    note!("a token for {}: {}; valid {until}", issued.name, Rights { roles: issued.roles, teams: issued.teams });
+    note!("a token for {}: {}; valid {until}", issued.name, rights(issued.roles, issued.teams));
     note!("it is shown this once; use it with --token-file or SKEIN_TOKEN_FILE");
     output::print(&format!("{}\n", issued.token))
+}
+
+fn rights(roles: BTreeSet<Role>, teams: Option<BTreeSet<String>>) -> String {
+    Rights { roles, teams }.to_string()
 }
 
 fn list(client: &Client, all: bool) -> Result<()> {
@@ -74,7 +80,7 @@ fn list(client: &Client, all: bool) -> Result<()> {
             &row.issued_by.unwrap_or_default(),
         ]);
     }
-    table.print()
+    output::print(&table.render())
 }
 
 fn revoke(client: &Client, named: &str, reason: &str) -> Result<()> {
@@ -92,5 +98,5 @@ pub(crate) fn who_am_i(client: &Client) -> Result<()> {
         return Ok(());
     }
     let until = who.expires_at.map(|end| format!(", until {}", output::time(end))).unwrap_or_default();
-    output::say(&format!("{}: {}{until}\n", who.name, Rights { roles: who.roles, teams: who.teams }))
+    output::say(&format!("{}: {}{until}\n", who.name, rights(who.roles, who.teams)))
 }

@@ -5,11 +5,11 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use skein_ledger::Phase;
 use skein_ledger::cutover::CutoverStep;
-use skein_protocol::api::{CutoverRequest, CutoverView, HandoverRequest};
+use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest};
 
 use super::in_phase;
 use crate::client::Client;
-use crate::commands::migrations::lifecycle::cutover::{await_rest, send};
+use crate::commands::migrations::lifecycle::cutover::await_rest;
 use crate::commands::migrations::lifecycle::retire::read_advice;
 use crate::commands::migrations::lifecycle::{handover, run_tasks};
 use crate::commands::status;
@@ -34,7 +34,8 @@ pub(super) fn cut_over(client: &Client, policy: &str) -> Result<()> {
     }
     cutover = await_rest(client, cutover)?;
     while let Some(decision) = cutover.waits_for {
-        cutover = await_rest(client, send(client, cutover.number, decision, REASON)?)?;
+        let request = CutoverDecisionRequest { decision, reason: REASON.to_owned() };
+        cutover = await_rest(client, client.post(&format!("/v1/cutovers/{}/decision", cutover.number), &request)?)?;
     }
     if cutover.step != CutoverStep::Done {
         let why = cutover.problem.map_or(cutover.summary, |problem| problem.why);

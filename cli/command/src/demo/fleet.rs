@@ -197,7 +197,7 @@ impl Fleet {
             }
         }
         if output::is_verbose() {
-            table.print()?;
+            output::print(&table.render())?;
         }
         let finished = killed.left.len() - moved;
         output::say(&format!(

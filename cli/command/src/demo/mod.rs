@@ -160,7 +160,7 @@ fn show_shares(client: &Client, policy: &str) -> Result<()> {
     for (node, (batches, rows)) in shares {
         table.row(&[&names.label(node), &output::number(batches), &output::number(rows)]);
     }
-    table.print()?;
+    output::print(&table.render())?;
     if page.total > page.items.len() as u64 {
         output::print(&format!("of the first {} migrations\n", output::number(page.items.len() as u64)))?;
     }
@@ -219,7 +219,7 @@ fn trouble(client: &Client, policy: &str) -> Result<Exit> {
 
 fn go_on(fleet: &Fleet, layout: &Layout, arguments: &DemoArgs) {
     let folder = quoted_path(layout.root());
-    let program = std::env::current_exe().map_or_else(|_| "skein".to_owned(), |path| quoted_path(&path));
+    let program = program();
     let servers: Vec<&str> = fleet.nodes.iter().map(|node| node.client.server()).collect();
     let pids: Vec<String> = fleet.nodes.iter().map(|node| node.pid.to_string()).collect();
     let nodes = std::fs::read_dir(layout.root().join("nodes")).map_or(fleet.nodes.len(), Iterator::count);
@@ -247,6 +247,11 @@ fn again(program: &str, folder: &str, nodes: usize, arguments: &DemoArgs) -> Str
     let size = if arguments.elastic { "--elastic".to_owned() } else { format!("--nodes {nodes}") };
     let live = if arguments.live { " --live" } else { "" };
     format!("{program} demo --dir {folder} --datasets {datasets} --rows {rows} {size}{live}")
+}
+
+/// How this program can be called again.
+fn program() -> String {
+    std::env::current_exe().map_or_else(|_| "skein".to_owned(), |path| quoted_path(&path))
 }
 
 #[cfg(test)]

@@ -56,10 +56,6 @@ impl Table {
         self.rows.push(cells.into_iter().map(|cell| one_line(&cell.to_string())).collect());
     }
 
-    pub(crate) fn print(&self) -> anyhow::Result<()> {
-        super::print(&self.render())
-    }
-
     /// The table as text; nothing when it has no rows. Columns without any text are left out.
     pub(crate) fn render(&self) -> String {
         self.render_within(wrap::width())

@@ -7,7 +7,7 @@ use skein_policy::{Policy, PolicyEdit};
 use super::rules::Evidence;
 use super::sentence;
 use crate::Workbench;
-use crate::values::{find, is_time};
+use crate::values::{find, is_string, is_time};
 use crate::verify::{Focus, Sample};
 
 /// Gives a cast to a date or timestamp the format on which all sampled tables agree, and returns the doubts about that format.
@@ -24,7 +24,7 @@ pub(crate) async fn infer_format(
     let mut doubts = Vec::new();
     for sample in samples {
         let source = &sample.plan.source;
-        let Some(column) = find(&source.columns, column).filter(|one| one.data_type.is_text()) else { continue };
+        let Some(column) = find(&source.columns, column).filter(|one| is_string(&one.data_type)) else { continue };
         let mut evidence = Evidence::new(bench, policy, Focus::on(&source.dataset, false));
         let Some(fix) = evidence.read(sample, column, &wanted).await? else { continue };
         match fix.edit {

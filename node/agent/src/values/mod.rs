@@ -37,6 +37,10 @@ pub(crate) fn find<'a>(columns: &'a [SourceColumn], name: &str) -> Option<&'a So
     columns.iter().find(|column| same_name(&column.name, name))
 }
 
+pub(crate) fn is_string(data_type: &DataType) -> bool {
+    matches!(data_type, DataType::String | DataType::Char { .. } | DataType::Varchar { .. })
+}
+
 pub(crate) fn is_time(data_type: &DataType) -> bool {
     matches!(data_type, DataType::Date | DataType::Timestamp | DataType::TimestampTz)
 }
@@ -85,7 +89,7 @@ fn sql_list<'a>(values: impl IntoIterator<Item = &'a str>) -> String {
 /// A column as a string, in SQL.
 fn string_of(column: &SourceColumn) -> String {
     let name = in_sql(&column.name);
-    if column.data_type.is_text() { name } else { format!("cast({name} as string)") }
+    if is_string(&column.data_type) { name } else { format!("cast({name} as string)") }
 }
 
 /// A way to read a column's values as a type.

@@ -108,9 +108,12 @@ async fn answer(
 
 /// Refuses an edit about a column that no table has. `ifMissing: skip` would hide that.
 fn known_columns(edits: &[PolicyEdit], columns: &[SourceColumn], policy: &PolicyText) -> Result<(), Problem> {
-    let computed = edits.iter().filter_map(|edit| match edit {
-        PolicyEdit::Compute { column, .. } | PolicyEdit::Rename { to: column, .. } => Some(column),
-        _ => None,
+    let computed = edits.iter().filter_map(|edit| {
+        if let PolicyEdit::Compute { column, .. } | PolicyEdit::Rename { to: column, .. } = edit {
+            Some(column)
+        } else {
+            None
+        }
     });
     let rules = &policy.policy.spec.schema;
     let made: Vec<&String> = computed

@@ -79,7 +79,7 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32) -> Result<Exit> {
             &count,
         ]);
     }
-    table.print()?;
+    output::print(&table.render())?;
     if gathered.items.is_empty() {
         output::none("records", !query(filter).is_empty());
     } else if gathered.next.is_some() {

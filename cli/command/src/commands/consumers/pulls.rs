@@ -147,7 +147,7 @@ pub(super) fn run(
         table.row(&[&name, &done, &edits, &people, &pull]);
     }
     if !output::document(&rows)? {
-        table.print()?;
+        output::print(&table.render())?;
     }
     Ok(exit)
 }

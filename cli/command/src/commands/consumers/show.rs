@@ -118,7 +118,7 @@ pub(super) fn briefly(scan: &Scan) -> Result<()> {
     for Finding { consumer: one, .. } in &scan.uses {
         table.row(&[&place(one), &access(one), &one.state.name()]);
     }
-    table.print()
+    output::print(&table.render())
 }
 
 /// Prints a script of the statements that are left to run.

@@ -94,7 +94,7 @@ fn list(rows: &[UsageImportRow]) -> Result<()> {
             &output::time(row.at_millis),
         ]);
     }
-    table.print()?;
+    output::print(&table.render())?;
     rows.iter().for_each(|row| warn(&row.warnings));
     Ok(())
 }

@@ -12,7 +12,7 @@ pub(crate) fn run(client: &Client, command: MessagesCommand) -> Result<Exit> {
     let MessagesCommand::Test { receiver } = command;
     let tests: MessageTests = client.post("/v1/messages/test", &MessageTest { receiver })?;
     let failed = tests.receivers.iter().any(|test| !test.delivered);
-    let exit = Exit::Failure.unless(!failed);
+    let exit = if failed { Exit::Failure } else { Exit::Success };
     if output::document(&tests)? {
         return Ok(exit);
     }
@@ -27,7 +27,7 @@ pub(crate) fn run(client: &Client, command: MessagesCommand) -> Result<Exit> {
         let result = if test.delivered { "delivered" } else { "FAILED" };
         table.row(&[&result, &test.receiver, &test.why.clone().unwrap_or_default()]);
     }
-    table.print()?;
+    output::print(&table.render())?;
     if tests.receivers.is_empty() {
         output::none("receivers", false);
     }

@@ -163,7 +163,7 @@ fn tokens(client: &Client) -> Result<()> {
         };
         table.row(&[&row.token, &output::time(row.expires_at), &row.issued_by, &state]);
     }
-    table.print()
+    output::print(&table.render())
 }
 
 fn revoke(client: &Client, token: &str, reason: &str) -> Result<()> {

@@ -4,6 +4,7 @@ use std::io::IsTerminal;
 
 use anyhow::Result;
 use skein_ledger::Phase;
+use skein_model::ids::MigrationId;
 use skein_model::shown;
 use skein_protocol::api::{
     Action, ActionAnswer, ActionRequest, BulkAction, Filter, MigrationRow, Preview, PreviewRequest, RefusedAction,
@@ -12,7 +13,7 @@ use skein_protocol::api::{
 use super::outcome::await_ends;
 use super::selection::{Selection, SkippedTable, WithSkipped, filter_of, is_published};
 use crate::args::ActionArgs;
-use crate::client::{Client, ids};
+use crate::client::Client;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::input::require_consent;
@@ -72,9 +73,10 @@ pub(super) fn carry_out(
         note!("resume copies nothing, so these rows stay missing");
     }
     let verb = BulkAction::from(action).as_str();
+    let ids: Vec<MigrationId> = chosen.iter().map(|row| row.id).collect();
     let ends = matches!(action, Action::Cancel | Action::Rollback);
     // Scripts that end one migration have never been asked.
-    let asks = chosen.len() > 1 || (ends && std::io::stdin().is_terminal());
+    let asks = ids.len() > 1 || (ends && std::io::stdin().is_terminal());
     let question = match chosen {
         [row] => format!("{verb} {}?", row.dataset),
         several => format!("{verb} {} tables?", several.len()),
@@ -83,9 +85,9 @@ pub(super) fn carry_out(
         note!("Policies with `run.after` do not wait for cancelled tables. To keep them waiting, use `skein pause`.");
     }
     require_consent(&question, !asks || arguments.yes)?;
-    let mut whole = client.post_in_parts("/v1/actions", chosen, |part| ActionRequest {
+    let mut whole = client.post_in_parts("/v1/actions", &ids, |part| ActionRequest {
         action,
-        migrations: ids(part),
+        migrations: part.to_vec(),
         seen: Vec::new(),
         reason: arguments.reason.clone(),
     })?;

@@ -16,7 +16,7 @@ use super::lifecycle::cutover;
 use super::selection::{Selection, filter_of, is_published};
 use super::{approvals, attention};
 use crate::args::Choice;
-use crate::client::{Client, UPGRADE, ids};
+use crate::client::{Client, UPGRADE};
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::input::{confirm, is_dialogue};
@@ -195,7 +195,7 @@ fn question(verb: &str, rows: &[MigrationRow], versions: &[PendingVersion]) -> S
 
 /// The waiting plans of these tables, by policy.
 fn waiting_plans(client: &Client, rows: &[MigrationRow]) -> Result<Vec<ApprovalRow>> {
-    let chosen: BTreeSet<_> = ids(rows);
+    let chosen: BTreeSet<_> = rows.iter().map(|row| row.id).collect();
     let policies: BTreeSet<_> = rows.iter().map(|row| &row.policy).collect();
     let mut plans = Vec::new();
     for policy in policies {

@@ -40,10 +40,10 @@ fn status(client: &Client) -> Result<Exit> {
             let problem = row.failure.clone().or(row.loss.clone()).unwrap_or_default();
             table.push([&row.name, &row.kind, &sent, &waiting, &lost, &problem]);
         }
-        table.print()?;
+        output::print(&table.render())?;
         if rows.is_empty() {
             output::next("configure a data catalog", &["docs", "openlineage"]);
         }
     }
-    Ok(Exit::Failure.unless(rows.iter().all(|row| row.failure.is_none())))
+    Ok(if rows.iter().any(|row| row.failure.is_some()) { Exit::Failure } else { Exit::Success })
 }

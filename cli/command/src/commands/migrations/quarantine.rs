@@ -77,7 +77,7 @@ fn causes(client: &Client, filter: &QuarantineFilterArgs) -> Result<()> {
     for cause in &causes {
         table.row(&[&cause.count, &cause.key, &cause.code, &cause.why, &output::time(cause.last)]);
     }
-    table.print()?;
+    output::print(&table.render())?;
     match causes.first() {
         None => output::none("quarantined migrations", !query(filter).is_empty()),
         Some(first) => {

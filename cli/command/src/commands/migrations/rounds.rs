@@ -40,7 +40,9 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool) -> Result<Exit>
             note!("sync: requested for {}", output::counted(answer.done.into(), "table"));
         }
         output::tell(&refusals(&answer.refused));
-        next_step::after(client, &rows);
+        if output::is_text() {
+            next_step::after(client, &rows);
+        }
         return Ok(accepted);
     }
     let removals = removals_since(client, &rows, &rounds_before)?;

@@ -12,9 +12,9 @@ use skein_protocol::stage::TableStage;
 
 use crate::client::{Client, Names};
 use crate::commands::plan::whole;
-use crate::commands::{report, warnings};
+use crate::commands::warnings;
 use crate::next_step;
-use crate::output::{self, Table};
+use crate::output::{self, Table, Tone};
 
 /// Batches that are shown one by one to people.
 const SHOWN_BATCHES: usize = 20;
@@ -24,7 +24,8 @@ const KEYS: usize = 12;
 pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool) -> Result<()> {
     if script {
         let script = client.get_text(&format!("/v1/migrations/{migration}/script"), &[])?;
-        return output::print(&output::sql(&script));
+        output::print(&output::sql(&script))?;
+        return Ok(());
     }
     if plan {
         let planned: PlannedDataset = client.part_of(migration, "plan")?;
@@ -78,7 +79,13 @@ fn for_approver(client: &Client, row: &MigrationRow) -> Result<String> {
 fn print_verdict(row: &MigrationRow) -> Result<()> {
     let mut state = vec![row.state()];
     state.extend(row.old_rules.clone());
-    let tone = report::tone(row, row.old_rules.is_some());
+    let tone = if row.phase == Phase::Quarantined || row.missing_rows().is_some() {
+        Tone::Bad
+    } else if row.phase.is_success() && row.problem.is_none() && row.old_rules.is_none() {
+        Tone::Good
+    } else {
+        Tone::Attention
+    };
     output::verdict(tone, &format!("{}: {}", row.dataset, state.join(", ")))
 }
 

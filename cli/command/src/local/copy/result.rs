@@ -130,7 +130,7 @@ pub(super) fn gather(
 
 pub(super) fn show(source: &str, tables: &[CopiedTable], unused_masks: &[UnusedMask], folder: &Path) -> Result<Exit> {
     let (done, stopped): (Vec<_>, Vec<_>) = tables.iter().partition(|table| table.is_done());
-    let exit = Exit::NotCommitted.unless(stopped.is_empty() && !done.is_empty());
+    let exit = if stopped.is_empty() && !done.is_empty() { Exit::Success } else { Exit::NotCommitted };
     let removals: Vec<TableRemoval> = tables.iter().flat_map(CopiedTable::removals).collect();
     let masked_nothing =
         unused_masks.iter().map(|mask| format!("The mask of {} masked nothing: {}.", mask.column, mask.reason()));

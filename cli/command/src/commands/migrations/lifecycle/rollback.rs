@@ -70,7 +70,7 @@ fn partly(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {
     if !output::document(&preview)? {
         let mut lines = Table::new(&["PARTITION", "~GOES"]);
         preview.partitions.iter().for_each(|one| lines.row(&[&one.partition, &one.summary()]));
-        lines.print()?;
+        output::print(&lines.render())?;
     }
     if *dry_run {
         return Ok(Exit::Success);

@@ -33,7 +33,7 @@ pub(crate) fn copy_late(client: &Client, choice: &Choice, partitions: &[String])
     let remark = "`skein rounds` has the evidence, and any other late change is alerted again";
     let exit = tell("sync --late", &outcome, &skipped, remark)?;
     output::tell(&warnings::missing_rows(&outcome.done));
-    if outcome.refused.is_empty() {
+    if output::is_text() && outcome.refused.is_empty() {
         next_step::after(client, &outcome.done);
     }
     Ok(exit)

@@ -91,7 +91,7 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         if output::is_text() {
             suggest_after_preview(client, &preview, &tables);
         }
-        return Ok(Exit::Failure.unless(preview.problem.is_none()));
+        return Ok(if preview.problem.is_some() { Exit::Failure } else { Exit::Success });
     }
     if !arguments.yes {
         let confirmation = next_step::matching(client, NextKind::CutOver, &tables).and_then(|step| step.confirmation);
@@ -122,7 +122,7 @@ fn read(client: &Client, number: u64) -> Result<CutoverView> {
     client.get(&format!("/v1/cutovers/{number}"), &[])
 }
 
-pub(crate) fn send(client: &Client, number: u64, decision: CutoverDecision, reason: &str) -> Result<CutoverView> {
+fn send(client: &Client, number: u64, decision: CutoverDecision, reason: &str) -> Result<CutoverView> {
     let request = CutoverDecisionRequest { decision, reason: reason.to_owned() };
     client.post(&format!("/v1/cutovers/{number}/decision"), &request)
 }
@@ -298,7 +298,9 @@ fn revert(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         reason: arguments.reason.clone(),
     })?;
     let exit = super::tasks::tell("revert", &outcome, &skipped, "writers must use the sources again")?;
-    next_step::after(client, &outcome.done);
+    if output::is_text() {
+        next_step::after(client, &outcome.done);
+    }
     Ok(exit)
 }
 

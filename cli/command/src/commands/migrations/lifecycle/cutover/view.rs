@@ -21,7 +21,7 @@ pub(crate) fn list(client: &Client) -> Result<()> {
             let code = problem.map_or("", |problem| problem.code.as_str());
             table.row(&[number, policy, &tables.len(), requested_by, summary, &code]);
         }
-        table.print()?;
+        output::print(&table.render())?;
         for (number, problem) in problems {
             output::print(&format!("\ncut-over {number} is held up\n{}", output::explained(problem, false)))?;
         }
