@@ -115,7 +115,7 @@ impl Opened {
     fn first_zone(&self) -> Result<WriterZone, DecodeFailure> {
         let Some(stripe) = self.first_stripe else { return Ok(WriterZone::Kept) };
         let footer = self.watched.bytes(stripe.footer, stripe.footer_length)?;
-        let footer = StripeFooter::of(&footer, self.codec).map_err(|error| damaged(&error.to_string()))?;
+        let footer = StripeFooter::of(&footer, self.codec).map_err(|error| damaged(error.to_string()))?;
         Ok(if footer.zone.is_some() { WriterZone::Kept } else { WriterZone::Unsaid })
     }
 }

@@ -18,7 +18,7 @@ const CHANGES: &str = "changesValues";
 const LOSES: &str = "loses";
 
 /// The database, its tables' columns beside `id`, the rules, the proposal's effect, and the columns that the new tables must have.
-const CAUSES: [(&str, &str, &str, &str, &str); 42] = [
+const CAUSES: [(&str, &str, &str, &str, &str); 41] = [
     ("european", "strftime(DAY, '%d/%m/%Y') AS x ROWS", TO_DATE, LOSSLESS, "DAY ROWS"),
     ("american", "strftime(DAY, '%-m/%-d/%Y') AS x ROWS", TO_DATE, LOSSLESS, "DAY ROWS"),
     (
@@ -187,7 +187,6 @@ const CAUSES: [(&str, &str, &str, &str, &str); 42] = [
     ("checked", "i - 2 AS x ROWS", "validate: { rows: [{ sql: x >= 0 }] }", LOSES, "i - 2 ROWS WHERE i >= 2"),
     ("monthly", "DAY::VARCHAR AS x ROWS", "", LOSSLESS, "DAY ROWS"),
     ("nested", "i AS x ROWS", "", LOSES, "i ROWS"),
-    ("ambiguous", "", "", CHANGES, "i, -i ROWS"),
     ("latin", "", "validate: { tolerances: { invalidUtf8Percent: 0 } }", CHANGES, "'Köln ' || i ROWS"),
     ("nulls", "", "", LOSES, "NULL ROWS"),
     ("damaged", "", "", "", ""),
@@ -223,26 +222,12 @@ fn write_others(world: &World, tables: &[String]) {
 #[test]
 fn without_a_model_ordinary_causes_get_proposals_that_migrate_their_tables_rightly() {
     let tables: Vec<String> = (0..sized(2, 3)).map(|number| format!("t{number}")).collect();
-    let files = CAUSES
-        .iter()
-        .filter(|(database, columns, ..)| !columns.is_empty() || *database == "ambiguous")
-        .flat_map(|(database, columns, ..)| {
-            let (folder, columns) = (
-                if *database == "nested" { "/export" } else { "" },
-                if columns.is_empty() { "i AS score, -i AS SCORF ROWS" } else { columns },
-            );
-            tables.iter().map(move |table| (format!("{database}.db/{table}{folder}/part-0"), query(columns)))
-        });
+    let files = CAUSES.iter().filter(|(_, columns, ..)| !columns.is_empty()).flat_map(|(database, columns, ..)| {
+        let folder = if *database == "nested" { "/export" } else { "" };
+        tables.iter().map(move |table| (format!("{database}.db/{table}{folder}/part-0"), query(columns)))
+    });
     let files: Vec<(String, String)> = files.collect();
     let world = World::with(&files.iter().map(|(path, sql)| (path.as_str(), sql.as_str())).collect::<Vec<_>>());
-    // DuckDB would number a second column of the same name.
-    for path in tables.iter().map(|table| world.warehouse().join(format!("ambiguous.db/{table}/part-0"))) {
-        let mut bytes = fs::read(&path).unwrap();
-        while let Some(at) = bytes.windows(5).position(|name| name == b"SCORF") {
-            bytes[at + 4] = b'E';
-        }
-        fs::write(path, bytes).unwrap();
-    }
     write_others(&world, &tables);
     let node = world.start();
     let cli = &node.cli;

@@ -125,7 +125,11 @@ fn random_tables_come_out_as_the_model_says() {
                     if *rule == DROP { model.drop_duplicates() } else { model.keep_latest() }
                 }
                 // The model treats nulls in a key as equal.
-                let rules = format!("  validate: {{ tolerances: {{ changedKeys: true }} }}\n{}  clean: [{}]", if filtered { FILTER } else { "" }, clean.join(", "));
+                let rules = format!(
+                    "  validate: {{ tolerances: {{ changedKeys: true }} }}\n{}  clean: [{}]",
+                    if filtered { FILTER } else { "" },
+                    clean.join(", ")
+                );
                 let plan = warehouse.plan(&rules);
                 let mut tries = vec![(plan.clone(), MEMORY)];
                 if !clean.is_empty() {

@@ -170,8 +170,7 @@ fn one_row_of_each_key_is_kept_by_the_order() {
         assert_eq!(plan.stages.len(), 3);
         let ran = warehouse.run(plan);
         assert_eq!(ids(&rows_of(&ran.files).unwrap(), "id"), expected, "{order}");
-        let stages = warehouse
-            .run(staged(warehouse.plan(&spec), 5));
+        let stages = warehouse.run(staged(warehouse.plan(&spec), 5));
         assert_eq!(ids(&rows_of(&stages.files).unwrap(), "id"), expected, "{order}");
         let keys: Vec<&str> = stages
             .all
