@@ -57,7 +57,7 @@ class Arrival:
         """The last copy's rows, or its error code."""
         said = self.answer.stdout
         if self.answer.returncode:
-            cause = r'[Cc]olumn "?[kab]\b' + ("" if self.drawing.expected() else "|rows that the filter keeps")
+            cause = r'[Cc]olumn "?[kab]\b|(compute of text|mask of b): a decimal' + ("" if self.drawing.expected() else "|rows that the filter keeps")
             assert re.search(cause, said), f"the refusal does not name its cause: {said}"
             return re.search(r"[A-Z]+_[A-Z_]+", said)[0]
         with closing(sqlite3.connect(self.folder / "lake/catalog.db")) as catalog:

@@ -223,6 +223,7 @@ impl Settler<'_> {
         let may_change_type = published.is_some_and(|published| *published != DataType::String || had_no_value);
 
         let mut facts = ColumnFacts::default();
+        let is_merge = self.tables.len() > 1;
         let mut parts = Vec::new();
         let mut inferred_tables = BTreeSet::new();
         let without_values = published.unwrap_or(all[0].1).clone();
@@ -231,8 +232,12 @@ impl Settler<'_> {
             let inferred = of_table.inferred(&path);
             inferred_tables.extend(inferred.is_some().then_some(table));
             let mut own = inferred.unwrap_or_else(|| ColumnFacts::declared(vec![(data_type.clone(), String::new())]));
-            for (_, place) in own.types.iter_mut().filter(|(_, place)| place.is_empty()) {
-                place.clone_from(&of_table.name);
+            for (_, place) in &mut own.types {
+                if place.is_empty() {
+                    place.clone_from(&of_table.name);
+                } else if is_merge {
+                    *place = format!("{}/{place}", of_table.name);
+                }
             }
             match own.types.first() {
                 Some((first, _)) if own.is_spelled && may_change_type && *data_type == DataType::String => {
@@ -250,7 +255,7 @@ impl Settler<'_> {
         }
         let mut inspected: Vec<DataType> = parts.iter().map(|(_, data_type)| (*data_type).clone()).collect();
         let is_partial = self.earlier.is_partial && published.is_some() && !inferred_tables.is_empty();
-        if inspected.is_empty() || is_partial && !had_no_value && (self.tables.len() > 1 || recorded.is_some()) {
+        if inspected.is_empty() || is_partial && !had_no_value && (is_merge || recorded.is_some()) {
             inspected.push(without_values);
         } else if is_partial && self.is_strict && facts.is_declared && published == Some(&DataType::Double) {
             // pandas writes a column of nulls as doubles. Only all files tell whether integers must become doubles.
@@ -283,10 +288,10 @@ impl Settler<'_> {
             matches!(data_type, DataType::String | DataType::Decimal { .. }) && (self.is_strict || facts.is_respelled);
         for (table, own) in parts {
             let is_bare = own.is_number() || !own.is_primitive() || *own == DataType::Boolean;
-            if is_bare && data_type == DataType::String && self.tables.len() > 1 {
+            if is_bare && data_type == DataType::String && is_merge {
                 self.tables[table].become_strings.push(path.replace("[]", ""));
             }
-            if *own != data_type && inferred_tables.contains(&table) && (needs_files || self.tables.len() == 1) {
+            if *own != data_type && inferred_tables.contains(&table) && (needs_files || !is_merge) {
                 own.clone_from(&data_type);
                 self.tables[table].retyped.push(path.clone());
             }

@@ -41,8 +41,9 @@ fn a_conflict_of_types_is_refused_by_name_until_a_rule_decides_and_a_changed_tab
     let node = world.start();
     let policy =
         |more: &str| into("all", "shop.*", "name: all.rows, originColumn: origin", &format!("strategy: merge\n{more}"));
-    let id = applied(&node.cli, &policy(""), "quarantined", "RULE_INAPPLICABLE");
-    assert!(node.cli.show(&id)["problem"].to_string().contains("int in shop.a, string in shop.b"));
+    let id = applied(&node.cli, &policy(""), "quarantined", "SCHEMA_CONFLICT");
+    let problem = node.cli.show(&id)["problem"].to_string();
+    assert!(problem.contains(r#"int in \"shop.a/part-0\" and string in \"shop.b/part-0\""#), "{problem}");
 
     node.cli
         .apply(&policy("schema: { cast: [{ column: size, type: int }] }").replace("required: false", "required: true"));
