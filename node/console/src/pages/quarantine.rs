@@ -157,7 +157,7 @@ fn opened(
         form.ticks method="post" action=(AT) {
             (visitor.form_start())
             (hidden("cause", &cause.key))
-            (hidden("count", &cause.count))
+            (hidden("count", cause.count))
             (back::field(here))
             @for (name, value) in conditions(filter) { (hidden(name, value)) }
             (migrations(cause, rows, names, may))

@@ -64,6 +64,7 @@ struct StoredSurvey<T> {
 }
 
 #[derive(Serialize, Deserialize)]
+#[expect(clippy::large_enum_variant, reason = "only a few hundred are held at once")]
 enum Surveyed {
     Files(FileRun),
     /// Some pieces of one file; without a survey if the file cannot be split.

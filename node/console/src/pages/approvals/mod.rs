@@ -282,7 +282,7 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
             form.ticks method="post" action=(AT) {
                 (visitor.form_start())
                 (hidden("policy", policy))
-                (hidden("seen", &group.seen))
+                (hidden("seen", group.seen))
                 (back::field(&layout.back))
                 @if let Some(version) = own_version { (buttons_for_version(version, *count)) }
                 @else if mine && *count > 1 { (buttons_for_all(&all, layout.is_alone)) }
@@ -337,7 +337,7 @@ fn given(waiting: &ApprovalRow) -> Markup {
 
 fn buttons_for_version(version: &PendingVersion, plans: usize) -> Markup {
     html! { div.row.decide.for-all {
-        (hidden("version", &version.generation))
+        (hidden("version", version.generation))
         @if version.refused.is_none() {
             button.unless-ticked.primary type="submit" name="verb" value="approve-version" { "Approve " (subject(Some(version), plans)) }
         }

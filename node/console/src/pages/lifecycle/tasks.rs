@@ -85,7 +85,7 @@ pub(crate) async fn roll_back(Visit(api, visitor): Visit, Path(name): Path<Strin
         back: &back,
     };
     let details = html! {
-        (hidden("seen", &preview.rounds))
+        (hidden("seen", preview.rounds))
         ul { @for one in &preview.partitions { li { code { (one.partition) } " goes " (one.summary()) } } }
     };
     Ok(question

@@ -24,7 +24,7 @@ pub(super) fn verification(visitor: &Visitor, subject: &Subject, report: Option<
         @if is_free && visitor.may_in(&row.team, Permission::Operate) {
             form.row method="post" action="/console/act" {
                 (visitor.csrf_input())
-                (hidden("chosen", &row.id))
+                (hidden("chosen", row.id))
                 (back::field(&format!("{}/{}/report", super::AT, row.id)))
                 button type="submit" name="verb" value="verify" { "Verify every row" }
                 button type="submit" name="verb" value="verify-quick" { "Verify by metadata" }

@@ -208,7 +208,7 @@ fn page(visitor: &Visitor, subject: &Subject, form: &Form, outcome: Markup) -> M
         p { a href={ "/console/migrations/" (migration.id) } { "Back to the migration" } }
         form.mapping-form method="post" action={ "/console/migrations/" (migration.id) "/mapping" } autocomplete="off" {
             (visitor.csrf_input())
-            (hidden("generation", &subject.generation))
+            (hidden("generation", subject.generation))
             (columns(subject, form))
             (scope(subject, form))
             div.row { button type="submit" name="go" value="preview" { "Show what changes" } }
