@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use skein_model::expr::typed::Numerals;
 use skein_model::expr::{Expression, Kind};
 use skein_model::inspection::Inspection;
 use skein_model::note::{IcebergNote, Notes, RuleNote, TargetNote, Warning};
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::{Conversion, IdentifierField, Masking, OrderBy, Origin, SqlCheck, TargetColumn};
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::source::{Numerals, RecordedReading, SourceColumn};
+use skein_model::source::{RecordedReading, SourceColumn};
 use skein_model::types::{DataType, NameIndex, without_suffix};
 use skein_policy::rules::projection::{Absent, ColumnValue, NotLowered, Projected, Projection};
 use skein_policy::{CharRule, IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules, Strategy};

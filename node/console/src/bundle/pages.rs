@@ -5,7 +5,7 @@
 
 use axum::extract::Path;
 use axum::response::Response;
-use maud::{DOCTYPE, Markup, html};
+use maud::{Markup, html};
 use skein_model::evidence::{RuleCheck, TableEvidence};
 use skein_model::ids::PolicyName;
 use skein_model::shown;
@@ -15,6 +15,7 @@ use skein_protocol::api::{Report, SkippedComparisons, Summary};
 use crate::pages::{migration, reports};
 use crate::parts::highlight;
 use crate::parts::page::{ErrorPage, badge, explained, facts, time};
+use crate::parts::standalone;
 use crate::{Visit, assets, bundle};
 
 /// The stylesheet that filed pages load.
@@ -37,22 +38,6 @@ pub(crate) fn filed_migration(report: &Report) -> Markup {
 
 fn page(title: &str, style: &str, content: Markup) -> Markup {
     standalone(title, html! { link rel="stylesheet" href=(style); }, content)
-}
-
-/// A page that needs neither a node nor a script.
-pub(crate) fn standalone(title: &str, style: Markup, content: Markup) -> Markup {
-    html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (title) }
-                (style)
-            }
-            body { main { h1 { (title) } (content) } }
-        }
-    }
 }
 
 fn one(report: &Report) -> Markup {

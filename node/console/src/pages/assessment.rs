@@ -13,10 +13,10 @@ use skein_node_api::request::extract::Call;
 use skein_protocol::assess::{AssessRequest, AssessedTable, Assessment, TableGroup, TableStatus, WavePolicy};
 use skein_protocol::usage::day;
 
-use crate::bundle::pages::standalone;
 use crate::parts::chart::{self, Part};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::page::{ErrorPage, encoded, inside, local_time, progress, prose, time, warnings};
+use crate::parts::standalone;
 use crate::{Page, Reply, Visit, assets};
 
 const AT: &str = "/console/assessments";

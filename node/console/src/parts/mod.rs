@@ -25,3 +25,21 @@ pub(crate) fn with_query(path: &str, parameters: &[(&str, Option<impl AsRef<str>
     }
     if query.is_empty() { path.to_owned() } else { format!("{path}?{}", query.join("&")) }
 }
+
+use maud::{DOCTYPE, Markup, html};
+
+/// A page that needs neither a node nor a script.
+pub(crate) fn standalone(title: &str, style: Markup, content: Markup) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) }
+                (style)
+            }
+            body { main { h1 { (title) } (content) } }
+        }
+    }
+}

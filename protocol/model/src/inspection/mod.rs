@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::expr::typed::Numerals;
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, TableName};
 use crate::note::Notes;
@@ -18,6 +19,7 @@ use crate::partitioning::PartitionField;
 use crate::plan::{Plan, PlanSource, Rule};
 use crate::problem::Problem;
 
+use crate::source::InspectionPurpose;
 use crate::source::KnownColumns;
 use crate::source::OtherFormat;
 use crate::source::ReadOptions;
@@ -27,7 +29,6 @@ use crate::source::SparkReading;
 use crate::source::ViewDefinition;
 use crate::source::{DescribedBy, SourceFiles};
 use crate::source::{Documentation, FilePositions, PlainFormat, RecordedReading};
-use crate::source::{InspectionPurpose, Numerals};
 
 /// The current state of the target's name.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]

@@ -28,7 +28,7 @@ use crate::transactional::{AcidState, Deletions};
 use crate::types::DataType;
 pub use deletes::{DeletedRows, DeletionVector};
 pub use delta::DeltaFormat;
-pub use facts::{ColumnFacts, Digits, Numerals, SourceFacts, Spellings};
+pub use facts::{ColumnFacts, Digits, SourceFacts, Spellings};
 pub use files::{FileIter, FilePage, FilePositions, IntoFileIter, LoadedPages, SourceFiles};
 pub(crate) use files::{InlineFiles, PageEntry};
 pub use known::{InspectionPurpose, KnownColumns};

@@ -20,7 +20,7 @@ mod uses;
 
 pub use aggregate::{AggregateFunction, Aggregated, Parts};
 pub use term::{Constant, Digest, Form, JsonStep, Operation, Term, TimePart};
-pub use uses::ValueUse;
+pub use uses::{Numerals, ValueUse};
 
 use super::tree::{Node, Operator, Test};
 use super::{Expression, Kind, UnknownColumns};
