@@ -15,21 +15,16 @@ from keys import TYPE_NAMES, Schema
 SOURCES = (
     "node/runtime/src/config/**/*.rs", "protocol/model/src/connection/*.rs", "protocol/ledger/src/access/tables.rs",
     "protocol/api/src/messages/mod.rs", "node/cluster/src/host/outbound.rs", "node/agent/src/model/client.rs",
+    "node/runtime/src/checks.rs",
 )
-# The node first reads these fields as plain YAML, so that an error in one does not hide the errors in others.
-DECODED_LATER = {
-    "node": "NodeSection", "connections": "BTreeMap<String, ConnectionRules>", "tokens": "Vec<TokenSection>", "portals": "Vec<PortalSection>",
-    "masking_keys": "BTreeMap<String, KeySection>", "sign_in": "SignInSection", "messages": "MessagesSection", "limits": "LimitsSection",
-    "fleet": "FleetSection", "scaling": "ScalingSection", "alerts": "AlertSection", "agent": "AgentSection", "data_catalogs": "Vec<CatalogSection>",
-    "checks": "ChecksSection", "engine": "EngineSection", "tls": "TlsSection", "smtp": "SmtpSection", "receivers": "ReceiverSection",
-    "model": "ModelSection",
-}
+# The node first reads these fields as plain YAML, because they have several forms.
+DECODED_LATER = {"connections": "ConnectionRules", "tls": "TlsSection"}
 SCALARS = {
     **dict.fromkeys(("String", "char", "Secret", "Zone", "HiveVersion"), "string"),
     **dict.fromkeys(("u8", "u16", "u32", "u64", "usize", "NonZeroU32"), "integer"),
     "f64": "number", "bool": "boolean",
 }
-DECLARATION = re.compile(r"(?P<attributes>(?:^#\[.*\n)+)(?:pub\S* )?(?P<kind>struct|enum) (?P<name>\w+) \{\n(?P<body>(?:.*\n)*?)\}", re.MULTILINE)
+DECLARATION = re.compile(r"(?P<attributes>(?:^#\[.*\n)+)(?:pub(?:\(.*\))? )?(?P<kind>struct|enum) (?P<name>\w+) \{\n(?P<body>(?:.*\n)*?)\}", re.MULTILINE)
 MEMBER = re.compile(
     r"(?P<doc>(?: +///.*\n)+)(?P<attributes>(?: +#\[.*\n)*) +(?:pub )?(?P<name>\w+)"
     r"(?:: (?P<type>.+)|\((?P<wrapped>\w+)\)| \{\}| \{\n(?P<fields>(?:.*\n)*?) +\})?,\n"
@@ -64,7 +59,7 @@ def members(body: str, outer_attributes: str) -> Iterator[Member]:
         yield Member(
             key=key,
             doc=re.sub(r"(?m)^ +///", "", match["doc"]),
-            rust_type=rust_type.replace("<Value>", f"<{DECODED_LATER.get(match['name'], 'Value')}>"),
+            rust_type=re.sub(r"\bValue\b", DECODED_LATER.get(match["name"], "Value"), rust_type),
             fields=match["fields"] or "",
             has_default="default" in match["attributes"] + outer_attributes,
         )
@@ -80,20 +75,12 @@ def plain_source(file: Path) -> str:
     return re.sub(r"(?ms)^named_enum! \{\n(.*?)^\}", expanded, file.read_text(encoding="utf-8"))
 
 
-def sections_as_fields(root: Path) -> str:
-    """The list `SECTIONS` with its comments, in the form of a struct's fields."""
-    source = (root / "node/runtime/src/config/decode.rs").read_text(encoding="utf-8")
-    body = source.split("const SECTIONS")[1].partition("\n")[2].partition("];")[0]
-    snake_case = re.sub(r'"(\w+)",', lambda name: re.sub("([A-Z])", r"_\1", name[1]).lower() + ": Option<Value>,", body)
-    return snake_case.replace("    //", "    ///")
-
-
 class Configuration:
     def __init__(self, root: Path) -> None:
         files = [file for pattern in SOURCES for file in sorted(root.glob(pattern))]
         self.declarations = {match["name"]: match for file in files for match in DECLARATION.finditer(plain_source(file))}
         self.definitions: dict[str, Schema] = {}
-        self.sections: dict[str, Schema] = self.struct(sections_as_fields(root), "camelCase")["properties"]
+        self.sections: dict[str, Schema] = self.definitions[self.schema("Sections")["$ref"]]["properties"]
         connection = self.declarations["Connection"]
         self.connection_kinds: dict[str, Schema] = self.struct(connection["body"], connection["attributes"])["properties"]
 

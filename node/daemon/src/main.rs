@@ -24,7 +24,7 @@ fn engine(config: &Config) -> anyhow::Result<Engine> {
         batch_read_rates: config.batch_read_rates.clone(),
         ..EngineSettings::default()
     };
-    Ok(match config.engine.isolation {
+    Ok(match config.isolation {
         Isolation::Process => Engine::isolated(connections, settings, worker_program()?)?,
         Isolation::None => Engine::new(connections, settings),
     })

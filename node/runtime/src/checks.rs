@@ -24,28 +24,19 @@ const WHOLE_EVERY: u64 = 4096;
 const KEPT: usize = 100;
 
 /// Which invariants a node checks.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Checks {
-    /// None.
+    /// Nothing is checked.
     Off,
-    /// Those over each entry and what it touched.
+    /// What each ledger entry has changed.
     #[default]
     Entries,
-    /// Those over the whole state too, every so often.
+    /// Also the whole state every 4,096 entries, while the ledger waits.
     Full,
 }
 
 impl Checks {
-    /// The checks that the configuration names so.
-    pub(crate) fn named(name: &str) -> Option<Self> {
-        match name {
-            "off" => Some(Self::Off),
-            "entries" => Some(Self::Entries),
-            "full" => Some(Self::Full),
-            _ => None,
-        }
-    }
-
     /// Who checks, if anybody does.
     pub fn witness(self, broken: &Arc<Broken>) -> Option<Box<dyn Witness<State>>> {
         let whole = match self {
@@ -149,8 +140,6 @@ mod tests {
     #[test]
     fn nobody_looks_unless_configured() {
         assert!(Checks::Off.witness(&Arc::default()).is_none());
-        assert_eq!(Checks::named("full"), Some(Checks::Full));
-        assert_eq!(Checks::named("often"), None);
     }
 
     #[test]

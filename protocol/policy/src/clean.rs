@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::error::PolicyCode;
 use super::rules::IfMissing;
 use super::yaml::decode::{Decode, Decoder};
+use super::yaml::section::section;
 use super::yaml::tree::Node;
 use super::yaml::values::choice;
 
@@ -32,33 +33,33 @@ choice! {
     } default Exact
 }
 
-/// Keeps one row of each key: the first in the given order. Nulls in the key are equal to each other.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct KeepOne {
-    /// The source columns that form the key. Rows that share a key with a null stop the table, or go to its rejects.
-    #[schemars(length(min = 1))]
-    pub key: Vec<String>,
-    /// The first row in this order is kept. Ties are decided by the rows' checksums, and then by file and row number,
-    /// so every run keeps the same row. The list may be empty.
-    pub order_by: Vec<OrderBy>,
-    /// The behaviour if a table lacks one of the columns.
-    #[serde(default)]
-    pub if_missing: IfMissing,
+section! {
+    /// Keeps one row of each key: the first in the given order. Nulls in the key are equal to each other.
+    pub struct KeepOne {
+        /// The source columns that form the key. Rows that share a key with a null stop the table, or go to its rejects.
+        #[schemars(length(min = 1))]
+        key: Vec<String> = some(),
+        /// The first row in this order is kept. Ties are decided by the rows' checksums, and then by file and row number,
+        /// so every run keeps the same row. The list may be empty.
+        order_by: Vec<OrderBy> = required(),
+        /// The behaviour if a table lacks one of the columns.
+        #[serde(default)]
+        if_missing: IfMissing = or_default(),
+    }
 }
 
-/// One term of an order.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct OrderBy {
-    /// A column of the source in `keepOne`, and of the target elsewhere.
-    pub column: String,
-    /// The sort direction.
-    #[serde(default)]
-    pub direction: Direction,
-    /// The position of nulls, in either direction.
-    #[serde(default)]
-    pub nulls: Nulls,
+section! {
+    /// One term of an order.
+    pub struct OrderBy {
+        /// A column of the source in `keepOne`, and of the target elsewhere.
+        column: String = required(),
+        /// The sort direction.
+        #[serde(default)]
+        direction: Direction = or_default(),
+        /// The position of nulls, in either direction.
+        #[serde(default)]
+        nulls: Nulls = or_default(),
+    }
 }
 
 choice! {
@@ -105,26 +106,6 @@ impl Decode for CleanRule {
                     Self::KeepOne(KeepOne::blank())
                 }
             }
-        })
-    }
-}
-
-impl Decode for KeepOne {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            key: fields.some("key"),
-            order_by: fields.required("orderBy"),
-            if_missing: fields.or_default("ifMissing"),
-        })
-    }
-}
-
-impl Decode for OrderBy {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            column: fields.required("column"),
-            direction: fields.or_default("direction"),
-            nulls: fields.or_default("nulls"),
         })
     }
 }

@@ -6,9 +6,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use skein_model::expr::{Expression, Kind as ExpressionKind};
+use skein_model::expr::Expression;
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::loss::LossAnswer;
 use skein_model::plan::PlanSource;
@@ -23,24 +21,23 @@ use super::follow::finish::ReadinessKey;
 use super::rules::{CharRule, Exception, SchemaRules};
 use super::selection::Source;
 use super::target::Target;
-use super::yaml::decode::{Decode, Decoder};
 use super::yaml::names;
-use super::yaml::tree::Node;
+use super::yaml::section::section;
 use super::yaml::values::choice;
 use crate::spark::SparkEngine;
 
-/// How a set of tables is migrated.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Policy {
-    /// The version of the document's format.
-    pub api_version: ApiVersion,
-    /// The kind of the document.
-    pub kind: Kind,
-    /// The policy's name and owner.
-    pub metadata: Metadata,
-    /// The policy's source, target, rules and checks.
-    pub spec: Spec,
+section! {
+    /// How a set of tables is migrated.
+    pub struct Policy {
+        /// The version of the document's format.
+        api_version: ApiVersion = required(),
+        /// The kind of the document.
+        kind: Kind = required(),
+        /// The policy's name and owner.
+        metadata: Metadata = required(),
+        /// The policy's source, target, rules and checks.
+        spec: Spec = required(),
+    }
 }
 
 choice! {
@@ -59,84 +56,82 @@ choice! {
     } default MigrationPolicy
 }
 
-/// The policy's name and owner.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Metadata {
-    /// The policy's name, which is unique in a fleet: 1 to 63 lower-case letters, digits and inner hyphens.
-    #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
-    pub name: PolicyName,
-    /// The team or person that owns the policy and approves its plans: at most 128 letters, digits and `-_.:/@+`.
-    #[schemars(regex(pattern = r"^[A-Za-z0-9][A-Za-z0-9_.:/@+-]{0,127}$"))]
-    pub owner: String,
-    /// Labels for finding the policy. A key has at most 63 letters, digits and `-_./`. The label `wave` also groups
-    /// tables in the progress report.
-    #[serde(default)]
-    pub labels: BTreeMap<String, String>,
-    /// The policy's purpose, in a sentence or two.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub description: Option<String>,
+section! {
+    /// The policy's name and owner.
+    pub struct Metadata {
+        /// The policy's name, which is unique in a fleet: 1 to 63 lower-case letters, digits and inner hyphens.
+        #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
+        name: PolicyName = required(),
+        /// The team or person that owns the policy and approves its plans: at most 128 letters, digits and `-_.:/@+`.
+        #[schemars(regex(pattern = r"^[A-Za-z0-9][A-Za-z0-9_.:/@+-]{0,127}$"))]
+        owner: String = parsed_required(PolicyCode::PolicyBadName, names::owner),
+        /// Labels for finding the policy. A key has at most 63 letters, digits and `-_./`. The label `wave` also groups
+        /// tables in the progress report.
+        #[serde(default)]
+        labels: BTreeMap<String, String> = or_default(),
+        /// The policy's purpose, in a sentence or two.
+        description: Option<String> = parsed(PolicyCode::PolicyOutOfRange, names::prose),
+    }
 }
 
-/// The policy's source, target, rules and checks. Rows are read, pass `filter`, `clean` and `schema`, are written, and pass
-/// `validate`.
-#[serde_with::skip_serializing_none]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Spec {
-    /// The source connection, and the tables to migrate.
-    pub source: Source,
-    /// The target connection, and the names and layout of the new tables.
-    pub target: Target,
-    /// How the data is moved.
-    #[serde(default)]
-    pub strategy: Strategy,
-    /// Lets a Spark cluster write the new tables, or export the tables that Skein cannot read. A change of this section
-    /// does not copy published tables again. An exported table needs Spark for every later round and full verification.
-    pub spark: Option<super::SparkEngine>,
-    /// Rules that change columns. They all apply at once and use the source's column names, so a cast of a renamed
-    /// column uses its old name.
-    #[serde(default)]
-    pub schema: SchemaRules,
-    /// Gives some tables different column rules. Only the first exception that matches a table applies to it.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub exceptions: Vec<Exception>,
-    /// Rules that remove duplicates. They run in order, after the filter, and see the source's columns and values.
-    #[serde(default)]
-    pub clean: Vec<CleanRule>,
-    /// A boolean expression over the source's columns, including partition columns. Rows for which it is false or null
-    /// are removed. A table that lacks one of the columns is always refused, because skipping the filter would publish
-    /// rows that were meant to be kept out.
-    pub filter: Option<Expression>,
-    /// Checks that must hold before a table is published.
-    #[serde(default)]
-    pub validate: Validate,
-    /// The kinds of data that the tables may lose in reading: `nulledValues`, `shortenedValues`, `invalidBytes`, `skippedText`,
-    /// `missingColumns`, `overriddenValues`, `fileNames` and `leftoverFiles`. A table with any other loss pauses before it is
-    /// published. A later round asks again if it loses more than twice the share that its table lost at first. An entry such as
-    /// `nulledValues=5%` sets that limit, as a share of one column's values.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub accept: Vec<LossAnswer>,
-    /// Writes the rows that break a rule to a separate table. Without this section, such a row stops its migration.
-    pub rejects: Option<Rejects>,
-    /// Tests of the policy's rules, which run when a table is planned. Each has an input row and the expected result.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub examples: Vec<Example>,
-    /// Keeps published tables in sync with their sources. Without this section, a source must not change until its
-    /// table is published.
-    pub follow: Option<Follow>,
-    /// Verifies each published table on a schedule, until its cut-over.
-    pub verify: Option<super::Verify>,
-    /// Settings of the cut-over, which moves the writing jobs to the new tables. It needs the same approvals as a plan.
-    pub cutover: Option<super::CutoverRules>,
-    /// The agent's permission to act without a person.
-    pub agent: Option<AgentRules>,
-    /// The approvals that a plan needs.
-    #[serde(default)]
-    pub approval: Approval,
-    /// The policy's priority, and its limits on resources.
-    #[serde(default)]
-    pub run: Run,
+section! {
+    /// The policy's source, target, rules and checks. Rows are read, pass `filter`, `clean` and `schema`, are written, and pass
+    /// `validate`.
+    pub struct Spec {
+        /// The source connection, and the tables to migrate.
+        source: Source = required(),
+        /// The target connection, and the names and layout of the new tables.
+        target: Target = required(),
+        /// How the data is moved.
+        #[serde(default)]
+        strategy: Strategy = or_default(),
+        /// Lets a Spark cluster write the new tables, or export the tables that Skein cannot read. A change of this section
+        /// does not copy published tables again. An exported table needs Spark for every later round and full verification.
+        spark: Option<super::SparkEngine> = optional(),
+        /// Rules that change columns. They all apply at once and use the source's column names, so a cast of a renamed
+        /// column uses its old name.
+        #[serde(default)]
+        schema: SchemaRules = or_default(),
+        /// Gives some tables different column rules. Only the first exception that matches a table applies to it.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        exceptions: Vec<Exception> = or_default(),
+        /// Rules that remove duplicates. They run in order, after the filter, and see the source's columns and values.
+        #[serde(default)]
+        clean: Vec<CleanRule> = or_default(),
+        /// A boolean expression over the source's columns, including partition columns. Rows for which it is false or null
+        /// are removed. A table that lacks one of the columns is always refused, because skipping the filter would publish
+        /// rows that were meant to be kept out.
+        filter: Option<Expression> = row_condition(),
+        /// Checks that must hold before a table is published.
+        #[serde(default)]
+        validate: Validate = or_default(),
+        /// The kinds of data that the tables may lose in reading: `nulledValues`, `shortenedValues`, `invalidBytes`, `skippedText`,
+        /// `missingColumns`, `overriddenValues`, `fileNames` and `leftoverFiles`. A table with any other loss pauses before it is
+        /// published. A later round asks again if it loses more than twice the share that its table lost at first. An entry such as
+        /// `nulledValues=5%` sets that limit, as a share of one column's values.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        accept: Vec<LossAnswer> = or_default(),
+        /// Writes the rows that break a rule to a separate table. Without this section, such a row stops its migration.
+        rejects: Option<Rejects> = optional(),
+        /// Tests of the policy's rules, which run when a table is planned. Each has an input row and the expected result.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        examples: Vec<Example> = or_default(),
+        /// Keeps published tables in sync with their sources. Without this section, a source must not change until its
+        /// table is published.
+        follow: Option<Follow> = optional(),
+        /// Verifies each published table on a schedule, until its cut-over.
+        verify: Option<super::Verify> = optional(),
+        /// Settings of the cut-over, which moves the writing jobs to the new tables. It needs the same approvals as a plan.
+        cutover: Option<super::CutoverRules> = optional(),
+        /// The agent's permission to act without a person.
+        agent: Option<AgentRules> = optional(),
+        /// The approvals that a plan needs.
+        #[serde(default)]
+        approval: Approval = or_default(),
+        /// The policy's priority, and its limits on resources.
+        #[serde(default)]
+        run: Run = or_default(),
+    }
 }
 
 impl Spec {
@@ -222,59 +217,6 @@ choice! {
         /** Fixes of stuck tables that lose no row or value, involve no guess, and do not come from a language model. The table must keep the names, types and partitioning that the policy states. */
         Lossless = "lossless",
     } default Never
-}
-
-impl Decode for Policy {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            api_version: fields.required("apiVersion"),
-            kind: fields.required("kind"),
-            metadata: fields.required("metadata"),
-            spec: fields.required("spec"),
-        })
-    }
-}
-
-impl Decode for Metadata {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        let owner = |node: &Node, decoder: &mut Decoder<'_>| {
-            decoder.parse(node, PolicyCode::PolicyBadName, names::owner).unwrap_or_default()
-        };
-        let description =
-            |node: &Node, decoder: &mut Decoder<'_>| decoder.parse(node, PolicyCode::PolicyOutOfRange, names::prose);
-        decoder.object(node, |fields| Self {
-            name: fields.required("name"),
-            owner: fields.with("owner", owner).unwrap_or_else(|| fields.required("owner")),
-            labels: fields.or_default("labels"),
-            description: fields.with("description", description).flatten(),
-        })
-    }
-}
-
-impl Decode for Spec {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        let filter = |node: &Node, decoder: &mut Decoder<'_>| decoder.predicate(node, ExpressionKind::Row);
-        decoder.object(node, |fields| Self {
-            source: fields.required("source"),
-            target: fields.required("target"),
-            strategy: fields.or_default("strategy"),
-            spark: fields.optional("spark"),
-            schema: fields.or_default("schema"),
-            exceptions: fields.or_default("exceptions"),
-            clean: fields.or_default("clean"),
-            filter: fields.with("filter", filter).flatten(),
-            validate: fields.or_default("validate"),
-            accept: fields.or_default("accept"),
-            rejects: fields.optional("rejects"),
-            examples: fields.or_default("examples"),
-            follow: fields.optional("follow"),
-            verify: fields.optional("verify"),
-            cutover: fields.optional("cutover"),
-            agent: fields.optional("agent"),
-            approval: fields.or_default("approval"),
-            run: fields.or_default("run"),
-        })
-    }
 }
 
 impl Spec {

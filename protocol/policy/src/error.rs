@@ -6,76 +6,46 @@ use std::fmt;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_model::named_enum;
 
 /// A path shows only the beginning of a longer key.
 const MAX_SHOWN_KEY_BYTES: usize = 1024;
 
-/// The kind of an error in a policy document. Codes are added, never renamed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-pub enum PolicyCode {
-    /// The document is not YAML, or uses YAML features that policies do not allow. Nothing else is checked.
-    PolicySyntax,
-    /// The document exceeds a bound: bytes, depth, values.
-    PolicyTooLarge,
-    /// A key, or an item of a list without order, stands twice.
-    PolicyDuplicate,
-    /// The key has no meaning at its place.
-    PolicyUnknownKey,
-    /// A key that must be there is not, or has no value.
-    PolicyMissingKey,
-    /// A value has the wrong type: string, number, boolean, list or mapping.
-    PolicyWrongType,
-    /// The value is none of those to choose from.
-    PolicyUnknownValue,
-    /// A number, a size, or the length of a string or list is out of range.
-    PolicyOutOfRange,
-    /// A name has the wrong form.
-    PolicyBadName,
-    /// A column type is unknown, or no target column can have it.
-    PolicyBadType,
-    /// A selection pattern has the wrong form.
-    PolicyBadGlob,
-    /// A naming template has the wrong form.
-    PolicyBadTemplate,
-    /// A partition transform is unknown.
-    PolicyBadTransform,
-    /// A default value does not fit its column's type.
-    PolicyBadDefault,
-    /// An SQL expression is wrong, or uses what is not allowed.
-    PolicyBadExpression,
-    /// Two parts of the policy cannot both be meant.
-    PolicyContradiction,
-}
-
-impl PolicyCode {
-    /// The code as text.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::PolicySyntax => "POLICY_SYNTAX",
-            Self::PolicyTooLarge => "POLICY_TOO_LARGE",
-            Self::PolicyDuplicate => "POLICY_DUPLICATE",
-            Self::PolicyUnknownKey => "POLICY_UNKNOWN_KEY",
-            Self::PolicyMissingKey => "POLICY_MISSING_KEY",
-            Self::PolicyWrongType => "POLICY_WRONG_TYPE",
-            Self::PolicyUnknownValue => "POLICY_UNKNOWN_VALUE",
-            Self::PolicyOutOfRange => "POLICY_OUT_OF_RANGE",
-            Self::PolicyBadName => "POLICY_BAD_NAME",
-            Self::PolicyBadType => "POLICY_BAD_TYPE",
-            Self::PolicyBadGlob => "POLICY_BAD_GLOB",
-            Self::PolicyBadTemplate => "POLICY_BAD_TEMPLATE",
-            Self::PolicyBadTransform => "POLICY_BAD_TRANSFORM",
-            Self::PolicyBadDefault => "POLICY_BAD_DEFAULT",
-            Self::PolicyBadExpression => "POLICY_BAD_EXPRESSION",
-            Self::PolicyContradiction => "POLICY_CONTRADICTION",
-        }
-    }
-}
-
-impl fmt::Display for PolicyCode {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
+named_enum! {
+    /// The kind of an error in a policy document. Codes are added, never renamed.
+    pub enum PolicyCode {
+        /// The document is not YAML, or uses YAML features that policies do not allow. Nothing else is checked.
+        PolicySyntax = "POLICY_SYNTAX",
+        /// The document exceeds a bound: bytes, depth, values.
+        PolicyTooLarge = "POLICY_TOO_LARGE",
+        /// A key, or an item of a list without order, stands twice.
+        PolicyDuplicate = "POLICY_DUPLICATE",
+        /// The key has no meaning at its place.
+        PolicyUnknownKey = "POLICY_UNKNOWN_KEY",
+        /// A key that must be there is not, or has no value.
+        PolicyMissingKey = "POLICY_MISSING_KEY",
+        /// A value has the wrong type: string, number, boolean, list or mapping.
+        PolicyWrongType = "POLICY_WRONG_TYPE",
+        /// The value is none of those to choose from.
+        PolicyUnknownValue = "POLICY_UNKNOWN_VALUE",
+        /// A number, a size, or the length of a string or list is out of range.
+        PolicyOutOfRange = "POLICY_OUT_OF_RANGE",
+        /// A name has the wrong form.
+        PolicyBadName = "POLICY_BAD_NAME",
+        /// A column type is unknown, or no target column can have it.
+        PolicyBadType = "POLICY_BAD_TYPE",
+        /// A selection pattern has the wrong form.
+        PolicyBadGlob = "POLICY_BAD_GLOB",
+        /// A naming template has the wrong form.
+        PolicyBadTemplate = "POLICY_BAD_TEMPLATE",
+        /// A partition transform is unknown.
+        PolicyBadTransform = "POLICY_BAD_TRANSFORM",
+        /// A default value does not fit its column's type.
+        PolicyBadDefault = "POLICY_BAD_DEFAULT",
+        /// An SQL expression is wrong, or uses what is not allowed.
+        PolicyBadExpression = "POLICY_BAD_EXPRESSION",
+        /// Two parts of the policy cannot both be meant.
+        PolicyContradiction = "POLICY_CONTRADICTION",
     }
 }
 
@@ -110,9 +80,16 @@ pub(crate) enum PathSegment {
 }
 
 impl Path {
-    /// The place that keys lead to, from the document's root: `spec.schema.add`.
-    pub(super) fn of(keys: &str) -> Self {
-        Self(keys.split('.').map(|key| PathSegment::Key(key.to_owned())).collect())
+    /// Parses a path such as `spec.schema.add[0].name`. A key with a dot cannot be named in this way.
+    pub(super) fn of(text: &str) -> Self {
+        let mut steps = Vec::new();
+        for part in text.split('.').filter(|part| !part.is_empty()) {
+            let (key, indexes) = part.split_once('[').unwrap_or((part, ""));
+            steps.push(PathSegment::Key(key.to_owned()));
+            let indexes = indexes.split('[').filter_map(|index| index.trim_end_matches(']').parse().ok());
+            steps.extend(indexes.map(PathSegment::Index));
+        }
+        Self(steps)
     }
 
     /// The place of `key` below this one.

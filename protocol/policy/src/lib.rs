@@ -43,7 +43,7 @@ pub use follow::finish::{CutoverRules, ReadinessKey, StopWriters, Verify};
 pub use follow::{Follow, NewColumns, Recreated};
 pub use quantity::{
     DataSize, FileSize, MAX_DATA_BYTES, MAX_FILE_BYTES, MAX_MEMORY_BYTES, MAX_WAIT_SECONDS, MIN_DATA_BYTES,
-    MIN_FILE_BYTES, MIN_MEMORY_BYTES, MemorySize, Percent, RangeSize, TimeLimit,
+    MIN_FILE_BYTES, MIN_MEMORY_BYTES, MemorySize, Percent, RangeSize, TimeLimit, bytes_of, seconds_of, size_text,
 };
 pub use revision::Revision;
 pub use rules::*;
@@ -56,13 +56,14 @@ pub use target::{
 };
 pub use unused_masks::{MaskSearch, UnusedMask};
 pub use witness::{IfUnavailable, MAX_PARTITIONS, MAX_QUERIES, Witness};
-pub use yaml::bounded::read_yaml;
 pub use yaml::decode::BadText;
 use yaml::decode::{Decode as _, Decoder};
+pub use yaml::deserializer::YamlDeserializer;
+pub use yaml::document::{YamlDocument, read_yaml};
+pub use yaml::mismatch::Mismatch;
 pub use yaml::names::{
     MAX_COLUMN_CHARS, MAX_LABEL_CHARS, MAX_NAME_CHARS, MAX_OWNER_CHARS, MAX_PROSE_CHARS, check_owner,
 };
-pub use yaml::places::KeyLines;
 use yaml::tree;
 pub use yaml::tree::{MAX_DOCUMENT_BYTES, MAX_DOCUMENT_DEPTH, MAX_DOCUMENT_VALUES};
 
@@ -115,7 +116,7 @@ fn decode_and_check(text: &str) -> Result<Policy, Vec<PolicyError>> {
         if errors.iter().any(|error| is_within(&path, &error.path)) {
             continue;
         }
-        let node = root.locate(&finding.path);
+        let (node, _) = root.locate(&finding.path);
         let at = match (&node.value, finding.within) {
             (tree::Value::Scalar(scalar), Some((line, column))) => scalar.position_of(text, line, column),
             _ => node.at,

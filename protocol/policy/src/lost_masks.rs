@@ -63,7 +63,7 @@ impl Spec {
         let general = &self.schema.types;
         for (index, exception) in self.exceptions.iter_mut().enumerate().filter(|(_, one)| one.extends) {
             let path = Path::of("spec.exceptions").item(index).key("schema").key("types");
-            let is_unset = |key: &'static str| match &document.locate(&path.key(key)).value {
+            let is_unset = |key: &'static str| match &document.locate(&path.key(key)).0.value {
                 Value::Scalar(scalar) => scalar.meaning() == Meaning::Null,
                 _ => true,
             };

@@ -32,16 +32,18 @@ pub const MAX_WAIT_SECONDS: u64 = 366 * 24 * 3_600;
 
 const UNITS: [(&str, u64); 3] = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
 
-/// The bytes that `text` says: a whole number with a unit.
-fn bytes_of(text: &str) -> Option<u64> {
+/// Parses a whole number with KiB, MiB or GiB.
+#[must_use]
+pub fn bytes_of(text: &str) -> Option<u64> {
     let (digits, unit) = UNITS.iter().find_map(|(unit, bytes)| Some((text.strip_suffix(unit)?, bytes)))?;
     let digits = digits.trim_end();
     let count: Option<u64> = if digits.starts_with('+') { None } else { digits.parse().ok() };
     count?.checked_mul(*unit)
 }
 
-/// `bytes` with the greatest unit that leaves no rest.
-fn text_of(bytes: u64) -> String {
+/// Writes a whole number of KiB with the greatest unit that leaves no rest.
+#[must_use]
+pub fn size_text(bytes: u64) -> String {
     let unit = UNITS.iter().find(|(_, unit)| bytes.is_multiple_of(*unit));
     let (unit, size) = unit.copied().expect("sizes are made from whole KiB");
     format!("{}{unit}", bytes / size)
@@ -71,7 +73,7 @@ macro_rules! size {
                 match bytes_of(text) {
                     Some(bytes) if ($least..=$most).contains(&bytes) => Ok(Self { bytes }),
                     Some(_) => {
-                        let (least, most) = (text_of($least), text_of($most));
+                        let (least, most) = (size_text($least), size_text($most));
                         Err(BadText::new(format!("`{text}` is out of range: {least} to {most}")))
                     }
                     None => {
@@ -85,7 +87,7 @@ macro_rules! size {
 
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str(&text_of(self.bytes))
+                f.write_str(&size_text(self.bytes))
             }
         }
 
@@ -130,6 +132,16 @@ const TIMES: [(&str, u64); 3] = [("h", 3_600), ("min", 60), ("s", 1)];
 /// Units that are read and never written, so that the canonical form of a policy stays that of earlier releases.
 const OTHER_TIMES: [(&str, u64); 2] = [("d", 24 * 3_600), ("m", 60)];
 
+/// Parses a whole number with a unit of time. A time that is too long to count is `u64::MAX`.
+#[must_use]
+pub fn seconds_of(text: &str) -> Option<u64> {
+    let mut units = TIMES.iter().chain(&OTHER_TIMES);
+    let (digits, unit) = units.find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)))?;
+    let digits = digits.trim_end();
+    let whole = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
+    whole.then(|| digits.parse::<u64>().unwrap_or(u64::MAX).saturating_mul(*unit))
+}
+
 /// How long something may take, written with a unit: `90s`, `30min`, `2h`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TimeLimit {
@@ -159,14 +171,7 @@ impl FromStr for TimeLimit {
     type Err = BadText;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let read = || {
-            let mut units = TIMES.iter().chain(&OTHER_TIMES);
-            let (digits, unit) = units.find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)))?;
-            let digits = digits.trim_end();
-            let whole = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
-            whole.then(|| digits.parse::<u64>().unwrap_or(u64::MAX).saturating_mul(*unit))
-        };
-        match read() {
+        match seconds_of(text) {
             Some(seconds) if (1..=MAX_WAIT_SECONDS).contains(&seconds) => Ok(Self { seconds }),
             Some(_) => {
                 Err(BadText::new(format!("`{text}` is out of range: 1s to {}d", MAX_WAIT_SECONDS / (24 * 3_600))))

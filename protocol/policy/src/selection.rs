@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use skein_model::expr::{Expression, Kind as ExpressionKind};
+use skein_model::expr::Expression;
 use skein_model::glob::{DatabaseScope, Glob};
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::source::{Documentation, ReadOptions};
@@ -12,36 +10,35 @@ use skein_model::source::{Documentation, ReadOptions};
 use super::error::PolicyCode;
 use super::yaml::decode::{Decode, Decoder};
 use super::yaml::keys::keys;
+use super::yaml::section::section;
 use super::yaml::tree::{Node, Value};
 use super::yaml::values::texts_by_name;
 
-/// The source connection, and the tables to migrate.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Source {
-    /// The name of a connection of kind `hive-files`, `hive-metastore`, `glue` or `iceberg`.
-    #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
-    pub connection: ConnectionName,
-    /// Selects the tables that match at least one of these patterns.
-    #[schemars(length(min = 1))]
-    pub include: Vec<Glob>,
-    /// Tables to leave out, even if `include` selects them. The policy's own targets and tables of rejects are
-    /// left out.
-    #[serde(default)]
-    pub exclude: Vec<Glob>,
-    /// Further conditions, which a table must all meet. A policy with `follow` also finds tables that begin to match
-    /// later. A table that stops matching stays selected until the policy is applied again.
-    #[serde(default, rename = "match", skip_serializing_if = "Option::is_none")]
-    pub matching: Option<TableMatch>,
-    /// A window: only the partitions for which this condition is true are read, for example `dt >= '2025-01-01'`. It may
-    /// name only partition columns, and a table that lacks one of them is refused. The other partitions are listed as
-    /// omissions. Removing partitions from the window of a published table needs an approval.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub partitions: Option<Expression>,
-    /// Overrides how the files of some tables are read, so the new table may show different data than Hive does. If
-    /// several items set the same key for a table, the first wins. Sources of kind `iceberg` ignore it.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub read: Vec<ReadRule>,
+section! {
+    /// The source connection, and the tables to migrate.
+    pub struct Source {
+        /// The name of a connection of kind `hive-files`, `hive-metastore`, `glue` or `iceberg`.
+        #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
+        connection: ConnectionName = required(),
+        /// Selects the tables that match at least one of these patterns.
+        #[schemars(length(min = 1))]
+        include: Vec<Glob> = some(),
+        /// Tables to leave out, even if `include` selects them. The policy's own targets and tables of rejects are
+        /// left out.
+        #[serde(default)]
+        exclude: Vec<Glob> = set().unwrap_or_default(),
+        /// Further conditions, which a table must all meet. A policy with `follow` also finds tables that begin to match
+        /// later. A table that stops matching stays selected until the policy is applied again.
+        matching as "match": Option<TableMatch> = optional(),
+        /// A window: only the partitions for which this condition is true are read, for example `dt >= '2025-01-01'`. It may
+        /// name only partition columns, and a table that lacks one of them is refused. The other partitions are listed as
+        /// omissions. Removing partitions from the window of a published table needs an approval.
+        partitions: Option<Expression> = row_condition(),
+        /// Overrides how the files of some tables are read, so the new table may show different data than Hive does. If
+        /// several items set the same key for a table, the first wins. Sources of kind `iceberg` ignore it.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        read: Vec<ReadRule> = or_default(),
+    }
 }
 
 keys! {
@@ -191,20 +188,6 @@ pub fn window_of_document(document: &str) -> Option<String> {
 impl Decode for Glob {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         decoder.parse(node, PolicyCode::PolicyBadGlob, str::parse).unwrap_or_default()
-    }
-}
-
-impl Decode for Source {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        let window = |node: &Node, decoder: &mut Decoder<'_>| decoder.predicate(node, ExpressionKind::Row);
-        decoder.object(node, |fields| Self {
-            connection: fields.required("connection"),
-            include: fields.some("include"),
-            exclude: fields.set("exclude").unwrap_or_default(),
-            matching: fields.optional("match"),
-            partitions: fields.with("partitions", window).flatten(),
-            read: fields.or_default("read"),
-        })
     }
 }
 

@@ -1,35 +1,32 @@
 //! The tables that a policy gives to Spark.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use skein_model::connection::{HiveServer2, LegacyEngine};
 use skein_model::glob::Glob;
 use skein_model::ids::ConnectionName;
 use skein_model::problem::{Code, Problem};
 
 use super::quantity::{RangeSize, TimeLimit};
-use super::yaml::decode::{Decode, Decoder};
-use super::yaml::tree::Node;
+use super::yaml::section::section;
 
-/// A Spark cluster that writes tables, or exports those that Skein cannot read. Skein checks its results.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct SparkEngine {
-    /// The name of a connection of kind `hiveserver2` that has a `staging` folder. Its access and approval rules apply.
-    #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
-    pub connection: ConnectionName,
-    /// The tables to give to Spark; by default all.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub tables: Vec<Glob>,
-    /// Whether to use Spark only for the tables that Skein cannot read.
-    #[serde(default)]
-    pub only_unreadable: bool,
-    /// The most source data that one statement handles, at least 1KiB. A partition is never split.
-    #[serde(default = "range_size")]
-    pub range_size: RangeSize,
-    /// How long the statements of one range may take.
-    #[serde(default = "time_limit")]
-    pub time_limit: TimeLimit,
+section! {
+    /// A Spark cluster that writes tables, or exports those that Skein cannot read. Skein checks its results.
+    pub struct SparkEngine {
+        /// The name of a connection of kind `hiveserver2` that has a `staging` folder. Its access and approval rules apply.
+        #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
+        connection: ConnectionName = required(),
+        /// The tables to give to Spark; by default all.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        tables: Vec<Glob> = set().unwrap_or_default(),
+        /// Whether to use Spark only for the tables that Skein cannot read.
+        #[serde(default)]
+        only_unreadable: bool = or_default(),
+        /// The most source data that one statement handles, at least 1KiB. A partition is never split.
+        #[serde(default = "range_size")]
+        range_size: RangeSize = or(range_size()),
+        /// How long the statements of one range may take.
+        #[serde(default = "time_limit")]
+        time_limit: TimeLimit = or(time_limit()),
+    }
 }
 
 fn range_size() -> RangeSize {
@@ -63,23 +60,12 @@ impl SparkEngine {
     }
 }
 
-impl Decode for SparkEngine {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            connection: fields.required("connection"),
-            tables: fields.set("tables").unwrap_or_default(),
-            only_unreadable: fields.or_default("onlyUnreadable"),
-            range_size: fields.or("rangeSize", range_size()),
-            time_limit: fields.or("timeLimit", time_limit()),
-        })
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::yaml::decode::Decode;
 
     #[test]
     fn a_connection_to_hive_or_without_a_staging_folder_is_refused() {

@@ -2,14 +2,12 @@
 //!
 //! Holds: [`Witness`]. Not here: what it is asked, and how answers are compared (`witness`).
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use skein_model::glob::Glob;
 use skein_model::ids::{ConnectionName, TableName};
 
 use super::quantity::{DataSize, TimeLimit};
-use super::yaml::decode::{Decode, Decoder};
-use super::yaml::tree::Node;
+use super::yaml::decode::Decode;
+use super::yaml::section::section;
 use super::yaml::values::choice;
 
 /// Most queries at once that a policy may allow: more than any HiveServer2 takes by default.
@@ -17,33 +15,33 @@ pub const MAX_QUERIES: u32 = 100;
 /// Most partitions of one query: beyond, metastores and planners of queries give up.
 pub const MAX_PARTITIONS: u32 = 100_000;
 
-/// The legacy engine computes rows, nulls, sums, bounds and checksums over the source, and must come to what the new table holds.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Witness {
-    /// Name of a connection of kind `hiveserver2` in the nodes' configuration.
-    #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
-    pub connection: ConnectionName,
-    /// The tables that the witness checks; by default all.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub tables: Vec<Glob>,
-    /// The most queries that each node runs on the connection at once.
-    #[serde(default = "at_once")]
-    #[schemars(range(min = 1, max = MAX_QUERIES))]
-    pub at_once: u32,
-    /// The approximate limit on the partitions that one query reads.
-    #[serde(default = "partitions_at_a_time")]
-    #[schemars(range(min = 1, max = MAX_PARTITIONS))]
-    pub partitions_at_a_time: u32,
-    /// A larger partitioned table is sampled down to about this size, by whole partitions.
-    #[serde(default = "sample")]
-    pub sample: DataSize,
-    /// How long the engine may take for the queries of a table, and how long it may be unreachable.
-    #[serde(default = "time_limit")]
-    pub time_limit: TimeLimit,
-    /// The behaviour if the engine refuses, or does not answer in time.
-    #[serde(default)]
-    pub if_unavailable: IfUnavailable,
+section! {
+    /// The legacy engine computes rows, nulls, sums, bounds and checksums over the source, and must come to what the new table holds.
+    pub struct Witness {
+        /// Name of a connection of kind `hiveserver2` in the nodes' configuration.
+        #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
+        connection: ConnectionName = required(),
+        /// The tables that the witness checks; by default all.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        tables: Vec<Glob> = set().unwrap_or_default(),
+        /// The most queries that each node runs on the connection at once.
+        #[serde(default = "at_once")]
+        #[schemars(range(min = 1, max = MAX_QUERIES))]
+        at_once: u32 = within(1..=MAX_QUERIES).unwrap_or_else(at_once),
+        /// The approximate limit on the partitions that one query reads.
+        #[serde(default = "partitions_at_a_time")]
+        #[schemars(range(min = 1, max = MAX_PARTITIONS))]
+        partitions_at_a_time: u32 = within(1..=MAX_PARTITIONS).unwrap_or_else(partitions_at_a_time),
+        /// A larger partitioned table is sampled down to about this size, by whole partitions.
+        #[serde(default = "sample")]
+        sample: DataSize = or(sample()),
+        /// How long the engine may take for the queries of a table, and how long it may be unreachable.
+        #[serde(default = "time_limit")]
+        time_limit: TimeLimit = or(time_limit()),
+        /// The behaviour if the engine refuses, or does not answer in time.
+        #[serde(default)]
+        if_unavailable: IfUnavailable = or_default(),
+    }
 }
 
 fn at_once() -> u32 {
@@ -90,21 +88,5 @@ impl Witness {
     pub(super) fn of_plans(self) -> Self {
         let Self { connection, tables, sample, .. } = self;
         Self { tables, sample, ..Self::of(connection) }
-    }
-}
-
-impl Decode for Witness {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            connection: fields.required("connection"),
-            tables: fields.set("tables").unwrap_or_default(),
-            at_once: fields.within("atOnce", 1..=MAX_QUERIES).unwrap_or_else(at_once),
-            partitions_at_a_time: fields
-                .within("partitionsAtATime", 1..=MAX_PARTITIONS)
-                .unwrap_or_else(partitions_at_a_time),
-            sample: fields.or("sample", sample()),
-            time_limit: fields.or("timeLimit", time_limit()),
-            if_unavailable: fields.or_default("ifUnavailable"),
-        })
     }
 }

@@ -475,17 +475,8 @@ pub(crate) struct DemoArgs {
 
 /// Seconds out of a text like 90s, 15m, 1h or 2d.
 fn duration(text: &str) -> Result<u64, String> {
-    let wrong = || format!("{text:?} is not a duration: write 90s, 15m, 1h or 2d");
-    let (digits, unit) = text.split_at_checked(text.len().saturating_sub(1)).ok_or_else(wrong)?;
-    let seconds = match unit {
-        "s" => 1,
-        "m" => 60,
-        "h" => 60 * 60,
-        "d" => 24 * 60 * 60,
-        _ => return Err(wrong()),
-    };
-    let number: u64 = digits.parse().map_err(|_| wrong())?;
-    number.checked_mul(seconds).filter(|seconds| *seconds > 0).ok_or_else(wrong)
+    let seconds = skein_policy::seconds_of(text).filter(|seconds| (1..u64::MAX).contains(seconds));
+    seconds.ok_or_else(|| format!("{text:?} is not a duration: write 90s, 15m, 1h or 2d"))
 }
 
 #[derive(Debug, Args)]
@@ -552,6 +543,7 @@ mod tests {
             [duration("90s"), duration("15m"), duration("1h"), duration("2d")],
             [90, 900, 3600, 172_800].map(Ok)
         );
+        assert_eq!(duration("30min"), Ok(1800), "as policies write it");
         for wrong in ["", "h", "1", "1w", "-1h", "0s", "99999999999999999999d", "1é"] {
             assert!(duration(wrong).is_err(), "{wrong}");
         }

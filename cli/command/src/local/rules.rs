@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail};
 use itertools::Itertools;
 use serde_json::{Map, Value, json};
 use skein_model::expr::{Expression, ExpressionErrors, Kind};
-use skein_policy::{KeyLines, Policy};
+use skein_policy::Policy;
 
 use super::address::is_catalog;
 use crate::args::{ReadRuleArgs, SourceArgs};
@@ -34,16 +34,8 @@ pub(super) fn policy_of(arguments: &PolicyArguments<'_>) -> Result<(String, Poli
 
 fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<(String, Policy)> {
     let name = arguments.policy.map_or_else(|| "the policy".to_owned(), |file| file.display().to_string());
-    // This reader refuses a key that is there twice.
-    let given: serde_yaml_ng::Value = skein_policy::read_yaml(text).with_context(|| match KeyLines::of(text) {
-        // The parser of policies names causes such as a tab.
-        Err(cause) => format!("{name} is not YAML: {cause}"),
-        Ok(_) => format!("{name} is not YAML"),
-    })?;
-    let given: Option<Map<String, Value>> = serde_json::to_value(given)
-        .and_then(serde_json::from_value)
-        .with_context(|| format!("{name} is not a mapping"))?;
-    let given = given.unwrap_or_default();
+    let given: Map<String, Value> =
+        skein_policy::read_yaml(text).with_context(|| format!("{name} is not a YAML mapping"))?;
     let mut spec = given.get("spec").cloned().unwrap_or(Value::Object(given));
     if !spec.is_object() || ["source", "target"].iter().any(|key| spec.get(key).is_some_and(|value| !value.is_object()))
     {

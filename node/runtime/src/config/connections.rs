@@ -10,8 +10,8 @@ use skein_model::ids::ConnectionName;
 use skein_policy::MAX_APPROVALS;
 
 use super::Config;
-use super::decode::{check_absolute, plain_name, section};
 use super::reference::{Lookup, Reference};
+use super::section::section;
 use super::tokens::check_teams;
 use super::{ConfigErrors, hadoop, services};
 
@@ -23,34 +23,24 @@ impl Config {
 }
 
 pub(super) fn connections(
-    value: Option<Value>,
+    named: BTreeMap<String, Value>,
     lookup: Lookup<'_>,
     errors: &mut ConfigErrors,
 ) -> (Connections, BTreeMap<ConnectionName, ConnectionRules>) {
-    let named: BTreeMap<String, Value> = section(value, "connections", errors).unwrap_or_default();
     let (mut connections, mut all_rules) = (Connections::new(), BTreeMap::new());
     for (name, mut value) in named {
         let at = format!("connections.{name}");
-        if let Err(why) = plain_name(&name) {
-            errors.add(&at, why, "for example `legacy`");
-        }
+        errors.check_name(&at, &name, false);
         if let Err(error) = hadoop::complete(&at, &mut value, lookup) {
-            errors.0.push(error);
+            errors.found.push(error);
             continue;
         }
         all_rules.extend(rules(&mut value, &at, errors).map(|rules| (ConnectionName(name.clone()), rules)));
-        let before = errors.0.len();
         if let Some(connection) = of_kind(value, &at, errors) {
             check_azure_account(&at, &connection, lookup, errors);
             check_paths(&at, &connection, errors);
             services::check_addresses(&at, &connection, errors);
             connections.insert(ConnectionName(name), connection);
-        } else if errors.0.len() == before {
-            errors.add(
-                &at,
-                "it is empty",
-                "write at least its kind: hive-files, hive-metastore, glue, iceberg or hiveserver2",
-            );
         }
     }
     check_apart(&connections, errors);
@@ -61,24 +51,19 @@ pub(super) fn connections(
 
 /// Decodes a connection by its kind. Serde would do that, too, but forget which key is wrong.
 fn of_kind(mut value: Value, at: &str, errors: &mut ConfigErrors) -> Option<Connection> {
-    let whole = value.clone();
     let kind = value.as_mapping_mut().and_then(|keys| keys.remove("kind"));
-    // Within an enum, serde reads some values otherwise; where that works, it stays so.
-    if let Ok(connection) = serde_yaml_ng::from_value(whole.clone()) {
-        return Some(connection);
-    }
     match kind.as_ref().and_then(Value::as_str) {
-        Some("hive-files") => section(Some(value), at, errors).map(Connection::HiveFiles),
-        Some("hive-metastore") => section(Some(value), at, errors).map(Connection::HiveMetastore),
-        Some("glue") => section(Some(value), at, errors).map(Connection::Glue),
-        Some("iceberg") => section(Some(value), at, errors).map(Connection::Iceberg),
-        Some("hiveserver2") => section(Some(value), at, errors).map(Connection::HiveServer2),
-        None if kind.is_some() => {
-            let next = "write one of hive-files, hive-metastore, glue, iceberg, hiveserver2";
-            errors.add(format!("{at}.kind"), "it is empty or not a name", next);
+        Some("hive-files") => section(value, at, errors).map(Connection::HiveFiles),
+        Some("hive-metastore") => section(value, at, errors).map(Connection::HiveMetastore),
+        Some("glue") => section(value, at, errors).map(Connection::Glue),
+        Some("iceberg") => section(value, at, errors).map(Connection::Iceberg),
+        Some("hiveserver2") => section(value, at, errors).map(Connection::HiveServer2),
+        // Serde refuses every other kind, and suggests the nearest one.
+        Some(_) => section(Mapping::from_iter([("kind".into(), kind?)]).into(), at, errors),
+        None => {
+            errors.add(at, "it has no kind", "write kind: hive-files, hive-metastore, glue, iceberg or hiveserver2");
             None
         }
-        _ => section(Some(whole), at, errors),
     }
 }
 
@@ -86,24 +71,21 @@ fn of_kind(mut value: Value, at: &str, errors: &mut ConfigErrors) -> Option<Conn
 fn rules(connection: &mut Value, at: &str, errors: &mut ConfigErrors) -> Option<ConnectionRules> {
     let keys = connection.as_mapping_mut()?;
     let own: Mapping = ["access", "approval", "cutover"].into_iter().filter_map(|key| keys.remove_entry(key)).collect();
+    if own.is_empty() {
+        return None;
+    }
     if own.get("access").is_some_and(Value::is_null) {
         errors.add(format!("{at}.access"), "it is empty", "write rules, or [] to allow no team anything");
     }
-    let rules: ConnectionRules = section(Some(own).filter(|own| !own.is_empty()).map(Value::Mapping), at, errors)?;
+    let rules: ConnectionRules = section(own.into(), at, errors)?;
     for (index, rule) in rules.access.iter().flatten().enumerate() {
         let named = rule.teams.iter().filter(|team| *team != EVERY_TEAM).cloned().collect();
         check_teams(Some(&named).filter(|named| !BTreeSet::is_empty(named)), &format!("{at}.access[{index}]"), errors);
     }
     if let Some(program) = rules.cutover.as_ref().and_then(|cutover| cutover.command.first()) {
-        check_absolute(&format!("{at}.cutover.command"), program, errors);
+        errors.check_absolute(&format!("{at}.cutover.command"), program);
     }
-    if rules.approval.is_some_and(|approval| approval.count > MAX_APPROVALS) {
-        errors.add(
-            format!("{at}.approval.count"),
-            "no policy can ask for so many",
-            format!("write at most {MAX_APPROVALS}"),
-        );
-    }
+    errors.within(&format!("{at}.approval.count"), rules.approval.map(|approval| approval.count), 0..=MAX_APPROVALS);
     Some(rules)
 }
 
@@ -208,7 +190,7 @@ fn check_paths(at: &str, connection: &Connection, errors: &mut ConfigErrors) {
     }
     services::check_hadoop(at, hadoop, &connection.places(), errors);
     for (key, path) in paths {
-        check_absolute(&format!("{at}.{key}"), path, errors);
+        errors.check_absolute(&format!("{at}.{key}"), path);
     }
 }
 

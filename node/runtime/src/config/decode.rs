@@ -1,73 +1,74 @@
-//! From YAML to [`Config`]: section by section, so that every error names its place.
+//! From YAML to [`Config`]: first the types of all keys, then the meaning of each section.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_yaml_ng::{Mapping, Value};
 use skein_decisions::machine::publishing::{TOMBSTONE_MILLIS, tombstone_millis};
-use skein_model::connection::{Connection, Connections, is_object};
+use skein_model::connection::{Connection, Connections};
 use skein_model::ids::ConnectionName;
 use skein_node_cluster::ledger::LedgerConfig;
-use skein_policy::KeyLines;
+use skein_policy::{MAX_NAME_CHARS, YamlDocument, bytes_of, no_break_space, size_text};
 use skein_wire::Format;
 
 use super::connections::connections;
-use super::engine::engine;
-use super::fleet::{address, fleet, is_machine_name};
-use super::listening::{Given, listening};
-use super::outside::alerts::alerts;
-use super::outside::data_catalogs::data_catalogs;
-use super::outside::messages::messages;
-use super::outside::sign_in::sign_in;
+use super::fleet::{FleetSection, address, fleet, is_machine_name};
+use super::listening::listening;
+use super::masking::{KeySection, masking_keys};
+use super::outside::agent::{AgentSection, agent};
+use super::outside::alerts::{AlertSection, alerts};
+use super::outside::data_catalogs::{CatalogSection, data_catalogs};
+use super::outside::messages::{MessagesSection, messages};
+use super::outside::sign_in::{SignInSection, sign_in};
 use super::outside::{check_proxy, public_url};
-use super::portals::portals;
+use super::portals::{PortalSection, portals};
 use super::reference::{Lookup, Reference, resolve};
-use super::scaling::scaling;
-pub(super) use super::sections::section;
-use super::tokens::tokens;
+use super::scaling::{ScalingSection, scaling};
+use super::section::section;
+use super::tokens::{TokenSection, tokens};
 use super::{
-    Config, ConfigError, DEFAULT_BATCH_MEMORY_BYTES, DEFAULT_LISTEN, MAX_SLOTS, MAX_TOMBSTONE_SECONDS,
-    MIN_BATCH_MEMORY_BYTES, PROGRAM_VERSION,
+    Config, ConfigError, ConfigErrors, DEFAULT_BATCH_MEMORY_BYTES, DEFAULT_LISTEN, Isolation, MAX_SLOTS,
+    MAX_TOMBSTONE_SECONDS, MIN_BATCH_MEMORY_BYTES, PROGRAM_VERSION,
 };
-use super::{ConfigErrors, Undecoded};
 use crate::checks::Checks;
 
-/// Most characters of a connection's or token's name.
-const MAX_NAME_CHARS: usize = 63;
-/// The comments here, and the doc comments of all keys, become `docs/reference/configuration.md`.
-const SECTIONS: [&str; 15] = [
-    // The node's own settings. This is the only required section.
-    "node",
-    // The sources and targets that policies can name. Every node needs the same connections. Each has a `kind`, the
-    // keys of that kind, and optionally the following rules.
-    "connections",
-    // Fixed tokens, in addition to the administrator's in `dataDir` and those of `skein token create`.
-    "tokens",
-    // Programs such as Backstage that sign people in, and call the API in their names.
-    "portals",
-    // The secrets of `keyedHash` masks, by name. Every node needs the same keys.
-    "maskingKeys",
-    // Single sign-on with an OpenID Connect provider. It needs `node.publicUrl`.
-    "signIn",
-    // Notifications for people, by chat or e-mail. They need `node.publicUrl`.
-    "messages",
-    // Limits on the load of the whole fleet on each connection. Set them on every node.
-    "limits",
-    // Lets the node found or join a fleet. Give all nodes the same `voters`, `sessionSeconds` and `stableSeconds`.
-    "fleet",
-    // Adds machines while work waits, and removes them afterwards. Every node needs the same section.
-    "scaling",
-    // A webhook that is called when an incident begins and ends. Any node may lead, so every node needs the section.
-    "alerts",
-    // The agent, which proposes fixes and rules.
-    "agent",
-    // The data catalogs that receive lineage.
-    "dataCatalogs",
-    // The node's checks of its own ledger.
-    "checks",
-    // How source files are decoded.
-    "engine",
-];
+/// The doc comments of all keys become `docs/reference/configuration.md`. An item of a list is an `Option` so that a wrong
+/// one can be left out, and the others checked.
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+struct Sections {
+    /// The node's own settings. This is the only required section.
+    node: NodeSection,
+    /// The sources and targets that policies can name. Every node needs the same connections. Each has a `kind`, the
+    /// keys of that kind, and optionally the following rules.
+    connections: BTreeMap<String, Value>,
+    /// Fixed tokens, in addition to the administrator's in `dataDir` and those of `skein token create`.
+    tokens: Vec<Option<TokenSection>>,
+    /// Programs such as Backstage that sign people in, and call the API in their names.
+    portals: Vec<Option<PortalSection>>,
+    /// The secrets of `keyedHash` masks, by name. Every node needs the same keys.
+    masking_keys: BTreeMap<String, Option<KeySection>>,
+    /// Single sign-on with an OpenID Connect provider. It needs `node.publicUrl`.
+    sign_in: Option<SignInSection>,
+    /// Notifications for people, by chat or e-mail. They need `node.publicUrl`.
+    messages: Option<MessagesSection>,
+    /// Limits on the load of the whole fleet on each connection. Set them on every node.
+    limits: LimitsSection,
+    /// Lets the node found or join a fleet. Give all nodes the same `voters`, `sessionSeconds` and `stableSeconds`.
+    fleet: Option<FleetSection>,
+    /// Adds machines while work waits, and removes them afterwards. Every node needs the same section.
+    scaling: Option<ScalingSection>,
+    /// A webhook that is called when an incident begins and ends. Any node may lead, so every node needs the section.
+    alerts: Option<AlertSection>,
+    /// The agent, which proposes fixes and rules.
+    agent: AgentSection,
+    /// The data catalogs that receive lineage.
+    data_catalogs: Vec<Option<CatalogSection>>,
+    /// The node's checks of its own ledger.
+    checks: ChecksSection,
+    /// How source files are decoded.
+    engine: EngineSection,
+}
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -124,9 +125,15 @@ struct LimitsSection {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct ChecksSection {
-    /// `entries`, the default, checks what each ledger entry has changed. `full` also checks the whole state every
-    /// 4,096 entries, while the ledger waits. `off` checks nothing.
-    invariants: Option<String>,
+    /// The extent of the checks; by default `entries`.
+    invariants: Option<Checks>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct EngineSection {
+    /// Where files are decoded; by default `process`.
+    isolation: Option<Isolation>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -149,93 +156,39 @@ pub fn parse(
     slots: usize,
     lookup: &dyn Fn(&Reference) -> Result<String, String>,
 ) -> Result<Config, Vec<ConfigError>> {
-    let lines = KeyLines::of(text);
-    let odd_space = skein_policy::no_break_space(text).map(|fault| ConfigError {
-        line: Some(fault.line),
-        ..ConfigError::new("the file", fault.message, fault.hint.unwrap_or_default())
-    });
-    let written: Value = skein_policy::read_yaml(text).map_err(|error| {
-        if let Some(cause) = &odd_space {
-            return vec![cause.clone()];
+    let mut errors = ConfigErrors::default();
+    match YamlDocument::read(text) {
+        Err(fault) => errors.found.push(ConfigError::of_syntax(fault)),
+        Ok(document) => {
+            let config = decode(document.value(), slots, lookup, &mut errors);
+            if let Some(config) = config.filter(|_| errors.found.is_empty()) {
+                return Ok(config);
+            }
+            errors.found.iter_mut().for_each(|error| error.line = document.line(&error.at));
+            errors.found.sort_by_key(|error| error.line);
         }
-        let next = "correct the YAML at that place";
-        vec![match &lines {
-            Err(fault) => ConfigError {
-                line: Some(fault.line),
-                ..ConfigError::new("the file", &fault.message, fault.hint.as_deref().unwrap_or(next))
-            },
-            Ok(_) => ConfigError::new("the file", error.to_string(), next),
-        }]
-    })?;
-    let (mut value, mut unresolved) = (written.clone(), ConfigErrors::default());
-    resolve(&mut value, "", lookup, &mut unresolved);
-    loop {
-        let mut errors = match decode(value.clone(), slots, lookup, unresolved.clone()) {
-            Ok(config) => return Ok(config),
-            Err(errors) => errors,
-        };
-        // Only its key tells whether a reference stands for a string.
-        if errors
-            .iter()
-            .any(|error| error.undecoded == Some(Undecoded::FoundString) && retype(&mut value, &written, &error.at))
-        {
-            continue;
-        }
-        // A key that could not be decoded was left out, and further errors about it would be false.
-        let mut undecoded = BTreeSet::new();
-        errors.retain(|error| undecoded.insert(error.at.clone()) || error.undecoded.is_none());
-        errors.iter_mut().for_each(|error| error.line = lines.as_ref().ok().and_then(|lines| lines.line(&error.at)));
-        return Err(odd_space.into_iter().chain(errors).collect());
     }
+    Err(no_break_space(text).map(ConfigError::of_syntax).into_iter().chain(errors.found).collect())
 }
 
-/// Makes a number or a boolean of the string at `path`, if a reference has given it; false if there is none.
-fn retype(value: &mut Value, written: &Value, path: &str) -> bool {
-    let steps = || path.split(['.', '[', ']']).filter(|step| !step.is_empty());
-    let written = steps()
-        .try_fold(written, |value, step| step.parse::<usize>().map_or(value.get(step), |index| value.get(index)));
-    let found = steps().try_fold(value, |value, step| match step.parse::<usize>() {
-        Ok(index) => value.get_mut(index),
-        Err(_) => value.get_mut(step),
-    });
-    let Some(found) = found.filter(|_| written.and_then(Value::as_str).is_some_and(|text| text.contains("${"))) else {
-        return false;
-    };
-    match found.as_str().map(skein_policy::read_yaml) {
-        Some(Ok(plain @ (Value::Number(_) | Value::Bool(_)))) => *found = plain,
-        _ => return false,
+fn decode(mut value: Value, slots: usize, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> Option<Config> {
+    resolve(&mut value, "", lookup, errors);
+    // An empty section is a fleet with the defaults. Without the section the node is alone.
+    if let Some(fleet @ Value::Null) = value.get_mut("fleet") {
+        *fleet = Mapping::new().into();
     }
-    true
-}
-
-fn decode(
-    value: Value,
-    slots: usize,
-    lookup: Lookup<'_>,
-    mut errors: ConfigErrors,
-) -> Result<Config, Vec<ConfigError>> {
-    let Value::Mapping(mut root) = value else {
-        errors.add("the file", "it holds no mapping", "begin with `node:`");
-        return Err(errors.0);
-    };
-    check_sections(&root, &mut errors);
-    let node: NodeSection = section(root.remove("node"), "node", &mut errors).unwrap_or_default();
-    let (connections, connection_rules) = connections(root.remove("connections"), lookup, &mut errors);
-    let tokens = tokens(root.remove("tokens"), &mut errors);
-    let limits = limits(root.remove("limits"), &connections, &mut errors);
-    let fleet = fleet(root.remove("fleet"), &mut errors);
-    let alerts = alerts(root.remove("alerts"), lookup, &mut errors);
-    let checks = checks(root.remove("checks"), &mut errors);
-    let engine = engine(root.remove("engine"), &mut errors);
-    let listen = address("node.listen", node.listen.as_deref(), DEFAULT_LISTEN, &mut errors);
-    let given = Given { tls: node.tls, names: node.names, proxies: node.proxies };
-    let public_url = public_url(node.public_url, &mut errors);
+    let given: Sections = section(value, "", errors)?;
+    let node = given.node;
+    let (connections, connection_rules) = connections(given.connections, lookup, errors);
+    let limits = limits(given.limits, &connections, errors);
+    let listen = address("node.listen", node.listen.as_deref(), DEFAULT_LISTEN, errors);
+    let public_url = public_url(node.public_url, errors);
     let mut config = Config {
-        name: node.name.inspect(|name| check_node_name(name, &mut errors)),
+        name: node.name.inspect(|name| check_node_name(name, errors)),
         listen,
-        api: listening(given, listen, &mut errors),
-        data_dir: data_dir(node.data_dir, &mut errors),
-        slots: slots_within(node.slots, slots, &mut errors),
+        api: listening(node.tls, node.names, &node.proxies, listen, errors),
+        data_dir: data_dir(node.data_dir, errors),
+        slots: errors.within("node.slots", node.slots, 1..=MAX_SLOTS).unwrap_or(slots),
         // An operator who sets the slots has counted the processes.
         small_tables: node
             .small_tables
@@ -244,26 +197,29 @@ fn decode(
         packs_files: true,
         granularity: skein_model::pages::Granularity::NORMAL,
         poll_cache_bytes: super::POLL_CACHE_BYTES,
-        batch_memory_bytes: batch_memory(node.batch_memory.as_ref(), &mut errors),
-        tombstone_millis: tombstone(node.tombstone_seconds, &connections, &mut errors),
-        outgoing_proxy: node.outgoing_proxy.inspect(|proxy| check_proxy(proxy, &mut errors)),
+        batch_memory_bytes: node
+            .batch_memory
+            .and_then(|given| size("node.batchMemory", &given, MIN_BATCH_MEMORY_BYTES, errors))
+            .unwrap_or(DEFAULT_BATCH_MEMORY_BYTES),
+        tombstone_millis: tombstone(node.tombstone_seconds, &connections, errors),
+        outgoing_proxy: node.outgoing_proxy.inspect(|proxy| check_proxy(proxy, errors)),
         row_samples: node.row_samples.unwrap_or(true),
-        data_catalogs: data_catalogs(root.remove("dataCatalogs"), &connections, lookup, &mut errors),
+        data_catalogs: data_catalogs(given.data_catalogs, &connections, lookup, errors),
         connections,
         connection_rules,
-        tokens,
-        portals: portals(root.remove("portals"), &mut errors),
-        masking_keys: super::masking::masking_keys(root.remove("maskingKeys"), &mut errors),
-        sign_in: sign_in(root.remove("signIn"), public_url.as_deref(), lookup, &mut errors),
-        messages: messages(root.remove("messages"), public_url.as_deref(), lookup, &mut errors),
+        tokens: tokens(given.tokens, errors),
+        portals: portals(given.portals, errors),
+        masking_keys: masking_keys(given.masking_keys, errors),
+        sign_in: given.sign_in.map(|given| sign_in(given, public_url.as_deref(), lookup, errors)),
+        messages: given.messages.map(|given| messages(given, public_url.as_deref(), lookup, errors)),
         connection_limits: limits.batches,
         batch_read_rates: limits.batch_read_rates,
-        fleet,
+        fleet: given.fleet.map(|given| fleet(given, errors)),
         scaling: None,
-        alerts,
-        agent: super::outside::agent::agent(root.remove("agent"), lookup, &mut errors),
-        checks,
-        engine,
+        alerts: given.alerts.and_then(|given| alerts(given, lookup, errors)),
+        agent: agent(given.agent, lookup, errors),
+        checks: given.checks.invariants.unwrap_or_default(),
+        isolation: given.engine.isolation.unwrap_or_default(),
         ledger: LedgerConfig::default(),
         version: PROGRAM_VERSION.to_owned(),
         reads: Format::NEWEST,
@@ -271,21 +227,8 @@ fn decode(
     if let Some(model) = &mut config.agent.model {
         model.sends_rows &= config.row_samples;
     }
-    config.scaling = scaling(root.remove("scaling"), &config, &mut errors);
-    if errors.0.is_empty() { Ok(config) } else { Err(errors.0) }
-}
-
-/// Reports the keys of the file that are not sections, and a missing section `node`.
-fn check_sections(root: &Mapping, errors: &mut ConfigErrors) {
-    for key in root.keys().map(|key| key.as_str().unwrap_or("a key that is not a text")) {
-        if !SECTIONS.contains(&key) {
-            let [others @ .., last] = SECTIONS;
-            errors.add(key, "there is no such section", format!("write {} or {last}", others.join(", ")));
-        }
-    }
-    if !root.contains_key("node") {
-        errors.add("node", "the section is missing", "write `node: {dataDir: /absolute/folder}`");
-    }
+    config.scaling = given.scaling.map(|given| scaling(given, &config, errors));
+    Some(config)
 }
 
 /// The limits of each connection.
@@ -295,17 +238,14 @@ struct ConnectionLimits {
 }
 
 /// A rate is divided among the batches that the whole fleet may run at once, so nodes need not agree on anything else.
-fn limits(value: Option<Value>, connections: &Connections, errors: &mut ConfigErrors) -> ConnectionLimits {
+fn limits(given: LimitsSection, connections: &Connections, errors: &mut ConfigErrors) -> ConnectionLimits {
     /// A batch decodes faster than this, so it uses up such a share.
     const USUAL_SHARE: u64 = 16 << 20;
     const LEAST_RATE: u64 = 64 << 10;
-    let LimitsSection { connections: mut limits, bytes_per_second } =
-        section(value, "limits", errors).unwrap_or_default();
+    let LimitsSection { connections: mut limits, bytes_per_second } = given;
     for (name, most) in &limits {
         let at = format!("limits.connections.{name}");
-        if !connections.contains_key(name) {
-            errors.add(&at, "there is no such connection", "name one of the section connections");
-        }
+        errors.check_connection(&at, name, connections);
         if *most == 0 {
             errors.add(&at, "nothing could ever be read or written", "write 1 or more");
         }
@@ -313,54 +253,13 @@ fn limits(value: Option<Value>, connections: &Connections, errors: &mut ConfigEr
     let mut batch_read_rates = BTreeMap::new();
     for (name, rate) in bytes_per_second {
         let at = format!("limits.bytesPerSecond.{name}");
-        if !connections.contains_key(&name) {
-            errors.add(&at, "there is no such connection", "name one of the section connections");
-        }
-        let Some(rate) = rate.value().filter(|rate| *rate >= LEAST_RATE) else {
-            errors.add(&at, "it is not a size of at least 64KiB", "write, for example, 200MiB");
-            continue;
-        };
+        errors.check_connection(&at, &name, connections);
+        let Some(rate) = size(&at, &rate, LEAST_RATE, errors) else { continue };
         let batches =
             limits.entry(name.clone()).or_insert(u32::try_from(rate.div_ceil(USUAL_SHARE)).unwrap_or(u32::MAX));
         batch_read_rates.insert(name, rate.div_ceil(u64::from(*batches).max(1)));
     }
     ConnectionLimits { batches: limits, batch_read_rates }
-}
-
-/// `checks: {invariants: full}`.
-fn checks(value: Option<Value>, errors: &mut ConfigErrors) -> Checks {
-    let ChecksSection { invariants } = section(value, "checks", errors).unwrap_or_default();
-    let Some(named) = invariants else { return Checks::default() };
-    Checks::named(&named).unwrap_or_else(|| {
-        let why = format!("{named:?} is not a level");
-        errors.add("checks.invariants", why, "write off, entries or full");
-        Checks::default()
-    })
-}
-
-pub(super) fn check_absolute(at: &str, path: &str, errors: &mut ConfigErrors) {
-    let of_data = ["warehouse", "tablesAt", "description", "].to"].iter().any(|key| at.ends_with(key))
-        || at.contains("allowedRoots");
-    let place = of_data && is_object(path);
-    if of_data && !place && path.contains("://") {
-        let next =
-            "write /…, hdfs://NAME/…, s3://BUCKET/…, gs://BUCKET/… or abfss://CONTAINER@ACCOUNT.dfs.core.windows.net/…";
-        errors.add(at, format!("{path:?} is not a supported kind of location"), next);
-    } else if !path.starts_with('/') && !place {
-        errors.add(at, format!("{path:?} is not an absolute path"), "write it from the root: /…");
-    } else if path.split('/').any(|part| part == "..") {
-        errors.add(at, format!("{path:?} goes up with `..`"), "write the path without `..`");
-    }
-}
-
-pub(super) fn plain_name(name: &str) -> Result<(), String> {
-    let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-' || c == '_';
-    if name.is_empty() || name.len() > MAX_NAME_CHARS || !name.chars().all(plain) {
-        return Err(format!(
-            "{name:?} is not a name: lower-case letters, digits, `-` and `_`, at most {MAX_NAME_CHARS}"
-        ));
-    }
-    Ok(())
 }
 
 /// Commands take a node's name or its number, so a name must not be a number.
@@ -375,7 +274,7 @@ fn check_node_name(name: &str, errors: &mut ConfigErrors) {
 fn data_dir(path: Option<String>, errors: &mut ConfigErrors) -> String {
     match path {
         Some(path) => {
-            check_absolute("node.dataDir", &path, errors);
+            errors.check_absolute("node.dataDir", &path);
             path
         }
         None => {
@@ -385,44 +284,17 @@ fn data_dir(path: Option<String>, errors: &mut ConfigErrors) -> String {
     }
 }
 
-fn slots_within(given: Option<usize>, default: usize, errors: &mut ConfigErrors) -> usize {
-    let slots = given.unwrap_or(default);
-    if slots == 0 || slots > MAX_SLOTS {
-        let next = format!("write a number from 1 to {MAX_SLOTS}; usual is one for each core");
-        errors.add("node.slots", format!("{slots} slots are not possible"), next);
+/// Returns the bytes of a size of at least `least`, and reports anything else.
+fn size(at: &str, given: &Bytes, least: u64, errors: &mut ConfigErrors) -> Option<u64> {
+    let bytes = match given {
+        Bytes::Number(bytes) => Some(*bytes),
+        Bytes::Text(text) => bytes_of(text.trim()).or(text.trim().parse().ok()),
+    };
+    let bytes = bytes.filter(|bytes| *bytes >= least);
+    if bytes.is_none() {
+        errors.add(at, format!("it is not a size of at least {}", size_text(least)), "write, for example, 256MiB");
     }
-    slots
-}
-
-impl Bytes {
-    fn value(&self) -> Option<u64> {
-        match self {
-            Self::Number(bytes) => Some(*bytes),
-            Self::Text(text) => size(text),
-        }
-    }
-}
-
-fn batch_memory(given: Option<&Bytes>, errors: &mut ConfigErrors) -> u64 {
-    match given.map_or(Some(DEFAULT_BATCH_MEMORY_BYTES), Bytes::value) {
-        Some(bytes) if bytes >= MIN_BATCH_MEMORY_BYTES => bytes,
-        found => {
-            let why = found.map_or("it is not a size".to_owned(), |bytes| format!("{bytes} bytes are too few"));
-            let next = format!("write a size of at least {}MiB, for example 256MiB", MIN_BATCH_MEMORY_BYTES >> 20);
-            errors.add("node.batchMemory", why, next);
-            DEFAULT_BATCH_MEMORY_BYTES
-        }
-    }
-}
-
-/// A whole number with KiB, MiB or GiB.
-fn size(text: &str) -> Option<u64> {
-    let text = text.trim();
-    let (digits, shift) = [("KiB", 10), ("MiB", 20), ("GiB", 30)]
-        .into_iter()
-        .find_map(|(unit, shift)| text.strip_suffix(unit).map(|digits| (digits, shift)))
-        .unwrap_or((text, 0));
-    digits.trim().parse::<u64>().ok()?.checked_mul(1 << shift)
+    bytes
 }
 
 /// How long a withdrawn name is kept: longer where a metastore may be waited for longer.
@@ -431,17 +303,7 @@ fn tombstone(seconds: Option<u64>, connections: &Connections, errors: &mut Confi
         Connection::Iceberg(target) => target.hive.as_ref().map(|hive| hive.call_seconds),
         _ => None,
     };
-    match seconds {
-        None => {
-            let longest = connections.values().filter_map(call_seconds).max().map(tombstone_millis);
-            longest.unwrap_or_default().max(TOMBSTONE_MILLIS)
-        }
-        Some(seconds) if seconds <= MAX_TOMBSTONE_SECONDS => seconds * 1000,
-        Some(seconds) => {
-            let why = format!("{seconds} seconds are too long");
-            let next = format!("write at most {MAX_TOMBSTONE_SECONDS}; 300 are usual");
-            errors.add("node.tombstoneSeconds", why, next);
-            TOMBSTONE_MILLIS
-        }
-    }
+    let longest = connections.values().filter_map(call_seconds).max().map(tombstone_millis);
+    let given = errors.within("node.tombstoneSeconds", seconds, 0..=MAX_TOMBSTONE_SECONDS);
+    given.map_or(longest.unwrap_or_default().max(TOMBSTONE_MILLIS), |seconds| seconds * 1000)
 }

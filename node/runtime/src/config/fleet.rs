@@ -3,11 +3,9 @@
 use std::net::SocketAddr;
 
 use serde::Deserialize;
-use serde_yaml_ng::Value;
 use skein_node_cluster::fabric::Address;
 
 use super::ConfigErrors;
-use super::decode::section;
 
 /// Where the node-to-node endpoint listens, unless configured: this machine alone.
 pub const DEFAULT_FLEET_LISTEN: &str = "127.0.0.1:7401";
@@ -84,9 +82,9 @@ impl Default for FleetConfig {
     }
 }
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct FleetSection {
+pub(super) struct FleetSection {
     /// The UDP address for calls between nodes; by default `127.0.0.1:7401`.
     listen: Option<String>,
     /// The DNS name or IP address, with a port, at which other nodes reach this one. It is required if `listen` is `0.0.0.0`.
@@ -107,12 +105,7 @@ struct FleetSection {
     machine: Option<String>,
 }
 
-/// Reads the section; without one the node is alone.
-pub(super) fn fleet(value: Option<Value>, errors: &mut ConfigErrors) -> Option<FleetConfig> {
-    let value = value?;
-    // An empty section is a fleet with what is usual.
-    let given = if value.is_null() { FleetSection::default() } else { section(Some(value), "fleet", errors)? };
-
+pub(super) fn fleet(given: FleetSection, errors: &mut ConfigErrors) -> FleetConfig {
     if let Some(name) = given.machine.as_ref().filter(|name| !is_machine_name(name)) {
         let next =
             format!("write 1 to {MAX_MACHINE_CHARS} letters, digits and -_.:/, beginning with a letter or digit");
@@ -133,24 +126,21 @@ pub(super) fn fleet(value: Option<Value>, errors: &mut ConfigErrors) -> Option<F
         errors.add("fleet.listen", format!("other nodes cannot reach this node at {listen}"), next);
     }
     let advertise = given.advertise.and_then(|text| advertised_address(&text, errors));
-    Some(FleetConfig {
+    let session = errors.within("fleet.sessionSeconds", given.session_seconds, 1..=MAX_SESSION_SECONDS);
+    let stable = errors.within("fleet.stableSeconds", given.stable_seconds, 0..=MAX_STABLE_SECONDS);
+    let drain = errors.within("fleet.drainSeconds", given.drain_seconds, 1..=MAX_DRAIN_SECONDS);
+    FleetConfig {
         listen,
         advertise,
         seed: None,
         zone,
         voters,
         share_authority_key: given.share_authority_key.unwrap_or(true),
-        session_millis: seconds("fleet.sessionSeconds", given.session_seconds, (1, MAX_SESSION_SECONDS), errors)
-            .unwrap_or(DEFAULT_SESSION_SECONDS)
-            * 1000,
-        stable_millis: seconds("fleet.stableSeconds", given.stable_seconds, (0, MAX_STABLE_SECONDS), errors)
-            .unwrap_or(DEFAULT_STABLE_SECONDS)
-            * 1000,
-        drain_millis: seconds("fleet.drainSeconds", given.drain_seconds, (1, MAX_DRAIN_SECONDS), errors)
-            .unwrap_or(DEFAULT_DRAIN_SECONDS)
-            * 1000,
+        session_millis: session.unwrap_or(DEFAULT_SESSION_SECONDS) * 1000,
+        stable_millis: stable.unwrap_or(DEFAULT_STABLE_SECONDS) * 1000,
+        drain_millis: drain.unwrap_or(DEFAULT_DRAIN_SECONDS) * 1000,
         machine: given.machine.unwrap_or_default(),
-    })
+    }
 }
 
 /// Whether a machine may have this name. Such a name is one word in a shell, and no option.
@@ -178,13 +168,4 @@ pub(super) fn address(at: &str, text: Option<&str>, default: &str, errors: &mut 
         errors.add(at, format!("{text:?} is not an address with a port"), next);
         SocketAddr::from(([127, 0, 0, 1], 0))
     })
-}
-
-fn seconds(at: &str, given: Option<u64>, (from, to): (u64, u64), errors: &mut ConfigErrors) -> Option<u64> {
-    let given = given?;
-    if (from..=to).contains(&given) {
-        return Some(given);
-    }
-    errors.add(at, format!("{given} seconds are not possible"), format!("write {from} to {to}"));
-    None
 }

@@ -7,8 +7,8 @@ use serde::Deserialize;
 use serde_yaml_ng::Value;
 use skein_node_cluster::pki;
 
-use super::decode::{check_absolute, section};
-use super::{ConfigError, ConfigErrors};
+use super::ConfigErrors;
+use super::section::section;
 
 /// What `node.tls` says for no encryption.
 const OFF: &str = "off";
@@ -64,16 +64,13 @@ struct TlsSection {
     hsts: Option<bool>,
 }
 
-/// What the configuration says of it.
-#[derive(Debug, Default)]
-pub(super) struct Given {
-    pub(super) tls: Option<Value>,
-    pub(super) names: Vec<String>,
-    pub(super) proxies: Vec<String>,
-}
-
-pub(super) fn listening(given: Given, listen: SocketAddr, errors: &mut ConfigErrors) -> Listening {
-    let Given { tls, names, proxies } = given;
+pub(super) fn listening(
+    tls: Option<Value>,
+    names: Vec<String>,
+    proxies: &[String],
+    listen: SocketAddr,
+    errors: &mut ConfigErrors,
+) -> Listening {
     let proxies: Vec<IpNet> = proxies.iter().filter_map(|text| network(text, errors)).collect();
     for name in names.iter().filter(|name| !pki::is_name(&name.to_lowercase())) {
         let next = "write names and addresses as callers call them, without scheme and port: skein.example.com";
@@ -85,34 +82,30 @@ pub(super) fn listening(given: Given, listen: SocketAddr, errors: &mut ConfigErr
         let next = "leave node.tls out; or, if a proxy in front speaks TLS, name its address in node.proxies";
         errors.add("node.tls", why, next);
     }
-    Listening { tls: if is_off { None } else { Some(encryption(tls, errors)) }, names, proxies }
+    let tls = if is_off { None } else { Some(tls.and_then(|tls| encryption(tls, errors)).unwrap_or_default()) };
+    Listening { tls, names, proxies }
 }
 
-fn encryption(value: Option<Value>, errors: &mut ConfigErrors) -> TlsConfig {
-    let wrong = |why: &str| {
-        let next = "write `off`, or `{certificate: /path, key: /path}`, or leave it out: then the node makes its own";
-        ConfigError::new("node.tls", why, next)
-    };
-    if value.as_ref().is_some_and(|value| !value.is_mapping() && !value.is_null()) {
-        errors.0.push(wrong("it is not a TLS setting"));
-        return TlsConfig::default();
+fn encryption(value: Value, errors: &mut ConfigErrors) -> Option<TlsConfig> {
+    let next = "write `off`, or `{certificate: /path, key: /path}`, or leave it out: then the node makes its own";
+    if !value.is_mapping() {
+        errors.add("node.tls", "it is not a TLS setting", next);
+        return None;
     }
-    let Some(TlsSection { certificate, key, hsts }) = section(value, "node.tls", errors) else {
-        return TlsConfig::default();
-    };
+    let TlsSection { certificate, key, hsts } = section(value, "node.tls", errors)?;
     let certificate = match (certificate, key) {
         (None, None) => ApiCertificate::Own,
         (Some(certificate), Some(key)) => {
-            check_absolute("node.tls.certificate", &certificate, errors);
-            check_absolute("node.tls.key", &key, errors);
+            errors.check_absolute("node.tls.certificate", &certificate);
+            errors.check_absolute("node.tls.key", &key);
             ApiCertificate::Given { certificate, key }
         }
         _ => {
-            errors.0.push(wrong("certificate and key belong together, and one of them is missing"));
+            errors.add("node.tls", "certificate and key belong together, and one of them is missing", next);
             ApiCertificate::Own
         }
     };
-    TlsConfig { certificate, hsts: hsts.unwrap_or(true) }
+    Some(TlsConfig { certificate, hsts: hsts.unwrap_or(true) })
 }
 
 /// An address, or a whole network.

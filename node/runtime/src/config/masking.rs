@@ -3,16 +3,14 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use serde_yaml_ng::Value;
 use skein_model::plan::Masking;
 use skein_model::secret::Secret;
 
-use super::sections::section;
 use super::{Config, ConfigErrors};
 
 /// Plans show a key's fingerprint, against which a shorter key could be guessed.
 /// RFC 7518 requires a key of at least the hash's size for HS256, with which portals sign.
-const MIN_SECRET_BYTES: usize = 32;
+pub(super) const MIN_SECRET_BYTES: usize = 32;
 
 /// A key of keyed hashes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,19 +23,20 @@ pub struct MaskingKey {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct KeySection {
+pub(super) struct KeySection {
     /// The key, at least 32 bytes.
     secret: String,
     /// The teams whose policies may use the key; by default all.
     teams: Option<Vec<String>>,
 }
 
-pub(super) fn masking_keys(value: Option<Value>, errors: &mut ConfigErrors) -> BTreeMap<String, MaskingKey> {
-    let items: BTreeMap<String, Value> = section(value, "maskingKeys", errors).unwrap_or_default();
-    let keys = items.into_iter().filter_map(|(name, item)| {
-        let at = format!("maskingKeys.{name}");
-        let KeySection { secret, teams } = section(Some(item), &at, errors)?;
-        check_secret(format!("{at}.secret"), &secret, errors);
+pub(super) fn masking_keys(
+    given: BTreeMap<String, Option<KeySection>>,
+    errors: &mut ConfigErrors,
+) -> BTreeMap<String, MaskingKey> {
+    let keys = given.into_iter().filter_map(|(name, key)| {
+        let KeySection { secret, teams } = key?;
+        errors.check_secret(&format!("maskingKeys.{name}.secret"), &secret, MIN_SECRET_BYTES);
         Some((name, MaskingKey { secret: Secret::new(secret), teams }))
     });
     keys.collect()
@@ -55,13 +54,5 @@ impl Config {
             .filter(allowed)
             .map(|(name, key)| (name.clone(), Masking::fingerprint(&key.secret)))
             .collect()
-    }
-}
-
-/// Refuses a secret that is too short for a keyed hash.
-pub(super) fn check_secret(at: String, secret: &str, errors: &mut ConfigErrors) {
-    if secret.len() < MIN_SECRET_BYTES {
-        let why = format!("it has {} bytes; expected at least {MIN_SECRET_BYTES}", secret.len());
-        errors.add(at, why, "make one with `openssl rand -hex 32`");
     }
 }

@@ -6,7 +6,7 @@
 
 mod connections;
 mod decode;
-mod engine;
+mod errors;
 mod fleet;
 mod groups;
 mod hadoop;
@@ -16,7 +16,7 @@ mod outside;
 mod portals;
 mod reference;
 mod scaling;
-mod sections;
+mod section;
 mod services;
 #[cfg(test)]
 mod tests;
@@ -25,6 +25,7 @@ mod tokens;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use serde::Deserialize;
 use skein_ledger::access::Rights;
 use skein_ledger::access::groups::GroupRule;
 use skein_ledger::access::tables::ConnectionRules;
@@ -38,7 +39,8 @@ use skein_wire::Format;
 
 use crate::checks::Checks;
 pub use decode::parse;
-pub use engine::{EngineConfig, Isolation};
+pub use errors::ConfigError;
+use errors::ConfigErrors;
 pub use fleet::{DEFAULT_FLEET_LISTEN, FleetConfig, is_machine_name};
 pub use listening::{ApiCertificate, Listening, TlsConfig};
 pub use masking::MaskingKey;
@@ -130,8 +132,8 @@ pub struct Config {
     pub agent: AgentConfig,
     /// Which invariants it checks.
     pub checks: Checks,
-    /// How the data plane works.
-    pub engine: EngineConfig,
+    /// Where the data plane decodes files.
+    pub isolation: Isolation,
     /// How its ledger is kept; no file says it.
     pub ledger: LedgerConfig,
     /// The version of the program that runs the node, as the fleet sees it; no file says it.
@@ -151,45 +153,15 @@ pub struct NamedToken {
     pub rights: Rights,
 }
 
-/// One thing that is wrong with a configuration.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{}{at}: {why}. {next}", line.map(|line| format!("line {line}: ")).unwrap_or_default())]
-pub struct ConfigError {
-    /// Where: `connections.lake.warehouse`.
-    pub at: String,
-    /// The line of that key, or of the nearest one around it; from 1.
-    pub line: Option<u32>,
-    /// What is wrong.
-    pub why: String,
-    /// What to do.
-    pub next: String,
-    /// The cause, where the decoder acts on it.
-    pub(crate) undecoded: Option<Undecoded>,
-}
-
-/// Why the value of a key could not be decoded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Undecoded {
-    /// A key that is required has none.
-    Missing,
-    /// It is a string, and must be a number or a boolean.
-    FoundString,
-}
-
-impl ConfigError {
-    fn new(at: impl Into<String>, why: impl Into<String>, next: impl Into<String>) -> Self {
-        Self { at: at.into(), line: None, why: why.into(), next: next.into(), undecoded: None }
-    }
-}
-
-/// The errors that were found so far. Decoding goes on after an error, so that one run reports all of them.
-#[derive(Debug, Clone, Default)]
-struct ConfigErrors(Vec<ConfigError>);
-
-impl ConfigErrors {
-    fn add(&mut self, at: impl Into<String>, why: impl Into<String>, next: impl Into<String>) {
-        self.0.push(ConfigError::new(at, why, next));
-    }
+/// Where foreign files are decoded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Isolation {
+    /// In worker processes, so a crash fails only one batch.
+    #[default]
+    Process,
+    /// In the node's own process. Use it only where the node may not start processes.
+    None,
 }
 
 impl Config {

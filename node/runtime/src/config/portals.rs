@@ -1,14 +1,14 @@
 //! The section `portals`: programs that sign people in, and call in their names.
 
 use serde::Deserialize;
-use serde_yaml_ng::Value;
 use skein_ledger::access::Role;
 use skein_ledger::access::groups::GroupRule;
 use skein_model::secret::Secret;
 
 use super::ConfigErrors;
-use super::decode::{plain_name, section};
 use super::groups::{GroupSection, rules};
+use super::masking::MIN_SECRET_BYTES;
+use super::section::items;
 
 /// A portal that this node trusts to say who calls.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub struct Portal {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct PortalSection {
+pub(super) struct PortalSection {
     /// The portal's name, which is the issuer of its assertions.
     name: String,
     /// The secret with which the portal signs its assertions, at least 32 bytes.
@@ -32,19 +32,11 @@ struct PortalSection {
     groups: Vec<GroupSection>,
 }
 
-pub(super) fn portals(value: Option<Value>, errors: &mut ConfigErrors) -> Vec<Portal> {
-    let items: Vec<Value> = section(value, "portals", errors).unwrap_or_default();
+pub(super) fn portals(given: Vec<Option<PortalSection>>, errors: &mut ConfigErrors) -> Vec<Portal> {
     let mut portals: Vec<Portal> = Vec::new();
-    for (index, item) in items.into_iter().enumerate() {
-        let at = format!("portals[{index}]");
-        let Some(PortalSection { name, signing_secret, groups }) = section(Some(item), &at, errors) else { continue };
-        if let Err(why) = plain_name(&name) {
-            errors.add(format!("{at}.name"), why, "for example `backstage`");
-        }
-        if portals.iter().any(|other| other.name == name) {
-            errors.add(format!("{at}.name"), format!("{name:?} is taken"), "choose another name");
-        }
-        super::masking::check_secret(format!("{at}.signingSecret"), &signing_secret, errors);
+    for (at, PortalSection { name, signing_secret, groups }) in items(given, "portals") {
+        errors.check_name(&format!("{at}.name"), &name, portals.iter().any(|other| other.name == name));
+        errors.check_secret(&format!("{at}.signingSecret"), &signing_secret, MIN_SECRET_BYTES);
         let groups = rules(groups, &at, errors);
         // Otherwise a stolen signing secret could create tokens that outlive it.
         for (index, _) in groups.iter().enumerate().filter(|(_, rule)| rule.roles.contains(&Role::Admin)) {

@@ -4,7 +4,7 @@
 
 use serde_yaml_ng::Value;
 
-use super::ConfigErrors;
+use super::errors::{ConfigErrors, key_below};
 
 /// Something that stands elsewhere.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,8 +24,14 @@ pub(super) type Lookup<'a> = &'a dyn Fn(&Reference) -> Result<String, String>;
 pub(super) fn resolve(value: &mut Value, at: &str, lookup: Lookup<'_>, errors: &mut ConfigErrors) {
     match value {
         Value::String(text) if text.contains("${") => match replaced(text, lookup) {
-            Ok(new) => *text = new,
-            Err(why) => errors.add(at, why, "references are ${env:NAME} and ${file:/absolute/path}"),
+            Ok(new) => {
+                *text = new;
+                errors.references.insert(at.to_owned());
+            }
+            Err(why) => {
+                errors.add(at, why, "references are ${env:NAME} and ${file:/absolute/path}");
+                errors.left_out.insert(at.to_owned());
+            }
         },
         Value::Sequence(items) => {
             for (index, item) in items.iter_mut().enumerate() {
@@ -34,9 +40,7 @@ pub(super) fn resolve(value: &mut Value, at: &str, lookup: Lookup<'_>, errors: &
         }
         Value::Mapping(fields) => {
             for (key, item) in fields.iter_mut() {
-                let key = key.as_str().unwrap_or("?");
-                let at = if at.is_empty() { key.to_owned() } else { format!("{at}.{key}") };
-                resolve(item, &at, lookup, errors);
+                resolve(item, &key_below(at, key.as_str().unwrap_or_default()), lookup, errors);
             }
         }
         _ => {}

@@ -1,10 +1,8 @@
 //! The section `scaling`: the bounds of the fleet, and who starts its machines.
 
 use serde::Deserialize;
-use serde_yaml_ng::Value;
 use skein_decisions::scaling::{MAX_NODES, Settings};
 
-use super::decode::{check_absolute, section};
 use super::{Config, ConfigErrors};
 
 /// Where nodes of the pool may join from, unless configured: this machine and private networks.
@@ -67,7 +65,7 @@ pub struct KubernetesConfig {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct ScalingSection {
+pub(super) struct ScalingSection {
     /// The smallest size of the fleet; by default 1.
     min_nodes: Option<u32>,
     /// The largest size of the fleet, including the nodes that you start yourself; at most 1000.
@@ -103,8 +101,7 @@ impl Config {
     }
 }
 
-pub(super) fn scaling(value: Option<Value>, config: &Config, errors: &mut ConfigErrors) -> Option<ScalingConfig> {
-    let given: ScalingSection = section(value, "scaling", errors)?;
+pub(super) fn scaling(given: ScalingSection, config: &Config, errors: &mut ConfigErrors) -> ScalingConfig {
     if config.fleet.is_none() {
         errors.add("scaling", "the section `fleet` is missing", "found a fleet with `skein fleet init`");
     }
@@ -127,7 +124,7 @@ pub(super) fn scaling(value: Option<Value>, config: &Config, errors: &mut Config
     if let Err(why) = check_networks(&join_from) {
         errors.add("scaling.joinFrom", why, "write networks such as [10.0.0.0/16]");
     }
-    Some(ScalingConfig { settings, join_from, provider: given.provider })
+    ScalingConfig { settings, join_from, provider: given.provider }
 }
 
 /// Refuses a list that a join token cannot have as its networks.
@@ -156,9 +153,9 @@ fn check_bounds(settings: &Settings, errors: &mut ConfigErrors) {
 fn check_provider(provider: &ProviderConfig, errors: &mut ConfigErrors) {
     match provider {
         ProviderConfig::External {} => {}
-        ProviderConfig::Process { dir } => check_absolute("scaling.provider.dir", dir, errors),
+        ProviderConfig::Process { dir } => errors.check_absolute("scaling.provider.dir", dir),
         ProviderConfig::Command { command } => {
-            check_absolute("scaling.provider.command[0]", command.first().map_or("", String::as_str), errors);
+            errors.check_absolute("scaling.provider.command[0]", command.first().map_or("", String::as_str));
         }
         ProviderConfig::Kubernetes(pods) => {
             let mut refuse = |why: String, next: &str| errors.add("scaling.provider", why, next);
@@ -195,11 +192,7 @@ fn millis(key: &str, text: Option<String>, most_days: u64, errors: &mut ConfigEr
 }
 
 fn thousandths(key: &str, amount: Option<f64>, errors: &mut ConfigErrors) -> Option<u64> {
-    let amount = amount?;
-    if !(0.001..=1e9).contains(&amount) {
-        let why = format!("{amount} is not an amount from 0.001 to 1000000000");
-        errors.add(format!("scaling.{key}"), why, "write it in any currency, for example 0.40");
-    }
+    let amount = errors.within(&format!("scaling.{key}"), amount, 0.001..=1e9)?;
     Some((amount * 1000.0).round() as u64)
 }
 

@@ -35,10 +35,7 @@ pub(super) fn check_metastore(at: &str, service: &MetastoreService<'_>, errors: 
         errors.add(format!("{at}.framed"), "a metastore with Kerberos has no framed transport", "write framed: false");
     }
     for (key, seconds) in [("connectSeconds", service.connect_seconds), ("callSeconds", service.call_seconds)] {
-        if !(1..=MAX_WAIT_SECONDS).contains(&seconds) {
-            let why = format!("{seconds} is not between 1 and {MAX_WAIT_SECONDS}");
-            errors.add(format!("{at}.{key}"), why, "write a number of seconds");
-        }
+        errors.within(&format!("{at}.{key}"), Some(seconds), 1..=MAX_WAIT_SECONDS);
     }
 }
 
@@ -156,7 +153,7 @@ mod tests {
     fn refused_keys<T: serde::de::DeserializeOwned>(text: &str, check: fn(&str, &T, &mut ConfigErrors)) -> Vec<String> {
         let mut errors = ConfigErrors::default();
         check("", &serde_json::from_str(text).unwrap(), &mut errors);
-        errors.0.iter().map(|error| error.at[1..].to_owned()).collect()
+        errors.found.iter().map(|error| error.at[1..].to_owned()).collect()
     }
 
     #[test]
@@ -212,7 +209,7 @@ mod tests {
         ] {
             let mut errors = ConfigErrors::default();
             check_hadoop("", &hadoop, &[place.to_owned()], &mut errors);
-            assert!(errors.0[0].why.contains(reason), "{place}: {}", errors.0[0]);
+            assert!(errors.found[0].why.contains(reason), "{place}: {}", errors.found[0]);
         }
     }
 }

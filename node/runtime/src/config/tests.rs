@@ -187,9 +187,9 @@ fn the_invariants_that_a_node_checks_are_read() {
 fn files_are_decoded_in_processes_of_their_own_unless_configured() {
     let with =
         |isolation: &str| parse(&format!("node: {{ dataDir: /d }}\nengine: {{ isolation: {isolation} }}"), 1, &lookup);
-    assert_eq!(parse("node: { dataDir: /d }", 1, &lookup).unwrap().engine.isolation, Isolation::Process);
-    assert_eq!(with("process").unwrap().engine.isolation, Isolation::Process);
-    assert_eq!(with("none").unwrap().engine.isolation, Isolation::None);
+    assert_eq!(parse("node: { dataDir: /d }", 1, &lookup).unwrap().isolation, Isolation::Process);
+    assert_eq!(with("process").unwrap().isolation, Isolation::Process);
+    assert_eq!(with("none").unwrap().isolation, Isolation::None);
     assert_eq!(with("container").unwrap_err()[0].at, "engine.isolation");
 }
 
@@ -256,8 +256,8 @@ messages:
     let places: Vec<&str> = found.iter().map(|error| error.split(": ").next().unwrap()).collect();
     assert_eq!(
         places.join(" ").replace("messages.", ""),
-        "node.name signIn.issuer signIn.groups signIn.sessionMinutes signIn.caFile node.publicUrl smtp.tls smtp.from \
-         smtp.user node.publicUrl receivers[0] receivers[0].slack receivers[0].email receivers[0].teams receivers[1].name \
+        "node.name node.publicUrl node.publicUrl signIn.issuer signIn.groups signIn.sessionMinutes signIn.caFile smtp.tls \
+         smtp.from smtp.user receivers[0] receivers[0].slack receivers[0].email receivers[0].teams receivers[1].name \
          receivers[2].events[0]"
     );
     assert!(!found.concat().contains("hidden"), "{found:?}");
@@ -269,11 +269,11 @@ fn each_wrong_key_is_named_with_its_line_and_causes_no_further_error() {
                 b: { kind: hive-files, warehouse: 'az://c/w', access: [{ teams: [t], tabels: [a.b] }] }";
     let errors: Vec<String> = parse(text, 2, &lookup).unwrap_err().iter().map(ToString::to_string).collect();
     let expected = [
-        "line 3: node.slots: it must be a whole number, and this is a string. write it without quotes",
-        "line 4: node.lisen: there is no key `lisen`. did you mean `listen`?",
-        "line 8: connections.a.warehouse: it must be a string.",
-        "line 9: connections.b.access[0].tabels: there is no key `tabels`. did you mean `tables`?",
-        "line 9: connections.b.access[0].tables: it is missing.",
+        "line 3: node.slots: a whole number is expected, and this is a string. write it without quotes",
+        "line 4: node.lisen: the key `lisen` is unknown here. did you mean `listen`?",
+        "line 8: connections.a.warehouse: a string is expected, and this is a list.",
+        "line 9: connections.b.access[0].tabels: the key `tabels` is unknown here. did you mean `tables`?",
+        "line 9: connections.b.access[0].tables: the key `tables` is missing.",
         "line 9: connections.b.storage: az://c names no storage account.",
     ];
     assert!(
@@ -287,6 +287,49 @@ fn a_reference_can_stand_for_a_number_and_stays_a_string_elsewhere() {
     let config =
         parse("node: { dataDir: /d, slots: '${env:N}', name: 'n${env:N}' }", 2, &|_| Ok("7".to_owned())).unwrap();
     assert_eq!((config.slots, config.name.as_deref()), (7, Some("n7")));
+}
+
+#[test]
+fn references_stand_for_numbers_and_booleans_in_connections_too() {
+    let text = "node: { dataDir: /d }
+connections:
+  a: { kind: hive-metastore, uris: ['thrift://ms:9083'], allowedRoots: [/w], tls: '${env:true}', callSeconds: '${env:7}' }";
+    let name_as_value = |reference: &Reference| match reference {
+        Reference::Env(name) => Ok(name.clone()),
+        _ => Err(String::new()),
+    };
+    let config = parse(text, 2, &name_as_value).unwrap();
+    let Connection::HiveMetastore(metastore) = &config.connections[&"a".into()] else { panic!() };
+    assert_eq!((metastore.tls, metastore.call_seconds), (true, 7));
+}
+
+#[test]
+fn a_value_that_cannot_be_read_has_one_error_and_hides_no_other() {
+    for (section, places) in [
+        (
+            "tokens: [{ name: a }, 7, { name: B, sha256: x, roles: [1] }]",
+            "tokens[0].sha256 tokens[1] tokens[2].roles[0] tokens[2].name tokens[2].sha256",
+        ),
+        ("messages: { smtp: { host: h }, receivers: [{ name: a, email: [a@b.example] }] }", "messages.smtp.from"),
+        ("fleet: { voters: '${env:NOWHERE}', zone: [] }", "fleet.voters fleet.zone"),
+        ("scaling: { maxNodes: 2, provider: { kind: external, dir: /d } }", "scaling.provider"),
+        (
+            "connections: { a: { kind: icebreg, warehouse: /w }, b: 1, c: { kind: 0 } }",
+            "connections.a.kind connections.b connections.c",
+        ),
+    ] {
+        let text = format!("node: {{ dataDir: /d, publicUrl: 'https://skein.example' }}\n{section}");
+        let errors = parse(&text, 2, &lookup).unwrap_err();
+        assert_eq!(errors.iter().map(|error| error.at.as_str()).collect::<Vec<_>>().join(" "), places, "{errors:#?}");
+    }
+}
+
+#[test]
+fn a_secret_that_yaml_takes_for_something_else_is_not_shown() {
+    for secret in ["!98765", "98765", "[98765]", "*98765", "{ a: 98765 }"] {
+        let found = errors(&format!("node: {{ dataDir: /d }}\nmaskingKeys:\n  a:\n    secret: {secret}\n"));
+        assert!(found.len() == 1 && !found[0].contains("98765"), "{found:?}");
+    }
 }
 
 #[test]

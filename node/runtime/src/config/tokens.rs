@@ -3,16 +3,15 @@
 use std::collections::BTreeSet;
 
 use serde::Deserialize;
-use serde_yaml_ng::Value;
 use skein_ledger::access::{Rights, Role};
 use skein_model::hash::Hash256;
 
-use super::decode::{plain_name, section};
+use super::section::items;
 use super::{ConfigErrors, NamedToken};
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct TokenSection {
+pub(super) struct TokenSection {
     /// The caller's name in histories and the audit log.
     name: String,
     /// The token's SHA-256 in hexadecimal. Hash the token without a trailing line break.
@@ -53,18 +52,11 @@ pub(super) fn check_teams(teams: Option<&BTreeSet<String>>, at: &str, errors: &m
     }
 }
 
-pub(super) fn tokens(value: Option<Value>, errors: &mut ConfigErrors) -> Vec<NamedToken> {
-    let items: Vec<Value> = section(value, "tokens", errors).unwrap_or_default();
+pub(super) fn tokens(given: Vec<Option<TokenSection>>, errors: &mut ConfigErrors) -> Vec<NamedToken> {
     let mut tokens: Vec<NamedToken> = Vec::new();
-    for (index, item) in items.into_iter().enumerate() {
-        let at = format!("tokens[{index}]");
-        let Some(token) = section::<TokenSection>(Some(item), &at, errors) else { continue };
-        if let Err(why) = plain_name(&token.name) {
-            errors.add(format!("{at}.name"), why, "for example `ci`");
-        }
-        if tokens.iter().any(|other| other.name == token.name) || token.name == super::NODE_TOKEN_NAME {
-            errors.add(format!("{at}.name"), format!("{:?} is taken", token.name), "choose another name");
-        }
+    for (at, token) in items(given, "tokens") {
+        let is_taken = token.name == NODE_TOKEN_NAME || tokens.iter().any(|other| other.name == token.name);
+        errors.check_name(&format!("{at}.name"), &token.name, is_taken);
         let rights = rights(&token.roles, token.teams, &at, errors);
         match token.sha256.trim().parse::<Hash256>() {
             Ok(sha256) => tokens.push(NamedToken { name: token.name, sha256, rights }),

@@ -5,9 +5,6 @@
 mod column_glob;
 mod rows;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-use serde_with::skip_serializing_none;
 use skein_model::expr::{Expression, Kind};
 use skein_model::ids::PolicyName;
 use skein_model::loss::{LossAnswer, LossKind, UnknownLoss};
@@ -16,8 +13,9 @@ use super::error::PolicyCode;
 use super::quantity::{MemorySize, Percent};
 use super::rules::IfMissing;
 use super::witness::Witness;
-use super::yaml::decode::{BadText, Decode, Decoder};
+use super::yaml::decode::{BadText, Decode, Decoder, distinct};
 use super::yaml::names;
+use super::yaml::section::section;
 use super::yaml::tree::{Node, Value};
 use super::yaml::values::choice;
 pub use column_glob::ColumnGlob;
@@ -34,34 +32,29 @@ pub const MAX_ATTEMPTS: u32 = 100;
 /// Most policies that a policy waits for: more than a person keeps in mind.
 pub const MAX_AFTER: usize = 100;
 
-/// The checks. Any difference pauses the migration, and nothing is published.
-#[skip_serializing_none]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Validate {
-    /// Comparisons after each batch. An empty list leaves everything to the end.
-    #[serde(default = "each_batch")]
-    pub each_batch: Vec<BatchComparison>,
-    /// Comparisons of the whole table before it is published; `count` is always among them.
-    #[serde(default = "at_end", rename = "final")]
-    pub at_end: Vec<FinalComparison>,
-    /// SQL checks of the whole target table before it is published.
+section! {
+    /// The checks. Any difference pauses the migration, and nothing is published.
     #[serde(default)]
-    pub checks: Vec<Check>,
-    /// Conditions on each row. A row that breaks one stops the table, or is rejected.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub rows: Vec<RowCheck>,
-    /// Limits on how much data may be removed or changed. Exceeding one pauses the migration.
-    #[serde(default)]
-    pub tolerances: Tolerances,
-    /// The reaction to a difference.
-    #[serde(default)]
-    pub on_difference: OnDifference,
-    /// Makes your own Hive or Spark compute the same figures over the source before a table is published. It needs
-    /// `checksum` in `eachBatch`.
-    pub witness: Option<Witness>,
-    /// The reaction to a partition that is unlike its table's history; `report` by default.
-    pub anomalies: Option<AnomalyMode>,
+    pub struct Validate: Default {
+        /// Comparisons after each batch. An empty list leaves everything to the end.
+        each_batch: Vec<BatchComparison> = set().unwrap_or_else(each_batch),
+        /// Comparisons of the whole table before it is published; `count` is always among them.
+        at_end as "final": Vec<FinalComparison> = with(final_comparisons).unwrap_or_else(at_end),
+        /// SQL checks of the whole target table before it is published.
+        checks: Vec<Check> = or_default(),
+        /// Conditions on each row. A row that breaks one stops the table, or is rejected.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        rows: Vec<RowCheck> = or_default(),
+        /// Limits on how much data may be removed or changed. Exceeding one pauses the migration.
+        tolerances: Tolerances = or_default(),
+        /// The reaction to a difference.
+        on_difference: OnDifference = or_default(),
+        /// Makes your own Hive or Spark compute the same figures over the source before a table is published. It needs
+        /// `checksum` in `eachBatch`.
+        witness: Option<Witness> = optional(),
+        /// The reaction to a partition that is unlike its table's history; `report` by default.
+        anomalies: Option<AnomalyMode> = optional(),
+    }
 }
 
 choice! {
@@ -82,21 +75,6 @@ fn each_batch() -> Vec<BatchComparison> {
 
 fn at_end() -> Vec<FinalComparison> {
     vec![FinalComparison::Count, FinalComparison::Checksum, FinalComparison::Nulls, FinalComparison::Spark64]
-}
-
-impl Default for Validate {
-    fn default() -> Self {
-        Self {
-            each_batch: each_batch(),
-            at_end: at_end(),
-            checks: Vec::new(),
-            rows: Vec::new(),
-            tolerances: Tolerances::default(),
-            on_difference: OnDifference::default(),
-            witness: None,
-            anomalies: None,
-        }
-    }
 }
 
 choice! {
@@ -125,18 +103,17 @@ choice! {
     } default Count
 }
 
-/// An SQL check of the whole target table.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Check {
-    /// Its name in reports; by default its position.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
-    /// A boolean expression over aggregates of the target's columns. It must be true; false and null pause the migration.
-    pub sql: Expression,
-    /// The behaviour if a target lacks one of the columns.
-    #[serde(default)]
-    pub if_missing: IfMissing,
+section! {
+    /// An SQL check of the whole target table.
+    pub struct Check {
+        /// Its name in reports; by default its position.
+        name: Option<String> = parsed(PolicyCode::PolicyBadName, names::label_value),
+        /// A boolean expression over aggregates of the target's columns. It must be true; false and null pause the migration.
+        sql: Expression = required(),
+        /// The behaviour if a target lacks one of the columns.
+        #[serde(default)]
+        if_missing: IfMissing = or_default(),
+    }
 }
 
 impl Check {
@@ -147,26 +124,26 @@ impl Check {
     }
 }
 
-/// Limits on removed rows. Exceeding one pauses the migration.
-#[skip_serializing_none]
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-pub struct Tolerances {
-    /// The share of rows that the `clean` rules may remove, out of the rows that reach them; no limit by default.
-    pub removed_rows_percent: Option<Percent>,
-    /// The share of the source's rows that the filter may remove. By default it must keep at least one row; 100 allows
-    /// an empty result.
-    pub filtered_rows_percent: Option<Percent>,
-    /// Columns that may become all null because none of their values fits the column's type. Any other such column
-    /// pauses the migration, since the usual cause is a wrong type in the table's definition.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub only_nulls: Vec<ColumnGlob>,
-    /// The share of a column's values that may contain invalid bytes, which become U+FFFD. Setting it accepts that loss.
-    pub invalid_utf8_percent: Option<Percent>,
-    /// Whether `clean` and an upsert may compare values that reading has changed, such as timestamps that lost their nanoseconds,
-    /// and may treat nulls in a key as equal.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub changed_keys: bool,
+section! {
+    /// Limits on removed rows. Exceeding one pauses the migration.
+    #[serde(default)]
+    pub struct Tolerances: Default {
+        /// The share of rows that the `clean` rules may remove, out of the rows that reach them; no limit by default.
+        removed_rows_percent: Option<Percent> = optional(),
+        /// The share of the source's rows that the filter may remove. By default it must keep at least one row; 100 allows
+        /// an empty result.
+        filtered_rows_percent: Option<Percent> = optional(),
+        /// Columns that may become all null because none of their values fits the column's type. Any other such column
+        /// pauses the migration, since the usual cause is a wrong type in the table's definition.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        only_nulls: Vec<ColumnGlob> = set().unwrap_or_default(),
+        /// The share of a column's values that may contain invalid bytes, which become U+FFFD. Setting it accepts that loss.
+        invalid_utf8_percent: Option<Percent> = optional(),
+        /// Whether `clean` and an upsert may compare values that reading has changed, such as timestamps that lost their nanoseconds,
+        /// and may treat nulls in a key as equal.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        changed_keys: bool = or_default(),
+    }
 }
 
 choice! {
@@ -177,28 +154,27 @@ choice! {
     } default Pause
 }
 
-/// The approvals that a plan needs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Approval {
-    /// Whether a person must approve each plan. If not, plans are approved as they are made, in the policy's name.
-    #[serde(default = "required")]
-    pub required: bool,
-    /// The people who may approve.
+section! {
+    /// The approvals that a plan needs.
+    #[derive(Copy)]
     #[serde(default)]
-    pub by: Approver,
-    /// How many people must approve a plan; by default 1.
-    #[serde(default = "one", skip_serializing_if = "is_one")]
-    #[schemars(range(min = 1, max = MAX_APPROVALS))]
-    pub count: u8,
-    /// Whether the person who applied the policy is barred from approving its plans.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub not_by_submitter: bool,
-    /// A round or a first load waits for an approval, even with `required: false`, if it leaves a table with more than
-    /// this share of its rows gone since the last approval; by default 10. An append waits before it removes any row, and
-    /// a round of `replacePartitions` before it displaces any. 100 allows all of that.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub max_removed_percent: Option<Percent>,
+    pub struct Approval: Default {
+        /// Whether a person must approve each plan. If not, plans are approved as they are made, in the policy's name.
+        required: bool = or(true),
+        /// The people who may approve.
+        by: Approver = or_default(),
+        /// How many people must approve a plan; by default 1.
+        #[serde(skip_serializing_if = "is_one")]
+        #[schemars(range(min = 1, max = MAX_APPROVALS))]
+        count: u8 = within(1..=MAX_APPROVALS).unwrap_or(1),
+        /// Whether the person who applied the policy is barred from approving its plans.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        not_by_submitter: bool = or_default(),
+        /// A round or a first load waits for an approval, even with `required: false`, if it leaves a table with more than
+        /// this share of its rows gone since the last approval; by default 10. An append waits before it removes any row, and
+        /// a round of `replacePartitions` before it displaces any. 100 allows all of that.
+        max_removed_percent: Option<Percent> = optional(),
+    }
 }
 
 impl Approval {
@@ -209,22 +185,8 @@ impl Approval {
     }
 }
 
-fn one() -> u8 {
-    1
-}
-
 fn is_one(count: &u8) -> bool {
     *count == 1
-}
-
-fn required() -> bool {
-    true
-}
-
-impl Default for Approval {
-    fn default() -> Self {
-        Self { required: true, by: Approver::default(), count: 1, not_by_submitter: false, max_removed_percent: None }
-    }
 }
 
 choice! {
@@ -237,89 +199,36 @@ choice! {
     } default Owner
 }
 
-/// The policy's priority, and its limits on resources.
-#[skip_serializing_none]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Run {
-    /// Migrations with a higher number go first.
-    #[serde(default = "priority")]
-    #[schemars(range(min = 0, max = MAX_PRIORITY))]
-    pub priority: u8,
-    /// Up to 100 policies that must finish first. Plans are made and approved meanwhile, and the first batch runs when
-    /// every table of those policies is published or cancelled.
+section! {
+    /// The policy's priority, and its limits on resources.
     #[serde(default)]
-    #[schemars(length(max = MAX_AFTER))]
-    pub after: Vec<PolicyName>,
-    /// The most batches of this policy that run at once in the whole fleet; by default the number of slots.
-    #[schemars(range(min = 1, max = MAX_PARALLEL))]
-    pub max_parallel: Option<u32>,
-    /// How often a batch is tried before its migration is quarantined. Outages do not count.
-    #[serde(default = "attempts")]
-    #[schemars(range(min = 1, max = MAX_ATTEMPTS))]
-    pub attempts: u32,
-    /// The most working memory of a batch, at least 16MiB. It can lower the node's `batchMemory`, but not raise it.
-    pub memory: Option<MemorySize>,
-}
-
-fn priority() -> u8 {
-    50
-}
-
-fn attempts() -> u32 {
-    5
-}
-
-impl Default for Run {
-    fn default() -> Self {
-        Self { priority: priority(), after: Vec::new(), max_parallel: None, attempts: attempts(), memory: None }
+    pub struct Run: Default {
+        /// Migrations with a higher number go first.
+        #[schemars(range(min = 0, max = MAX_PRIORITY))]
+        priority: u8 = within(0..=MAX_PRIORITY).unwrap_or(50),
+        /// Up to 100 policies that must finish first. Plans are made and approved meanwhile, and the first batch runs when
+        /// every table of those policies is published or cancelled.
+        #[schemars(length(max = MAX_AFTER))]
+        after: Vec<PolicyName> = with(after).unwrap_or_default(),
+        /// The most batches of this policy that run at once in the whole fleet; by default the number of slots.
+        #[schemars(range(min = 1, max = MAX_PARALLEL))]
+        max_parallel: Option<u32> = within(1..=MAX_PARALLEL),
+        /// How often a batch is tried before its migration is quarantined. Outages do not count.
+        #[schemars(range(min = 1, max = MAX_ATTEMPTS))]
+        attempts: u32 = within(1..=MAX_ATTEMPTS).unwrap_or(5),
+        /// The most working memory of a batch, at least 16MiB. It can lower the node's `batchMemory`, but not raise it.
+        memory: Option<MemorySize> = optional(),
     }
 }
 
-impl Decode for Validate {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| {
-            let each_batch = fields.set("eachBatch").unwrap_or_else(each_batch);
-            let at_end = fields.with("final", |node, decoder| {
-                let list: Vec<FinalComparison> = super::yaml::decode::distinct(node, decoder);
-                // Broken items are read as `count`, so nothing is said twice.
-                let is_list = matches!(node.value, Value::List(_));
-                if is_list && !list.contains(&FinalComparison::Count) {
-                    let message = "`count` is missing: no table is published uncounted";
-                    decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, None);
-                }
-                list
-            });
-            Self {
-                each_batch,
-                at_end: at_end.unwrap_or_else(self::at_end),
-                checks: fields.or_default("checks"),
-                rows: fields.or_default("rows"),
-                tolerances: fields.or_default("tolerances"),
-                on_difference: fields.or_default("onDifference"),
-                witness: fields.optional("witness"),
-                anomalies: fields.optional("anomalies"),
-            }
-        })
+fn final_comparisons(node: &Node, decoder: &mut Decoder<'_>) -> Vec<FinalComparison> {
+    let list: Vec<FinalComparison> = distinct(node, decoder);
+    // Broken items are read as `count`, so nothing is said twice.
+    if matches!(node.value, Value::List(_)) && !list.contains(&FinalComparison::Count) {
+        let message = "`count` is missing: no table is published uncounted";
+        decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, None);
     }
-}
-
-impl Decode for Check {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| {
-            let name = |node: &Node, decoder: &mut Decoder<'_>| {
-                decoder.parse(node, PolicyCode::PolicyBadName, names::label_value)
-            };
-            let sql = |node: &Node, decoder: &mut Decoder<'_>| {
-                decoder.predicate(node, Kind::Aggregate).unwrap_or_else(always)
-            };
-            Self {
-                name: fields.with("name", name).flatten(),
-                sql: fields.with("sql", sql).unwrap_or_else(|| fields.required("sql")),
-                if_missing: fields.or_default("ifMissing"),
-            }
-        })
-    }
+    list
 }
 
 /// Stands in for a check that could not be read.
@@ -327,22 +236,10 @@ fn always() -> Expression {
     Expression::parse("count(*) >= 0", Kind::Aggregate).expect("the text is an expression of the allowed kind")
 }
 
-/// Checks read their expression themselves; this is what stands in where it is missing.
+/// An expression is that of a check, unless its key has a reader of its own.
 impl Decode for Expression {
     fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
         decoder.predicate(node, Kind::Aggregate).unwrap_or_else(always)
-    }
-}
-
-impl Decode for Tolerances {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            removed_rows_percent: fields.optional("removedRowsPercent"),
-            filtered_rows_percent: fields.optional("filteredRowsPercent"),
-            only_nulls: fields.set("onlyNulls").unwrap_or_default(),
-            invalid_utf8_percent: fields.optional("invalidUtf8Percent"),
-            changed_keys: fields.optional("changedKeys").unwrap_or_default(),
-        })
     }
 }
 
@@ -355,36 +252,12 @@ impl Decode for LossAnswer {
     }
 }
 
-impl Decode for Approval {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            required: fields.or("required", true),
-            by: fields.or_default("by"),
-            count: fields.within("count", 1..=MAX_APPROVALS).unwrap_or_else(one),
-            not_by_submitter: fields.or_default("notBySubmitter"),
-            max_removed_percent: fields.optional("maxRemovedPercent"),
-        })
-    }
-}
-
 /// Names of other policies, each once.
 fn after(node: &Node, decoder: &mut Decoder<'_>) -> Vec<PolicyName> {
-    let names: Vec<PolicyName> = super::yaml::decode::distinct(node, decoder);
+    let names: Vec<PolicyName> = distinct(node, decoder);
     if names.len() > MAX_AFTER {
         let message = format!("{} policies are named; {MAX_AFTER} are allowed", names.len());
         decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, None);
     }
     names
-}
-
-impl Decode for Run {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            priority: fields.within("priority", 0..=MAX_PRIORITY).unwrap_or_else(priority),
-            after: fields.with("after", after).unwrap_or_default(),
-            max_parallel: fields.within("maxParallel", 1..=MAX_PARALLEL),
-            attempts: fields.within("attempts", 1..=MAX_ATTEMPTS).unwrap_or_else(attempts),
-            memory: fields.optional("memory"),
-        })
-    }
 }

@@ -5,8 +5,8 @@
 
 use std::sync::LazyLock;
 
-use super::{Draft, Part, steps};
-use crate::error::PathSegment;
+use super::{Draft, Part};
+use crate::error::{Path, PathSegment};
 use crate::rule_forms;
 use crate::yaml::scalar::{Meaning, meaning};
 
@@ -222,7 +222,7 @@ impl Draft {
     fn tidy(&mut self) -> Moved {
         let mut moved = Moved::default();
         for list in Field::lists() {
-            let Some(Part::List(items)) = self.root.find(&steps(list)) else { continue };
+            let Some(Part::List(items)) = self.root.find(Path::of(list).steps()) else { continue };
             let all = std::mem::take(items);
             for (then, mut item) in all.into_iter().enumerate().filter(|(_, item)| !item.is_blank()) {
                 let now = items.len();

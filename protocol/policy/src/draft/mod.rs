@@ -19,7 +19,7 @@ mod write;
 
 use saphyr_parser::{Event, Parser};
 
-use super::error::{PathSegment, PolicyError};
+use super::error::{Path, PathSegment, PolicyError};
 use super::yaml::scalar::Meaning;
 use super::yaml::tree::{self, Node, Value};
 pub use change::{ChangedPolicy, EditScope, PolicyChange};
@@ -69,7 +69,7 @@ impl Draft {
     /// When the text is no YAML that policies use, or has a key twice: then something of it would be lost.
     pub fn read(text: &str) -> Result<Self, Vec<PolicyError>> {
         let mut errors = Vec::new();
-        match tree::read(text.strip_prefix('\u{feff}').unwrap_or(text), &mut errors) {
+        match tree::read(text, &mut errors) {
             Ok(root) if errors.is_empty() => Ok(Self { root: Part::of(&root) }),
             Ok(_) => Err(errors),
             Err(fatal) => {
@@ -122,7 +122,7 @@ impl Draft {
     }
 
     fn at(&self, path: &str) -> Option<&Part> {
-        steps(path).iter().try_fold(&self.root, |part, step| match (step, part) {
+        Path::of(path).steps().iter().try_fold(&self.root, |part, step| match (step, part) {
             (PathSegment::Key(key), Part::Map(entries)) => {
                 entries.iter().find(|(name, _)| name == key).map(|(_, part)| part)
             }
@@ -132,7 +132,7 @@ impl Draft {
     }
 
     fn put(&mut self, path: &str, part: Option<Part>) {
-        self.root.put(&steps(path), part);
+        self.root.put(Path::of(path).steps(), part);
     }
 }
 
@@ -244,18 +244,6 @@ fn insert(entries: &mut Vec<(String, Part)>, key: &str) -> usize {
     let place = entries.iter().position(|(name, _)| rank(name) > rank(key)).unwrap_or(entries.len());
     entries.insert(place, (key.to_owned(), Part::Map(Vec::new())));
     place
-}
-
-/// `spec.schema.add[0].name`, step by step. Keys with a dot are no part of such paths.
-fn steps(path: &str) -> Vec<PathSegment> {
-    let mut steps = Vec::new();
-    for part in path.split('.').filter(|part| !part.is_empty()) {
-        let (key, indexes) = part.split_once('[').unwrap_or((part, ""));
-        steps.push(PathSegment::Key(key.to_owned()));
-        let indexes = indexes.split('[').filter_map(|index| index.trim_end_matches(']').parse().ok());
-        steps.extend(indexes.map(PathSegment::Index));
-    }
-    steps
 }
 
 /// Whether a text says something that a [`Draft`] does not keep: comments, or names for parts that stand several times.

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle, Span};
 
-use super::write::{in_quotes, is_plain};
+use super::write::Layout;
 use super::{Draft, Part};
 use crate::diff::{self, DiffTag};
 
@@ -14,7 +14,8 @@ pub(super) fn patch(text: &str, before: &Draft, after: &Draft) -> Option<String>
     let mut reader =
         Reader { text: body, events: Parser::new_from_str(body).collect::<Result<Vec<_>, _>>().ok()?.into_iter() };
     let root = reader.next(0)?;
-    let mut patcher = Patcher { text: body, is_json: body.trim_start().starts_with('{'), edits: Vec::new() };
+    let layout = if body.trim_start().starts_with('{') { Layout::Json } else { Layout::Compact };
+    let mut patcher = Patcher { text: body, layout, edits: Vec::new() };
     patcher.part(&root, &before.root, &after.root);
     let (mut patched, mut done) = (text[..text.len() - body.len()].to_owned(), 0);
     patcher.edits.sort_by_key(|(range, _)| (range.start, range.end));
@@ -119,21 +120,8 @@ fn quoted_length(text: &str) -> Option<usize> {
 
 struct Patcher<'a> {
     text: &'a str,
-    is_json: bool,
+    layout: Layout,
     edits: Vec<(Range<usize>, String)>,
-}
-
-/// The entries of a mapping, or the items of a list without keys.
-fn members(part: &Part) -> Vec<(Option<&str>, &Part)> {
-    match part {
-        Part::Value { .. } => Vec::new(),
-        Part::List(items) => items.iter().map(|item| (None, item)).collect(),
-        Part::Map(entries) => entries.iter().map(|(key, value)| (Some(key.as_str()), value)).collect(),
-    }
-}
-
-fn depth(part: &Part) -> usize {
-    members(part).into_iter().map(|(_, within)| 1 + depth(within)).max().unwrap_or(0)
 }
 
 impl Patcher<'_> {
@@ -141,15 +129,15 @@ impl Patcher<'_> {
         if before == after {
             return;
         }
-        let (old, new) = (members(before), members(after));
+        let (old, new) = (before.members(), after.members());
         let is_alike = std::mem::discriminant(before) == std::mem::discriminant(after);
         if !is_alike || at.within.len() != old.len() || old.is_empty() || new.is_empty() {
             let space = if at.range.is_empty() { " " } else { "" };
-            return self.edits.push((at.range.clone(), format!("{space}{}", self.flow(None, after))));
+            return self.edits.push((at.range.clone(), format!("{space}{}", self.layout.flow(None, after))));
         }
         // Entries are known by their keys, and items by their content.
         let names = |all: &[(Option<&str>, &Part)]| -> String {
-            let names = all.iter().map(|(key, part)| key.map_or_else(|| self.flow(None, part), str::to_owned));
+            let names = all.iter().map(|(key, part)| key.map_or_else(|| self.layout.flow(None, part), str::to_owned));
             names.map(|name| format!("{name:?}\n")).collect()
         };
         let old_names = names(&old);
@@ -170,7 +158,7 @@ impl Patcher<'_> {
     }
 
     fn splice_flow(&mut self, all: &[Located], gone: Range<usize>, come: &[(Option<&str>, &Part)]) {
-        let new: Vec<String> = come.iter().map(|(key, part)| self.flow(*key, part)).collect();
+        let new: Vec<String> = come.iter().map(|(key, part)| self.layout.flow(*key, part)).collect();
         self.edits.push(match (all.get(gone.end), gone.start.checked_sub(1)) {
             (_, Some(before)) => {
                 (all[before].range.end..all[gone.end - 1].range.end, new.iter().map(|one| format!(", {one}")).collect())
@@ -196,7 +184,7 @@ impl Patcher<'_> {
             None if is_behind_dash => self.line_end(all[0].range.end),
             None => self.above_comments(first - indent),
         };
-        edits.push((place..place, come.iter().map(|(key, part)| self.block(*key, part, indent)).collect()));
+        edits.push((place..place, come.iter().map(|(key, part)| self.layout.block(*key, part, indent)).collect()));
         self.edits.extend(edits.into_iter().filter(|(range, new)| !range.is_empty() || !new.is_empty()));
     }
 
@@ -223,40 +211,5 @@ impl Patcher<'_> {
             line = self.line_start(line - 1);
         }
         line
-    }
-
-    fn string(&self, value: &str) -> String {
-        if !self.is_json && is_plain(value) && !value.contains([',', '[', ']', '{', '}', ':']) {
-            return value.to_owned();
-        }
-        let mut text = String::new();
-        in_quotes(&mut text, value);
-        text
-    }
-
-    /// A value on one line, after its key if it has one.
-    fn flow(&self, key: Option<&str>, part: &Part) -> String {
-        let within = members(part).into_iter().map(|(key, part)| self.flow(key, part)).collect::<Vec<_>>().join(", ");
-        let value = match part {
-            Part::Value { text, bare: true } => text.clone(),
-            Part::Value { text, bare: false } => self.string(text),
-            Part::List(_) => format!("[{within}]"),
-            Part::Map(entries) if entries.is_empty() => "{}".to_owned(),
-            Part::Map(_) => format!("{{ {within} }}"),
-        };
-        key.map_or_else(|| value.clone(), |key| format!("{}: {value}", self.string(key)))
-    }
-
-    /// The lines of an entry or an item. A rule, or a list of names, takes one.
-    fn block(&self, key: Option<&str>, part: &Part, indent: usize) -> String {
-        let (margin, is_flat) = (" ".repeat(indent), depth(part) <= 1);
-        let within =
-            || members(part).into_iter().map(|(key, part)| self.block(key, part, indent + 2)).collect::<String>();
-        match key {
-            Some(_) if is_flat => format!("{margin}{}\n", self.flow(key, part)),
-            Some(key) => format!("{margin}{}:\n{}", self.string(key), within()),
-            None if is_flat && members(part).len() != 1 => format!("{margin}- {}\n", self.flow(None, part)),
-            None => format!("{margin}- {}", within().trim_start()),
-        }
     }
 }

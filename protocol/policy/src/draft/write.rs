@@ -1,4 +1,4 @@
-//! A document as text: in blocks, one thing on a line, quotes where they are needed.
+//! Writes a draft, or a part of one, as YAML. Strings are quoted only where they must be.
 
 use std::fmt::Write as _;
 
@@ -9,92 +9,83 @@ impl Draft {
     /// The document's text.
     #[must_use]
     pub fn write(&self) -> String {
-        let mut text = String::new();
-        self.root.write(&mut text, 0, false);
-        text
+        match self.root.members().as_slice() {
+            [] => Layout::Blocks.flow(None, &self.root) + "\n",
+            _ => Layout::Blocks.block_members(&self.root, 0),
+        }
     }
 }
 
 impl Part {
-    /// Writes the part. `begun`: its first line has its indentation already.
-    fn write(&self, text: &mut String, indent: usize, begun: bool) {
-        let mut begun = begun;
-        let mut begin = |text: &mut String| {
-            if !std::mem::take(&mut begun) {
-                text.extend(std::iter::repeat_n(' ', indent));
-            }
+    /// The entries of a mapping, or the items of a list without keys.
+    pub(super) fn members(&self) -> Vec<(Option<&str>, &Self)> {
+        match self {
+            Self::Value { .. } => Vec::new(),
+            Self::List(items) => items.iter().map(|item| (None, item)).collect(),
+            Self::Map(entries) => entries.iter().map(|(key, value)| (Some(key.as_str()), value)).collect(),
+        }
+    }
+
+    fn depth(&self) -> usize {
+        self.members().into_iter().map(|(_, within)| 1 + within.depth()).max().unwrap_or(0)
+    }
+}
+
+/// How parts are written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Layout {
+    /// Each value has a line of its own.
+    Blocks,
+    /// A rule, or a list of names, takes one line.
+    Compact,
+    /// The same, with all strings in quotes.
+    Json,
+}
+
+impl Layout {
+    fn string(self, value: &str) -> String {
+        let needs_quotes = match self {
+            Self::Blocks => false,
+            Self::Compact => value.contains([',', '[', ']', '{', '}', ':']),
+            Self::Json => true,
         };
-        match self {
-            Self::Map(entries) if !entries.is_empty() => {
-                for (key, part) in entries {
-                    begin(text);
-                    quote(text, key);
-                    text.push(':');
-                    part.write_behind(text, indent);
-                }
-            }
-            Self::List(items) if !items.is_empty() => {
-                for item in items {
-                    begin(text);
-                    text.push('-');
-                    match item {
-                        Self::Map(entries) if !entries.is_empty() => {
-                            text.push(' ');
-                            item.write(text, indent + 2, true);
-                        }
-                        _ => item.write_behind(text, indent),
-                    }
-                }
-            }
-            single => {
-                begin(text);
-                single.write_single(text);
-                text.push('\n');
-            }
-        }
+        if needs_quotes || !is_plain(value) { in_quotes(value) } else { value.to_owned() }
     }
 
-    /// Writes the part behind a colon or a dash, on the same line if it is a single value.
-    fn write_behind(&self, text: &mut String, indent: usize) {
-        match self {
-            Self::Value { .. } => {
-                let length = text.len();
-                text.push(' ');
-                self.write_single(text);
-                if text.len() == length + 1 {
-                    text.pop();
-                }
-                text.push('\n');
-            }
-            _ if self.is_empty() => {
-                text.push(' ');
-                self.write_single(text);
-                text.push('\n');
-            }
-            _ => {
-                text.push('\n');
-                self.write(text, indent + 2, false);
-            }
-        }
+    /// A value on one line, after its key if it has one.
+    pub(super) fn flow(self, key: Option<&str>, part: &Part) -> String {
+        let within = part.members().into_iter().map(|(key, part)| self.flow(key, part)).collect::<Vec<_>>().join(", ");
+        let value = match part {
+            Part::Value { text, bare: true } => text.clone(),
+            Part::Value { text, bare: false } => self.string(text),
+            Part::List(_) => format!("[{within}]"),
+            Part::Map(entries) if entries.is_empty() => "{}".to_owned(),
+            Part::Map(_) => format!("{{ {within} }}"),
+        };
+        key.map_or_else(|| value.clone(), |key| format!("{}: {value}", self.string(key)))
     }
 
-    fn write_single(&self, text: &mut String) {
-        match self {
-            Self::Value { text: value, bare: true } => text.push_str(value),
-            Self::Value { text: value, bare: false } => quote(text, value),
-            Self::List(_) => text.push_str("[]"),
-            Self::Map(_) => text.push_str("{}"),
-        }
+    /// The lines of an entry or an item.
+    pub(super) fn block(self, key: Option<&str>, part: &Part, indent: usize) -> String {
+        let margin = " ".repeat(indent);
+        let is_flat = part.depth() <= usize::from(self != Self::Blocks);
+        let within = || self.block_members(part, indent + 2);
+        let lines = match key {
+            Some(_) if is_flat => self.flow(key, part),
+            Some(key) => format!("{}:\n{}", self.string(key), within()),
+            None if is_flat && part.members().len() != 1 => format!("- {}", self.flow(None, part)),
+            None => format!("- {}", within().trim_start()),
+        };
+        format!("{margin}{}\n", lines.trim_end())
+    }
+
+    fn block_members(self, part: &Part, indent: usize) -> String {
+        part.members().into_iter().map(|(key, part)| self.block(key, part, indent)).collect()
     }
 }
 
-/// Writes a text so that it is read as that text.
-fn quote(text: &mut String, value: &str) {
-    if is_plain(value) { text.push_str(value) } else { in_quotes(text, value) }
-}
-
-pub(super) fn in_quotes(text: &mut String, value: &str) {
-    text.push('"');
+fn in_quotes(value: &str) -> String {
+    let mut text = String::from('"');
     for c in value.chars() {
         match c {
             '"' => text.push_str("\\\""),
@@ -116,11 +107,11 @@ pub(super) fn in_quotes(text: &mut String, value: &str) {
             c => text.push(c),
         }
     }
-    text.push('"');
+    text + "\""
 }
 
 /// Whether a text can stand without quotes and is still a text.
-pub(super) fn is_plain(value: &str) -> bool {
+fn is_plain(value: &str) -> bool {
     let first = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '/' || c == '(';
     let inner = |c: char| c.is_alphanumeric() || c.is_ascii_graphic() || c == ' ';
     value.starts_with(first)

@@ -1,60 +1,42 @@
 //! The parts of a policy about the end of a migration: scheduled verifications, and the cut-over.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
 use super::HOUR;
 use crate::quantity::TimeLimit;
-use crate::yaml::decode::{Decode, Decoder};
-use crate::yaml::tree::Node;
+use crate::yaml::section::section;
 use crate::yaml::values::choice;
 
 const DAY_SECONDS: u64 = 24 * 3_600;
 
-/// Skein compares each published table with its source again and again.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
-pub struct Verify {
-    /// The time between two verifications of a table.
-    pub every: TimeLimit,
-    /// Whether to compare only metadata, and read no rows.
-    pub quick: bool,
-}
-
-impl Default for Verify {
-    fn default() -> Self {
-        Self { every: TimeLimit::of_seconds(7 * DAY_SECONDS), quick: false }
+section! {
+    /// Skein compares each published table with its source again and again.
+    #[derive(Copy)]
+    #[serde(default)]
+    pub struct Verify: Default {
+        /// The time between two verifications of a table.
+        every: TimeLimit = or(TimeLimit::of_seconds(7 * DAY_SECONDS)),
+        /// Whether to compare only metadata, and read no rows.
+        quick: bool = or_default(),
     }
 }
 
-impl Decode for Verify {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        let usual = Self::default();
-        decoder.object(node, |fields| Self {
-            every: fields.or("every", usual.every),
-            quick: fields.or("quick", usual.quick),
-        })
+section! {
+    /// How `skein cutover` moves the writing jobs to the new tables.
+    #[serde(default)]
+    pub struct CutoverRules: Default {
+        /// The way in which the writers are stopped.
+        stop: StopWriters = or_default(),
+        /// How long the source must stay unchanged after the writers were stopped.
+        quiet: TimeLimit = or(TimeLimit::of_seconds(15 * 60)),
+        /// How long the writers may be kept waiting before the cut-over is aborted. It must be longer than `quiet`.
+        timeout: TimeLimit = or(HOUR),
+        /// The time between the cut-over and the earliest `skein retire`.
+        probation: TimeLimit = or(TimeLimit::of_seconds(14 * DAY_SECONDS)),
+        /// Whether the Iceberg table takes the source's name. Both must be in one metastore whose connection allows it.
+        rename: bool = or_default(),
+        /// The items of a table's readiness that must be met before its cut-over begins. The others only warn. By default
+        /// they are `views`, `timestamps` and `external`, and also `writersMoved` if the policy has a mask or `rename`.
+        require: Option<Vec<ReadinessKey>> = optional(),
     }
-}
-
-/// How `skein cutover` moves the writing jobs to the new tables.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default, rename_all = "camelCase", deny_unknown_fields)]
-pub struct CutoverRules {
-    /// The way in which the writers are stopped.
-    pub stop: StopWriters,
-    /// How long the source must stay unchanged after the writers were stopped.
-    pub quiet: TimeLimit,
-    /// How long the writers may be kept waiting before the cut-over is aborted. It must be longer than `quiet`.
-    pub timeout: TimeLimit,
-    /// The time between the cut-over and the earliest `skein retire`.
-    pub probation: TimeLimit,
-    /// Whether the Iceberg table takes the source's name. Both must be in one metastore whose connection allows it.
-    pub rename: bool,
-    /// The items of a table's readiness that must be met before its cut-over begins. The others only warn. By default
-    /// they are `views`, `timestamps` and `external`, and also `writersMoved` if the policy has a mask or `rename`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub require: Option<Vec<ReadinessKey>>,
 }
 
 choice! {
@@ -105,31 +87,4 @@ choice! {
         /** Skein runs the `cutover.command` of the source's connection. */
         Command = "command",
     } default Confirm
-}
-
-impl Default for CutoverRules {
-    fn default() -> Self {
-        Self {
-            stop: StopWriters::Confirm,
-            quiet: TimeLimit::of_seconds(15 * 60),
-            timeout: HOUR,
-            probation: TimeLimit::of_seconds(14 * DAY_SECONDS),
-            rename: false,
-            require: None,
-        }
-    }
-}
-
-impl Decode for CutoverRules {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        let usual = Self::default();
-        decoder.object(node, |fields| Self {
-            stop: fields.or("stop", usual.stop),
-            quiet: fields.or("quiet", usual.quiet),
-            timeout: fields.or("timeout", usual.timeout),
-            probation: fields.or("probation", usual.probation),
-            rename: fields.or("rename", usual.rename),
-            require: fields.optional("require"),
-        })
-    }
 }

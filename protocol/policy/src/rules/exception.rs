@@ -2,8 +2,6 @@
 
 use std::borrow::Cow;
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use skein_model::glob::Glob;
 use skein_model::ids::TableName;
 
@@ -12,27 +10,28 @@ use super::{ColumnRule, KINDS, SchemaRules};
 use crate::error::PolicyCode;
 use crate::yaml::decode::{Decode, Decoder};
 use crate::yaml::keys::keys;
+use crate::yaml::section::section;
 use crate::yaml::tree::Node;
 
-/// Tables whose columns have rules of their own.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Exception {
-    /// The tables that the exception applies to.
-    #[schemars(length(min = 1))]
-    pub datasets: Vec<Glob>,
-    /// Whether the rules of `spec.schema` apply too. By default they do not: `schema` replaces all of them, including
-    /// the masks.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub extends: bool,
-    /// With `extends`: rules of `spec.schema` that do not apply.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub without: Vec<OmittedRule>,
-    /// The column rules of these tables. With `extends`, a rule replaces the general rule of the same kind for the same
-    /// column. A `compute` also replaces the column's `cast`, and a `drop` replaces all of its rules. This `order`
-    /// comes first, and `types` are merged key by key.
-    #[serde(default)]
-    pub schema: SchemaRules,
+section! {
+    /// Tables whose columns have rules of their own.
+    pub struct Exception {
+        /// The tables that the exception applies to.
+        #[schemars(length(min = 1))]
+        datasets: Vec<Glob> = some(),
+        /// Whether the rules of `spec.schema` apply too. By default they do not: `schema` replaces all of them, including
+        /// the masks.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        extends: bool = or_default(),
+        /// With `extends`: rules of `spec.schema` that do not apply.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        without: Vec<OmittedRule> = or_default(),
+        /// The column rules of these tables. With `extends`, a rule replaces the general rule of the same kind for the same
+        /// column. A `compute` also replaces the column's `cast`, and a `drop` replaces all of its rules. This `order`
+        /// comes first, and `types` are merged key by key.
+        #[serde(default)]
+        schema: SchemaRules = or_default(),
+    }
 }
 
 keys! {
@@ -118,16 +117,5 @@ impl Exception {
         }
         merged.append(&mut rest);
         merged
-    }
-}
-
-impl Decode for Exception {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            datasets: fields.some("datasets"),
-            extends: fields.or_default("extends"),
-            without: fields.or_default("without"),
-            schema: fields.or_default("schema"),
-        })
     }
 }

@@ -1,7 +1,5 @@
 //! `schema.mask`: the values of a column, or of a field of a struct, are replaced and appear nowhere.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use skein_model::expr::{Expression, KEYED_HASH, Kind, quote_text};
 use skein_model::note::RuleNote;
 use skein_model::types::DataType;

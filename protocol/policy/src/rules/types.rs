@@ -1,8 +1,5 @@
 //! How types that Iceberg lacks are carried over.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
 use crate::yaml::decode::Decode;
 use crate::yaml::keys::keys;
 use crate::yaml::values::choice;

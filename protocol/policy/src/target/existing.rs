@@ -1,7 +1,5 @@
 //! What a policy does with a target table that exists.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use skein_model::plan::change::ChangeMode;
 
 use crate::OrderBy;

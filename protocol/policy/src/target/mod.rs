@@ -18,6 +18,7 @@ use super::clean::OrderBy;
 use super::error::PolicyCode;
 use super::quantity::FileSize;
 use super::yaml::decode::{BadText, Decode, Decoder};
+use super::yaml::section::section;
 use super::yaml::tree::{Node, Value};
 use super::yaml::values::{as_text, choice};
 pub use existing::{IfTableExists, Upsert};
@@ -33,48 +34,47 @@ pub const MIN_ZSTD_LEVEL: u8 = 1;
 /// Greatest level of zstd.
 pub const MAX_ZSTD_LEVEL: u8 = 22;
 
-/// Where the data goes.
-#[serde_with::skip_serializing_none]
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Target {
-    /// The name of a connection of kind `iceberg`.
-    #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
-    pub connection: ConnectionName,
-    /// The new table's name. `{database}` and `{table}` are replaced by the source's names, and the rest may have
-    /// letters, digits, `_` and `-`. Changing it does not move a published table.
-    #[serde(default)]
-    pub name: NameTemplate,
-    /// How target tables are partitioned.
-    #[serde(default)]
-    pub partitioning: Partitioning,
-    /// The order of rows within each data file, and the tables' sort order.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub sort_by: Vec<OrderBy>,
-    /// The Iceberg format version; by default 2. Version 3 adds row lineage, but not every engine reads it.
-    #[schemars(range(min = MIN_FORMAT_VERSION, max = MAX_FORMAT_VERSION))]
-    pub format_version: Option<u8>,
-    /// The target size of data files, from 1MiB to 64GiB; by default 512MiB. It also sets
-    /// `write.target-file-size-bytes`.
-    pub file_size: Option<FileSize>,
-    /// The compression level of data files, which also sets `write.parquet.compression-level`. By default it is 3, with
-    /// faster settings where files stay about as small.
-    #[schemars(range(min = MIN_ZSTD_LEVEL, max = MAX_ZSTD_LEVEL))]
-    pub zstd_level: Option<u8>,
-    /// Whether to publish the number of distinct values of each column, as Puffin statistics for query planners.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub distinct_counts: bool,
-    /// At most 100 properties of the new tables, each of at most 256 characters. They override the source's. Properties
-    /// that Iceberg, a Hive Metastore or Skein (`skein.*`) manages cannot be set, except `skein.disjoint.*`.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(extend("maxProperties" = properties::MAX_PROPERTIES))]
-    pub table_properties: BTreeMap<String, String>,
-    /// The behaviour if the table exists; by default `refuse`.
-    pub if_exists: Option<IfTableExists>,
-    /// For `ifExists: upsert`: the key of a row, and the order that decides which row of a key is kept.
-    pub upsert: Option<Upsert>,
-    /// For `strategy: merge`: the name of a new column that holds each row's source table.
-    pub origin_column: Option<String>,
+section! {
+    /// Where the data goes.
+    pub struct Target {
+        /// The name of a connection of kind `iceberg`.
+        #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
+        connection: ConnectionName = required(),
+        /// The new table's name. `{database}` and `{table}` are replaced by the source's names, and the rest may have
+        /// letters, digits, `_` and `-`. Changing it does not move a published table.
+        #[serde(default)]
+        name: NameTemplate = or_default(),
+        /// How target tables are partitioned.
+        #[serde(default)]
+        partitioning: Partitioning = or_default(),
+        /// The order of rows within each data file, and the tables' sort order.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        sort_by: Vec<OrderBy> = or_default(),
+        /// The Iceberg format version; by default 2. Version 3 adds row lineage, but not every engine reads it.
+        #[schemars(range(min = MIN_FORMAT_VERSION, max = MAX_FORMAT_VERSION))]
+        format_version: Option<u8> = within(MIN_FORMAT_VERSION..=MAX_FORMAT_VERSION),
+        /// The target size of data files, from 1MiB to 64GiB; by default 512MiB. It also sets
+        /// `write.target-file-size-bytes`.
+        file_size: Option<FileSize> = optional(),
+        /// The compression level of data files, which also sets `write.parquet.compression-level`. By default it is 3, with
+        /// faster settings where files stay about as small.
+        #[schemars(range(min = MIN_ZSTD_LEVEL, max = MAX_ZSTD_LEVEL))]
+        zstd_level: Option<u8> = within(MIN_ZSTD_LEVEL..=MAX_ZSTD_LEVEL),
+        /// Whether to publish the number of distinct values of each column, as Puffin statistics for query planners.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        distinct_counts: bool = or_default(),
+        /// At most 100 properties of the new tables, each of at most 256 characters. They override the source's. Properties
+        /// that Iceberg, a Hive Metastore or Skein (`skein.*`) manages cannot be set, except `skein.disjoint.*`.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        #[schemars(extend("maxProperties" = properties::MAX_PROPERTIES))]
+        table_properties: BTreeMap<String, String> = with(properties::decode).unwrap_or_default(),
+        /// The behaviour if the table exists; by default `refuse`.
+        if_exists: Option<IfTableExists> = optional().filter(|mode| *mode != IfTableExists::Refuse),
+        /// For `ifExists: upsert`: the key of a row, and the order that decides which row of a key is kept.
+        upsert: Option<Upsert> = optional(),
+        /// For `strategy: merge`: the name of a new column that holds each row's source table.
+        origin_column: Option<String> = optional(),
+    }
 }
 
 /// A template of target names: `namespace.table`, with `{database}` and `{table}` standing for the source's names.
@@ -188,19 +188,18 @@ choice! {
     } default Keep
 }
 
-/// One partition field.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct PartitionBy {
-    /// A column of the target (after renaming, with added columns).
-    pub column: String,
-    /// `identity`, `year`, `month`, `day`, `hour`, `bucket[N]` or `truncate[W]`. One column cannot have two time
-    /// transforms.
-    #[serde(default = "identity")]
-    pub transform: Transform,
-    /// The field's name; by default as Iceberg names it: `column` for identity, else `column_day`, `column_bucket`, `column_trunc`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub name: Option<String>,
+section! {
+    /// One partition field.
+    pub struct PartitionBy {
+        /// A column of the target (after renaming, with added columns).
+        column: String = required(),
+        /// `identity`, `year`, `month`, `day`, `hour`, `bucket[N]` or `truncate[W]`. One column cannot have two time
+        /// transforms.
+        #[serde(default = "identity")]
+        transform: Transform = or(Transform::Identity),
+        /// The field's name; by default as Iceberg names it: `column` for identity, else `column_day`, `column_bucket`, `column_trunc`.
+        name: Option<String> = optional(),
+    }
 }
 
 fn identity() -> Transform {
@@ -221,25 +220,6 @@ impl PartitionBy {
             Transform::Truncate(_) => "_trunc",
         };
         self.name.clone().unwrap_or_else(|| format!("{}{suffix}", self.column))
-    }
-}
-
-impl Decode for Target {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            connection: fields.required("connection"),
-            name: fields.or_default("name"),
-            partitioning: fields.or_default("partitioning"),
-            sort_by: fields.or_default("sortBy"),
-            format_version: fields.within("formatVersion", MIN_FORMAT_VERSION..=MAX_FORMAT_VERSION),
-            file_size: fields.optional("fileSize"),
-            zstd_level: fields.within("zstdLevel", MIN_ZSTD_LEVEL..=MAX_ZSTD_LEVEL),
-            distinct_counts: fields.or_default("distinctCounts"),
-            table_properties: fields.or_default::<properties::Properties>("tableProperties").0,
-            if_exists: fields.optional("ifExists").filter(|mode| *mode != IfTableExists::Refuse),
-            upsert: fields.optional("upsert"),
-            origin_column: fields.optional("originColumn"),
-        })
     }
 }
 
@@ -270,16 +250,6 @@ impl Decode for Partitioning {
                 Self::default()
             }
         }
-    }
-}
-
-impl Decode for PartitionBy {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        decoder.object(node, |fields| Self {
-            column: fields.required("column"),
-            transform: fields.or("transform", Transform::Identity),
-            name: fields.optional("name"),
-        })
     }
 }
 

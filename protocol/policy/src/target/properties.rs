@@ -1,12 +1,12 @@
 //! Properties that a policy gives its tables.
 //!
-//! In: a mapping of names to texts. Out: [`Properties`]. Holds: which names are Iceberg's, the catalogs' or Skein's own.
+//! In: a mapping of names to texts. Holds: which names are Iceberg's, the catalogs' or Skein's own.
 //! Not here: the properties that every table gets (the engine).
 
 use std::collections::BTreeMap;
 
 use crate::error::PolicyCode;
-use crate::yaml::decode::{BadText, Decode, Decoder};
+use crate::yaml::decode::{BadText, Decoder};
 use crate::yaml::tree::Node;
 use crate::yaml::values::texts_by_name;
 
@@ -49,20 +49,14 @@ const METASTORES: &str = "the Hive Metastore sets this property";
 /// What begins so is Skein's.
 const OWN: &str = "skein.";
 
-/// Properties of target tables.
-#[derive(Debug, Default)]
-pub(super) struct Properties(pub(super) BTreeMap<String, String>);
-
-impl Decode for Properties {
-    fn decode(node: &Node, decoder: &mut Decoder<'_>) -> Self {
-        let properties = texts_by_name(node, decoder, name, PolicyCode::PolicyOutOfRange, value);
-        if properties.len() > MAX_PROPERTIES {
-            let message =
-                format!("a table has at most {MAX_PROPERTIES} properties, and these are {}", properties.len());
-            decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, None);
-        }
-        Self(properties)
+/// Reads the properties of target tables.
+pub(super) fn decode(node: &Node, decoder: &mut Decoder<'_>) -> BTreeMap<String, String> {
+    let properties = texts_by_name(node, decoder, name, PolicyCode::PolicyOutOfRange, value);
+    if properties.len() > MAX_PROPERTIES {
+        let message = format!("a table has at most {MAX_PROPERTIES} properties, and these are {}", properties.len());
+        decoder.report(node.at, PolicyCode::PolicyOutOfRange, message, None);
     }
+    properties
 }
 
 /// Whether a property of a source table may go to its target. Those that steer Iceberg's readers and writers may not: only a policy

@@ -50,7 +50,7 @@ fn whole_documents_that_cannot_be_read() {
         ("a: 1\n---\nb: 2", "2:1 a second document begins"),
         ("a: *x", "1:4 while parsing node, found unknown anchor"),
         ("a: &x [*x]", "1:8 the alias refers to a value that contains it"),
-        ("a: !secret x", "1:12 the tag `!secret` is not allowed"),
+        ("a: !secret x", "1:12 tags are not allowed"),
         ("[a]: b", "1:1 a key must be a string"),
         ("a: \u{0}b", "1:4 the character U+0000 is not allowed"),
     ] {

@@ -6,10 +6,10 @@
 
 use std::ops::RangeInclusive;
 
-use skein_model::expr::nearest::nearest;
 use skein_model::expr::{Expression, Kind};
 
 use super::fields::Fields;
+use super::mismatch::Mismatch;
 use super::scalar::{Meaning, Scalar};
 use super::tree::{Entry, Node, Position, Value};
 use crate::error::{Path, PathSegment, PolicyCode, PolicyError};
@@ -47,6 +47,11 @@ impl<'t> Decoder<'t> {
         self.errors.push(PolicyError { code, message: message.into(), path, line: at.line, column: at.column, hint });
     }
 
+    /// Notes that the value at the present path does not fit.
+    pub(crate) fn refuse(&mut self, at: Position, mismatch: Mismatch) {
+        self.report(at, mismatch.code, mismatch.message, mismatch.hint);
+    }
+
     /// Works one step further down.
     pub(crate) fn within<T>(&mut self, step: PathSegment, work: impl FnOnce(&mut Self) -> T) -> T {
         self.path.push(step);
@@ -77,8 +82,7 @@ impl<'t> Decoder<'t> {
             return Some(scalar.text());
         }
         let hint = format!("put it in quotes: \"{}\"", scalar.text());
-        let message = format!("a string is expected, and this is {}", scalar.meaning().noun());
-        self.report(node.at, PolicyCode::PolicyWrongType, message, Some(hint));
+        self.refuse(node.at, Mismatch::wrong_type("a string", scalar.meaning().noun()).with_hint(hint));
         None
     }
 
@@ -117,31 +121,18 @@ impl<'t> Decoder<'t> {
 
     /// One of the texts of `choices`.
     pub(crate) fn choice<T: Copy>(&mut self, node: &Node, choices: &[(&'static str, T)]) -> Option<T> {
-        let names = || choices.iter().map(|(name, _)| *name);
-        let listed = || format!("one of: {}", names().collect::<Vec<_>>().join(", "));
+        let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
         let scalar = self.scalar(node, "a string")?;
         // Quotes would not help, as they do for other strings.
-        if scalar.meaning() != Meaning::Text && !names().any(|name| name == scalar.text()) {
-            let hint = match choices {
-                [(only, _)] => format!("write `{only}`, or remove the key"),
-                _ => listed(),
-            };
-            let message = format!("a keyword is expected, and this is {}", scalar.meaning().noun());
-            self.report(node.at, PolicyCode::PolicyWrongType, message, Some(hint));
+        if scalar.meaning() != Meaning::Text && !names.contains(&scalar.text()) {
+            self.refuse(node.at, Mismatch::wrong_type("a keyword", scalar.meaning().noun()).with_choices(&names));
             return None;
         }
         let text = self.text(node)?;
         if let Some((_, value)) = choices.iter().find(|(name, _)| *name == text) {
             return Some(*value);
         }
-        let close = nearest(text, names()).map(|name| format!("did you mean `{name}`? "));
-        let hint = format!("{}{}", close.unwrap_or_default(), listed());
-        self.report(
-            node.at,
-            PolicyCode::PolicyUnknownValue,
-            format!("`{text}` is not a value of this key"),
-            Some(hint),
-        );
+        self.refuse(node.at, Mismatch::unknown_value(text, &names));
         None
     }
 
@@ -191,8 +182,7 @@ impl<'t> Decoder<'t> {
         if null {
             self.report(node.at, PolicyCode::PolicyMissingKey, format!("a value is missing: {wanted}"), None);
         } else {
-            let message = format!("{wanted} is expected, and this is {found}");
-            self.report(node.at, PolicyCode::PolicyWrongType, message, None);
+            self.refuse(node.at, Mismatch::wrong_type(wanted, found));
         }
     }
 

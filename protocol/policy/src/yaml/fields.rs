@@ -4,12 +4,15 @@
 
 use std::ops::RangeInclusive;
 
-use skein_model::expr::nearest::nearest;
+use skein_model::expr::{Expression, Kind};
 
-use super::decode::{Decode, Decoder, distinct, filled};
+use super::decode::{BadText, Decode, Decoder, distinct, filled};
+use super::mismatch::Mismatch;
 use super::scalar::Meaning;
 use super::tree::{Entry, Node, Position, Value};
 use crate::error::{PathSegment, PolicyCode};
+
+type ParseText = fn(&str) -> Result<String, BadText>;
 
 /// The keys of one mapping.
 pub(crate) struct Fields<'d, 'n, 't> {
@@ -18,7 +21,7 @@ pub(crate) struct Fields<'d, 'n, 't> {
     entries: &'n [Entry],
     /// It is no mapping at all; nothing more is said of its keys.
     broken: bool,
-    known: Vec<&'static str>,
+    known: Vec<String>,
 }
 
 impl<'d, 'n, 't> Fields<'d, 'n, 't> {
@@ -28,7 +31,7 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
     }
 
     /// A key that must be there.
-    pub(crate) fn required<T: Decode>(&mut self, key: &'static str) -> T {
+    pub(crate) fn required<T: Decode>(&mut self, key: &str) -> T {
         self.optional(key).unwrap_or_else(|| {
             self.missing(key);
             T::blank()
@@ -36,22 +39,22 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
     }
 
     /// A key that may be missing or empty.
-    pub(crate) fn optional<T: Decode>(&mut self, key: &'static str) -> Option<T> {
+    pub(crate) fn optional<T: Decode>(&mut self, key: &str) -> Option<T> {
         self.with(key, |node, decoder| T::decode(node, decoder))
     }
 
     /// A value that may be missing, and then is its type's default.
-    pub(crate) fn or_default<T: Decode + Default>(&mut self, key: &'static str) -> T {
+    pub(crate) fn or_default<T: Decode + Default>(&mut self, key: &str) -> T {
         self.optional(key).unwrap_or_default()
     }
 
     /// A key with a default.
-    pub(crate) fn or<T: Decode>(&mut self, key: &'static str, default: T) -> T {
+    pub(crate) fn or<T: Decode>(&mut self, key: &str, default: T) -> T {
         self.optional(key).unwrap_or(default)
     }
 
     /// A whole number within `range`, which may be missing.
-    pub(crate) fn within<T>(&mut self, key: &'static str, range: RangeInclusive<T>) -> Option<T>
+    pub(crate) fn within<T>(&mut self, key: &str, range: RangeInclusive<T>) -> Option<T>
     where
         T: Copy + Into<i64> + TryFrom<i64>,
     {
@@ -60,13 +63,28 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
         number.and_then(|number| T::try_from(number).ok())
     }
 
+    /// A string in a form of its own, which may be missing. `code` is that of a wrong form.
+    pub(crate) fn parsed(&mut self, key: &str, code: PolicyCode, parse: ParseText) -> Option<String> {
+        self.with(key, |node, decoder| decoder.parse(node, code, parse).unwrap_or_default())
+    }
+
+    /// The same for a key that must be there.
+    pub(crate) fn parsed_required(&mut self, key: &str, code: PolicyCode, parse: ParseText) -> String {
+        self.parsed(key, code, parse).unwrap_or_else(|| self.required(key))
+    }
+
+    /// A condition on a row, which may be missing.
+    pub(crate) fn row_condition(&mut self, key: &str) -> Option<Expression> {
+        self.with(key, |node, decoder| decoder.predicate(node, Kind::Row)).flatten()
+    }
+
     /// A list in which nothing stands twice.
-    pub(crate) fn set<T: Decode + PartialEq>(&mut self, key: &'static str) -> Option<Vec<T>> {
+    pub(crate) fn set<T: Decode + PartialEq>(&mut self, key: &str) -> Option<Vec<T>> {
         self.with(key, |node, decoder| distinct(node, decoder))
     }
 
     /// A list that must be there, with at least one item and nothing twice.
-    pub(crate) fn some<T: Decode + PartialEq>(&mut self, key: &'static str) -> Vec<T> {
+    pub(crate) fn some<T: Decode + PartialEq>(&mut self, key: &str) -> Vec<T> {
         self.with(key, filled).unwrap_or_else(|| {
             self.missing(key);
             Vec::new()
@@ -74,13 +92,9 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
     }
 
     /// A key that is read in its own way; absent when the key is missing or has no value.
-    pub(crate) fn with<T>(
-        &mut self,
-        key: &'static str,
-        read: impl FnOnce(&'n Node, &mut Decoder<'_>) -> T,
-    ) -> Option<T> {
-        if !self.known.contains(&key) {
-            self.known.push(key);
+    pub(crate) fn with<T>(&mut self, key: &str, read: impl FnOnce(&'n Node, &mut Decoder<'_>) -> T) -> Option<T> {
+        if !self.known.iter().any(|known| known == key) {
+            self.known.push(key.to_owned());
         }
         let entry = self.entries.iter().find(|entry| entry.key == key)?;
         if matches!(&entry.value.value, Value::Scalar(scalar) if scalar.meaning() == Meaning::Null) {
@@ -104,7 +118,7 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
         self.decoder
     }
 
-    fn missing(&mut self, key: &'static str) {
+    fn missing(&mut self, key: &str) {
         if self.broken {
             return;
         }
@@ -120,20 +134,10 @@ impl<'d, 'n, 't> Fields<'d, 'n, 't> {
 
     /// Notes the keys that nothing asked for.
     pub(crate) fn finish(self) {
-        for entry in self.entries.iter().filter(|entry| !self.known.contains(&entry.key.as_str())) {
-            let close = nearest(&entry.key, self.known.iter().copied());
-            let hint = if entry.key == "<<" {
-                "merge keys are not supported; write the keys out".to_owned()
-            } else if entry.key.ends_with([')', '>']) {
-                "within { } a type with a comma needs quotes: \"decimal(18,4)\"".to_owned()
-            } else if let Some(close) = close {
-                format!("did you mean `{close}`?")
-            } else {
-                format!("known here: {}", self.known.join(", "))
-            };
-            let message = format!("the key `{}` is unknown here", entry.key);
+        let known: Vec<&str> = self.known.iter().map(String::as_str).collect();
+        for entry in self.entries.iter().filter(|entry| !known.contains(&entry.key.as_str())) {
             self.decoder.within(PathSegment::Key(entry.key.clone()), |decoder| {
-                decoder.report(entry.key_at, PolicyCode::PolicyUnknownKey, message, Some(hint));
+                decoder.refuse(entry.key_at, Mismatch::unknown_key(&entry.key, &known));
             });
         }
     }

@@ -1,11 +1,13 @@
 //! From YAML text to typed values, with the line and column of every error.
 
-pub(super) mod bounded;
 pub(crate) mod decode;
+pub(super) mod deserializer;
+pub(super) mod document;
 mod fields;
 pub(crate) mod keys;
+pub(super) mod mismatch;
 pub(crate) mod names;
-pub(super) mod places;
 pub(crate) mod scalar;
+pub(crate) mod section;
 pub(crate) mod tree;
 pub(crate) mod values;

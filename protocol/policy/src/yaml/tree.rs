@@ -18,6 +18,13 @@ pub const MAX_DOCUMENT_DEPTH: usize = 16;
 /// Most keys and values of a document, counted after aliases are replaced by what they stand for.
 pub const MAX_DOCUMENT_VALUES: usize = 20_000;
 
+/// Bounds on a document, as written and after its aliases are expanded.
+#[derive(Clone, Copy)]
+pub(super) struct Limits {
+    pub(super) bytes: usize,
+    pub(super) values: usize,
+}
+
 /// A place in a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Position {
@@ -61,23 +68,22 @@ pub(crate) struct Entry {
 }
 
 impl Node {
-    /// The value that `path` leads to, or the last one on the way that exists.
-    pub(crate) fn locate(&self, path: &Path) -> &Self {
-        let mut node = self;
+    /// The value that `path` leads to, or the last one on the way that exists, with the position of its key or item. The
+    /// root has none.
+    pub(crate) fn locate(&self, path: &Path) -> (&Self, Option<Position>) {
+        let mut found = (self, None);
         for step in path.steps() {
-            let next = match (step, &node.value) {
+            let next = match (step, &found.0.value) {
                 (PathSegment::Key(key), Value::Map(entries)) => {
-                    entries.iter().find(|entry| entry.key == *key).map(|entry| &entry.value)
+                    entries.iter().find(|entry| entry.key == *key).map(|entry| (&entry.value, Some(entry.key_at)))
                 }
-                (PathSegment::Index(index), Value::List(items)) => items.get(*index),
+                (PathSegment::Index(index), Value::List(items)) => items.get(*index).map(|item| (item, Some(item.at))),
                 _ => None,
             };
-            match next {
-                Some(next) => node = next,
-                None => break,
-            }
+            let Some(next) = next else { break };
+            found = next;
         }
-        node
+        found
     }
 
     fn count(&self) -> usize {
@@ -106,23 +112,42 @@ impl Node {
     }
 }
 
-/// Reads `text` into a tree. Duplicate keys go to `errors` (the first one counts); whatever else is wrong ends the reading.
+/// Reads a policy into a tree. Duplicate keys go to `errors` (the first one counts); whatever else is wrong ends the reading.
 pub(crate) fn read(text: &str, errors: &mut Vec<PolicyError>) -> Result<Node, PolicyError> {
-    if text.len() > MAX_DOCUMENT_BYTES {
-        let message = format!("the document has {} bytes; {MAX_DOCUMENT_BYTES} are allowed", text.len());
+    let root = read_within(text, Limits { bytes: MAX_DOCUMENT_BYTES, values: MAX_DOCUMENT_VALUES }, errors)?;
+    root.ok_or_else(|| fault(PolicyCode::PolicySyntax, Position::START, "the document is empty", None))
+}
+
+/// The same for any document. An empty one has no tree.
+pub(super) fn read_within(
+    text: &str,
+    limits: Limits,
+    errors: &mut Vec<PolicyError>,
+) -> Result<Option<Node>, PolicyError> {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    if text.len() > limits.bytes {
+        let message = format!("the document has {} bytes; {} are allowed", text.len(), limits.bytes);
         return Err(fault(PolicyCode::PolicyTooLarge, Position::START, message, None));
     }
     refuse_control_characters(text)?;
-    let mut builder =
-        Builder { open: Vec::new(), anchors: HashMap::new(), values: 0, bytes: 0, root: None, documents: 0, errors };
+    let mut builder = Builder {
+        open: Vec::new(),
+        anchors: HashMap::new(),
+        limits,
+        values: 0,
+        bytes: 0,
+        root: None,
+        documents: 0,
+        errors,
+    };
     for event in Parser::new_from_str(text) {
         let (event, span) = event.map_err(|error| syntax(text, &error))?;
         builder.event(event, span)?;
     }
-    builder.root.ok_or_else(|| fault(PolicyCode::PolicySyntax, Position::START, "the document is empty", None))
+    Ok(builder.root)
 }
 
-fn fault(code: PolicyCode, at: Position, message: impl Into<String>, hint: Option<&str>) -> PolicyError {
+pub(super) fn fault(code: PolicyCode, at: Position, message: impl Into<String>, hint: Option<&str>) -> PolicyError {
     PolicyError {
         code,
         message: message.into(),
@@ -188,6 +213,7 @@ enum Open {
 struct Builder<'e> {
     open: Vec<Open>,
     anchors: HashMap<usize, Node>,
+    limits: Limits,
     values: usize,
     bytes: usize,
     root: Option<Node>,
@@ -250,9 +276,9 @@ impl Builder<'_> {
 
     fn add_bytes(&mut self, bytes: usize, at: Position) -> Result<(), PolicyError> {
         self.bytes += bytes;
-        if self.bytes > MAX_DOCUMENT_BYTES {
+        if self.bytes > self.limits.bytes {
             let message =
-                format!("the document has more than {MAX_DOCUMENT_BYTES} bytes after its aliases are expanded");
+                format!("the document has more than {} bytes after its aliases are expanded", self.limits.bytes);
             return Err(fault(PolicyCode::PolicyTooLarge, at, message, None));
         }
         Ok(())
@@ -269,8 +295,8 @@ impl Builder<'_> {
     /// Puts a complete value where it belongs.
     fn close(&mut self, node: Node, anchor: usize, count: usize) -> Result<(), PolicyError> {
         self.values += count;
-        if self.values > MAX_DOCUMENT_VALUES {
-            let message = format!("the document has more than {MAX_DOCUMENT_VALUES} keys and values");
+        if self.values > self.limits.values {
+            let message = format!("the document has more than {} keys and values", self.limits.values);
             return Err(fault(PolicyCode::PolicyTooLarge, node.at, message, None));
         }
         if anchor != 0 {
@@ -328,6 +354,12 @@ fn text_tag(tag: Option<&Tag>, at: Position) -> Result<bool, PolicyError> {
     match tag {
         None => Ok(false),
         Some(tag) if tag.is_yaml_core_schema() && tag.suffix == "str" => Ok(true),
-        Some(tag) => Err(fault(PolicyCode::PolicySyntax, at, format!("the tag `{tag}` is not allowed"), None)),
+        // The tag is not shown, because it may be a password that lacks its quotes.
+        Some(_) => Err(fault(
+            PolicyCode::PolicySyntax,
+            at,
+            "tags are not allowed",
+            Some("a string that begins with `!` needs quotes"),
+        )),
     }
 }

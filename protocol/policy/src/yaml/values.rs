@@ -94,19 +94,9 @@ impl Decode for DataType {
 /// Makes an enum of texts to choose from.
 macro_rules! choice {
     ($(#[$doc:meta])* $name:ident { $($(#[$about:meta])* $variant:ident = $text:literal,)+ } default $default:ident) => {
-        $(#[$doc])*
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
-        #[derive(derive_more::Display)]
-        pub enum $name {
-            $($(#[$about])* #[serde(rename = $text)] #[display($text)] $variant,)+
-        }
-
-        impl $name {
-            /// As the document has it.
-            #[must_use]
-            pub fn as_str(self) -> &'static str {
-                match self { $(Self::$variant => $text,)+ }
-            }
+        skein_model::named_enum! {
+            $(#[$doc])*
+            pub enum $name { $($(#[$about])* $variant = $text,)+ }
         }
 
         impl Default for $name {

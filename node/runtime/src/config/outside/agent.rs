@@ -3,13 +3,11 @@
 use std::time::Duration;
 
 use serde::Deserialize;
-use serde_yaml_ng::Value;
 use skein_agent::{ModelApi, ModelSettings};
 use skein_model::secret::Secret;
 
 use super::{Lookup, authorities, service_host};
 use crate::config::ConfigErrors;
-use crate::config::decode::section;
 
 /// How the agent works.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -22,11 +20,11 @@ pub struct AgentConfig {
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct AgentSection {
+pub(in crate::config) struct AgentSection {
     /// Whether the agent proposes fixes for stuck tables without being asked; by default true.
     background: Option<bool>,
     /// A language model that supports structured output. Without one, the agent makes no outside call.
-    model: Option<Value>,
+    model: Option<ModelSection>,
 }
 
 #[derive(Deserialize)]
@@ -62,10 +60,9 @@ struct ModelSection {
     sample_rows: bool,
 }
 
-pub(in crate::config) fn agent(value: Option<Value>, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> AgentConfig {
-    let AgentSection { background, model } = section(value, "agent", errors).unwrap_or_default();
-    let model = section(model, "agent.model", errors).map(|model| settings(model, lookup, errors));
-    AgentConfig { background: background.unwrap_or(true), model }
+pub(in crate::config) fn agent(given: AgentSection, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> AgentConfig {
+    let model = given.model.map(|model| settings(model, lookup, errors));
+    AgentConfig { background: given.background.unwrap_or(true), model }
 }
 
 fn settings(model: ModelSection, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> ModelSettings {
@@ -89,24 +86,15 @@ fn settings(model: ModelSection, lookup: Lookup<'_>, errors: &mut ConfigErrors) 
             "write a level that the model knows, such as low, medium or high",
         );
     }
-    let mut within = |key: &str, given: Option<u32>, usual: u32, most: u32| {
-        let value = given.unwrap_or(usual);
-        if !(1..=most).contains(&value) {
-            errors.add(
-                format!("agent.model.{key}"),
-                format!("it is {value}"),
-                format!("write 1 to {most}; {usual} is usual"),
-            );
-        }
-        value
-    };
+    let mut up_to =
+        |key: &str, given: Option<u32>, most: u32| errors.within(&format!("agent.model.{key}"), given, 1..=most);
     ModelSettings {
-        attempts: within("attempts", model.attempts, 3, 5),
-        max_tokens: model.max_tokens.map(|given| within("maxTokens", Some(given), 25_000, 100_000).into()),
+        attempts: up_to("attempts", model.attempts, 5).unwrap_or(3),
+        max_tokens: up_to("maxTokens", model.max_tokens, 100_000).map(Into::into),
         reasoning_effort: model.reasoning_effort,
-        calls_per_hour: within("callsPerHour", model.calls_per_hour, 100, 100_000) as usize,
-        tokens_per_hour: within("tokensPerHour", model.tokens_per_hour, 500_000, 1_000_000_000).into(),
-        timeout: Duration::from_secs(within("timeoutSeconds", model.timeout_seconds, 120, 600).into()),
+        calls_per_hour: up_to("callsPerHour", model.calls_per_hour, 100_000).unwrap_or(100) as usize,
+        tokens_per_hour: up_to("tokensPerHour", model.tokens_per_hour, 1_000_000_000).unwrap_or(500_000).into(),
+        timeout: Duration::from_secs(up_to("timeoutSeconds", model.timeout_seconds, 600).unwrap_or(120).into()),
         api: model.api,
         url: model.url,
         name: model.name,

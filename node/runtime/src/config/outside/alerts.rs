@@ -3,12 +3,10 @@
 //! Holds: the checks, and [`Secret`], which no log can show.
 
 use serde::Deserialize;
-use serde_yaml_ng::Value;
 use skein_model::secret::Secret;
 
 use super::{Lookup, authorities, service_host};
 use crate::config::ConfigErrors;
-use crate::config::decode::section;
 
 /// Shorter secrets can be found by trying.
 const MIN_SECRET_BYTES: usize = 16;
@@ -28,7 +26,7 @@ pub struct AlertConfig {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct AlertSection {
+pub(in crate::config) struct AlertSection {
     /// The webhook's URL: `https`, or `http` on loopback. Redirects are not followed.
     url: String,
     /// The key that signs each message, at least 16 bytes.
@@ -40,19 +38,15 @@ struct AlertSection {
     ca_file: Option<String>,
 }
 
-/// Decodes the section. Errors never show the address or the secret.
+/// Checks the section. Errors never show the address or the secret.
 pub(in crate::config) fn alerts(
-    value: Option<Value>,
+    given: AlertSection,
     lookup: Lookup<'_>,
     errors: &mut ConfigErrors,
 ) -> Option<AlertConfig> {
-    let AlertSection { url, secret, allow_hosts, ca_file } = section(value, "alerts", errors)?;
-    let before = errors.0.len();
+    let AlertSection { url, secret, allow_hosts, ca_file } = given;
     let authorities = authorities(ca_file, "alerts.caFile", lookup, errors);
-    if secret.len() < MIN_SECRET_BYTES {
-        let why = format!("it has less than {MIN_SECRET_BYTES} bytes");
-        errors.add("alerts.secret", why, "make one with `openssl rand -hex 32`");
-    }
+    errors.check_secret("alerts.secret", &secret, MIN_SECRET_BYTES);
     let host = match service_host(&url) {
         Ok(host) => host,
         Err(why) => {
@@ -65,12 +59,7 @@ pub(in crate::config) fn alerts(
         let next = "list the hosts that this node may call; a port belongs to it: [hooks.example.com, 10.0.0.7:8443]";
         errors.add("alerts.allowHosts", why, next);
     }
-    (errors.0.len() == before).then_some(AlertConfig {
-        url: Secret::new(url),
-        host,
-        secret: Secret::new(secret),
-        authorities,
-    })
+    Some(AlertConfig { url: Secret::new(url), host, secret: Secret::new(secret), authorities })
 }
 
 #[cfg(test)]
@@ -80,8 +69,8 @@ mod tests {
 
     fn read(yaml: &str) -> Result<AlertConfig, Vec<ConfigError>> {
         let mut errors = ConfigErrors::default();
-        let config = alerts(Some(serde_yaml_ng::from_str(yaml).unwrap()), &|_| Ok("no PEM".to_owned()), &mut errors);
-        config.ok_or(errors.0)
+        let config = alerts(skein_policy::read_yaml(yaml).unwrap(), &|_| Ok("no PEM".to_owned()), &mut errors);
+        config.filter(|_| errors.found.is_empty()).ok_or(errors.found)
     }
 
     #[test]

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use serde_yaml_ng::Value;
 use skein_model::connection::Connections;
 use skein_model::ids::ConnectionName;
 use skein_model::secret::Secret;
@@ -12,7 +11,7 @@ use skein_protocol::lineage::glue::AwsEnvironment;
 use skein_protocol::lineage::open_lineage::LineageSettings;
 
 use super::{Lookup, authorities, service_host};
-use crate::config::decode::{plain_name, section};
+use crate::config::section::items;
 use crate::config::{ConfigErrors, Reference};
 
 /// DataHub's route for OpenLineage. It would replace the schemas that it has ingested with those of the events.
@@ -53,7 +52,7 @@ enum KindKey {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct CatalogSection {
+pub(in crate::config) struct CatalogSection {
     /// The data catalog's unique name.
     name: String,
     /// The protocol.
@@ -79,18 +78,14 @@ struct CatalogSection {
 }
 
 pub(in crate::config) fn data_catalogs(
-    value: Option<Value>,
+    list: Vec<Option<CatalogSection>>,
     connections: &Connections,
     lookup: Lookup<'_>,
     errors: &mut ConfigErrors,
 ) -> Vec<DataCatalog> {
     let mut all: Vec<DataCatalog> = Vec::new();
-    for (index, item) in section::<Vec<Value>>(value, "dataCatalogs", errors).into_iter().flatten().enumerate() {
-        let at = format!("dataCatalogs[{index}]");
-        let Some(given) = section::<CatalogSection>(Some(item), &at, errors) else { continue };
-        for (key, why, next) in faults(&given, &all, connections) {
-            errors.add(format!("{at}.{key}"), why, next);
-        }
+    for (at, given) in items(list, "dataCatalogs") {
+        check(&given, &at, &all, connections, errors);
         let kind = match given.kind {
             KindKey::OpenLineage => DataCatalogKind::OpenLineage(LineageSettings {
                 namespace: given.namespace.unwrap_or(LineageSettings::default().namespace),
@@ -116,18 +111,20 @@ pub(in crate::config) fn data_catalogs(
     all
 }
 
-/// Each wrong key, with why and what to do.
-fn faults(
+fn check(
     given: &CatalogSection,
+    at: &str,
     earlier: &[DataCatalog],
     connections: &Connections,
-) -> Vec<(&'static str, String, &'static str)> {
-    let (mut faults, is_hub) = (Vec::new(), given.kind == KindKey::DataHub);
-    let taken = earlier.iter().any(|other| other.name == given.name).then(|| format!("{:?} is taken", given.name));
-    faults.extend(plain_name(&given.name).err().or(taken).map(|why| ("name", why, "for example `marquez`")));
-    faults.extend(service_host(&given.url).err().map(|why| ("url", why, "write https://HOST/PATH")));
+    errors: &mut ConfigErrors,
+) {
+    let is_hub = given.kind == KindKey::DataHub;
+    errors.check_name(&format!("{at}.name"), &given.name, earlier.iter().any(|other| other.name == given.name));
+    if let Err(why) = service_host(&given.url) {
+        errors.add(format!("{at}.url"), why, "write https://HOST/PATH");
+    }
     if is_hub && earlier.iter().any(|other| matches!(other.kind, DataCatalogKind::DataHub(_))) {
-        faults.push(("kind", "there is a DataHub already".to_owned(), "keep one of them"));
+        errors.add(format!("{at}.kind"), "there is a DataHub already", "keep one of them");
     }
     for (key, is_given, is_of_hub) in [
         ("namespace", given.namespace.is_some(), false),
@@ -137,14 +134,14 @@ fn faults(
         ("instances", given.instances.is_some(), true),
         ("personal", given.personal.is_some(), true),
     ] {
-        let why = format!("it is a key of kind {}", if is_of_hub { "datahub" } else { "openlineage" });
-        faults.extend((is_given && is_of_hub != is_hub).then_some((key, why, "remove it")));
+        if is_given && is_of_hub != is_hub {
+            let why = format!("it is a key of kind {}", if is_of_hub { "datahub" } else { "openlineage" });
+            errors.add(format!("{at}.{key}"), why, "remove it");
+        }
     }
     for (key, names) in [("platforms", &given.platforms), ("instances", &given.instances)] {
-        let unknown = names.iter().flat_map(BTreeMap::keys).filter(|name| !connections.contains_key(name));
-        faults.extend(
-            unknown.map(|name| (key, format!("there is no connection {name}"), "name one of the section connections")),
-        );
+        for name in names.iter().flat_map(BTreeMap::keys) {
+            errors.check_connection(&format!("{at}.{key}"), name, connections);
+        }
     }
-    faults
 }

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use lettre::Address;
 use lettre::message::Mailbox;
 use serde::Deserialize;
-use serde_yaml_ng::Value;
 use skein_ledger::access::groups::TEAM;
 use skein_model::outgoing::destination;
 use skein_model::secret::Secret;
@@ -15,7 +14,7 @@ use skein_protocol::messages::{DEFAULT_GATHER_MILLIS, Event, Rule};
 
 use super::{Lookup, authorities, needs_public_url, service_host};
 use crate::config::ConfigErrors;
-use crate::config::decode::{plain_name, section};
+use crate::config::section::items;
 use crate::config::tokens::check_teams;
 
 const MAX_GATHER_SECONDS: u64 = 3600;
@@ -39,11 +38,11 @@ pub struct MessagesConfig {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct MessagesSection {
+pub(in crate::config) struct MessagesSection {
     /// The mail server, for receivers with `email`.
-    smtp: Option<Value>,
+    smtp: Option<SmtpSection>,
     /// The receivers. Each has exactly one of `slack`, `msTeams`, `googleChat` and `email`.
-    receivers: Vec<Value>,
+    receivers: Vec<Option<ReceiverSection>>,
     /// How long Skein waits for further incidents of one cause before it sends a message, at most 3600; by default 30.
     gather_seconds: Option<u64>,
     /// The absolute path of a PEM file with certificate authorities to trust besides the system's.
@@ -100,35 +99,25 @@ struct SmtpSection {
 }
 
 pub(in crate::config) fn messages(
-    value: Option<Value>,
+    given: MessagesSection,
     public_url: Option<&str>,
     lookup: Lookup<'_>,
     errors: &mut ConfigErrors,
-) -> Option<MessagesConfig> {
-    let given: MessagesSection = section(value, "messages", errors)?;
-    let seconds = given.gather_seconds.unwrap_or(DEFAULT_GATHER_MILLIS / 1000);
-    if seconds > MAX_GATHER_SECONDS {
-        let next = format!("write at most {MAX_GATHER_SECONDS}");
-        errors.add("messages.gatherSeconds", format!("{seconds} seconds are too long"), next);
-    }
-    let has_smtp = given.smtp.as_ref().is_some_and(|smtp| !smtp.is_null());
+) -> MessagesConfig {
+    let seconds = errors.within("messages.gatherSeconds", given.gather_seconds, 0..=MAX_GATHER_SECONDS);
     let authorities = authorities(given.ca_file, "messages.caFile", lookup, errors);
     let mut config = MessagesConfig {
         rules: Vec::new(),
         webhooks: BTreeMap::new(),
-        smtp: section(given.smtp, "messages.smtp", errors).map(|given| smtp(given, authorities.clone(), errors)),
+        smtp: given.smtp.map(|given| smtp(given, authorities.clone(), errors)),
         authorities,
-        gather_millis: seconds.saturating_mul(1000),
+        gather_millis: seconds.map_or(DEFAULT_GATHER_MILLIS, |seconds| seconds * 1000),
         public_url: needs_public_url(public_url, "messages", errors),
     };
-    for (index, item) in given.receivers.into_iter().enumerate() {
-        let at = format!("messages.receivers[{index}]");
-        let Some(given) = section::<ReceiverSection>(Some(item), &at, errors) else { continue };
-        if config.rules.iter().any(|rule| rule.receiver == given.name) {
-            let why = format!("{:?} is taken", given.name);
-            errors.add(format!("{at}.name"), why, "choose another name");
-        }
-        if !given.email.is_empty() && !has_smtp {
+    for (at, given) in items(given.receivers, "messages.receivers") {
+        let is_taken = config.rules.iter().any(|rule| rule.receiver == given.name);
+        errors.check_name(&format!("{at}.name"), &given.name, is_taken);
+        if !given.email.is_empty() && config.smtp.is_none() {
             let next = "write smtp: { host: HOST, from: ADDRESS }";
             errors.add("messages.smtp", format!("it is missing, and {at} gets e-mail"), next);
         }
@@ -137,15 +126,12 @@ pub(in crate::config) fn messages(
             .webhooks
             .extend(given.webhooks().map(|(_, chat, url)| (given.name.clone(), (chat, Secret::new(url.clone())))));
     }
-    Some(config)
+    config
 }
 
 fn rule(given: &ReceiverSection, at: &str, errors: &mut ConfigErrors) -> Rule {
     let ReceiverSection { name, email, teams, events, .. } = given;
     let mut wrong = |key: &str, why: String, next: &str| errors.add(format!("{at}{key}"), why, next);
-    if let Err(why) = plain_name(name) {
-        wrong(".name", why, "for example `playlists-chat`");
-    }
     if given.webhooks().count() + usize::from(!email.is_empty()) != 1 {
         wrong("", "expected one of slack, msTeams, googleChat and email".to_owned(), "write one receiver for each");
     }

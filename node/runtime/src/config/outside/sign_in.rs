@@ -1,13 +1,11 @@
 //! The section `signIn`: the OpenID Connect provider at which people sign in.
 
 use serde::Deserialize;
-use serde_yaml_ng::Value;
 use skein_ledger::access::identity::Trust;
 use skein_model::secret::Secret;
 
 use super::{Lookup, authorities, needs_public_url, service_host};
 use crate::config::ConfigErrors;
-use crate::config::decode::section;
 use crate::config::groups::{GroupSection, rules};
 
 /// A working day.
@@ -38,7 +36,7 @@ pub struct SignInConfig {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-struct SignInSection {
+pub(in crate::config) struct SignInSection {
     /// The provider's name on the sign-in button; by default "your company account".
     label: Option<String>,
     /// The provider's issuer URL.
@@ -74,12 +72,11 @@ struct DeviceSection {
 }
 
 pub(in crate::config) fn sign_in(
-    value: Option<Value>,
+    given: SignInSection,
     public_url: Option<&str>,
     lookup: Lookup<'_>,
     errors: &mut ConfigErrors,
-) -> Option<SignInConfig> {
-    let given: SignInSection = section(value, "signIn", errors)?;
+) -> SignInConfig {
     if let Err(why) = service_host(&given.issuer) {
         errors.add("signIn.issuer", why, "write the provider's issuer: https://HOST/PATH");
     }
@@ -87,11 +84,7 @@ pub(in crate::config) fn sign_in(
         let next = "write for example [{ group: data-platform, roles: [admin] }]";
         errors.add("signIn.groups", "it has no rule, so nobody could sign in", next);
     }
-    let minutes = given.session_minutes.unwrap_or(DEFAULT_SESSION_MINUTES);
-    if !(1..=MAX_SESSION_MINUTES).contains(&minutes) {
-        let next = format!("write a number from 1 to {MAX_SESSION_MINUTES}");
-        errors.add("signIn.sessionMinutes", format!("{minutes} is out of range"), next);
-    }
+    let minutes = errors.within("signIn.sessionMinutes", given.session_minutes, 1..=MAX_SESSION_MINUTES);
     let mut scopes = given.scopes.unwrap_or_else(|| vec!["email".to_owned(), "profile".to_owned()]);
     scopes.retain(|scope| scope != "openid");
     scopes.insert(0, "openid".to_owned());
@@ -107,7 +100,7 @@ pub(in crate::config) fn sign_in(
         client_secret: given.client_secret.map(Secret::new),
         scopes: scopes.join(" "),
         authorities: authorities(given.ca_file, "signIn.caFile", lookup, errors),
-        session_millis: minutes.saturating_mul(60_000),
+        session_millis: minutes.unwrap_or(DEFAULT_SESSION_MINUTES) * 60_000,
         public_url: needs_public_url(public_url, "signIn", errors),
         device: None,
     };
@@ -115,5 +108,5 @@ pub(in crate::config) fn sign_in(
         let trust = Trust { client_id, ..config.trust.clone() };
         Box::new(SignInConfig { trust, client_secret: client_secret.map(Secret::new), ..config.clone() })
     });
-    Some(SignInConfig { device, ..config })
+    SignInConfig { device, ..config }
 }
