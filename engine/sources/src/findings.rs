@@ -2,7 +2,7 @@
 //!
 //! In: problems and notes as they are found. Out: bounded lists. Holds: [`Findings`].
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_engine_storage::progress::ReadProgress;
 use skein_model::data_plane::Failure;
@@ -45,6 +45,8 @@ pub(crate) struct Findings {
     problems: Vec<Problem>,
     seen: BTreeMap<Code, usize>,
     notes: Notes,
+    /// The sentences of the notes.
+    noted: BTreeSet<String>,
     omissions: Omissions,
     notations: Notations,
     pub(crate) facts: SourceFacts,
@@ -134,7 +136,7 @@ impl Findings {
     /// Adds a note, once.
     pub(super) fn note(&mut self, note: impl Into<Note>) {
         let note = note.into();
-        if !self.notes.has(note.kind()) {
+        if self.noted.insert(note.to_string()) {
             self.notes.push(note);
         }
     }
@@ -142,7 +144,7 @@ impl Findings {
     /// Adds a note that people must not miss, once, before all others.
     pub(super) fn first_note(&mut self, note: impl Into<Note>) {
         let note = note.into();
-        if !self.notes.has(note.kind()) {
+        if self.noted.insert(note.to_string()) {
             self.notes.push_front(note);
         }
     }

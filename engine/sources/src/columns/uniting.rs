@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::array::{Array, AsArray};
 use arrow::datatypes::DataType as ArrowType;
-use skein_model::types::{DataType, StructField, is_same_name};
+use skein_model::types::{DataType, NameIndex, StructField, is_same_name};
 
 /// A column of files that nothing describes.
 pub(crate) struct StoredColumn {
@@ -114,15 +114,15 @@ fn united_at(types: &[(&DataType, &BTreeSet<PartPath>)], path: &mut PartPath) ->
         return None;
     }
     let alike: Vec<_> = types.iter().filter(|(data_type, _)| is_alike(data_type)).collect();
-    let mut part = |step: &str| {
-        let mut inner = Vec::new();
-        for (data_type, valueless) in &alike {
-            inner.extend(
-                parts(data_type).into_iter().filter(|(own, _)| own == step).map(|(_, part)| (part, *valueless)),
-            );
+    let mut inner: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    for (data_type, valueless) in &alike {
+        for (step, part) in parts(data_type) {
+            inner.entry(step).or_default().push((part, *valueless));
         }
+    }
+    let mut part = |step: &str| {
         path.push(step.to_owned());
-        let united = united_at(&inner, path);
+        let united = united_at(&inner[step], path);
         path.pop();
         united
     };
@@ -133,9 +133,9 @@ fn united_at(types: &[(&DataType, &BTreeSet<PartPath>)], path: &mut PartPath) ->
             let mut fields: Vec<StructField> = Vec::new();
             for (data_type, _) in &alike {
                 let DataType::Struct(own) = data_type else { continue };
-                let earlier = fields.len();
+                let earlier = NameIndex::of(fields.iter().map(|field| &field.name));
                 for field in own {
-                    if !fields[..earlier].iter().any(|known| is_same_name(&known.name, &field.name)) {
+                    if !earlier.contains(&field.name) {
                         fields.push(StructField {
                             name: field.name.clone(),
                             data_type: part(&field.name.to_lowercase())?,
