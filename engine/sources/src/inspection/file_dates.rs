@@ -57,7 +57,7 @@ impl Inspector<'_> {
         let opened = self.roots.places().open(&listing.files.place(file)).map_err(|error| conflict(&error))?;
         let mut rows = decoder(format, opened, file, columns, None, SAMPLED_ROWS, TextForm::Plain)?;
         let Some(batch) = rows.next_batch(SAMPLED_ROWS)? else { return Ok(true) };
-        for (values, _) in batch.columns().iter().zip(columns).filter(|(_, column)| may_hold_dates(&column.data_type)) {
+        for (values, _) in batch.columns().iter().zip(columns).filter(|(_, column)| may_hold(column, &date)) {
             let strings = cast(values, &ArrowType::Utf8).map_err(|error| conflict(&error))?;
             let matching = strings.as_string::<i32>().iter().flatten().filter(|value| is_on(value, &date)).count();
             // A few matches may be chance, as in a column with the day of the last change.
@@ -69,9 +69,15 @@ impl Inspector<'_> {
     }
 }
 
-fn may_hold_dates(data_type: &DataType) -> bool {
-    use DataType as T;
-    matches!(data_type, T::Date | T::Timestamp | T::TimestampTz | T::String | T::Int | T::BigInt | T::SmallInt)
+fn may_hold(column: &SourceColumn, date: &str) -> bool {
+    match column.data_type {
+        DataType::Date | DataType::Timestamp | DataType::TimestampTz | DataType::String => true,
+        // Many columns have the number of a month by chance.
+        DataType::Int | DataType::BigInt | DataType::SmallInt => {
+            date.len() > 2 || column.name.to_lowercase().contains("month")
+        }
+        _ => false,
+    }
 }
 
 /// Whether `value` begins with `date`, or has all of its parts in another order.
@@ -80,7 +86,7 @@ fn is_on(value: &str, date: &str) -> bool {
     let numbers = |text: &str| -> Vec<u64> {
         text.split(|one: char| !one.is_ascii_digit()).filter_map(|part| part.parse().ok()).take(3).collect()
     };
-    let of_value = numbers(value);
+    let of_value = numbers(&names::with_month_numbers(value));
     digits(value).starts_with(&digits(date)) || numbers(date).iter().all(|part| of_value.contains(part))
 }
 
@@ -96,6 +102,7 @@ mod tests {
             ("20240131", "2024-01-31"),
             ("1/31/2024", "2024-01-31"),
             ("2024", "2024"),
+            ("February", "02"),
         ] {
             assert!(is_on(value, date), "{value} {date}");
         }

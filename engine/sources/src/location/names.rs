@@ -94,9 +94,9 @@ pub(crate) fn stem_and_ending(name: &str) -> (&str, &str) {
     }
 }
 
-/// The stem of a `name` in lower case, with the name of each month replaced by a word that is made from its number.
-fn with_months_as(name: &str, word: impl Fn(usize) -> String) -> String {
-    let characters: Vec<char> = stem_and_ending(name).0.to_lowercase().chars().collect();
+/// The `text` in lower case, with the name of each month replaced by a word that is made from its number.
+fn with_months_as(text: &str, word: impl Fn(usize) -> String) -> String {
+    let characters: Vec<char> = text.to_lowercase().chars().collect();
     let mut replaced = String::new();
     for run in characters.chunk_by(|one, next| one.is_alphabetic() == next.is_alphabetic()) {
         let run: String = run.iter().collect();
@@ -106,6 +106,11 @@ fn with_months_as(name: &str, word: impl Fn(usize) -> String) -> String {
         }
     }
     replaced
+}
+
+/// The `text` with `-01-` for January, and so on.
+pub(crate) fn with_month_numbers(text: &str) -> String {
+    with_months_as(text, |number| format!("-{number:02}-"))
 }
 
 /// Whether a job has named the file, as in `part-0`, Trino's `20240131_101500_00001_abcde_…`, or a long random word.
@@ -121,15 +126,15 @@ fn is_generated(name: &str) -> bool {
 /// The letters that the files of one series share, such as `sales_1.csv` and `sales_2.txt`, or `jan.csv` and `feb.csv`. None for
 /// a name that a job has generated.
 pub(crate) fn series(name: &str) -> Option<String> {
-    let stem = with_months_as(name, |_| "month".to_owned());
+    let stem = with_months_as(stem_and_ending(name).0, |_| "month".to_owned());
     let is_id = |word: &&str| word.len() >= 4 && word.chars().all(|c| c.is_ascii_hexdigit());
     let words = stem.split(|c: char| !c.is_alphanumeric()).filter(|word| !is_id(word));
     let letters: String = words.flat_map(str::chars).filter(|c| c.is_alphabetic()).collect();
     (!letters.is_empty() && !is_generated(name)).then_some(letters)
 }
 
-/// The date in a file's name, as the digits of its year and of up to two further parts. None for a name that a job has
-/// generated: its numbers count parts, or tell when it was written.
+/// The date in a file's name, as the digits of its year and of up to two further parts, or only of a month that it names. None for
+/// a name that a job has generated: its numbers count parts, or tell when it was written.
 pub(crate) fn date(name: &str) -> Option<String> {
     let is_id = |word: &str| {
         word.len() >= 8 && word.chars().all(|c| c.is_ascii_hexdigit()) && word.contains(char::is_alphabetic)
@@ -137,7 +142,8 @@ pub(crate) fn date(name: &str) -> Option<String> {
     if is_generated(name) || name.split(|c: char| !c.is_alphanumeric()).any(is_id) {
         return None;
     }
-    let stem = with_months_as(name, |number| format!("-{number:02}-"));
+    let (written, _) = stem_and_ending(name);
+    let stem = with_month_numbers(written);
     let is_date = |digits: &&str| {
         let part = |range: std::ops::Range<usize>| digits.get(range).and_then(|part| part.parse::<u32>().ok());
         matches!(digits.len(), 4 | 6 | 8)
@@ -146,7 +152,11 @@ pub(crate) fn date(name: &str) -> Option<String> {
             && part(6..8).is_none_or(|day| (1..=31).contains(&day))
     };
     let numbers: Vec<&str> = stem.split(|c: char| !c.is_ascii_digit()).filter(|digits| !digits.is_empty()).collect();
-    let year = numbers.iter().position(is_date)?;
+    let Some(year) = numbers.iter().position(is_date) else {
+        return written
+            .split(|c: char| !c.is_alphabetic())
+            .find_map(|word| Some(with_month_numbers(word).strip_prefix('-')?.replace('-', "")));
+    };
     if numbers[year].len() > 4 {
         return Some(numbers[year].to_owned());
     }
@@ -204,6 +214,9 @@ mod tests {
             ("year2023.txt", Some("2023")),
             ("access.log.2024-01-31.gz", Some("2024-01-31")),
             ("sales_Jan2024.psv", Some("01-2024")),
+            ("jan.csv", Some("01")),
+            ("sales-February_3.csv", Some("02")),
+            ("market.csv", None),
             ("000000_0", None),
             ("part-2023-c000.csv", None),
             ("000000002024.json", None),

@@ -66,11 +66,28 @@ fn names_are_checked_whatever_their_ending() {
         assert_eq!(two("customers", "orders", "no|total\n1|2\n").len(), 2, "{ending}");
         assert!(has_unlike_names(&only(two("customers", "suppliers", ROWS))), "{ending}");
         assert_eq!(losses(&only(two("year2023", "year2024", ROWS))), [LossKind::FileNames], "{ending}");
-        for (one, other) in [("jan", "february"), ("000000_0", "000001_0"), ("xaa", "xab")] {
+        let months = only(two("jan", "february", ROWS));
+        assert!(!has_unlike_names(&months), "{ending}");
+        assert_eq!(losses(&months), [LossKind::FileNames], "{ending}");
+        for (one, other) in [("000000_0", "000001_0"), ("xaa", "xab")] {
             let table = only(two(one, other, ROWS));
             assert!(!has_unlike_names(&table), "{one}{ending}");
             assert_eq!(losses(&table), [], "{one}{ending}");
         }
+    }
+}
+
+#[test]
+fn a_month_in_a_name_is_lost_unless_a_column_has_it() {
+    for (column, [january, february], is_lost) in [
+        ("quantity", ["1", "2"], true),
+        ("month", ["1", "2"], false),
+        ("period", ["Jan", "February"], false),
+        ("day", ["2024-01-15", "2024-02-15"], false),
+    ] {
+        let file = |value: &str| format!("id,{column}\n77,{value}\n");
+        let table = only(tables(&[("sales-jan.csv", &file(january)), ("sales-feb.csv", &file(february))]));
+        assert_eq!(losses(&table) == [LossKind::FileNames], is_lost, "{column}");
     }
 }
 

@@ -218,14 +218,14 @@ fn a_copy_of_a_masked_file_is_not_appended_by_a_later_round_or_load() {
     let write = |path: &str, id: u32| {
         run(&format!(r"mkdir -p $(dirname {path}); printf 'id,email\n{id},a@b.org\n' > {path}"), 0);
     };
-    write("first/t/dec.csv", 1);
-    write("inbox/t/jan.csv", 2);
-    write("inbox/t/feb.csv", 3);
-    write("archive/t/mar.csv", 4);
+    write("first/t/week0.csv", 1);
+    write("inbox/t/week1.csv", 2);
+    write("inbox/t/week2.csv", 3);
+    write("archive/t/week3.csv", 4);
     append("first", 0);
     append("inbox", 0);
 
-    run("cp inbox/t/jan.csv archive/t/old.csv; cp inbox/t/jan.csv inbox/t/copy.csv", 0);
+    run("cp inbox/t/week1.csv archive/t/old.csv; cp inbox/t/week1.csv inbox/t/copy.csv", 0);
     for folder in ["archive", "inbox"] {
         let refusal = append(folder, 3);
         assert!(refusal.contains("same row count and checksum"), "{refusal}");

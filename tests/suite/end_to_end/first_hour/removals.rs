@@ -137,16 +137,16 @@ fn an_append_that_created_its_table_refuses_a_copied_file_and_takes_back_a_resto
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
     let append = "{target: {ifExists: append}}";
-    shell(folder, "mkdir t; printf 'id,name\\n1,a\\n' >t/jan.csv").ended_with(0);
+    shell(folder, "mkdir t; printf 'id,name\\n1,a\\n' >t/week1.csv").ended_with(0);
     copy(folder, append, 0);
 
-    shell(folder, "mv t/jan.csv .; printf 'id,name\\n2,b\\n' >t/feb.csv").ended_with(0);
+    shell(folder, "mv t/week1.csv .; printf 'id,name\\n2,b\\n' >t/week2.csv").ended_with(0);
     assert!(copy(folder, append, 3).contains("put the files back"));
-    shell(folder, "cp jan.csv t; touch t/empty.csv").ended_with(0);
+    shell(folder, "cp week1.csv t; touch t/empty.csv").ended_with(0);
     let screen = copy(folder, append, 0);
     assert!(screen.contains("2 rows"), "{screen}");
     assert!(!screen.contains("removed"), "{screen}");
 
-    shell(folder, "cp t/jan.csv 't/jan (1).csv'").ended_with(0);
+    shell(folder, "cp t/week1.csv 't/week1 (1).csv'").ended_with(0);
     assert!(copy(folder, append, 3).contains("same row count and checksum"));
 }
