@@ -23,7 +23,7 @@ pub(crate) fn suffixed(spelling: &str, mut number: usize, is_taken: impl Fn(&str
 /// The names of a table's columns, or of a struct's fields.
 #[derive(Debug, Default)]
 pub struct TableNames {
-    names: Vec<String>,
+    pub(crate) names: Vec<String>,
     index: NameIndex,
     /// For each name, those of the struct within its type.
     nested: Vec<Self>,
@@ -48,6 +48,11 @@ impl TableNames {
             DataType::Array(inner) | DataType::Map(_, inner) => Self::within(inner),
             _ => Self::default(),
         }
+    }
+
+    /// Names without fields.
+    pub(crate) fn of(names: &[String]) -> Self {
+        Self::of_columns(names.iter().map(|name| (name.as_str(), &DataType::String)))
     }
 
     /// Adds a name, and returns its position.

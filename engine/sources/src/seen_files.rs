@@ -309,7 +309,7 @@ pub(crate) fn source_file(found: &Found) -> SourceFile {
 }
 
 /// The refusal of files that disagree on which of two spellings a column with a suffix stands for.
-pub(crate) fn ambiguous_suffix(spelling: &str, column: &str) -> Problem {
+fn ambiguous_suffix(spelling: &str, column: &str) -> Problem {
     Problem::new(
         Code::ColumnAmbiguous,
         format!("The files' {spelling:?} may belong to the column {column:?}, or to another"),

@@ -1,7 +1,7 @@
 """Draws files and rules from a seed, and evaluates the rules on the drawn values, without any of Skein's types."""
 
 import hashlib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
 from pathlib import Path
 from random import Random
@@ -47,13 +47,14 @@ class File:
     day: int
     styles: dict
     rows: list  # Each has the number `n`, which only its duplicates share, and a cell for each column.
+    separator: str = ","
 
     def write(self, path: Path, kind):
         path = path.with_suffix(f".{kind}")
         path.parent.mkdir(parents=True, exist_ok=True)
         if kind == "csv":
             lines = [",".join([str(row["n"]), *(row[name].text or "" for name in COLUMNS)]) for row in self.rows]
-            path.write_text("\n".join(["n,k,a,b", *lines, ""]))
+            path.write_text("\n".join(["n,k,a,b", *lines, ""]).replace(",", self.separator))
         elif kind == "json":
             members = [[f'"n":{row["n"]}', *(f'"{name}":{row[name].text or "null"}' for name in COLUMNS)] for row in self.rows]
             path.write_text("".join("{" + ",".join(one) + "}\n" for one in members))
@@ -84,6 +85,19 @@ class Drawing:
         self.computes_most = random.random() < 0.3
         self.text_rule = random.choice([None, None, "compute", "cast", "mask"]) if not self.cast else None
         self.drops_a = not self.cast and random.random() < 0.2
+        self.may_group_thousands = False
+        needs_numbers = self.cast or self.computes_most or "b" in (self.filter or "").replace("between", "")
+        # A rule that needs these numbers is refused, so few such drawings are enough.
+        if self.kind == "csv" and random.random() < (0.05 if needs_numbers else 0.7):
+            self.write_like_thousands(random.randrange(len(self.files)))
+
+    def write_like_thousands(self, number):
+        """Gives one file semicolons, and values of `b` such as 5.000, which may mean 5000 whatever the other files have."""
+        file = self.files[number] = replace(self.files[number], separator=";")
+        for row in file.rows:
+            if (value := row["b"].value) not in (None, LARGE):
+                row["b"] = Cell(value, f"{value:.3f}")
+                self.may_group_thousands = True
 
     def rules(self):
         schema = {"cast": [{"column": name, "type": "decimal(20,2)"} for name in self.cast], "compute": []}
@@ -124,6 +138,7 @@ class Drawing:
         """The rows, with a number as a Decimal, and as a string only where its text matters."""
         spellings = {name: {row[name] for file in self.files for row in file.rows} for name in COLUMNS}
         collides = {name: len({cell.value for cell in cells}) < len(cells) for name, cells in spellings.items()}
+        collides["b"] |= self.may_group_thousands
         result = []
         for row in self.kept_rows():
             one = {name: row[name].text if self.is_spelled(name) and collides[name] else row[name].value for name in COLUMNS}

@@ -47,8 +47,8 @@ def csv_or_json(path: Path, is_unusual: bool, version: int) -> None:
 
 
 def prices(path: Path, is_unusual: bool, version: int) -> None:
-    """Only the point of the first file shows that 1.234 is a fraction. A comma in any file puts that in doubt."""
-    price = "12.5" if version == 0 else "12,5" if is_unusual else "1.234"
+    """Each file has a decimal mark of its own, and 1.234 alone may mean 1234."""
+    price = ("12,5", "1.234")[version % 2] if is_unusual else "12.5"
     path.write_text(f"id;version;price\n1;{version};{price}\n")
 
 

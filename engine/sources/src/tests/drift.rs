@@ -131,7 +131,4 @@ fn files_that_disagree_on_the_column_of_a_spelling_are_refused() {
     write(&warehouse, "t/a", vec![("Name", one()), ("name_2", one())]);
     write(&warehouse, "t/b", vec![("name", one())]);
     assert_eq!(codes(&warehouse.inspect("t")), [Code::ColumnAmbiguous]);
-    warehouse.text("c/a.csv", "id,Id\n1,2\n");
-    warehouse.text("c/b.csv", "Id,id\n2,1\n");
-    assert_eq!(codes(&warehouse.inspect_with("c", &ReadOptions::of_new_table())), [Code::ColumnAmbiguous]);
 }

@@ -74,6 +74,8 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
         });
         let example = example.unwrap_or_default();
         Some(format!("columns of the source were changed, moved or removed{example}"))
+    } else if let Some(name) = added.iter().find(|name| reading::may_take_values(approved, new, name)) {
+        Some(format!("the new column {name} takes the values of its spelling from the column without the suffix"))
     } else {
         (is_complete && has_other_format).then(|| "the source's files are read in another way now".to_owned())
     };

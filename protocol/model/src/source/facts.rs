@@ -47,6 +47,8 @@ pub struct Digits {
     pub exceeds_double: bool,
     /// Whether some number has a decimal comma.
     pub has_commas: bool,
+    /// The mark in a value such as `1.234` or `1,234` whose file does not show that it is a fraction. The point, if there are both.
+    pub doubtful_mark: Option<char>,
 }
 
 impl Digits {
@@ -91,6 +93,7 @@ impl ColumnFacts {
         self.digits.is_floating |= other.digits.is_floating;
         self.digits.exceeds_double |= other.digits.exceeds_double;
         self.digits.has_commas |= other.digits.has_commas;
+        self.digits.doubtful_mark = self.digits.doubtful_mark.max(other.digits.doubtful_mark);
         self.spellings.merge(other.spellings);
         self.is_respelled |= other.is_respelled || self.spellings.is_mixed();
     }

@@ -45,6 +45,9 @@ pub struct CsvDialect {
     /// Whether a separator follows the last field of each row. The header may lack it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ends_with_separator: bool,
+    /// The table's names, if the header alone does not tell which of its names have a suffix, as `Id` has in `Id_2`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub table_names: Vec<String>,
 }
 
 impl CsvDialect {
@@ -59,6 +62,7 @@ impl CsvDialect {
             quoting: Quoting::STANDARD,
             pads_short_rows: false,
             ends_with_separator: false,
+            table_names: Vec::new(),
         }
     }
 }

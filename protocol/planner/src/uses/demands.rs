@@ -18,6 +18,8 @@ pub(super) struct Demands {
     pub(super) as_text: bool,
     /// Whether an expression compares it, or computes with it.
     pub(super) as_number: bool,
+    /// Whether an expression casts it to a number.
+    pub(super) is_parsed: bool,
     /// Whether an expression reads it in any way.
     pub(super) is_evaluated: bool,
     pub(super) is_key: bool,
@@ -67,6 +69,7 @@ pub(super) fn of(policy: &Policy, dataset: &TableName) -> BTreeMap<String, Deman
         demands.is_evaluated = true;
         demands.as_text |= usage == ValueUse::Text;
         demands.as_number |= usage == ValueUse::Number;
+        demands.is_parsed |= usage == ValueUse::Parsed;
     }
     for rule in &spec.clean {
         if let CleanRule::KeepOne(rule) = rule {

@@ -74,11 +74,14 @@ impl ColumnCase<'_> {
             _ if !facts.is_declared || demands.is_replaced && self.has_text() => DataType::String,
             _ => return Err(self.conflict()),
         };
-        if data_type != DataType::String || !facts.has_only_numbers() {
+        if data_type != DataType::String {
             return Ok(Judgement { data_type, numerals: None });
         }
         if self.is_verified {
             return Ok(Judgement { data_type, numerals: self.recorded.cloned() });
+        }
+        if !facts.has_only_numbers() {
+            return Ok(Judgement { data_type, numerals: self.numerals_among_words()? });
         }
         let number = number.filter(|_| !self.mixes_floats());
         self.check_numerals(number.is_some())?;
@@ -205,6 +208,29 @@ impl ColumnCase<'_> {
             why,
             "Use it in only one of these ways, or give it one type: describe the table, or rewrite its files",
         ))
+    }
+
+    /// Lets a cast read `12,50` beside `NA`, and refuses the rules that would have to guess what `1.234` means.
+    fn numerals_among_words(&self) -> Result<Option<Numerals>, Problem> {
+        let Self { facts, demands, .. } = self;
+        let has_commas = facts.digits.has_commas;
+        // No survey has seen the values of a declared column.
+        let is_doubtful = match facts.digits.doubtful_mark {
+            Some(mark) => mark == '.' || has_commas,
+            None => facts.is_declared && has_commas,
+        };
+        let is_converted =
+            demands.as_number || demands.is_parsed || demands.cast.as_ref().is_some_and(DataType::is_number);
+        if is_doubtful && is_converted && self.kept.is_none() {
+            return Err(Problem::new(
+                Code::SettingNeeded,
+                format!("Column {:?} is needed as numbers", self.name),
+                "a mark as in 1.234 may begin a fraction or group thousands",
+                "If it begins a fraction, set `decimal_comma` in a description. Otherwise remove it with replace() in schema.compute",
+            ));
+        }
+        let numerals = Numerals { data_type: DataType::String, has_commas, stay_strings: true };
+        Ok((has_commas && !is_doubtful && self.kept.is_none()).then_some(numerals))
     }
 
     fn conflict(&self) -> Problem {

@@ -362,7 +362,7 @@ impl Settler<'_> {
         }
         let has_fractions = facts.is_spelled && matches!(data_type, DataType::Double | DataType::Decimal { .. });
         let is_evident = !facts.is_declared && types.contains(&DataType::String) || types == [data_type.clone()];
-        if has_fractions || !is_evident && data_type.is_primitive() {
+        if has_fractions || facts.numerals.is_some() || !is_evident && data_type.is_primitive() {
             facts.spellings.forget_numbers();
             self.settled.facts.insert(name.to_lowercase(), facts);
         }

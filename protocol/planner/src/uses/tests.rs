@@ -119,6 +119,30 @@ fn a_format_or_a_quoted_alternative_needs_the_text_and_a_cast_gets_a_decimal_poi
 }
 
 #[test]
+fn a_cast_reads_decimal_commas_among_words_and_guesses_no_mark() {
+    let spec = "  filter: try_cast(i as double) > 5 and i <> cast(Ti as string)\n";
+    let among_words = |spec: &str, has_commas, doubtful_mark| {
+        let mut found = table("t", &["string"], &[(0, 0)]);
+        let digits = &mut found.facts.get_mut("i").unwrap().digits;
+        digits.has_commas = has_commas;
+        digits.doubtful_mark = doubtful_mark;
+        settled(spec, found, &EarlierColumns::default())
+    };
+    let plan = plan(spec, &among_words(spec, true, None));
+    let Rule::Filter { sql } = &plan.rules[0].rule else { panic!("{:?}", plan.rules) };
+    assert_eq!(sql.matches("replace(`i`, ',', '.')").count(), 1, "{sql}");
+    for (spec, has_commas, mark, expected) in [
+        (spec, false, '.', "SETTING_NEEDED"),
+        (spec, true, ',', "SETTING_NEEDED"),
+        (CAST, false, '.', "SETTING_NEEDED"),
+        (spec, false, ',', "string"),
+        ("", true, '.', "string"),
+    ] {
+        assert_eq!(outcome(&among_words(spec, has_commas, Some(mark))), expected, "{spec} {has_commas} {mark}");
+    }
+}
+
+#[test]
 fn a_round_judges_its_files_together_with_the_published_ones() {
     let round = |first: Inspection, mut later: Inspection, scope: PartitionScope| {
         let published = plan("", &settled("", first, &EarlierColumns::default()));

@@ -1,7 +1,8 @@
 //! Cuts text into the rows and fields of CSV.
 
+use arrow::datatypes::{DataType, Field};
 use skein_model::source::CsvDialect;
-use skein_model::types::NameIndex;
+use skein_model::types::{NameIndex, is_same_name, without_suffix};
 
 use super::bad_lines::OtherWidths;
 use super::block::{BlockLimits, CsvBlock, CsvField, Scanned, is_blank};
@@ -9,7 +10,7 @@ use super::decoded::{DecodedText, line_breaks};
 use super::fields::{ParsedRow, lines_of_malformed_row, parse_row};
 use super::invalid;
 use super::values::MisfitRow;
-use crate::repeated_names::suffixed;
+use crate::repeated_names::{TableNames, suffixed};
 use crate::text::lines::MAX_FIELDS;
 use crate::text::{TextAccount, TextError};
 
@@ -59,14 +60,39 @@ impl<'a> Iterator for ColumnValues<'a> {
     }
 }
 
-/// The header's names. A column without one, such as the index of pandas, is named by its position. A repeated name gets a
-/// suffix: `id,ID,id_2` gives `id`, `ID_3` and `id_2`.
-pub(super) fn column_names(header: &[String]) -> Vec<String> {
+/// The header's names. A column without one, such as the index of pandas, is named by its position.
+fn spellings(header: &[String]) -> Vec<String> {
     let name = |(name, number): (&String, usize)| match name.trim() {
         "" => format!("column_{number}"),
         name => name.to_owned(),
     };
-    let mut names: Vec<String> = header.iter().zip(1..).map(name).collect();
+    header.iter().zip(1..).map(name).collect()
+}
+
+/// The `known` names and those of all `headers`, or none if each header gives the right columns by itself. Beside `id,Id`, the
+/// headers `Id` and `Id,id` do not.
+pub fn table_names(known: &[String], headers: &[Vec<String>]) -> Vec<String> {
+    let mut table = TableNames::of(known);
+    for header in headers {
+        table.add(&spellings(header).into_iter().map(|name| Field::new(name, DataType::Null, true)).collect());
+    }
+    // A suffix that a file has written is a part of the name.
+    let written = NameIndex::of(headers.iter().flatten());
+    table.names.retain(|name| without_suffix(name).is_none() || !written.contains(name));
+    let suffices = |header: &Vec<String>| column_names(header, &[]) == column_names(header, &table.names);
+    if headers.iter().all(suffices) { Vec::new() } else { table.names }
+}
+
+/// The columns of a header's fields. A repeated name gets the suffix that it has among the `table_names`, or else the next one:
+/// `id,ID,id_2` gives `id`, `ID_3` and `id_2`.
+pub(super) fn column_names(header: &[String], table_names: &[String]) -> Vec<String> {
+    let mut names = spellings(header);
+    let columns = TableNames::of(table_names).columns_of(&Vec::from_iter(names.iter().map(String::as_str)));
+    for (name, column) in names.iter_mut().zip(columns) {
+        if let Some(column) = column.filter(|column| !is_same_name(name, &table_names[*column])) {
+            name.clone_from(&table_names[column]);
+        }
+    }
     let mut taken = NameIndex::of(&names);
     for (position, name) in names.iter_mut().enumerate() {
         let earlier = taken.positions(name).partition_point(|other| *other < position);
@@ -319,7 +345,7 @@ mod tests {
     #[test]
     fn a_repeated_name_gets_a_suffix_that_no_other_column_has() {
         let header = ["id", "ID", "id_2", "", "column_4", "id"].map(str::to_owned);
-        assert_eq!(column_names(&header), ["id", "ID_3", "id_2", "column_4", "column_4_2", "id_4"]);
+        assert_eq!(column_names(&header, &[]), ["id", "ID_3", "id_2", "column_4", "column_4_2", "id_4"]);
     }
 
     #[test]

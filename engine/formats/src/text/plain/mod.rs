@@ -31,6 +31,7 @@ use crate::magic::{UTF_16, first_bytes, packing};
 pub use bad_lines::BadLineCounts;
 use block::BlockLimits;
 use csv::CsvRows;
+pub use csv::table_names;
 use decoded::DecodedText;
 pub use detection::{PlainSettings, detect};
 pub use inference::{JsonStrings, KnownTypes, SeenFields};
@@ -79,8 +80,8 @@ impl PlainReader {
             Some(dialect) => {
                 let mut rows = CsvRows::new(dialect);
                 let positions = if dialect.header {
-                    let names = csv::column_names(&rows.next_row(&mut text, &mut account)?.unwrap_or_default());
-                    let names = NameIndex::of(names);
+                    let header = rows.next_row(&mut text, &mut account)?.unwrap_or_default();
+                    let names = NameIndex::of(csv::column_names(&header, &dialect.table_names));
                     columns.iter().map(|column| names.position(&column.name)).collect()
                 } else {
                     rows.expect_fields(columns.len());

@@ -110,6 +110,9 @@ pub struct FileSurvey {
     /// The lines that cannot be parsed. Only a policy with `rejects` allows any.
     #[serde(default)]
     pub bad_lines: u64,
+    /// The fields of its header.
+    #[serde(default)]
+    pub header: Vec<String>,
     /// The names that a repeated name of the header has become.
     #[serde(default)]
     pub renamed: Vec<String>,
@@ -181,6 +184,7 @@ impl FileSurvey {
             shares_lines: false,
             is_beyond_lines: false,
             bad_lines: 0,
+            header: Vec::new(),
             renamed: Vec::new(),
             signs: QuoteSigns::default(),
             is_garbled_utf8: false,
@@ -211,11 +215,11 @@ impl FileSurvey {
             self.is_garbled_utf8 = text.is_garbled_utf8() && !settings.keeps_old_reading;
             return Ok(());
         };
-        let (mut rows, header) = self.read_header(&mut text, &dialect, settings)?;
+        let mut rows = self.read_header(&mut text, &dialect, settings)?;
         // A file is split only if its first piece has a row.
         let rows_for_totals = if later.is_some() { 1 } else { 2 };
         let text = later.as_mut().unwrap_or(&mut text);
-        self.read_csv(text, &mut rows, &header, settings, &mut account, most_rows)?;
+        self.read_csv(text, &mut rows, settings, &mut account, most_rows)?;
         let is_total =
             |label: &str| matches!(label.to_lowercase().as_str(), "total" | "totals" | "grand total" | "sum");
         let last_row = rows.lines().len().checked_sub(1).filter(|_| self.rows >= rows_for_totals);
@@ -248,11 +252,13 @@ impl FileSurvey {
             self.remark(remark);
         }
         self.fields.merge(next.fields);
+        self.fields.settle_marks();
         self.rows += next.rows;
         self.has_doubtful_blanks |= next.has_doubtful_blanks;
         self.shares_lines |= next.shares_lines;
         self.is_beyond_lines |= next.is_beyond_lines;
         self.signs.merge(next.signs);
+        self.header = next.header;
         if self.renamed.is_empty() {
             self.renamed = next.renamed;
         }
@@ -329,7 +335,8 @@ impl FileSurvey {
         if header.len() > MAX_COLUMNS {
             return Err(invalid(line, format!("it has more than {MAX_COLUMNS} fields")));
         }
-        for (name, written) in column_names(header).into_iter().zip(header) {
+        let table_names = self.format.csv.as_ref().map_or(&[][..], |dialect| &dialect.table_names);
+        for (name, written) in column_names(header, table_names).into_iter().zip(header) {
             self.fields.position(&name);
             if !written.trim().is_empty() && name != written.trim() {
                 self.renamed.push(name);
@@ -338,20 +345,20 @@ impl FileSurvey {
         Ok(())
     }
 
-    /// Returns the reader of the rows, and the fields of the header.
+    /// Returns the reader of the rows.
     fn read_header(
         &mut self,
         text: &mut DecodedText,
         dialect: &CsvDialect,
         settings: &PlainSettings,
-    ) -> Result<(CsvRows, Vec<String>), SurveyError> {
+    ) -> Result<CsvRows, SurveyError> {
         let mut rows = CsvRows::new(dialect);
         if !self.fields.names().is_empty() {
             // An earlier pass has found the width that most rows have.
             rows.expect_fields(self.fields.names().len());
         }
         let header = if dialect.header { rows.next_row(text, &mut TextAccount::default())? } else { None };
-        let Some(header) = header else { return Ok((rows, Vec::new())) };
+        let Some(header) = header else { return Ok(rows) };
         if settings.header.is_none() {
             check_header(&header, text.line() - 1)?;
         }
@@ -362,14 +369,14 @@ impl FileSurvey {
             header.iter().skip(1).any(|name| name.trim().is_empty()),
             "has columns without a name, which are called column_N; if its header has two rows, set `skip_lines`",
         );
-        Ok((rows, header))
+        self.header = header;
+        Ok(rows)
     }
 
     fn read_csv(
         &mut self,
         text: &mut DecodedText,
         rows: &mut CsvRows,
-        header: &[String],
         settings: &PlainSettings,
         account: &mut TextAccount,
         most_rows: u64,
@@ -378,7 +385,7 @@ impl FileSurvey {
         let separator = rows.dialect().separator;
         let may_group = separator == b';' && settings.decimal_comma.is_none();
         let is_guessed = rows.dialect().quoting.quote != Some(b'"') && settings.quote.is_none();
-        let mut literal_quotes = is_guessed.then(|| LiteralQuotes::after_header(header));
+        let mut literal_quotes = is_guessed.then(|| LiteralQuotes::after_header(&self.header));
         let may_widen = rows.dialect().pads_short_rows && !rows.dialect().header;
         let mut has_null_marks = false;
         while self.rows < most_rows {
@@ -395,8 +402,8 @@ impl FileSurvey {
             }
             for (row, line) in rows.lines().iter().enumerate() {
                 if settings.header.is_none()
-                    && header.len() > 1
-                    && rows.texts(row).take(header.len()).eq(header.iter().map(String::as_str))
+                    && self.header.len() > 1
+                    && rows.texts(row).take(self.header.len()).eq(self.header.iter().map(String::as_str))
                 {
                     let why = "it repeats the header; remove it, or add --header true (a description's `header`) to keep it as a row";
                     return Err(invalid(*line, why).into());
@@ -428,6 +435,7 @@ impl FileSurvey {
             // A reader knows from the start that there is one column, and so takes such a line for a value.
             only.add_field(" ", mark, may_group);
         }
+        self.fields.settle_marks();
         self.is_implausible =
             literal_quotes.is_some_and(|quotes| !quotes.are_data(rows.dialect(), text.ends_within_line()));
         self.remark_if(
@@ -440,7 +448,7 @@ impl FileSurvey {
     /// Whether a name stands above numbers or times. An empty field or a word such as `n/a` there may be a missing value.
     pub fn has_evident_header(&self) -> bool {
         const MISSING: [&str; 10] = ["-", "?", "\\N", "na", "n/a", "#n/a", "nan", "null", "none", "unknown"];
-        let unnamed = column_names(&vec![String::new(); self.fields.values.len()]);
+        let unnamed = column_names(&vec![String::new(); self.fields.values.len()], &[]);
         let is_name = |index: usize| {
             let name = &self.fields.names()[index];
             *name != unnamed[index] && !MISSING.iter().any(|word| word.eq_ignore_ascii_case(name))

@@ -153,7 +153,7 @@ fn typed(files: &[&str], known: &str, purpose: InspectionPurpose) -> String {
         |text: &str| survey(&|| Ok(stream(text.as_bytes())), "a.csv", &PlainSettings::default(), u64::MAX).unwrap();
     let mut seen = SeenFields::default();
     files.iter().for_each(|text| seen.merge(surveyed(text).fields));
-    let fields = KnownTypes { purpose, notes: &mut Vec::new() }.columns(&seen, &known);
+    let fields = KnownTypes { purpose, is_strict: true, notes: &mut Vec::new() }.columns(&seen, &known);
     let column = |field: StructField| SourceColumn { name: field.name, data_type: field.data_type, partition: false };
     let columns: Vec<SourceColumn> = fields.into_iter().map(column).collect();
     for text in files {
@@ -164,14 +164,14 @@ fn typed(files: &[&str], known: &str, purpose: InspectionPurpose) -> String {
 }
 
 #[test]
-fn a_decimal_mark_is_no_evidence_for_the_other_mark() {
+fn a_decimal_mark_is_no_evidence_for_another_file() {
     let [comma, point, grouped] = ["id;v\n1;12,5\n", "id;v\n1;12.5\n", "id;v\n1;1.234\n2;17\n"];
     let cases: [(&[&str], &str); 7] = [
         (&[comma, grouped], "string"),
         (&[grouped, comma], "string"),
         (&[comma, grouped, point], "string"),
         (&["id;v\n1;NaN\n2;1e-3\n", grouped], "string"),
-        (&[point, grouped], "double"),
+        (&[point, grouped], "string"),
         (&[comma, point], "double"),
         (&["id;v\n1;12,5\n2;1,234\n", point], "double"),
     ];
@@ -180,6 +180,21 @@ fn a_decimal_mark_is_no_evidence_for_the_other_mark() {
     }
     assert_eq!(typed(&[grouped], "v:double", InspectionPurpose::Round), "v:string,id:bigint");
     assert_eq!(typed(&[grouped], "v:double", InspectionPurpose::Verification), "v:double,id:bigint");
+}
+
+#[test]
+fn a_table_of_an_earlier_release_keeps_the_fractions_that_another_file_has_settled() {
+    let mut seen = SeenFields::default();
+    for text in ["v;id\n12.5;1\n", "v;id\n1.234;2\n"] {
+        let found = survey(&|| Ok(stream(text.as_bytes())), "a.csv", &PlainSettings::default(), u64::MAX);
+        seen.merge(found.unwrap().fields);
+    }
+    let known = [StructField { name: "v".to_owned(), data_type: DataType::Double }];
+    for (is_strict, expected) in [(false, DataType::Double), (true, DataType::String)] {
+        let purpose = InspectionPurpose::Round;
+        let fields = KnownTypes { purpose, is_strict, notes: &mut Vec::new() }.columns(&seen, &known);
+        assert_eq!(fields[0].data_type, expected);
+    }
 }
 
 #[test]

@@ -54,6 +54,11 @@ impl<'a> Numeral<'a> {
         Some(Self { is_negative, whole, fraction, exponent })
     }
 
+    /// Whether its mark may group thousands, as in `1.234`.
+    pub(super) fn may_be_grouped(&self) -> bool {
+        self.fraction.len() == 3 && self.exponent.is_empty() && self.whole.len() <= 3 && self.whole[0] != b'0'
+    }
+
     /// The digits from the first to the last that is not zero.
     fn significant(&self) -> impl Iterator<Item = &u8> {
         let all = self.whole.iter().chain(self.fraction);

@@ -21,7 +21,7 @@ use skein_model::source::{
     InspectionPurpose, OtherFormat, PlainFormat, RecordedReading, RuleInputs, SourceColumn, SourceFile, SourceFiles,
     SourceFormat, even_borders,
 };
-use skein_model::types::{DataType, StructField, is_same_name, without_suffix};
+use skein_model::types::{StructField, without_suffix};
 
 use super::large_text::surveys::{KnownSurvey, KnownSurveys, SurveySettings, unless_unreadable};
 use super::text_table::Columns;
@@ -29,7 +29,7 @@ use super::{Inspector, Seen};
 use crate::findings::Findings;
 use crate::listing::{Found, Listing};
 use crate::read::failures::decode_failure;
-use crate::seen_files::{ambiguous_suffix, source_file};
+use crate::seen_files::source_file;
 use names::{ColumnNames, DESCRIBE, EarlierFiles, FirstRows, MAX_NOTED, check_described};
 use quoting::{BareQuotes, Escapes};
 use refusal::refusal;
@@ -47,6 +47,8 @@ struct TableSurvey {
     /// The formats, each with the positions of its files. The first is the table's.
     formats: Vec<(PlainFormat, Vec<u32>)>,
     files: SourceFiles,
+    /// The different headers, in the order of their first files.
+    headers: Vec<Vec<String>>,
     /// The first file that shows a format.
     first_path: String,
     /// Remarks, each with the first file that it is true of.
@@ -87,7 +89,7 @@ impl Inspector<'_> {
         let header = settings.header;
         // An assessment counts the files of a refused table, too.
         seen.files = listing.files.planned();
-        let surveying = SurveySettings {
+        let mut surveying = SurveySettings {
             plain: settings.clone(),
             is_json: settings.is_json,
             rules: settings.rules.clone(),
@@ -98,7 +100,14 @@ impl Inspector<'_> {
         if !findings.prevented() && self.defer(&surveying, &described, seen) {
             return None;
         }
-        let survey = self.survey(&surveying, &seen.files, &described, listing, findings);
+        let mut survey = self.survey(&surveying, &seen.files, &described, listing, findings);
+        if !keeps_old_reading && let Ok(first) = &survey {
+            surveying.plain.table_names = plain::table_names(&self.fixed_names(&described), &first.headers);
+            if !surveying.plain.table_names.is_empty() {
+                // Some values were summarised under the wrong names.
+                survey = self.survey(&surveying, &seen.files, &described, listing, findings);
+            }
+        }
         let survey = survey.map_err(|problem| findings.add(problem)).ok()?;
         for (format, files) in &survey.formats {
             findings.note(format_note(format, files.len()));
@@ -125,13 +134,13 @@ impl Inspector<'_> {
             if header.is_none() && self.reading.is_strict {
                 self.check_first_row(&survey, findings).map_err(|problem| findings.add(problem)).ok()?;
             }
-            types::inferred(&survey, known, &listing.keys, &settings.rules, findings)
+            types::inferred(&survey, known, &listing.keys, &settings, findings)
         } else {
             if settings.header != Some(false) && !survey.fields.names().is_empty() {
                 note_missing(&described, &survey.fields, findings);
             }
             if survey.is_csv() && settings.decimal_comma.is_none() {
-                check_marks(&described, &survey.fields, header != Some(false), findings);
+                check_marks(&described, &survey.fields, &settings, findings);
             }
             described
         };
@@ -183,16 +192,17 @@ impl Inspector<'_> {
         Ok(())
     }
 
-    /// A header's later spelling gets the suffix, so `id,Id` and `Id,id` would exchange their columns.
-    fn check_suffixes(&self, suffixed: &[String], earlier: &[String]) -> Result<(), Problem> {
+    /// The names that say which spelling of a repeated name has the suffix, before any file does.
+    fn fixed_names(&self, described: &Columns) -> Vec<String> {
         let known = self.reading.known.iter().filter(|known| known.purpose != InspectionPurpose::Comparison);
-        let all = known.flat_map(|known| &known.columns).map(|column| &column.name).chain(earlier);
-        for name in suffixed {
-            if let Some(other) = all.clone().find(|other| *other != name && is_same_name(other, name)) {
-                return Err(ambiguous_suffix(without_suffix(name).unwrap_or(name), other));
-            }
+        if described.is_empty() {
+            return known.flat_map(|known| &known.columns).map(|column| column.name.clone()).collect();
         }
-        Ok(())
+        // A description with `id` and `id_2` does not tell the spellings apart.
+        let names: Vec<String> = described.iter().map(|(name, _)| name.clone()).collect();
+        let has_spellings =
+            names.iter().filter_map(|name| without_suffix(name)).any(|one| !names.iter().any(|name| name == one));
+        if has_spellings { names } else { Vec::new() }
     }
 
     fn known_names(&self) -> ColumnNames {
@@ -274,7 +284,9 @@ impl Inspector<'_> {
         let mut escapes = Escapes::new(settings.plain.escape.is_some(), had_escapes);
         let had_bare_quotes = self.reading.known.as_ref().is_some_and(|known| known.has_bare_quotes);
         let mut bare_quotes = BareQuotes::new(settings.plain.quote.is_some(), had_bare_quotes);
-        let contents = self.reading.scan.as_ref().map_or(&[][..], |scan| &scan.surveys);
+        let is_first_pass = settings.plain.table_names.is_empty();
+        let scan = self.reading.scan.as_ref().filter(|_| is_first_pass);
+        let contents = scan.map_or(&[][..], |scan| &scan.surveys);
         let mut known = KnownSurveys::new(settings, planned, contents);
         for files in listing.files.chunks(FILES_AT_ONCE) {
             let known: Vec<KnownSurvey> = files.iter().map(|_| known.next_file()).collect();
@@ -298,7 +310,7 @@ impl Inspector<'_> {
                     first_rows.add(&file.path, &survey, &known_names);
                 }
                 if described.is_empty() {
-                    if let Some(earlier) = table.earlier_files(settings.is_json.is_some()) {
+                    if is_first_pass && let Some(earlier) = table.earlier_files(settings.is_json.is_some()) {
                         // Files without a header seem unrelated too, so that cause is named first.
                         let related = earlier.check_related(&file.path, &survey, &known_names, &keys);
                         related.map_err(|unrelated| first_rows.check().err().unwrap_or(unrelated))?;
@@ -313,8 +325,8 @@ impl Inspector<'_> {
                         );
                     }
                 }
-                if survey.format.csv.is_some() && self.reading.is_strict {
-                    self.check_suffixes(&survey.renamed, table.fields.names())?;
+                if !table.headers.contains(&survey.header) {
+                    table.headers.push(survey.header.clone());
                 }
                 survey.renamed.iter().for_each(|name| findings.notation(name, RecordedReading::SUFFIXED));
                 if survey.shares_lines {
@@ -411,19 +423,18 @@ fn format_without_rows(settings: &PlainSettings) -> Result<SourceFormat, Problem
     })
 }
 
-/// Refuses described numbers whose files disagree on the decimal mark, so that `1.234` may mean 1234.
-fn check_marks(described: &Columns, fields: &SeenFields, has_header: bool, findings: &mut Findings) {
+/// Refuses described numbers in which `1.234` may mean 1234.
+fn check_marks(described: &Columns, fields: &SeenFields, settings: &PlainSettings, findings: &mut Findings) {
     for (position, (name, data_type)) in described.iter().enumerate() {
-        let field = if has_header { Some(name) } else { fields.names().get(position) };
-        let has_fractions = matches!(data_type, DataType::Float | DataType::Double | DataType::Decimal { .. });
-        let Some(field) = field.filter(|_| has_fractions) else { continue };
+        let field = if settings.header == Some(false) { fields.names().get(position) } else { Some(name) };
+        let Some(field) = field.filter(|_| data_type.is_number()) else { continue };
         fields.marks(field).into_iter().for_each(|mark| findings.notation(name, mark));
-        if fields.has_conflicting_marks(field) {
+        if fields.has_doubtful_marks(field, !settings.keeps_old_reading) {
             findings.problem(
                 Code::SchemaConflict,
-                format!("Column {name:?} has numbers with a point and numbers with a comma"),
+                format!("Column {name:?} has numbers with two meanings"),
                 "the mark before three last digits, as in 1.234, may begin a fraction or group thousands",
-                "Describe the column as a string, and convert it with schema.compute",
+                "Set `decimal_comma`, or describe the column as a string and convert it with schema.compute",
             );
         }
     }

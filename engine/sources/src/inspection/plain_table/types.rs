@@ -1,6 +1,6 @@
 //! Infers the columns of CSV and JSON files, and reports the facts by which the planner judges them.
 
-use skein_engine_formats::text::plain::KnownTypes;
+use skein_engine_formats::text::plain::{KnownTypes, PlainSettings};
 use skein_model::note::{NameList, TextNote};
 use skein_model::source::{InspectionPurpose, KnownColumns, RuleInputs, SourceColumn};
 use skein_model::types::{DataType, StructField};
@@ -29,15 +29,18 @@ pub(super) fn inferred(
     survey: &TableSurvey,
     known: Option<&KnownColumns>,
     keys: &[String],
-    rules: &RuleInputs,
+    settings: &PlainSettings,
     findings: &mut Findings,
 ) -> Columns {
+    let rules = &settings.rules;
+    let is_strict = !settings.keeps_old_reading;
     let mut doubts = Vec::new();
     let start = known.map(|known| known_fields(known, survey, keys)).unwrap_or_default();
     let mut columns: Columns = match known.filter(|_| !start.is_empty()) {
         None => survey.fields.columns(&mut doubts),
         Some(known) => {
-            let fields = KnownTypes { purpose: known.purpose, notes: &mut doubts }.columns(&survey.fields, &start);
+            let fields =
+                KnownTypes { purpose: known.purpose, is_strict, notes: &mut doubts }.columns(&survey.fields, &start);
             fields.into_iter().map(|field| (field.name, field.data_type)).collect()
         }
     };

@@ -15,6 +15,7 @@ use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::plan::{Plan, PlanSource};
 use skein_model::source::{PlainFormat, RecordedReading, SourceFormat};
+use skein_model::types::{is_same_name, without_suffix};
 
 fn find<'a>(readings: &'a [RecordedReading], table: &TableName) -> Option<&'a RecordedReading> {
     let name = skein_model::lifecycle::original_name(table);
@@ -29,6 +30,14 @@ pub(super) fn is_configured_alike(was: &RecordedReading, now: &RecordedReading) 
 fn gains_quotes(plain: &RecordedReading, quoted: &RecordedReading) -> bool {
     let columns: Vec<&String> = quoted.columns_in(PlainFormat::JSON_TEXT).collect();
     plain.columns_in(PlainFormat::PLAIN_STRINGS).any(|column| columns.contains(&column))
+}
+
+/// Whether a new column such as `Id_2` takes values from the published `id`, which has held those of files with only `Id`.
+pub(super) fn may_take_values(approved: &Plan, new: &Plan, column: &str) -> bool {
+    let Some(spelling) = without_suffix(column) else { return false };
+    let mut suffixed = new.readings.iter().flat_map(|now| now.columns_in(RecordedReading::SUFFIXED));
+    suffixed.any(|name| is_same_name(name, column))
+        && approved.source.columns.iter().any(|was| was.name != spelling && is_same_name(&was.name, spelling))
 }
 
 /// Whether an unchanged file may give other rows under the `new` rules, which are those of a plan of every partition.

@@ -68,6 +68,15 @@ fn strings_that_gain_or_lose_their_quotes_are_read_in_another_way() {
 }
 
 #[test]
+fn a_new_column_with_a_suffix_takes_values_from_the_column_of_another_spelling() {
+    let notations = [("i_2".to_owned(), [RecordedReading::SUFFIXED.to_owned()].into())].into();
+    let new = recorded(RecordedReading { notations, ..reading() });
+    assert!(may_take_values(&ready(""), &new, "I_2"));
+    assert!(!may_take_values(&ready(""), &new, "i_2"), "a single i stays in its column");
+    assert!(!may_take_values(&ready(""), &recorded(reading()), "I_2"), "the files have this name");
+}
+
+#[test]
 fn a_new_notation_must_be_seen_beside_the_published_ones() {
     let approved = recorded(units(&["ns"]));
     for (found, is_new, replaces) in [(&["ns"][..], false, false), (&["us"], true, true), (&["ns", "us"], true, false)]

@@ -14,7 +14,8 @@ use crate::types::DataType;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Numerals {
-    /// The type in which expressions compare them and compute with them.
+    /// The type in which expressions compare them and compute with them. A string if they are among words, so that only a cast
+    /// converts them.
     pub data_type: DataType,
     /// Whether some have a decimal comma.
     pub has_commas: bool,
@@ -50,7 +51,8 @@ impl Expression {
         let mut parsed = self.clone();
         walk(&mut parsed.tree, ValueUse::AsPublished, &mut |node, path, usage| {
             let Some(numerals) = numerals(&path) else { return };
-            if usage == ValueUse::Text || usage == ValueUse::AsPublished && numerals.stay_strings {
+            let is_uncast = numerals.data_type.is_text() && usage != ValueUse::Parsed;
+            if is_uncast || usage == ValueUse::Text || usage == ValueUse::AsPublished && numerals.stay_strings {
                 return;
             }
             let mut text = node.clone();

@@ -6,7 +6,7 @@
 
 use skein_model::source::Quoting;
 
-use super::{PlainSettings, SEPARATORS, begins_json, sample};
+use super::{PlainSettings, SEPARATORS, begins_json, is_common_name, sample};
 use crate::text::plain::SurveyError;
 use crate::text::plain::inference::is_null_word;
 use crate::text::plain::survey::is_value;
@@ -30,13 +30,17 @@ pub(super) fn count(head: &str, is_cut_off: bool, settings: &PlainSettings) -> R
     let is_comment = |(line, number): (&str, u32)| {
         // The last line may be damaged, so another width than its own does not make a comment.
         let may_be_comment = !rest.is_empty() || is_remark(line) || line.trim_end() == "#";
-        may_be_comment && table.is_comment(line, number == possible)
+        if may_be_comment { table.is_comment(line, number == possible) } else { Some(false) }
     };
-    let Some(kept) = marked.iter().copied().position(|line| !is_comment(line)) else { return Ok(possible) };
+    let Some(kept) = marked.iter().copied().position(|line| is_comment(line) != Some(true)) else {
+        return Ok(possible);
+    };
     let certain = marked[..kept].last().map_or(0, |(_, number)| *number);
-    let is_above_comment = table.may_have_header() && marked[kept..].iter().copied().any(is_comment);
+    let is_above_comment =
+        table.may_have_header() && marked[kept..].iter().copied().any(|line| is_comment(line) == Some(true));
     let may_be_text = settings.header == Some(false) && table.has_one_column() && is_remark(last);
-    if is_directive(marked[kept].0) || is_above_comment || table.shows_header() || may_be_text {
+    let is_doubtful = is_directive(marked[kept].0) || is_comment(marked[kept]).is_none();
+    if is_doubtful || is_above_comment || table.shows_header() || may_be_text {
         return Err(SurveyError::Comments { certain, possible });
     }
     Ok(certain)
@@ -98,27 +102,36 @@ impl<'a> TableBelow<'a> {
         self.may_have_header() && self.rows[0].iter().enumerate().any(is_name)
     }
 
-    fn is_comment(&self, line: &str, is_last: bool) -> bool {
+    /// `None` for a line that reads like a comment, and also fits the table as its header or as a row.
+    fn is_comment(&self, line: &str, is_last: bool) -> Option<bool> {
         let is_only_header = is_last && self.settings.header != Some(false) && self.begins_with_values();
         if self.has_one_column() {
             let is_unlike_rows = self.may_have_header() || self.begins_with_values();
-            return !is_only_header && is_remark(line) && is_unlike_rows;
+            let first = &self.rows[0][0];
+            let may_be_row = self.may_have_header() && !self.shows_header() && !is_common_name(first);
+            if is_last && is_remark(line) && may_be_row && !is_remark(first) {
+                return None;
+            }
+            return Some(!is_only_header && is_remark(line) && is_unlike_rows);
         }
         let mut is_cut = false;
         for (separator, first) in &self.cuts {
             // A quote that this line does not close may belong to a value with a line break.
-            let Some(fields) = sample(line, *separator, Quoting::STANDARD).pop() else { return is_remark(line) };
+            let Some(fields) = sample(line, *separator, Quoting::STANDARD).pop() else { return Some(is_remark(line)) };
             is_cut |= fields.len() > 1;
             let lacks_last_separator = fields.len() + 1 == first.len() && first[fields.len()].is_empty();
             if fields.len() == first.len() || lacks_last_separator && !is_remark(line) {
                 // In a sentence, a blank follows a comma.
                 let has_blanks = |row: &[String]| row[1..].iter().any(|field| field.starts_with(' '));
                 let is_sentence = is_remark(line) && has_blanks(&fields) && !has_blanks(first);
-                return !is_only_header && is_sentence && !is_directive(line);
+                if is_only_header || !is_sentence || is_directive(line) {
+                    return Some(false);
+                }
+                return self.shows_header().then_some(true);
             }
         }
         let may_be_short_row = self.settings.pad_short_rows && !is_remark(line);
         let may_be_bad_row = is_cut && (is_only_header || !is_remark(line) && !self.may_have_header());
-        !may_be_short_row && !may_be_bad_row
+        Some(!may_be_short_row && !may_be_bad_row)
     }
 }

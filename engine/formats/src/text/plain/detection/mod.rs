@@ -55,6 +55,9 @@ pub struct PlainSettings {
     /// The encoding of files that are not UTF-8, in a table that was published with it. No description has it.
     #[serde(skip)]
     pub detected_encoding: Option<String>,
+    /// See [`CsvDialect::table_names`]. No description has them.
+    #[serde(skip)]
+    pub table_names: Vec<String>,
     /// The policy's demands on the survey. No description has them.
     #[serde(skip)]
     pub rules: RuleInputs,
@@ -178,16 +181,16 @@ fn dialect(body: &str, separator: Option<char>, settings: &PlainSettings) -> Res
         None => false,
     };
     let header = settings.header.unwrap_or(true);
-    let null_text = settings.null_text.clone();
     let pads_short_rows = settings.pad_short_rows;
     let mut dialect = CsvDialect {
         separator,
         header,
         decimal_comma,
-        null_text,
+        null_text: settings.null_text.clone(),
         quoting,
         pads_short_rows,
         ends_with_separator: false,
+        table_names: settings.table_names.clone(),
     };
     // Without a header, only a description tells such a separator from a last column of nulls.
     dialect.ends_with_separator =

@@ -17,6 +17,8 @@ const BIGINT_DIGITS: usize = 18;
 pub struct KnownTypes<'a> {
     /// The reason for the inspection, which decides how values that do not fit a known type are treated.
     pub purpose: InspectionPurpose,
+    /// False for a table that release 0.6 has published.
+    pub is_strict: bool,
     /// Receives the notes on how the types were chosen.
     pub notes: &'a mut Vec<TextNote>,
 }
@@ -49,6 +51,9 @@ impl KnownTypes<'_> {
     /// `None` if the known type is no help, so that the values alone decide.
     fn fitting_type(&mut self, seen: &SeenValues, known: &DataType, path: &str, depth: usize) -> Option<DataType> {
         let is_comparison = self.purpose == InspectionPurpose::Comparison;
+        // In release 0.6, the fractions of other files showed that 1.234 is one too.
+        let is_settled =
+            !self.is_strict && seen.doubtful_marks == seen.decimal_marks && seen.decimal_marks.count_ones() == 1;
         match known {
             // The readers of text have neither `time` nor `uuid`.
             _ if seen.kinds == 0 => (!known.has_time_or_uuid()).then(|| known.clone()),
@@ -72,7 +77,7 @@ impl KnownTypes<'_> {
             // A comparison takes wall clocks as UTC, and says so.
             DataType::TimestampTz if is_comparison && seen.has_only(DATE | WALL_CLOCK) => Some(DataType::Timestamp),
             // The published type does not tell which decimal mark a new file has.
-            _ if self.purpose == InspectionPurpose::Round && seen.may_group_thousands() => None,
+            _ if self.purpose == InspectionPurpose::Round && seen.doubtful_marks != 0 && !is_settled => None,
             _ if seen.has_only(NUMBERS) => self.number_type(seen, known, path),
             _ => None,
         }

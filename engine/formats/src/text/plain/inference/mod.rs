@@ -66,6 +66,9 @@ pub(super) struct SeenValues {
     /// The marks in values such as 1.234, in a file whose writer may group thousands.
     #[serde(skip_serializing_if = "stored::is_default")]
     doubtful_marks: u8,
+    /// The marks in such values that are strings, because their file has the other decimal mark.
+    #[serde(skip_serializing_if = "stored::is_default")]
+    foreign_marks: u8,
     /// Collected only where [`skein_model::source::RuleInputs`] asks for them.
     #[serde(skip_serializing_if = "stored::is_default")]
     spellings: skein_model::source::Spellings,
@@ -126,12 +129,12 @@ impl SeenValues {
         match Numeral::parse(text, mark) {
             // 007 and 12E3 are codes.
             Some(Numeral { whole: [b'0', _, ..], .. } | Numeral { fraction: [], exponent: [b'0'..=b'9', ..], .. }) => {
-                self.add_string(text);
+                self.add_string(text, mark);
             }
             Some(numeral) => self.add_number(&numeral, text, mark, may_group),
             None if values::boolean(text).is_some() => self.add_typed(BOOLEAN),
             None if values::is_not_finite(text) => self.add_typed(FLOATING),
-            None => self.add_string(text),
+            None => self.add_string(text, mark),
         }
     }
 
@@ -152,11 +155,7 @@ impl SeenValues {
         let mark_bit = if mark == b',' { COMMA } else { POINT };
         match numeral {
             Numeral { fraction: [], .. } => {}
-            Numeral { fraction: [_, _, _], whole, exponent: [], .. }
-                if may_group && whole.len() <= 3 && whole[0] != b'0' =>
-            {
-                self.doubtful_marks |= mark_bit;
-            }
+            _ if may_group && numeral.may_be_grouped() => self.doubtful_marks |= mark_bit,
             _ => self.decimal_marks |= mark_bit,
         }
         if numeral.fraction.len() > self.needed_scale {
@@ -171,7 +170,7 @@ impl SeenValues {
         self.exceeds_double = self.exceeds_double || !numeral.fits_double(text, mark);
     }
 
-    fn add_string(&mut self, text: &str) {
+    fn add_string(&mut self, text: &str, mark: u8) {
         // A time with a blank before its zone is inferred as a string, because existing policies treat it as one.
         let is_iso = || !text.bytes().skip("YYYY-MM-DD ".len()).any(|byte| byte == b' ');
         match values::timestamp(text.as_bytes()).filter(|_| is_iso()) {
@@ -182,6 +181,10 @@ impl SeenValues {
                 self.string_form.get_or_insert_with(|| form(text));
                 self.kinds |= STRING;
                 self.counts.add_string(text);
+                let (other, bit) = if mark == b',' { (b'.', POINT) } else { (b',', COMMA) };
+                if Numeral::parse(text.trim(), other).is_some_and(|numeral| numeral.may_be_grouped()) {
+                    self.foreign_marks |= bit;
+                }
             }
         }
     }
@@ -195,7 +198,7 @@ impl SeenValues {
                 // NaN or an infinity.
                 None => self.add_typed(FLOATING),
             },
-            Json::Text(text) => self.add_string(text),
+            Json::Text(text) => self.add_string(text, b'.'),
             Json::Array(items) => {
                 self.kinds |= ARRAY;
                 let seen = self.items.get_or_insert_default();
@@ -235,11 +238,6 @@ impl SeenValues {
         entries
     }
 
-    /// Whether a value such as 1.234 may mean 1234. Other values settle that only if they have the same mark, and no other.
-    fn may_group_thousands(&self) -> bool {
-        self.doubtful_marks != 0 && (self.doubtful_marks != self.decimal_marks || self.decimal_marks == POINT | COMMA)
-    }
-
     fn merge(&mut self, other: Self) {
         self.kinds |= other.kinds;
         self.whole_digits = self.whole_digits.max(other.whole_digits);
@@ -248,8 +246,8 @@ impl SeenValues {
         self.exceeds_double |= other.exceeds_double;
         self.exceeds_float |= other.exceeds_float;
         self.decimal_marks |= other.decimal_marks;
-        // A file has one decimal mark, so its own fractions settle its doubts.
-        self.doubtful_marks |= other.doubtful_marks & !other.decimal_marks;
+        self.doubtful_marks |= other.doubtful_marks;
+        self.foreign_marks |= other.foreign_marks;
         self.spellings.merge(other.spellings);
         self.counts.merge(other.counts);
         self.string_form = self.string_form.take().or(other.string_form);
@@ -316,7 +314,7 @@ impl SeenValues {
     }
 
     fn number_type(&self) -> Result<DataType, StringReason> {
-        if self.may_group_thousands() {
+        if self.doubtful_marks != 0 {
             return Err(StringReason::AmbiguousMark);
         }
         self.digits().data_type().ok_or(StringReason::TooManyDigits)
@@ -378,10 +376,16 @@ impl SeenFields {
         }
     }
 
-    /// The marks in the numbers of a column. Those of all files together decide whether 1.234 may mean 1234.
+    /// Lets the fractions of one file show that its 1.234 is a fraction too. Another file may have another writer, and shows nothing.
+    pub(super) fn settle_marks(&mut self) {
+        for seen in &mut self.values {
+            seen.doubtful_marks &= !seen.decimal_marks;
+        }
+    }
+
+    /// The marks in the numbers of a column.
     pub fn marks(&self, name: &str) -> Vec<&'static str> {
-        let Some(position) = self.by_lower_name.get(&name.to_lowercase()) else { return Vec::new() };
-        let seen = &self.values[*position];
+        let Some(seen) = self.values_of(name) else { return Vec::new() };
         let marks = [
             (seen.decimal_marks & POINT, "decimal point"),
             (seen.decimal_marks & COMMA, "decimal comma"),
@@ -391,10 +395,10 @@ impl SeenFields {
         marks.into_iter().filter(|(bit, _)| *bit != 0).map(|(_, mark)| mark).collect()
     }
 
-    /// Whether a column has a value such as 1.234 that may mean 1234, and other values whose decimal mark contradicts it.
-    pub fn has_conflicting_marks(&self, name: &str) -> bool {
+    /// Whether a column has a value such as 1.234 that may mean 1234. Unless `is_strict`, other values must also contradict its mark.
+    pub fn has_doubtful_marks(&self, name: &str, is_strict: bool) -> bool {
         self.values_of(name).is_some_and(|seen| {
-            seen.may_group_thousands() && (seen.decimal_marks | seen.doubtful_marks) == POINT | COMMA
+            seen.doubtful_marks != 0 && (is_strict || (seen.decimal_marks | seen.doubtful_marks) == POINT | COMMA)
         })
     }
 

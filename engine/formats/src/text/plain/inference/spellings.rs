@@ -78,6 +78,11 @@ impl SeenValues {
             is_floating: self.kinds & FLOATING != 0,
             exceeds_double: self.exceeds_double,
             has_commas: (self.decimal_marks | self.doubtful_marks) & COMMA != 0,
+            doubtful_mark: match self.doubtful_marks | self.foreign_marks {
+                0 => None,
+                COMMA => Some(','),
+                _ => Some('.'),
+            },
         }
     }
 
@@ -97,9 +102,8 @@ impl SeenValues {
             }
             _ => {}
         }
-        let mut facts = ColumnFacts { is_spelled: true, ..ColumnFacts::default() };
+        let mut facts = ColumnFacts { is_spelled: true, digits: self.digits(), ..ColumnFacts::default() };
         if own.is_number() {
-            facts.digits = self.digits();
             facts.is_respelled = self.spellings.is_mixed();
             facts.spellings = self.spellings.clone();
             facts.spellings.scales.extend((self.spellings.plain_integers != 0).then_some((0, 0)));
