@@ -164,13 +164,15 @@ pub(crate) fn compare(hives: &mut [Hive], rows: usize, random: &mut Random) -> V
         });
         let batch =
             RecordBatch::try_new(transform.source_schema().clone(), columns.collect()).expect("it has the schema");
-        let computed = transform.apply(&batch).unwrap_or_else(|error| panic!("{sql}: {error}"));
+        // Skein stops at a conversion that fails. Hive must give null for such a row.
+        let (computed, _) =
+            transform.column_or_null(COLUMNS.len(), &batch).unwrap_or_else(|error| panic!("{sql}: {error}"));
         let readable =
             |bytes: &Vec<u8>| values::shown(&plan.target.columns[COLUMNS.len()].data_type, &mut bytes.as_slice());
         let (mut judged, mut of_both, mut wrong) = (0, 0, Vec::new());
         for (at, row) in rows.iter().enumerate() {
             let mut own = Vec::new();
-            values::write(computed.column(COLUMNS.len()), at, &mut own);
+            values::write(&computed, at, &mut own);
             let answers: Vec<&Vec<u8>> = shown.iter().filter_map(|one| one.rows[at].as_ref().ok()).collect();
             // At an empty match, Java splits an emoji in halves and shows each as `?`. Skein keeps it whole.
             if sql == "split(s, 'a*')" && row[0].as_ref().is_some_and(|text| text.contains('😀')) {

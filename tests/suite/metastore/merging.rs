@@ -154,7 +154,8 @@ fn changes_of_a_table_equal_spark_s_also_with_kills_and_a_concurrent_writer() {
             &name,
             &name,
             "ifExists: upsert, upsert: { key: [id], orderBy: [{ column: version, direction: desc }] }",
-            "",
+            // The source and the table both have a null key, which the script matches too.
+            "validate: { tolerances: { changedKeys: true } }",
         );
         if round % 2 == 1 {
             // A key of the source that the plan did not see, and files that it did.
