@@ -8,14 +8,19 @@ use skein_model::expr::typed::{numbers, times};
 const MONTHS: &str = "january february march april may june july august september october november december";
 /// Decimal places that are compared.
 const SCALE: u8 = 12;
+/// From UTC-12 to UTC+14.
+const ZONES_SPAN_MINUTES: i64 = 26 * 60;
 
 /// The rank of `removed` against `kept` under the reading that favours it most: less if it comes first. `None` if they spell
 /// nothing but strings.
 pub(super) fn best_rank(removed: &str, kept: &str, descending: bool) -> Option<Ordering> {
+    let directed = |order: Ordering| if descending { order.reverse() } else { order };
+    if let (Some(removed), Some(kept)) = (with_slashes(removed), with_slashes(kept)) {
+        return best_rank(&removed, &kept, descending);
+    }
     if are_codes(removed, kept) {
         return None;
     }
-    let directed = |order: Ordering| if descending { order.reverse() } else { order };
     // Beside `10,5`, the comma of `9,125` groups no thousands.
     let has_comma = has_decimal_comma(removed) || has_decimal_comma(kept);
     let removed_number = number(removed, has_comma);
@@ -23,9 +28,16 @@ pub(super) fn best_rank(removed: &str, kept: &str, descending: bool) -> Option<O
         return Some(directed(removed.cmp(&kept)));
     }
     let removed_times = instants(removed);
-    let readings = removed_times.iter().zip(instants(kept));
-    let by_time = readings.filter_map(|(removed, kept)| removed.as_ref()?.partial_cmp(&kept?));
-    if let Some(rank) = by_time.map(directed).min() {
+    let has_two_zones = zone_name(removed) != zone_name(kept);
+    let by_time = removed_times.iter().zip(instants(kept)).filter_map(|(removed, kept)| {
+        let (removed, kept) = ((*removed)?, kept?);
+        // A name such as CST has no certain offset, so either of two close times may be the later one.
+        if has_two_zones && (removed.0 - kept.0).abs() <= ZONES_SPAN_MINUTES {
+            return Some(Ordering::Less);
+        }
+        removed.partial_cmp(&kept).map(directed)
+    });
+    if let Some(rank) = by_time.min() {
         return Some(rank);
     }
     // Among numbers or times, a word such as NA stands for null.
@@ -34,6 +46,20 @@ pub(super) fn best_rank(removed: &str, kept: &str, descending: bool) -> Option<O
         return Some(Ordering::Less);
     }
     by_first_numbers(removed, kept).map(directed)
+}
+
+/// `31/12/2023` for `31122023`, if that is a date with its year at the end.
+fn with_slashes(text: &str) -> Option<String> {
+    let digits = digit_runs(text).next().filter(|run| run.len() == 8 && text.starts_with(run))?;
+    let date = format!("{}/{}/{}", &digits[..2], &digits[2..4], &text[4..]);
+    (matches!(&digits[4..6], "19" | "20") && instants(&date).iter().any(Option::is_some)).then_some(date)
+}
+
+/// The name of the zone after a time of day, unless it is UTC, or the offset is given too.
+fn zone_name(text: &str) -> Option<&str> {
+    let (_, time) = text.split_once(':').filter(|(_, time)| !time.contains(['+', '-']))?;
+    let is_other = |word: &str| ["", "am", "pm", "z", "utc", "gmt"].iter().any(|one| one.eq_ignore_ascii_case(word));
+    time.rsplit(|character: char| !character.is_ascii_alphabetic()).find(|word| !is_other(word))
 }
 
 fn is_digit(character: char) -> bool {
@@ -196,6 +222,10 @@ mod tests {
             "2024-01-01T10:00:00Z|2024-01-01T10:00:00.5Z",
             "2024-10-27 02:30:00 +02:00|2024-10-27 02:10:00 +01:00",
             "2024-10-27T10:00:00Z|2024-10-27T07:00:00-0500",
+            "2024-10-27 02:30:00 CEST|2024-10-27 02:10:00 CET",
+            "2024-01-01 10:00 UTC|2024-01-01 07:00 America/New_York",
+            "31122023|02012024",
+            "12312023|01022024",
         ] {
             let (one, other) = pair.split_once('|').unwrap();
             assert!(is_misordered(one, other), "{pair}");
@@ -216,6 +246,10 @@ mod tests {
             "2024-01-01 10:00:00.25|2024-01-01 10:00:00.5",
             "2024-10-27 02:30:00 UTC|2024-10-28 12:10:00.123 UTC",
             "2024-03-01T10:00:00+01:00|2024-04-01T10:00:00+02:00",
+            "2024-03-01 10:00 CET|2024-04-01 10:00 CEST",
+            "2024-03-01 10:00 CET|2024-03-01 11:00 CET",
+            "20231231|20240102",
+            "00002023|00012000",
             "20240101T090000Z|20240101T100000Z",
             "7_9f3a|7_10bc",
             "1e50|2000",
