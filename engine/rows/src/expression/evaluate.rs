@@ -91,7 +91,7 @@ impl Evaluator {
     /// # Errors
     /// A value means different things to versions of Hive and Spark.
     pub fn evaluate(&self, columns: &[ArrayRef], rows: usize) -> Result<ArrayRef, Why> {
-        self.values(columns, rows, None).map_err(|EvaluationError { why, value }| match value {
+        self.values(columns, rows, None).map_err(|EvaluationError { why, value, .. }| match value {
             Some(value) => format!("{why}: {value:?}"),
             None => why,
         })

@@ -41,6 +41,8 @@ pub enum TransformError {
         why: String,
         /// The value on which it failed, shortened. If it is known, `why` quotes no value.
         value: Option<String>,
+        /// Whether Hive would have given null or another value.
+        is_strict: bool,
         /// The row, where it is known.
         row: Option<usize>,
     },
@@ -88,7 +90,16 @@ pub enum TransformError {
 
 impl TransformError {
     pub(super) fn of_expression(rule: String, column: Option<String>, error: EvaluationError) -> Self {
-        Self::Expression { rule, column, why: error.why, value: error.value.as_deref().map(shown), row: None }
+        let EvaluationError { why, value, is_strict } = error;
+        Self::Expression { rule, column, why, value: value.as_deref().map(shown), is_strict, row: None }
+    }
+
+    /// Whether its row goes to the rejects of `plan`. Otherwise it stops the table. A table from before format 11 is verified
+    /// without the strict rules, so that verification would miss the rows that only they reject.
+    #[must_use]
+    pub fn is_rejected_by(&self, plan: &Plan) -> bool {
+        let is_strict = matches!(self, Self::NullKey { .. } | Self::Expression { is_strict: true, .. });
+        plan.rejects.is_some() && (plan.is_strict() || !is_strict)
     }
 
     /// The row that could not be transformed, where it is known.
@@ -122,35 +133,34 @@ impl TransformError {
     }
 
     /// The same error without any value, for a rule that reads a masked column.
-    pub(super) fn hidden(self) -> Self {
-        let why = "the details would show a masked value".to_owned();
-        match self {
-            Self::Cast { column, to, row, .. } => {
-                Self::Cast { column, value: MASKED.to_owned(), to, why: Some(why), row }
+    pub(super) fn hidden(mut self) -> Self {
+        let reason = "the details would show a masked value".to_owned();
+        match &mut self {
+            Self::Cast { value, why, .. } => {
+                MASKED.clone_into(value);
+                *why = Some(reason);
             }
-            Self::Expression { rule, column, why, value: Some(_), row } => {
-                Self::Expression { rule, column, why, value: Some(MASKED.to_owned()), row }
-            }
-            Self::Expression { rule, column, row, .. } => Self::Expression { rule, column, why, value: None, row },
-            other => other,
+            Self::Expression { value: Some(value), .. } => MASKED.clone_into(value),
+            Self::Expression { why, .. } => *why = reason,
+            _ => {}
         }
+        self
     }
 
     /// The same error with only the form of its value. The reason goes too: Arrow and functions quote values in theirs.
-    pub fn with_form(self) -> Self {
-        match self {
-            Self::Cast { column, value, to, row, .. } if value != MASKED => {
-                Self::Cast { column, value: form_of(value), to, why: None, row }
+    pub fn with_form(mut self) -> Self {
+        match &mut self {
+            Self::Cast { value, why, .. } if value != MASKED => {
+                *value = form_of(std::mem::take(value));
+                *why = None;
             }
-            Self::Expression { rule, column, why, value: Some(value), row } => {
-                Self::Expression { rule, column, why, value: Some(form_of(value)), row }
+            Self::Expression { value: Some(value), .. } => *value = form_of(std::mem::take(value)),
+            Self::Expression { why, row: Some(_), .. } => {
+                "it fails on a value of the row, which is not shown".clone_into(why);
             }
-            Self::Expression { rule, column, row: row @ Some(_), .. } => {
-                let why = "it fails on a value of the row, which is not shown".to_owned();
-                Self::Expression { rule, column, why, value: None, row }
-            }
-            other => other,
+            _ => {}
         }
+        self
     }
 
     /// Its message, without a value that `plan` may withhold.

@@ -97,18 +97,14 @@ impl Transform {
                 if filter.is_some() {
                     return Err(TransformError::Plan { why: "it has two filters".to_owned() });
                 }
-                let mut compiled = RowFilter::compile(&rule.id, sql, &source, plan.checks_expressions())?;
+                let mut compiled = RowFilter::compile(&rule.id, sql, &source, plan.checks_rules())?;
                 compiled.is_hidden = reads_hidden(sql);
                 filter = Some((rule.id.clone(), compiled));
             }
         }
         let checks = plan.checks.rows.iter().map(|SqlCheck { name, sql }| {
-            let breaks = RowFilter::compile(
-                &format!("check {name}"),
-                &format!("NOT ({sql})"),
-                &target,
-                plan.checks_expressions(),
-            )?;
+            let breaks =
+                RowFilter::compile(&format!("check {name}"), &format!("NOT ({sql})"), &target, plan.checks_rules())?;
             Ok((name.clone(), breaks))
         });
         let checks = checks.collect::<Result<_, TransformError>>()?;
@@ -327,7 +323,7 @@ impl ColumnTransform {
             Origin::Computed { sql, .. } => {
                 let expression =
                     Expression::of_plan(sql, Kind::Row).map_err(|errors| failed(&field, errors.to_string()))?;
-                let computed = Computed::new(&expression, source, keys.clone(), plan.checks_expressions())
+                let computed = Computed::new(&expression, source, keys.clone(), plan.checks_rules())
                     .map_err(|why| failed(&field, why))?;
                 return Ok(Self::Compute(Box::new(computed)));
             }

@@ -524,12 +524,6 @@ impl Plan {
         self.is_strict() || !matches!(self.kind(), PlanKind::Verification { .. })
     }
 
-    /// Whether its expressions fail such rows. If they were rejected, that verification would miss them in the table.
-    #[must_use]
-    pub fn checks_expressions(&self) -> bool {
-        self.is_strict() || self.checks_rules() && self.rejects.is_none()
-    }
-
     /// False for a table that was published before format 11.
     #[must_use]
     pub fn is_strict(&self) -> bool {

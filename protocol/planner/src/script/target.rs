@@ -96,7 +96,7 @@ pub(super) fn select(script: &mut Script, plan: &Plan, from: &str) -> String {
         }
         return query;
     };
-    if plan.checks_expressions() && plan.has_expressions() {
+    if plan.is_strict() && plan.has_expressions() {
         script.difference(
             "a conversion that fails within an expression gives null, and an overflow wraps; Skein rejects the row",
         );

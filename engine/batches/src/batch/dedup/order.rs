@@ -121,7 +121,7 @@ impl OrderEncoder {
                 null: if term.nulls_first { NULL_FIRST } else { NULL_LAST },
                 cast: cast.map(|(position, _)| position),
                 rounding: cast.and_then(|(_, target)| Rounding::of(target)),
-                needs_value: !plan.checks_expressions()
+                needs_value: !plan.checks_rules()
                     && !plan.checks.tolerates_changed_keys
                     && cast.is_some_and(|(_, target)| matches!(target.origin, Origin::Computed { .. })),
             })

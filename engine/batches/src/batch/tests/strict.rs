@@ -132,6 +132,11 @@ fn a_table_from_before_format_11_is_stopped_too_and_gets_no_new_rejects() {
         (&[(Some(1), "9"), (Some(1), "10")], NEWEST.to_owned()),
         (&[(None, "1"), (None, "2")], format!("{NEWEST}{rejects}")),
         (&[(Some(1), "x"), (Some(2), "1")], "  filter: v > 0\n".to_owned()),
+        (&[(Some(1), "x"), (Some(2), "1")], format!("  filter: v > 0\n{rejects}")),
+        (
+            &[(Some(1), "x"), (Some(2), "1")],
+            format!("  schema: {{ compute: [{{ name: n, sql: cast(v as int) }}] }}\n{rejects}"),
+        ),
     ] {
         let warehouse = old(rows);
         assert!(outcome(&warehouse, warehouse.plan(&rules)).is_err(), "{rules}");

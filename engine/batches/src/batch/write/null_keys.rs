@@ -52,7 +52,7 @@ pub(super) fn null_keys(
                 continue;
             }
             let error = TransformError::NullKey { column: column.clone(), row };
-            if plan.rejects.is_none() || !plan.is_strict() {
+            if !error.is_rejected_by(plan) {
                 return Err(placed(work, error, place, None));
             }
             broken.entry(row).or_insert(error);

@@ -13,7 +13,7 @@ use arrow::compute::{filter_record_batch, not};
 use arrow::error::ArrowError;
 use skein_engine_rows::checksum::{RowComparer, RowHasher, SparkHasher};
 use skein_engine_rows::dictionaries::TextForm;
-use skein_engine_rows::transform::{BrokenRows, RowFilter, Transform, unbroken};
+use skein_engine_rows::transform::{BrokenRows, RowFilter, Transform, TransformError, unbroken};
 use skein_engine_sources::BadLine;
 use skein_engine_storage::failure::{OrInternal, internal};
 use skein_engine_storage::threads::pipeline;
@@ -442,7 +442,7 @@ pub(crate) fn filtered(
         Some(_) => filter.sort_out(batch, usize::MAX),
         None => filter.mask(batch).map(|mask| (mask, BrokenRows::new())),
     };
-    outcome.map_err(|error| placed(work, error, place, None))
+    outcome.and_then(|outcome| only_rejects(work, outcome)).map_err(|error| placed(work, error, place, None))
 }
 
 /// The target's rows of `batch`, and the rows that are rejected. `keep` says which rows of the record batch at `place` it has.
@@ -458,7 +458,15 @@ pub(crate) fn transformed(
         Some(_) => transform.sort_out(batch, usize::MAX),
         None => transform.apply(batch).map(|rows| (rows, BrokenRows::new())),
     };
-    outcome.map_err(|error| placed(work, error, place, keep))
+    outcome.and_then(|outcome| only_rejects(work, outcome)).map_err(|error| placed(work, error, place, keep))
+}
+
+/// Fails with the first broken row that cannot be rejected.
+fn only_rejects<T>(work: &Work<'_>, outcome: (T, BrokenRows)) -> Result<(T, BrokenRows), TransformError> {
+    match outcome.1.values().find(|error| !error.is_rejected_by(work.plan())) {
+        Some(error) => Err(error.clone()),
+        None => Ok(outcome),
+    }
 }
 
 /// Leaves the hashes of the rows that `keep` has set.

@@ -29,11 +29,13 @@ pub(crate) struct EvaluationError {
     pub(crate) why: String,
     /// The value on which it failed. If it is known, `why` quotes no value.
     pub(crate) value: Option<String>,
+    /// Whether only a strict evaluation fails.
+    pub(crate) is_strict: bool,
 }
 
 impl From<Why> for EvaluationError {
     fn from(why: Why) -> Self {
-        Self { why, value: None }
+        Self { why, value: None, is_strict: false }
     }
 }
 
@@ -79,7 +81,7 @@ impl Failed<'_> {
         let argument = terms.iter().find(|term| !columns(term).is_empty()).unwrap_or(&terms[0]);
         let values = run.value(argument, None)?.0.into_arrow(run.rows, &argument.data_type)?;
         let value = array_value_to_string(&values, row).map_err(|error| error.to_string())?;
-        Ok(EvaluationError { why, value: Some(value) })
+        Ok(EvaluationError { why, value: Some(value), is_strict: self.fault != Fault::Doubt })
     }
 }
 
