@@ -139,5 +139,5 @@ pub(super) fn explain(response: Response) -> Response {
     error.with_status(status).into_response()
 }
 
-/// What most handlers return.
+/// The result of a handler that answers with JSON.
 pub type JsonResult<T> = Result<Json<T>, ApiError>;

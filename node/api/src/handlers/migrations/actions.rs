@@ -197,7 +197,7 @@ pub fn check_decision(caller: &Caller, record: &PolicyRecord, rule: Approval, wh
     caller.rights_in(team, Permission::Decide, what)?.check_decision(team, rule.by, what)
 }
 
-/// What a policy wants of approvals.
+/// The rule for approvals in a policy.
 pub fn rule(record: &PolicyRecord) -> Result<Approval, Problem> {
     record.approval().map_err(|error| {
         let what = format!("the document of policy {}", record.policy.name);
