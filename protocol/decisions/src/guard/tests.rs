@@ -62,7 +62,12 @@ fn group(number: u32, day: &str, files: &[u64]) -> FileGroup {
         content: None,
         sum: None,
     };
-    let source = GroupSource { partition: vec![Some(day.to_owned())], files: files.to_vec(), context: 0, counts: None };
+    let source = GroupSource {
+        partition: vec![Some(day.to_owned())],
+        files: files.to_vec(),
+        context: 0,
+        ..GroupSource::default()
+    };
     FileGroup { sources: vec![source], ..FileGroup::new(GroupId(Run(1), number), GroupKind::Copied, vec![file]) }
 }
 

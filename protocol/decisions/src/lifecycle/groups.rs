@@ -12,6 +12,7 @@ use skein_model::plan::{Batch, Plan};
 use skein_model::sums::{RowCounts, Sum128};
 
 use super::TableIndex;
+use super::loads::FileSums;
 
 // Each step of a run numbers its groups in a range of its own. Batches begin at 0.
 pub(super) const FIRST_UNMIXED: u32 = 1 << 29;
@@ -44,13 +45,14 @@ pub(super) fn change_by_batches(
         Some(follow) => follow.contexts.iter().cloned().collect(),
         None => plan.partitions().into_iter().map(|(partition, files)| (partition, files.context)).collect(),
     };
+    let sums = FileSums::of(results);
     let mut added = Vec::new();
     for (batch, result) in crate::packing::units(plan).zip(results) {
         if result.replaced.is_some() {
             let carried = |file| FileGroup::new(GroupId(run, 0), GroupKind::Carried, vec![TargetFile::of(file)]);
             added.extend(result.files.iter().map(carried));
         } else {
-            added.extend(groups_of_batch(plan, sources_of(plan, batch, &contexts), result));
+            added.extend(groups_of_batch(plan, sources_of(plan, batch, &contexts, &sums), result));
         }
     }
     for (number, group) in (0..).zip(&mut added) {
@@ -90,16 +92,18 @@ fn displace(
     }
 }
 
-fn sources_of(plan: &Plan, batch: &Batch, contexts: &BTreeMap<Partition, u64>) -> Vec<GroupSource> {
-    let mut read: BTreeMap<&Partition, BTreeSet<FileId>> = BTreeMap::new();
+fn sources_of(plan: &Plan, batch: &Batch, contexts: &BTreeMap<Partition, u64>, sums: &FileSums) -> Vec<GroupSource> {
+    let mut read: BTreeMap<&Partition, BTreeMap<FileId, u32>> = BTreeMap::new();
     let files = &plan.source.files;
-    for position in batch.inputs.iter().map(|input| input.file as usize).filter(|position| *position < files.len()) {
-        read.entry(files.partition_at(position)).or_default().insert(files.at(position).id());
+    for input in batch.inputs.iter().filter(|input| (input.file as usize) < files.len()) {
+        let position = input.file as usize;
+        read.entry(files.partition_at(position)).or_default().insert(files.at(position).id(), input.file);
     }
-    let source = |(partition, files): (&Partition, BTreeSet<FileId>)| GroupSource {
+    let source = |(partition, files): (&Partition, BTreeMap<FileId, u32>)| GroupSource {
         context: contexts.get(partition).copied().unwrap_or(0),
         partition: partition.clone(),
-        files: files.into_iter().collect(),
+        digests: files.values().filter_map(|position| sums.digest(plan, *position)).collect(),
+        files: files.into_keys().collect(),
         counts: None,
     };
     read.into_iter().map(source).collect()
@@ -169,19 +173,22 @@ impl Written<'_> {
 
 /// The sources of several groups, one for each partition and context.
 pub(super) fn merged_sources<'a>(groups: impl Iterator<Item = &'a FileGroup>) -> Vec<GroupSource> {
-    let mut merged: BTreeMap<_, (BTreeSet<FileId>, Option<RowCounts>)> = BTreeMap::new();
+    let mut merged: BTreeMap<_, GroupSource> = BTreeMap::new();
     for source in groups.flat_map(|group| &group.sources) {
-        let (files, counts) = merged.entry((&source.partition, source.context)).or_default();
-        files.extend(&source.files);
-        source.counts.iter().for_each(|own| counts.get_or_insert_default().merge(own));
+        let GroupSource { partition, context, .. } = source;
+        let empty = || GroupSource { partition: partition.clone(), context: *context, ..GroupSource::default() };
+        let all = merged.entry((partition, context)).or_insert_with(empty);
+        all.files.extend(&source.files);
+        all.digests.extend(&source.digests);
+        source.counts.iter().for_each(|own| all.counts.get_or_insert_default().merge(own));
     }
-    let sources = merged.into_iter().map(|((partition, context), (files, counts))| GroupSource {
-        partition: partition.clone(),
-        files: files.into_iter().collect(),
-        context,
-        counts,
-    });
-    sources.collect()
+    for all in merged.values_mut() {
+        all.files.sort_unstable();
+        all.files.dedup();
+        all.digests.sort_unstable();
+        all.digests.dedup();
+    }
+    merged.into_values().collect()
 }
 
 pub(super) fn tainted_context(context: u64) -> u64 {

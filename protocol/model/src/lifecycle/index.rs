@@ -136,7 +136,7 @@ impl FileGroup {
 }
 
 /// A group's source files in one partition.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct GroupSource {
     /// The partition.
     pub partition: Partition,
@@ -147,6 +147,20 @@ pub struct GroupSource {
     /// The fate of their rows. Absent in groups of rejects, and where a release before format 8 has copied them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub counts: Option<RowCounts>,
+    /// The digests of the files. Empty if they were copied without checksums, or by a release before format 11.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub digests: Vec<FileDigest>,
+}
+
+/// Identifies the rows of a whole source file, so that a later copy of that file is recognised.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct FileDigest {
+    /// The file.
+    pub file: FileId,
+    /// A short hash of its row count and checksum.
+    pub rows: u64,
+    /// A short hash of its table's name.
+    pub table: u64,
 }
 
 /// A data file of the published table.

@@ -23,7 +23,7 @@ pub use handover::{
     HANDOVER_SNAPSHOT_PROPERTY, HANDOVER_TAG, SourceEntry, SourceViews, TagRequest, backup_name, handover_property,
     original_name,
 };
-pub use index::{FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Output, TargetFile};
+pub use index::{FileDigest, FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Output, TargetFile};
 pub use listing::{
     FileId, Fingerprint, ListRequest, Partition, PartitionFiles, PartitionScope, SourceListing, Writer, partition_name,
 };

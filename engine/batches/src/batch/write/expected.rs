@@ -31,7 +31,8 @@ impl Expected {
     /// The sums by which a copy of a source file is recognised. Their digests become table properties, with which a reader could
     /// confirm a guess of a hidden value. A plan that hides values therefore gets the sums of the rows as written.
     pub(crate) fn file_sums(&self, plan: &Plan, passed: &RowPassTotals<'_>) -> Vec<(u32, RowSum)> {
-        if plan.source.files.len() > MAX_SUMMED_FILES && plan.change.is_none() && plan.merged.is_empty() {
+        let is_plain_copy = plan.change.is_none() && plan.merged.is_empty() && !plan.kind().is_round();
+        if is_plain_copy && plan.source.files.len() > MAX_SUMMED_FILES {
             return Vec::new();
         }
         let sums = if plan.withholds_values() { &self.by_file } else { &passed.file_sums };

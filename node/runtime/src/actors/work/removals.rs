@@ -9,7 +9,7 @@ use skein_ledger::entry::RulesApproval;
 use skein_ledger::migration::RunKind;
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Class, Failure};
-use skein_model::lifecycle::{Ownership, PartitionScope, SourceListing, TargetFile, TargetHead};
+use skein_model::lifecycle::{PartitionScope, SourceListing, TargetFile};
 use skein_model::plan::Plan;
 use skein_model::problem::Code;
 use skein_policy::Policy;
@@ -27,13 +27,10 @@ impl Worker {
         &self,
         plan: &Plan,
         outcome: &mut RoundOutcome,
-        base: Option<&TargetHead>,
     ) -> Result<Option<Entry>, WorkError> {
         let migration = self.migration()?;
         let policy = self.policy_in_force(&migration).ok_or_else(|| defect("its policy cannot be read"))?;
-        let of_new_table = Ownership::default();
-        let table = base.map_or(&of_new_table, |head| &head.ownership);
-        let Some(balance) = outcome.balance(plan, &policy, table) else { return Ok(None) };
+        let Some(balance) = outcome.balance(plan, &policy) else { return Ok(None) };
         outcome.removal = (balance.removal.rows > 0).then_some(balance.removal);
         outcome.index.unapproved_loss = match balance.judge(policy.spec.approval.removal_limit()) {
             RemovalVerdict::Passes { unapproved_loss } => unapproved_loss,

@@ -101,7 +101,7 @@ impl Worker {
             Ok(outcome) => outcome,
             Err(entry) => return Ok(entry),
         };
-        if let Some(entry) = self.ask_about_removal(&plan, &mut outcome, base.as_ref())? {
+        if let Some(entry) = self.ask_about_removal(&plan, &mut outcome)? {
             return Ok(entry);
         }
         let removed_rows = outcome.removal.map_or(0, |removal| removal.rows);

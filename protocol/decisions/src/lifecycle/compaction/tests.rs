@@ -18,7 +18,7 @@ fn table(groups: &[(&str, u64)]) -> TableIndex {
             |letter| TargetFile { bytes: mib << 20, content: Some(Sum128(1)), ..file(&format!("{letter}{number}")) };
         let partition = vec![Some(format!("{number:03}"))];
         FileGroup {
-            sources: vec![GroupSource { partition, files: vec![number.into()], context: 0, counts: None }],
+            sources: vec![GroupSource { partition, files: vec![number.into()], context: 0, ..GroupSource::default() }],
             sum: Some(Sum128(7 * partitions.len() as u128)),
             ..FileGroup::new(GroupId(Run(1), number), GroupKind::Copied, partitions.chars().map(file).collect())
         }

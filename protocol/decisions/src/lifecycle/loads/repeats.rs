@@ -3,6 +3,8 @@
 //! For example, `jan.csv` is appended, and a later round finds `jan (1).csv` with the same row count and checksum. That round is
 //! refused, unless it also takes the rows of `jan.csv` out, as after a rename. A merge compares only the files of different tables,
 //! because equal files within one table are that table's content. For the same reason, a plain copy compares nothing.
+//!
+//! The index has the digests of the published files. If a new file has the size of one without a digest, the round reads both.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,12 +31,11 @@ pub fn check_repeats(plan: &Plan, rows: &LoadedRows, table: &Ownership) -> Resul
         by_digest.entry(part.digest).or_default().push(*part);
     }
     if plan.kind().is_round() && !by_digest.is_empty() {
-        add_published(plan, rows, &LoadedRows::recorded(plan.migration, table), &mut by_digest);
+        add_published(rows, &LoadedRows::recorded(plan.migration, table), &mut by_digest);
     }
-    let published: BTreeSet<u64> = rows.staying.values().chain(rows.leaving.values()).flatten().copied().collect();
     for (digest, equal) in &by_digest {
         // Files that are only read again add no row.
-        if equal.iter().all(|part| part.file.is_some_and(|file| published.contains(&file))) {
+        if equal.iter().all(|part| part.file.is_some_and(|file| rows.published.contains(&file))) {
             continue;
         }
         let first = &equal[0];
@@ -51,34 +52,13 @@ pub fn check_repeats(plan: &Plan, rows: &LoadedRows, table: &Ownership) -> Resul
     Ok(())
 }
 
-/// Adds the `published` parts whose rows may still be in the table to the new parts that have their digest.
-fn add_published(
-    plan: &Plan,
-    rows: &LoadedRows,
-    published: &LoadedRows,
-    by_digest: &mut BTreeMap<u64, Vec<LoadedPart>>,
-) {
-    let staying: BTreeSet<u64> = rows.staying.values().flatten().copied().collect();
-    let leaving: BTreeSet<u64> = rows.leaving.values().flatten().copied().collect();
-    // A round that finds a file renamed or touched commits nothing, so a file without a record may have any recorded digest.
-    // If such a file leaves, it is probably the one that is renamed or touched again.
-    let recorded: BTreeSet<u64> = published.parts.iter().filter_map(|part| part.file).collect();
-    let has_unrecorded = |tags: Option<&Vec<u64>>| tags.into_iter().flatten().any(|tag| !recorded.contains(tag));
-    let mut beside_unrecorded = BTreeSet::new();
-    for (partition, files) in plan.partitions() {
-        if has_unrecorded(rows.staying.get(&partition)) && !has_unrecorded(rows.leaving.get(&partition)) {
-            beside_unrecorded.extend(files.files.iter().copied().map(file_tag));
-        }
-    }
-    for part in &published.parts {
+/// Adds the parts whose rows may still be in the table to the new parts that have their digest.
+fn add_published(rows: &LoadedRows, recorded: &LoadedRows, by_digest: &mut BTreeMap<u64, Vec<LoadedPart>>) {
+    let totals = recorded.parts.iter().filter(|part| part.file.is_none());
+    for part in rows.staying.iter().chain(totals) {
         let Some(equal) = by_digest.get_mut(&part.digest) else { continue };
-        let may_stay = match part.file {
-            Some(file) if leaving.contains(&file) => false,
-            Some(file) => staying.contains(&file) || equal[0].file.is_some_and(|new| beside_unrecorded.contains(&new)),
-            // A total may be of rows that have left since, so only a table that joins the merge is compared with it.
-            None => equal.iter().any(|one| one.file.is_none()),
-        };
-        if may_stay {
+        // A total may be of rows that have left since, so only a table that joins the merge is compared with it.
+        if part.file.is_some() || equal.iter().any(|one| one.file.is_none()) {
             equal.push(*part);
         }
     }

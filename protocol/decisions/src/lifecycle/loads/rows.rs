@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::data_plane::BatchResult;
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
-use skein_model::lifecycle::{FileId, Ownership, Partition};
+use skein_model::lifecycle::{FileDigest, FileId, Ownership};
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::sums::RowSum;
@@ -33,6 +33,40 @@ pub(super) fn file_tag(file: FileId) -> u64 {
     file >> 32
 }
 
+/// Whether equal source files would double rows. In a plain copy, they are the table's content.
+pub(in crate::lifecycle) fn compares_files(plan: &Plan, mode: Option<ChangeMode>) -> bool {
+    mode == Some(ChangeMode::Append) || !plan.merged.is_empty()
+}
+
+/// The sums of the source files that a run has read, by position in its plan. Empty if the batches have not summed them.
+pub(in crate::lifecycle) struct FileSums(BTreeMap<u32, RowSum>);
+
+impl FileSums {
+    pub(in crate::lifecycle) fn of(results: &[BatchResult]) -> Self {
+        let mut files: BTreeMap<u32, RowSum> = BTreeMap::new();
+        for result in results.iter().filter(|result| result.replaced.is_none()) {
+            if !result.evidence.summed {
+                return Self(BTreeMap::new());
+            }
+            for (file, rows) in &result.file_sums {
+                files.entry(*file).or_default().merge(rows);
+            }
+        }
+        Self(files)
+    }
+
+    pub(in crate::lifecycle) fn digest(&self, plan: &Plan, position: u32) -> Option<FileDigest> {
+        if self.0.is_empty() {
+            return None;
+        }
+        Some(FileDigest {
+            table: table_tag(&plan.table_of(position)?.0.dataset),
+            file: plan.source.files.at(position as usize).id(),
+            rows: digest(self.0.get(&position).copied().unwrap_or_default()),
+        })
+    }
+}
+
 /// The rows of a commit, of a source table or of a source file. Only an append or a merge records which one it is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct LoadedPart {
@@ -42,6 +76,10 @@ pub(super) struct LoadedPart {
 }
 
 impl LoadedPart {
+    fn of_file(file: FileDigest) -> Self {
+        Self { digest: file.rows, table: Some(file.table), file: Some(file_tag(file.file)) }
+    }
+
     fn parse(word: &str) -> Option<Self> {
         let mut numbers = word.split(':').map_while(|number| u64::from_str_radix(number, 16).ok());
         Some(Self { digest: numbers.next()?, table: numbers.next(), file: numbers.next() })
@@ -82,10 +120,12 @@ pub struct LoadedRows {
     pub(super) extent: DigestExtent,
     /// The digests of the tables that have the same rows as all other tables of a merge together. It is not stored.
     pub(super) halves: BTreeSet<u64>,
-    /// The tags of the published source files whose rows stay in the table, by partition. It is not stored.
-    pub(super) staying: BTreeMap<Partition, Vec<u64>>,
-    /// Those of the files whose rows leave it, or are written again. It is not stored.
-    pub(super) leaving: BTreeMap<Partition, Vec<u64>>,
+    /// The tags of the published source files that the round knows. It is not stored.
+    pub(super) published: BTreeSet<u64>,
+    /// The digests of those whose rows stay in the table. It is not stored.
+    pub(super) staying: BTreeSet<LoadedPart>,
+    /// The digests of those whose rows leave it, or are written again. It is not stored.
+    leaving: BTreeSet<LoadedPart>,
     /// Whether the commit belongs to an append. It is not stored.
     pub(super) is_append: bool,
 }
@@ -103,12 +143,9 @@ impl LoadedRows {
         if !is_load || !copies().all(|result| result.evidence.summed) {
             return Self::default();
         }
-        let mut files: BTreeMap<u32, RowSum> = BTreeMap::new();
+        let files = FileSums::of(results);
         let mut tables: BTreeMap<&TableName, RowSum> = BTreeMap::new();
         for result in copies() {
-            for (file, rows) in &result.file_sums {
-                files.entry(*file).or_default().merge(rows);
-            }
             for share in result.evidence.sources.iter().filter(|share| share.kept.rows > 0) {
                 tables.entry(&share.dataset).or_default().merge(&share.read);
             }
@@ -117,16 +154,14 @@ impl LoadedRows {
         // The batches sum each file in the same way.
         let total = if plan.withholds_values() { written } else { copies().map(|one| one.evidence.source).sum() };
         let mut loaded = Self { is_append: mode == Some(ChangeMode::Append), ..Self::default() };
-        if files.values().map(|file| file.rows).sum::<u64>() == total.rows {
+        if files.0.values().map(|file| file.rows).sum::<u64>() == total.rows {
             loaded.extent = DigestExtent::Complete;
         }
-        let is_traced = loaded.is_append || !plan.merged.is_empty();
-        for (position, rows) in files {
-            if is_traced && let Some((table, _)) = plan.table_of(position) {
-                let file = file_tag(plan.source.files.at(position as usize).id());
-                loaded.add(rows, Some(table_tag(&table.dataset)), Some(file));
-            } else {
-                loaded.add(rows, None, None);
+        let is_traced = compares_files(plan, mode);
+        for (position, rows) in files.0.iter().filter(|(_, rows)| rows.rows > 0) {
+            match files.digest(plan, *position) {
+                Some(file) if is_traced => loaded.parts.push(LoadedPart::of_file(file)),
+                _ => loaded.add(*rows, None),
             }
         }
         let of_all_tables: RowSum = tables.values().copied().sum();
@@ -137,46 +172,41 @@ impl LoadedRows {
             }
             let replaced: BTreeSet<_> = round.replaced.iter().collect();
             for group in index.groups.loaded() {
-                let tags = if replaced.contains(&group.id) { &mut loaded.leaving } else { &mut loaded.staying };
+                let parts = if replaced.contains(&group.id) { &mut loaded.leaving } else { &mut loaded.staying };
                 for source in &group.sources {
-                    tags.entry(source.partition.clone())
-                        .or_default()
-                        .extend(source.files.iter().copied().map(file_tag));
+                    loaded.published.extend(source.files.iter().copied().map(file_tag));
+                    parts.extend(source.digests.iter().copied().map(LoadedPart::of_file));
                 }
             }
         }
         for (table, rows) in tables {
-            loaded.add(rows, Some(table_tag(table)), None);
+            loaded.add(rows, Some(table_tag(table)));
             if of_all_tables.without(rows) == rows {
                 loaded.halves.insert(digest(rows));
             }
         }
-        loaded.add(written, None, None);
-        loaded.add(total, None, None);
+        loaded.add(written, None);
+        loaded.add(total, None);
         loaded
     }
 
     /// Tells whether a published file leaves in this commit only to come back under another id, as after a move to the bin and back.
-    pub(in crate::lifecycle) fn returning(&self, plan: &Plan, table: &Ownership) -> impl Fn(FileId) -> bool + use<> {
-        let mut leaving: BTreeSet<u64> = self.leaving.values().flatten().copied().collect();
-        let mut new_digests = BTreeSet::new();
-        for part in &self.parts {
-            if part.file.is_some_and(|file| !leaving.remove(&file)) {
-                new_digests.insert(part.digest);
-            }
-        }
+    pub(in crate::lifecycle) fn returning(&self) -> impl Fn(FileId) -> bool + use<> {
+        let is_new = |part: &&LoadedPart| part.file.is_some_and(|file| !self.published.contains(&file));
+        let mut new_digests: BTreeSet<u64> = self.parts.iter().filter(is_new).map(|part| part.digest).collect();
+        let read: BTreeSet<u64> = self.parts.iter().filter_map(|part| part.file).collect();
         let mut returning = BTreeSet::new();
-        for part in Self::recorded(plan.migration, table).parts {
-            if part.file.is_some_and(|file| leaving.contains(&file)) && new_digests.remove(&part.digest) {
+        for part in &self.leaving {
+            if part.file.is_some_and(|file| !read.contains(&file)) && new_digests.remove(&part.digest) {
                 returning.extend(part.file);
             }
         }
         move |file| returning.contains(&file_tag(file))
     }
 
-    fn add(&mut self, rows: RowSum, table: Option<u64>, file: Option<u64>) {
+    fn add(&mut self, rows: RowSum, table: Option<u64>) {
         if rows.rows > 0 {
-            self.parts.push(LoadedPart { digest: digest(rows), table, file });
+            self.parts.push(LoadedPart { digest: digest(rows), table, file: None });
         }
     }
 

@@ -117,6 +117,10 @@ fn rows(sum: u128) -> RowSum {
 
 /// The digests of a load whose files have these checksums.
 fn loaded_on(index: &TableIndex, plan: &Plan, files: &[u128]) -> LoadedRows {
+    LoadedRows::of(plan, plan.change_mode(), index, &[result_of(plan, files)])
+}
+
+fn result_of(plan: &Plan, files: &[u128]) -> BatchResult {
     let mut result =
         BatchResult { file_sums: (0..).zip(files.iter().copied().map(rows)).collect(), ..BatchResult::default() };
     result.evidence.summed = true;
@@ -128,7 +132,7 @@ fn loaded_on(index: &TableIndex, plan: &Plan, files: &[u128]) -> LoadedRows {
             result.evidence.sources.push(SourceEvidence { dataset, read, kept: read });
         }
     }
-    LoadedRows::of(plan, plan.change_mode(), index, &[result])
+    result
 }
 
 fn loaded(plan: &Plan, files: &[u128]) -> LoadedRows {
@@ -163,7 +167,7 @@ fn check_round(first: (&Plan, &[u128]), later: (&Plan, &[u128]), replaces: bool)
     }
     let mut plan = later.0.clone();
     rules::into_round(&mut plan, round);
-    check_repeats(&plan, &loaded_on(&index_of_known_load(first.0), &plan, later.1), &table)
+    check_repeats(&plan, &loaded_on(&index_with_sums(first.0, first.1), &plan, later.1), &table)
 }
 
 /// A table into which another ledger has appended files with these checksums.
@@ -266,12 +270,22 @@ fn a_copy_is_recognised_after_a_round_without_a_commit_has_found_its_original_re
     table.properties.extend(loaded(&append("jan"), &[1]).record(&append("jan"), &table));
     let mut round = append("jan (1)");
     rules::into_round(&mut round, PlannedRound::empty(2, fixture::head()));
-    let rows = loaded_on(&index_of_known_load(&append("january")), &round, &[1]);
+    let rows = loaded_on(&index_with_sums(&append("january"), &[1]), &round, &[1]);
     assert!(check_repeats(&round, &rows, &table).is_err());
 }
 
 #[test]
-fn a_touched_file_is_no_copy_of_itself_beside_a_file_without_a_record() {
+fn a_copy_of_the_oldest_of_very_many_files_is_recognised() {
+    let paths: Vec<String> = (0..6_000).map(|number| format!("{number:04}")).collect();
+    let first = with_files(plan(ChangeMode::Append, "/inbox"), &Vec::from_iter(paths.iter().map(String::as_str)));
+    let later = with_files(plan(ChangeMode::Append, "/inbox"), &["0000 (1)"]);
+    let sums = Vec::from_iter(1..=6_000);
+    assert!(check_round((&first, &sums), (&later, &[1]), false).is_err());
+    assert_eq!(check_round((&first, &sums), (&later, &[7_000]), false), Ok(()));
+}
+
+#[test]
+fn a_touched_file_is_no_copy_of_itself_and_returns() {
     let append = |path| with_files(plan(ChangeMode::Append, "/inbox"), &[path]);
     let mut table = Ownership::default();
     table.properties.extend(loaded(&append("jan"), &[1]).record(&append("jan"), &table));
@@ -279,9 +293,9 @@ fn a_touched_file_is_no_copy_of_itself_beside_a_file_without_a_record() {
         let mut round = append("jan, touched");
         let replaced = vec![GroupId(Run(1), 0)];
         rules::into_round(&mut round, PlannedRound { replaced, ..PlannedRound::empty(2, fixture::head()) });
-        let mut rows = loaded_on(&index_of_known_load(&append(leaving)), &round, &[1]);
-        rows.staying = rows.leaving.keys().map(|partition| (partition.clone(), vec![7])).collect();
+        let rows = loaded_on(&index_with_sums(&append(leaving), &[1]), &round, &[1]);
         assert_eq!(check_repeats(&round, &rows, &table), Ok(()), "{leaving}");
+        assert!(rows.returning()(append(leaving).source.files.at(0).id()), "{leaving}");
     }
 }
 
@@ -378,9 +392,17 @@ fn the_record_of_many_sources_stays_short_and_covers_each_of_them() {
 
 /// The index of a migration that has copied all files of this plan.
 fn index_of_known_load(loaded: &Plan) -> TableIndex {
+    index_with_sums(loaded, &[])
+}
+
+/// The same, where the files have these checksums.
+fn index_with_sums(loaded: &Plan, sums: &[u128]) -> TableIndex {
+    let sums = FileSums::of(&[result_of(loaded, sums)]);
     let mut group = FileGroup::new(GroupId(Run(1), 0), GroupKind::Copied, Vec::new());
-    for file in loaded.source.files.iter() {
-        group.sources.push(GroupSource { files: vec![file.id()], partition: file.partition, context: 0, counts: None });
+    for (position, file) in (0..).zip(&loaded.source.files) {
+        let digests = Vec::from_iter(sums.digest(loaded, position));
+        let files = vec![file.id()];
+        group.sources.push(GroupSource { files, partition: file.partition, digests, ..GroupSource::default() });
     }
     TableIndex { groups: vec![group].into(), ..TableIndex::before(loaded, Run(1)) }
 }

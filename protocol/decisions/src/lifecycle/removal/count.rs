@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_ledger::entry::RulesApproval;
 use skein_model::data_plane::FileDelta;
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::{FileGroup, FileId, GroupKind, GroupSource, Ownership, Partition, TargetFile};
+use skein_model::lifecycle::{FileGroup, FileId, GroupKind, GroupSource, Partition, TargetFile};
 use skein_model::note::{NoteKind, RoundNote};
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{Plan, PlanKind};
@@ -16,10 +16,9 @@ use super::{RowBalance, RowRemoval};
 use crate::lifecycle::RoundOutcome;
 
 impl RoundOutcome {
-    /// `None` for a run that copies nothing from the source, such as a rollback or a compaction. `table` is the
-    /// state that the commit builds on.
+    /// `None` for a run that copies nothing from the source, such as a rollback or a compaction.
     #[must_use]
-    pub fn balance(&self, plan: &Plan, policy: &Policy, table: &Ownership) -> Option<RowBalance> {
+    pub fn balance(&self, plan: &Plan, policy: &Policy) -> Option<RowBalance> {
         let round = match plan.kind() {
             PlanKind::FirstCopy => None,
             PlanKind::Update(round) => Some(round),
@@ -63,7 +62,7 @@ impl RoundOutcome {
         let removal = &mut balance.removal;
         removal.rows = lost_in_partitions(&self.target).max(lost_in_source).max(displaced);
         if mode == Some(ChangeMode::Append) && removed > 0 {
-            let is_returning = self.loaded.returning(plan, table);
+            let is_returning = self.loaded.returning();
             let vanished = vanished_rows(&self.removed_groups, self.added_groups(), &plan.source.files, &is_returning);
             removal.is_upper_bound = vanished.is_upper_bound && vanished.rows > removal.rows;
             removal.rows = removal.rows.max(vanished.rows);

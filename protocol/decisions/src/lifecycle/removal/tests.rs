@@ -109,7 +109,7 @@ fn rewritten_rows_are_not_removed_and_new_partitions_hide_no_loss() {
 
 fn source(day: &str, files: Vec<FileId>) -> GroupSource {
     let counts = Some(RowCounts { read: 7, filtered: 2, ..RowCounts::default() });
-    GroupSource { partition: vec![Some(day.to_owned())], files, context: 0, counts }
+    GroupSource { partition: vec![Some(day.to_owned())], files, counts, ..GroupSource::default() }
 }
 
 #[test]

@@ -28,7 +28,7 @@ pub fn facts_of_merge(tables: &mut [HandoverFacts]) {
             let united = united_partition(&positions, &partition);
             unexplained.remove(&united);
             let context = files.context.wrapping_add(changed.get(&united).map_or(0, |fingerprint| fingerprint | 1));
-            sources.insert(partition.clone(), GroupSource { partition, files: Vec::new(), context, counts: None });
+            sources.insert(partition.clone(), GroupSource { partition, context, ..GroupSource::default() });
         }
         for file in
             listing.files.iter().filter(|file| migrated.contains(&united_file(&source.dataset, &positions, file).id()))
@@ -44,12 +44,8 @@ pub fn facts_of_merge(tables: &mut [HandoverFacts]) {
     }
     // The index does not say which table a partition that is gone was in.
     if let Some(first) = tables.iter_mut().find(|table| table.listing.is_some()) {
-        let gone = |partition: &Partition| GroupSource {
-            partition: partition.clone(),
-            files: Vec::new(),
-            context: 1,
-            counts: None,
-        };
+        let gone =
+            |partition: &Partition| GroupSource { partition: partition.clone(), context: 1, ..GroupSource::default() };
         add_sources(&mut first.index, unexplained.into_iter().map(gone).collect());
     }
 }

@@ -71,8 +71,12 @@ fn migrated(location: &str, path: &str) -> HandoverFacts {
         partitions: Some([(written.partition.clone(), written.rows)].into()),
         ..LiveTable::empty(uuid(1))
     };
-    let sources =
-        vec![GroupSource { partition: file.partition.clone(), files: vec![file.id()], context: 0, counts: None }];
+    let sources = vec![GroupSource {
+        partition: file.partition.clone(),
+        files: vec![file.id()],
+        context: 0,
+        ..GroupSource::default()
+    }];
     index.groups.push(FileGroup {
         sources,
         ..FileGroup::new(GroupId(Run(1), 0), skein_model::lifecycle::GroupKind::Copied, vec![written])

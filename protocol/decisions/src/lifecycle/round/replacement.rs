@@ -24,6 +24,7 @@ use skein_planner::coupling::Coupling;
 
 use super::RoundPlanner;
 use super::choice::Choice;
+use crate::lifecycle::loads;
 use crate::lifecycle::rules_change::{NewColumn, Outdated, RulesChange};
 
 /// The groups whose rows must be copied again.
@@ -48,6 +49,7 @@ impl RoundPlanner {
             (Outdated::FilesWith(columns), Some(inspection)) => files_without(inspection, columns),
             _ => BTreeSet::new(),
         };
+        let originals = inspection.map(|inspection| self.possible_originals(&inspection.files)).unwrap_or_default();
         let mut stale = Vec::new();
         let mut current = Vec::new();
         let mut outdated = BTreeSet::new();
@@ -56,11 +58,12 @@ impl RoundPlanner {
             let is_blocked = group.sources.iter().any(|source| choice.blocked.contains(&source.partition));
             let mut ready = group.sources.iter().filter(|source| choice.ready.contains_key(&source.partition));
             let is_changed = ready.any(|source| has_changed(source, listed));
+            let is_compared = !group.is_mixed() && source_files(group).any(|file| originals.contains(file));
             if is_blocked {
                 if is_outdated {
                     outdated.insert(group.id);
                 }
-            } else if is_outdated || is_changed || self.broken.contains(&group.id) {
+            } else if is_outdated || is_changed || is_compared || self.broken.contains(&group.id) {
                 stale.push(group);
             } else {
                 current.push(group);
@@ -73,6 +76,26 @@ impl RoundPlanner {
             reread.add_class(partition);
         }
         Replacement { replaced: reread.spread(stale, current), outdated }
+    }
+
+    /// The published files without a digest of which a new file may be a copy, because it has their size. Reading them again gives
+    /// them a digest, so that the commit can [compare](loads::check_repeats) their rows.
+    fn possible_originals(&self, files: &SourceFiles) -> BTreeSet<FileId> {
+        let rules = &self.index.rules;
+        let mode = rules.change_mode().or(self.policy.spec.target.change_mode());
+        if self.is_late || !rules.checks.batch_checksum || !loads::compares_files(rules, mode) {
+            return BTreeSet::new();
+        }
+        let mut published = BTreeSet::new();
+        let mut with_digest = BTreeSet::new();
+        for source in self.index.groups.loaded().iter().flat_map(|group| &group.sources) {
+            published.extend(source.files.iter().copied());
+            with_digest.extend(source.digests.iter().map(|digest| digest.file));
+        }
+        let (old, new): (Vec<_>, Vec<_>) = files.iter().partition(|file| published.contains(&file.id()));
+        let sizes: BTreeSet<_> = new.iter().map(|file| (&file.partition, file.bytes)).collect();
+        let originals = old.iter().filter(|file| sizes.contains(&(&file.partition, file.bytes)));
+        originals.map(SourceFile::id).filter(|file| !with_digest.contains(file)).collect()
     }
 
     /// A listed file whose rows would leave the table with a replaced group, although the plan does not read it.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::{GroupChange, GroupId, GroupKind, GroupSource, PlannedRound, SourceListing};
+use skein_model::lifecycle::{FileDigest, GroupChange, GroupId, GroupKind, GroupSource, PlannedRound, SourceListing};
 use skein_model::plan::change::ChangeMode;
 use skein_model::source::AcidSnapshot;
 
@@ -19,7 +19,7 @@ fn upsert_with_rejects() -> (RoundPlanner, SourceListing) {
     let mut index = index(Some(ChangeMode::Upsert), &[(GroupKind::Copied, "a1"), (GroupKind::Rejected, "r1")]);
     for (partition, listed) in listing.partitions() {
         let files = listed.files.into_iter().collect();
-        let source = GroupSource { partition, files, context: listed.context, counts: None };
+        let source = GroupSource { partition, files, context: listed.context, ..GroupSource::default() };
         index.groups.iter_mut().for_each(|group| group.sources.push(source.clone()));
     }
     let planner = RoundPlanner {
@@ -87,6 +87,28 @@ fn add_late_file(listing: &mut SourceListing, beside: usize) {
     let mut file = listing.files.at(beside);
     file.path.push_str("-late");
     listing.files.push(file);
+}
+
+#[test]
+fn an_append_reads_a_file_without_a_digest_again_if_a_new_file_has_its_size() {
+    let replaced = |mode, extra_bytes: u64, has_digests: bool| {
+        let (mut planner, mut listing) = copied_from_atomic_source();
+        *planner.index.rules = plan(mode);
+        for source in planner.index.groups[0].sources.iter_mut().filter(|_| has_digests) {
+            source.digests = source.files.iter().map(|file| FileDigest { file: *file, rows: 1, table: 1 }).collect();
+        }
+        let mut copy = listing.files.at(0);
+        copy.path.push_str(" (1)");
+        copy.bytes += extra_bytes;
+        listing.files.push(copy);
+        let inspection = Inspection { files: listing.files.clone(), ..skein_planner::samples::inspection() };
+        let choice = planner.choose(&listing, &planner.index.partitions(), &BTreeSet::new());
+        planner.replacement(&choice, &listing.partitions(), &RulesChange::default(), Some(&inspection)).replaced.len()
+    };
+    assert_eq!(replaced(Some(ChangeMode::Append), 0, false), 1);
+    assert_eq!(replaced(Some(ChangeMode::Append), 1, false), 0);
+    assert_eq!(replaced(Some(ChangeMode::Append), 0, true), 0);
+    assert_eq!(replaced(None, 0, false), 0);
 }
 
 #[test]

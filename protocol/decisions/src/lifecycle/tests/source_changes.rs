@@ -79,8 +79,12 @@ fn outdated(before: &Inspection, after: &Inspection) -> Outdated {
 fn index_of(spec: &str, copied: &[SourceFile]) -> TableIndex {
     let mut index = TableIndex::before(&rules_of(spec, &flat("t", &[("dt", 1), ("email", 2)])), Run(1));
     for (number, file) in (0..).zip(copied) {
-        let source =
-            GroupSource { partition: file.partition.clone(), files: vec![file.id()], context: 0, counts: None };
+        let source = GroupSource {
+            partition: file.partition.clone(),
+            files: vec![file.id()],
+            context: 0,
+            ..GroupSource::default()
+        };
         let group = FileGroup::new(GroupId(Run(1), number), GroupKind::Copied, files(&file.path));
         index.groups.push(FileGroup { sources: vec![source], ..group });
     }

@@ -31,8 +31,12 @@ fn source_file(number: u32) -> SourceFile {
 
 /// A group with one small data file for the source files of these days.
 fn group(run: u32, days: &[u32]) -> FileGroup {
-    let source =
-        |one: &u32| GroupSource { partition: day(*one), files: vec![source_file(*one).id()], context: 0, counts: None };
+    let source = |one: &u32| GroupSource {
+        partition: day(*one),
+        files: vec![source_file(*one).id()],
+        context: 0,
+        ..GroupSource::default()
+    };
     let data = file(&format!("f{run}-{}", days[0]));
     let data = TargetFile { partition: format!("[{}]", days[0]), content: Some(Sum128(1)), ..data };
     let group = FileGroup::new(GroupId(Run(run), days[0]), GroupKind::Copied, vec![data]);
