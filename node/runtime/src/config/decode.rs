@@ -160,7 +160,7 @@ pub fn parse(
     match YamlDocument::read(text) {
         Err(fault) => errors.found.push(ConfigError::of_syntax(fault)),
         Ok(document) => {
-            let config = decode(document.value(), slots, lookup, &mut errors);
+            let config = decode(document.value.clone(), slots, lookup, &mut errors);
             if let Some(config) = config.filter(|_| errors.found.is_empty()) {
                 return Ok(config);
             }

@@ -1,5 +1,6 @@
 //! From YAML text to typed values, with the line and column of every error.
 
+mod bounded;
 pub(crate) mod decode;
 pub(super) mod deserializer;
 pub(super) mod document;

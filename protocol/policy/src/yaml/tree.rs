@@ -18,13 +18,6 @@ pub const MAX_DOCUMENT_DEPTH: usize = 16;
 /// Most keys and values of a document, counted after aliases are replaced by what they stand for.
 pub const MAX_DOCUMENT_VALUES: usize = 20_000;
 
-/// Bounds on a document, as written and after its aliases are expanded.
-#[derive(Clone, Copy)]
-pub(super) struct Limits {
-    pub(super) bytes: usize,
-    pub(super) values: usize,
-}
-
 /// A place in a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Position {
@@ -114,37 +107,19 @@ impl Node {
 
 /// Reads a policy into a tree. Duplicate keys go to `errors` (the first one counts); whatever else is wrong ends the reading.
 pub(crate) fn read(text: &str, errors: &mut Vec<PolicyError>) -> Result<Node, PolicyError> {
-    let root = read_within(text, Limits { bytes: MAX_DOCUMENT_BYTES, values: MAX_DOCUMENT_VALUES }, errors)?;
-    root.ok_or_else(|| fault(PolicyCode::PolicySyntax, Position::START, "the document is empty", None))
-}
-
-/// The same for any document. An empty one has no tree.
-pub(super) fn read_within(
-    text: &str,
-    limits: Limits,
-    errors: &mut Vec<PolicyError>,
-) -> Result<Option<Node>, PolicyError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    if text.len() > limits.bytes {
-        let message = format!("the document has {} bytes; {} are allowed", text.len(), limits.bytes);
+    if text.len() > MAX_DOCUMENT_BYTES {
+        let message = format!("the document has {} bytes; {MAX_DOCUMENT_BYTES} are allowed", text.len());
         return Err(fault(PolicyCode::PolicyTooLarge, Position::START, message, None));
     }
     refuse_control_characters(text)?;
-    let mut builder = Builder {
-        open: Vec::new(),
-        anchors: HashMap::new(),
-        limits,
-        values: 0,
-        bytes: 0,
-        root: None,
-        documents: 0,
-        errors,
-    };
+    let mut builder =
+        Builder { open: Vec::new(), anchors: HashMap::new(), values: 0, bytes: 0, root: None, documents: 0, errors };
     for event in Parser::new_from_str(text) {
         let (event, span) = event.map_err(|error| syntax(text, &error))?;
         builder.event(event, span)?;
     }
-    Ok(builder.root)
+    builder.root.ok_or_else(|| fault(PolicyCode::PolicySyntax, Position::START, "the document is empty", None))
 }
 
 pub(super) fn fault(code: PolicyCode, at: Position, message: impl Into<String>, hint: Option<&str>) -> PolicyError {
@@ -213,7 +188,6 @@ enum Open {
 struct Builder<'e> {
     open: Vec<Open>,
     anchors: HashMap<usize, Node>,
-    limits: Limits,
     values: usize,
     bytes: usize,
     root: Option<Node>,
@@ -276,9 +250,9 @@ impl Builder<'_> {
 
     fn add_bytes(&mut self, bytes: usize, at: Position) -> Result<(), PolicyError> {
         self.bytes += bytes;
-        if self.bytes > self.limits.bytes {
+        if self.bytes > MAX_DOCUMENT_BYTES {
             let message =
-                format!("the document has more than {} bytes after its aliases are expanded", self.limits.bytes);
+                format!("the document has more than {MAX_DOCUMENT_BYTES} bytes after its aliases are expanded");
             return Err(fault(PolicyCode::PolicyTooLarge, at, message, None));
         }
         Ok(())
@@ -295,8 +269,8 @@ impl Builder<'_> {
     /// Puts a complete value where it belongs.
     fn close(&mut self, node: Node, anchor: usize, count: usize) -> Result<(), PolicyError> {
         self.values += count;
-        if self.values > self.limits.values {
-            let message = format!("the document has more than {} keys and values", self.limits.values);
+        if self.values > MAX_DOCUMENT_VALUES {
+            let message = format!("the document has more than {MAX_DOCUMENT_VALUES} keys and values");
             return Err(fault(PolicyCode::PolicyTooLarge, node.at, message, None));
         }
         if anchor != 0 {
