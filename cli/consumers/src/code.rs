@@ -16,13 +16,18 @@ pub(crate) struct Hole {
 }
 
 impl Hole {
+    /// The variable as `${name}`.
+    pub(crate) fn template(&self) -> String {
+        format!("${{{}}}", self.name)
+    }
+
     /// Whether dbt fills it with a relation, which only the manifest knows.
     pub(crate) fn is_of_dbt(&self) -> bool {
         self.name.starts_with("ref:") || self.name.starts_with("source:")
     }
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Code<'a> {
     pub(crate) original: &'a str,
     pub(crate) text: String,
@@ -59,8 +64,12 @@ impl<'a> Code<'a> {
         &self.holes[self.positions(range)]
     }
 
+    pub(crate) fn has_hole(&self, range: &Range<usize>) -> bool {
+        !self.holes_in(range).is_empty()
+    }
+
     pub(crate) fn is_hole(&self, range: &Range<usize>) -> bool {
-        !self.holes_in(range).is_empty() && self.text[range.clone()].chars().all(|c| c == '_' || c == FILLER)
+        self.has_hole(range) && self.text[range.clone()].chars().all(|c| c == '_' || c == FILLER)
     }
 
     /// The position `at`, or that of the backslashes that escape the character there.
@@ -102,28 +111,16 @@ impl<'a> Code<'a> {
 
     /// Masks `${variable}` and Jinja within `range`. The bodies of Jinja's blocks stay, those of all branches.
     pub(crate) fn mask_templates(&mut self, range: Range<usize>) {
-        let mut at = range.start;
-        while let Some(found) = self.text[at..range.end].find('{') {
-            let (open, before) = (at + found, at + found > range.start && self.text.as_bytes()[at + found - 1] == b'$');
-            let close = match self.text.as_bytes().get(open + 1) {
-                _ if before => "}",
-                Some(b'{') => "}}",
-                Some(b'%') => "%}",
-                Some(b'#') => "#}",
-                _ => "",
-            };
-            at = open + 1;
-            let inner = open + close.len();
-            let length =
-                self.text.get(inner..range.end).filter(|_| !close.is_empty()).and_then(|rest| rest.find(close));
-            let Some(length) = length else { continue };
-            let (content, whole) = (self.text[inner..inner + length].to_owned(), open..inner + length + close.len());
+        let template = pattern!(r"(?s)\$\{(.*?)\}|\{\{(.*?)\}\}|\{%(.*?)%\}|\{#(.*?)#\}");
+        let text = self.text[range.clone()].to_owned();
+        for (written, [content]) in template.captures_iter(&text).map(|found| found.extract()) {
+            let start = range.start + range_in(&text, written).start;
+            let whole = start..start + written.len();
             let content = content.trim_matches(|c: char| c == '-' || c.is_whitespace());
-            at = whole.end;
-            match close {
-                "}" => self.cut(open - 1..whole.end, content.rsplit(':').next().unwrap_or(content)),
-                "}}" if !content.starts_with("config(") => self.cut(whole, &jinja_name(content)),
-                "#}" => self.fill(whole, '\t'),
+            match &written[..2] {
+                "${" => self.cut(whole, content.rsplit(':').next().unwrap_or(content)),
+                "{{" if !content.starts_with("config(") => self.cut(whole, &jinja_name(content)),
+                "{#" => self.fill(whole, '\t'),
                 _ => self.fill(whole, ' '),
             }
         }

@@ -3,12 +3,13 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use itertools::Itertools;
 use skein_model::ids::TableName;
 
 use crate::mentions::is_word_char;
 use crate::names::base_name;
 use crate::reader::{Reading, Repository};
-use crate::repository::{Language, Nearby, Runner, Source, is_comment};
+use crate::repository::{Language, Nearby, Source, is_comment};
 use crate::sql::Use;
 
 pub(crate) struct Job {
@@ -24,12 +25,8 @@ type UnitPosition = (usize, usize);
 /// For each file, the definitions of the views that its statements name, directly or through other views.
 fn views_read(files: &[Source<'_>], readings: &[Reading<'_>]) -> Vec<BTreeSet<UnitPosition>> {
     let units = |file: usize| (0..readings[file].units.len()).map(move |unit| (file, unit));
-    let mut views: HashMap<&str, Vec<UnitPosition>> = HashMap::new();
-    for (file, unit) in (0..files.len()).flat_map(units) {
-        if let Some(name) = &readings[file].units[unit].view {
-            views.entry(name).or_default().push((file, unit));
-        }
-    }
+    let view = |(file, unit): UnitPosition| Some((readings[file].units[unit].view.as_deref()?, (file, unit)));
+    let views = (0..files.len()).flat_map(units).filter_map(view).into_group_map();
     if views.is_empty() {
         return vec![BTreeSet::new(); files.len()];
     }
@@ -86,8 +83,8 @@ pub(crate) fn of(Repository { files, variables, .. }: &Repository<'_, '_>, readi
     }
     let reached: Vec<_> = files.iter().map(|file| reached(files, &by_name, file)).collect();
     // Sqoop stores a command under a name, so a job may run one that another file defines.
-    let saves = |file: &usize| pattern!(r"sqoop\s+job\b(?:.|\\\r?\n)*-create\s").is_match(&files[*file].text);
-    let saved: Vec<usize> = (0..files.len()).filter(saves).collect();
+    let saves = |file: &Source<'_>| pattern!(r"sqoop\s+job\b(?:.|\\\r?\n)*-create\s").is_match(&file.text);
+    let saved = files.iter().positions(saves).collect_vec();
     let job = |root: usize| {
         let mut job = Job { root, files: BTreeSet::new(), units: BTreeSet::new() };
         let mut next = vec![root];
@@ -125,7 +122,7 @@ pub(crate) fn hold_qualified_frames(repository: &Repository<'_, '_>, readings: &
         }
     }
     for (_, reading) in repository.files.iter().zip(readings).filter(|(file, _)| file.language.is_program()) {
-        for unit in reading.units.iter_mut().filter(|unit| unit.runner() == Runner::Spark) {
+        for unit in reading.spark_units() {
             let mut reads = unit.rewrite.uses.iter().filter(|one| !one.writes && !one.changes.is_empty());
             if let Some(place) = reads.find_map(|one| qualified.get(&one.table.old)) {
                 unit.rewrite
@@ -144,8 +141,7 @@ pub(crate) fn refuse_legacy_casts(repository: &Repository<'_, '_>, jobs: &[Job],
             && !is_sql_comment
             && pattern!(r"(?i-u)spark\.sql\.storeAssignmentPolicy[[:punct:]\s]+legacy").is_match(line)
     };
-    let setters = (0..files.len())
-        .filter(|file| files[*file].language != Language::Prose && files[*file].text.lines().any(sets_legacy));
+    let setters = files.iter().positions(|file| file.language != Language::Prose && file.text.lines().any(sets_legacy));
     for setter in setters {
         let name = files[setter].name;
         let reached: BTreeSet<usize> = match files[setter].language {
@@ -158,7 +154,7 @@ pub(crate) fn refuse_legacy_casts(repository: &Repository<'_, '_>, jobs: &[Job],
             "{name} sets spark.sql.storeAssignmentPolicy=LEGACY, which Spark forbids for Iceberg: remove that, and cast each value"
         );
         for file in reached {
-            for unit in readings[file].units.iter_mut().filter(|unit| unit.runner() == Runner::Spark) {
+            for unit in readings[file].spark_units() {
                 for found in unit.rewrite.uses.iter_mut().filter(|one| one.gives_rows) {
                     found.object(&why);
                     unit.has_outer_cause = true;
@@ -176,7 +172,7 @@ impl Job {
     /// That can hold further tables, so the caller repeats it.
     pub(crate) fn hold(&self, repository: &Repository<'_, '_>, readings: &mut [Reading<'_>]) {
         // All code gets the new table at the cut-over, edited or not.
-        if repository.spark.options.mapping.keeps_names {
+        if repository.spark.keeps_names() {
             return;
         }
         let mut writers = Staying::new();

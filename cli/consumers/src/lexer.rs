@@ -71,7 +71,7 @@ pub(crate) fn lex(text: &str, range: Range<usize>) -> Result<Vec<Token<'_>>, usi
     while let Some(first) = text[start..range.end].chars().next() {
         let rest = &text[start..range.end];
         let word = |from: usize| {
-            let length = rest[from..].find(|c: char| !c.is_alphanumeric() && c != '_' && c != FILLER);
+            let length = rest[from..].find(|c| ends_name(c) && c != FILLER);
             rest[..length.map_or(rest.len(), |length| from + length)].trim_end_matches(FILLER).len()
         };
         let (kind, length) = match first {
@@ -82,7 +82,7 @@ pub(crate) fn lex(text: &str, range: Range<usize>) -> Result<Vec<Token<'_>>, usi
             }
             '\'' | '"' => (Some(Kind::Text), quoted_length(rest).ok_or(start)?),
             '`' => (Some(Kind::Quoted), quoted_length(rest).ok_or(start)?),
-            _ if first.is_alphanumeric() || first == '_' => match number_length(rest) {
+            _ if !ends_name(first) => match number_length(rest) {
                 length if length > 0 && word(length) == length => (Some(Kind::Number), length),
                 _ => (Some(Kind::Word), word(0)),
             },
@@ -143,21 +143,8 @@ fn quoted_length(text: &str) -> Option<usize> {
 
 /// The length of a number with its fraction, exponent and the suffix of its type.
 fn number_length(text: &str) -> usize {
-    let digits = |from: usize| from + text[from..].bytes().take_while(u8::is_ascii_digit).count();
-    let mut end = digits(0);
-    if text[end..].starts_with('.') {
-        end = digits(end + 1);
-    }
-    if !text[..end].contains(|c: char| c.is_ascii_digit()) {
-        return 0;
-    }
-    if text[end..].starts_with(['e', 'E']) {
-        let from = end + 1 + usize::from(text[end + 1..].starts_with(['+', '-']));
-        end = if digits(from) > from { digits(from) } else { end };
-    }
-    let has =
-        |suffix: &&&str| text.get(end..end + suffix.len()).is_some_and(|found| found.eq_ignore_ascii_case(suffix));
-    end + ["bd", "l", "s", "y", "d", "f"].iter().find(has).map_or(0, |suffix| suffix.len())
+    let number = pattern!(r"(?i-u)^(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?(?:bd|[lsydf])?");
+    number.find(text).map_or(0, |found| found.len())
 }
 
 /// Reads the tokens of one statement from left to right.

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use aho_corasick::AhoCorasick;
 
-use crate::lexer::ends_name;
+use crate::lexer::{ends_name, is_any};
 use crate::names::Tables;
 use crate::repository::{Language, Source};
 
@@ -88,9 +88,7 @@ pub(crate) fn words_before(before: &str) -> impl Iterator<Item = String> {
 }
 
 pub(crate) fn expects_table(before: &str) -> bool {
-    words_before(before)
-        .next()
-        .is_some_and(|last| ["from", "join", "into", "table", "overwrite", "update"].contains(&&*last))
+    words_before(before).next().is_some_and(|last| is_any(&last, "from|join|into|table|overwrite|update"))
 }
 
 /// Whether code that no rule knows may write the table that it names after `before`. Only the words of a read rule that out.

@@ -7,7 +7,7 @@ use skein_model::connection::LegacyEngine;
 use skein_model::expr::nearest::is_typo;
 use skein_model::expr::quote_identifier;
 use skein_model::ids::TableName;
-use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
+use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
 use crate::Options;
 
@@ -50,24 +50,18 @@ impl<'a> Tables<'a> {
         let tables = || options.mapping.tables.iter();
         let by = |key: fn(&TableMapping) -> String| tables().map(|table| (key(table).to_lowercase(), table)).collect();
         let folders = tables().map(|table| (path(&table.location), table)).filter(|(path, _)| !path.is_empty());
-        let mut by_word: HashMap<String, Vec<&TableMapping>> = HashMap::new();
-        let mut by_new_name: HashMap<String, Vec<&TableMapping>> = HashMap::new();
-        for table in tables() {
-            by_new_name.entry(table.new.table.to_lowercase()).or_default().push(table);
-            let words = HashSet::from([&table.old.table, base_name(path(&table.location))].map(str::to_lowercase));
-            words
-                .into_iter()
-                .filter(|word| !word.is_empty())
-                .for_each(|word| by_word.entry(word).or_default().push(table));
-        }
+        let words = |table: &'a TableMapping| {
+            let words = [&table.old.table, base_name(path(&table.location))].map(str::to_lowercase);
+            words.into_iter().dedup().filter(|word| !word.is_empty()).map(move |word| (word, table))
+        };
         Self {
             options,
             engine: options.engine,
             placeholders: HashSet::new(),
             old: by(|table| table.old.to_string()),
             new: by(|table| table.new.to_string()),
-            by_word,
-            by_new_name,
+            by_word: tables().flat_map(words).into_group_map(),
+            by_new_name: tables().into_group_map_by(|table| table.new.table.to_lowercase()),
             folders: folders.collect(),
         }
     }
@@ -82,11 +76,12 @@ impl<'a> Tables<'a> {
         let name = qualified(name, database);
         let parts: Vec<&str> = name.split('.').collect();
         let catalog = (parts.len() > 2).then(|| parts[0].to_lowercase());
-        let database = parts[usize::from(catalog.is_some())];
-        let table = parts[usize::from(catalog.is_some()) + 1];
+        let first = usize::from(catalog.is_some());
+        let database = parts[first];
+        let table = parts[first + 1];
         let key = format!("{database}.{table}").to_lowercase();
         let is_legacy = catalog.as_deref().is_none_or(|catalog| OLD_CATALOGS.contains(&catalog));
-        let is_ours = catalog.is_some_and(|catalog| catalog.eq_ignore_ascii_case(&self.options.mapping.catalog));
+        let is_ours = catalog.is_some_and(|catalog| self.is_own_catalog(&catalog));
         let perhaps_moved = || {
             let mut namesakes = self.by_new_name.get(&table.to_lowercase()).into_iter().flatten().copied();
             namesakes.find(|one| fits(database, &one.new.database)).map_or(Named::Other, Named::PerhapsMoved)
@@ -94,7 +89,7 @@ impl<'a> Tables<'a> {
         match (self.old.get(&key).copied(), self.new.get(&key).copied()) {
             (Some(old), _) if is_legacy => Named::Old(old),
             (_, Some(new)) if is_ours || is_legacy => Named::Moved(new),
-            (Some(old), _) if is_ours && self.options.mapping.keeps_names => Named::Moved(old),
+            (Some(old), _) if is_ours && self.keeps_names() => Named::Moved(old),
             _ if is_ours && !is_legacy => perhaps_moved(),
             _ if is_in_other_database(&name) => Named::Other,
             (_, new) => {
@@ -169,8 +164,7 @@ impl<'a> Tables<'a> {
 
     /// The catalog that new names begin with. Hive has one for all tables.
     pub(crate) fn catalog(&self) -> Option<&'a str> {
-        let mapping = &self.options.mapping;
-        (!mapping.keeps_names && self.engine == LegacyEngine::Spark).then_some(mapping.catalog.as_str())
+        (!self.keeps_names() && self.is_spark()).then_some(self.options.mapping.catalog.as_str())
     }
 
     /// The catalog of the old tables, where the new ones have another.
@@ -178,9 +172,21 @@ impl<'a> Tables<'a> {
         self.catalog().map(|_| OLD_CATALOGS[0])
     }
 
+    pub(crate) fn is_own_catalog(&self, name: &str) -> bool {
+        name.eq_ignore_ascii_case(&self.options.mapping.catalog)
+    }
+
+    pub(crate) fn is_spark(&self) -> bool {
+        self.engine == LegacyEngine::Spark
+    }
+
+    pub(crate) fn keeps_names(&self) -> bool {
+        self.options.mapping.keeps_names
+    }
+
     /// Whether code goes on using the old name.
     pub(crate) fn keeps_name(&self, table: &TableMapping) -> bool {
-        self.options.mapping.keeps_names || (self.catalog().is_none() && table.old == table.new)
+        self.keeps_names() || (self.catalog().is_none() && table.old == table.new)
     }
 
     pub(crate) fn new_name(&self, table: &TableMapping) -> String {
@@ -242,8 +248,7 @@ pub(crate) fn quoted(name: &str) -> String {
         distinct else end except exists false filter for from full group having in inner intersect interval into is join lateral \
         left like limit not null on or order outer partition range right rows select set table then time timestamp to true union \
         user using values when where window with";
-    let is_plain = name.starts_with(|c: char| c.is_ascii_alphabetic())
-        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+    let is_plain = pattern!(r"(?i-u)^[a-z]\w*$").is_match(name)
         && !RESERVED.split(' ').any(|word| word.eq_ignore_ascii_case(name));
     if is_plain { name.to_owned() } else { quote_identifier(name) }
 }
@@ -346,6 +351,11 @@ pub(crate) fn base_name(path: &str) -> &str {
 /// The old table's column of this name, in any case.
 pub(crate) fn old_column<'a>(table: &'a TableMapping, name: &str) -> Option<&'a OldColumn> {
     table.columns.iter().find(|old| old.name.eq_ignore_ascii_case(name))
+}
+
+/// The new columns that take over an old column's values.
+pub(crate) fn successors<'a>(table: &'a TableMapping, old: &OldColumn) -> impl Iterator<Item = &'a NewColumn> {
+    table.new_columns.iter().filter(move |new| old.successor() == Some(&new.name))
 }
 
 /// The columns by which the old table was partitioned.

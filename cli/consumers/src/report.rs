@@ -1,6 +1,6 @@
 //! A scan for others: the node, code scanning (SARIF), a pull request's description, and a diff.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 
 use itertools::Itertools;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -43,10 +43,8 @@ impl Scan {
         let (uses, unread) =
             baseline["uses"].as_array().zip(baseline["unread"].as_array()).ok_or("it lacks `uses` or `unread`")?;
         let key = |one: &Value| json!([one["file"], one["table"], one["writes"]]).to_string();
-        let mut known: HashMap<String, Vec<&Value>> = HashMap::new();
-        for one in uses.iter().filter(|one| one["state"] != "moved" && one["state"] != "fine").chain(unread) {
-            known.entry(key(one)).or_default().push(one);
-        }
+        let listed = uses.iter().filter(|one| one["state"] != "moved" && one["state"] != "fine").chain(unread);
+        let mut known = listed.into_group_map_by(|one| key(one));
         let mut is_new = |one: Value, by_note: bool| {
             let entries = known.entry(key(&one)).or_default();
             let position = entries.iter().position(|entry| !by_note || entry["note"] == one["note"]);
@@ -83,7 +81,7 @@ impl Scan {
         ];
         let rules = rules.map(|(id, text)| json!({ "id": id, "shortDescription": { "text": text } }));
         let driver = json!({ "name": "skein", "version": env!("CARGO_PKG_VERSION"), "rules": rules });
-        json!({ "version": "2.1.0", "runs": [{ "tool": { "driver": driver }, "results": uses.chain(unread).collect::<Vec<_>>() }] })
+        json!({ "version": "2.1.0", "runs": [{ "tool": { "driver": driver }, "results": uses.chain(unread).collect_vec() }] })
     }
 
     /// The description of its pull request, in Markdown.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Mutex;
 
+use itertools::Itertools;
 use serde::Serialize;
 use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel};
 use skein_model::connection::LegacyEngine;
@@ -233,17 +234,17 @@ impl Scan {
     /// The questions, each with the number of uses that wait for its answer, the largest first.
     #[must_use]
     pub fn questions(&self) -> Vec<(&Question, usize)> {
-        let mut counts = BTreeMap::new();
-        self.uses.iter().flat_map(|one| &one.question).for_each(|question| *counts.entry(question).or_default() += 1);
-        let mut questions = Vec::from_iter(counts);
-        questions.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        questions
+        let counts = self.uses.iter().flat_map(|one| &one.question).sorted().dedup_with_count();
+        counts
+            .map(|(count, question)| (question, count))
+            .sorted_by_key(|(_, count)| std::cmp::Reverse(*count))
+            .collect()
     }
 
     /// The number of files of which something is not understood.
     #[must_use]
     pub fn unread_files(&self) -> usize {
-        self.unread.iter().map(|one| &one.file).collect::<HashSet<_>>().len()
+        self.unread.iter().map(|one| &one.file).unique().count()
     }
 }
 
@@ -356,7 +357,7 @@ impl<'a, 'm> Analysis<'a, 'm> {
 
 /// Holds the edits for Spark if the user states too old a version, and asks if the file `shown_by` has one.
 fn hold_for_old_spark(source: &Source<'_>, shown_by: Option<&str>, reading: &mut Reading<'_>) {
-    for unit in reading.units.iter_mut().filter(|unit| unit.runner() == Runner::Spark) {
+    for unit in reading.spark_units() {
         match (source.stated.spark, shown_by) {
             (Some(version), _) if version < SPARK_SINCE => unit.rewrite.hold("its edit needs Spark 3.5 or later"),
             (None, Some(file)) => unit.ask(&Question {

@@ -239,8 +239,7 @@ impl<'a> Surroundings<'a> {
 
     fn may_be_bare_name(&self, tables: &[&TableMapping]) -> bool {
         let line = self.line();
-        let is_compound = line.strip_suffix('-').is_some_and(|rest| rest.ends_with(|c| is_word_char(c) || c == '-'))
-            || pattern!(r"^[-.]\w").is_match(self.after);
+        let is_compound = pattern!(r"(?-u)[\w-]-$").is_match(line) || pattern!(r"^[-.]\w").is_match(self.after);
         let is_tag = line.ends_with('<') || line.ends_with("</");
         // The value of such a key is a mention of its own.
         let is_key = pattern!(r#"^["']?\s*[:=]"#).is_match(self.after)
@@ -282,7 +281,7 @@ pub(crate) fn note_databases(reader: Reader<'_, '_>, reading: &mut Reading<'_>) 
                 .iter()
                 .any(|table| table.old.database.eq_ignore_ascii_case(database))
         {
-            reading.unread.push((at, format!("it may reach any table of the database {database}"), false));
+            reading.not_understood(at, &format!("it may reach any table of the database {database}"));
         }
     }
 }

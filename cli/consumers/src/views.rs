@@ -264,7 +264,7 @@ fn qualified(tables: &Tables<'_>, ViewMapping { definition, .. }: &ViewMapping) 
             _ => None,
         };
         let names = site.rewrite(statement).names;
-        names.iter().filter_map(|name| Some(Edit::replace(name.start..name.start, missing(name)?))).collect::<Vec<_>>()
+        names.iter().filter_map(|name| Some(Edit::replace(name.start..name.start, missing(name)?))).collect_vec()
     })?;
     Ok(applied_to_text(&definition.query, &edits))
 }

@@ -40,9 +40,8 @@ pub(crate) fn rules_digest<'a>(tables: impl IntoIterator<Item = &'a TableMapping
 
 /// The fingerprint of a unit that has this code.
 pub(crate) fn fingerprint(code: &str, unit: &Unit<'_>) -> String {
-    let uses = &unit.rewrite.uses;
-    let rules = rules_digest(uses.iter().map(|one| one.table));
-    let session = uses.iter().any(|one| one.writes).then_some((&unit.known_mode, unit.has_outer_cause));
+    let rules = rules_digest(unit.rewrite.uses.iter().map(|one| one.table));
+    let session = unit.rewrite.writes().then_some((&unit.known_mode, unit.has_outer_cause));
     let deletion = unit.deletion_before.as_deref().map(digest);
     Hash256::of(json!([digest(code), unit.view_digests, rules, session, deletion]).to_string().as_bytes()).short()
 }

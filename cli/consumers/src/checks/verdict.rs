@@ -21,15 +21,13 @@ pub(crate) struct Outcome {
 
 impl Outcome {
     pub(crate) fn of(tables: &Tables<'_>, found: &Use<'_>, unit: &Unit<'_>) -> Self {
-        let plain = |state, reasons: Vec<String>| Self { state, reasons, edits: Vec::new() };
+        let plain = |state, reasons| Self { state, reasons, edits: Vec::new() };
+        let with_edits =
+            |reasons| Self { state: ConsumerState::NeedsPerson, reasons, edits: necessary_edits(tables, found, unit) };
         if found.is_moved {
             let open: Vec<String> = found.faults.iter().chain(&found.doubts).cloned().collect();
             return match unit.mark {
-                _ if !open.is_empty() && found.is_open => Self {
-                    state: ConsumerState::NeedsPerson,
-                    reasons: open,
-                    edits: necessary_edits(tables, found, unit),
-                },
+                _ if !open.is_empty() && found.is_open => with_edits(open),
                 _ if !open.is_empty() => plain(ConsumerState::NeedsPerson, open),
                 Some(Mark::Checked) => {
                     plain(ConsumerState::Moved, vec!["a person has marked it as checked".to_owned()])
@@ -47,7 +45,7 @@ impl Outcome {
             if reasons.is_empty() {
                 reasons.push("another part of its statement needs a person".to_owned());
             }
-            return Self { state: ConsumerState::NeedsPerson, reasons, edits: necessary_edits(tables, found, unit) };
+            return with_edits(reasons);
         }
         if found.changes.is_empty() {
             return plain(ConsumerState::Fine, Vec::new());

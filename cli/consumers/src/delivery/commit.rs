@@ -21,13 +21,9 @@ impl std::str::FromStr for Author {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let is_plain = |part: &str| !part.is_empty() && !part.contains(['<', '>', '\n']);
-        match text.trim().strip_suffix('>').and_then(|rest| rest.split_once('<')) {
-            Some((name, email)) if is_plain(name) && is_plain(email) && email.contains('@') => {
-                Ok(Self { name: name.trim().to_owned(), email: email.trim().to_owned() })
-            }
-            _ => Err("expected 'NAME <ADDRESS@HOST>'"),
-        }
+        let found = pattern!(r"^([^<>\n]+)<([^<>\n]*@[^<>\n]*)>$").captures(text.trim());
+        let (_, [name, email]) = found.ok_or("expected 'NAME <ADDRESS@HOST>'")?.extract();
+        Ok(Self { name: name.trim().to_owned(), email: email.trim().to_owned() })
     }
 }
 

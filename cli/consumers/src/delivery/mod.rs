@@ -76,15 +76,12 @@ pub fn deliver(
     if report::changed(&files, &rewritten).next().is_none() {
         return Ok((Delivery::NothingToEdit, scan, known));
     }
-    let tip = git
-        .run(&["ls-remote", "origin", &format!("refs/heads/{branch}")])?
-        .split_whitespace()
-        .next()
-        .map(str::to_owned);
+    let reference = format!("refs/heads/{branch}");
+    let tip = git.run(&["ls-remote", "origin", &reference])?.split_whitespace().next().map(str::to_owned);
     let state = known.as_ref().map(|pull| pull.state);
     let mut object = String::new();
     if tip.is_some() {
-        git.run(&["fetch", "--quiet", "--depth", "1", "origin", &format!("refs/heads/{branch}")])?;
+        git.run(&["fetch", "--quiet", "--depth", "1", "origin", &reference])?;
         object = git.run(&["cat-file", "commit", "FETCH_HEAD"])?;
     }
     let pushed = OwnCommit::read(&object, policy);
@@ -99,8 +96,8 @@ pub fn deliver(
     let made = git.run(&["cat-file", "commit", "HEAD"])?;
     let is_same = pushed.is_some() && pushed == OwnCommit::read(&made, policy);
     if !is_same {
-        let lease = format!("--force-with-lease=refs/heads/{branch}:{}", tip.unwrap_or_default());
-        git.run(&["push", "--quiet", &lease, "origin", &format!("HEAD:refs/heads/{branch}")]).map_err(|error| {
+        let lease = format!("--force-with-lease={reference}:{}", tip.unwrap_or_default());
+        git.run(&["push", "--quiet", &lease, "origin", &format!("HEAD:{reference}")]).map_err(|error| {
             anyhow!("{error:#}\nnext: check that the token may push; meet push rules with --author, --branch, --message or --sign")
         })?;
     }

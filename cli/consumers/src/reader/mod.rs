@@ -153,7 +153,11 @@ impl<'m> Unit<'m> {
     }
 }
 
-impl Reading<'_> {
+impl<'m> Reading<'m> {
+    pub(crate) fn spark_units(&mut self) -> impl Iterator<Item = &mut Unit<'m>> {
+        self.units.iter_mut().filter(|unit| unit.runner() == Runner::Spark)
+    }
+
     /// Marks code that another database runs. Paths stay open, because such a database can still read a table's files.
     pub(crate) fn leave_to_other_database(&mut self, text: &str, range: Range<usize>) {
         self.foreign.extend(self.mentions.take_if(range.clone(), |mention| !text[..mention.start].ends_with('/')));
@@ -297,7 +301,7 @@ impl<'a, 'm> Reader<'a, 'm> {
             let is_new = |one: &Use<'m>| {
                 !first.uses.iter().any(|known| known.range == one.range && known.table.old == one.table.old)
             };
-            first.uses.extend(other.uses.into_iter().filter(is_new).collect::<Vec<_>>());
+            first.uses.extend(other.uses.into_iter().filter(is_new).collect_vec());
             first.remote.extend(other.remote);
             first.bound.extend(other.bound);
             if differs {
@@ -305,7 +309,7 @@ impl<'a, 'm> Reader<'a, 'm> {
             }
         }
         if choices > MAX_VALUES {
-            reading.unread.push((range.start, format!("a variable of it has more than {MAX_VALUES} values"), false));
+            reading.not_understood(range.start, &format!("a variable of it has more than {MAX_VALUES} values"));
         }
         let edited: HashSet<_> = first.remote.iter().map(|(file, edit)| (*file, edit.start)).collect();
         for (hole, _, values) in &holes {
@@ -322,7 +326,7 @@ impl<'a, 'm> Reader<'a, 'm> {
         first.uses.iter().for_each(|one| reading.mentions.explain(one.range.clone()));
         let is_plain_word = |token: &&Token<'_>| {
             token.is_name()
-                && code.holes_in(&token.range()).is_empty()
+                && !code.has_hole(&token.range())
                 && !code.text[..token.start].ends_with(['$', '&', '@', ':', '{', '%'])
         };
         reading.explained.extend(tokens.iter().filter(is_plain_word).map(Token::range));

@@ -164,7 +164,9 @@ impl<'m> Reader<'_, 'm> {
             for found in &mut unit.rewrite.uses {
                 sql::moved::check_catalog(reader.tables, engine.runner, found);
             }
-            engine.question().into_iter().for_each(|question| unit.ask(question));
+            if let Some(question) = engine.question() {
+                unit.ask(question);
+            }
             reading.mentions.explain_if(bytes, |mention| parsed.explains(code, &unit.rewrite, mention));
             for edit in &mut unit.rewrite.edits {
                 edit.start = code.with_escape(edit.start);
@@ -184,7 +186,7 @@ impl<'m> Reader<'_, 'm> {
             if let Effect::Temporary(name) = &statement.effect {
                 unit.temporary = Some(tokens[name.end - 1].content().to_lowercase());
             }
-            unit.defines = tokens[0].is("CREATE|REPLACE|ALTER|DROP") && unit.rewrite.uses.iter().any(|one| one.writes);
+            unit.defines = tokens[0].is("CREATE|REPLACE|ALTER|DROP") && unit.rewrite.writes();
             let written = unit.rewrite.uses.iter().find(|one| one.is_moved && one.writes).map(|one| one.table);
             let deletion = match written {
                 Some(table) if tokens[0].is("DELETE") => Some(Deletion::of(site, table, parsed.clauses.is_empty())),
@@ -308,7 +310,7 @@ impl Parsed<'_> {
     /// Why the edits would not do all that the statement needs.
     fn obstacle(&self, code: &Code<'_>, unit: &Unit<'_>) -> Option<&'static str> {
         let Unit { range, rewrite, .. } = unit;
-        let writes = rewrite.uses.iter().any(|one| one.writes);
+        let writes = rewrite.writes();
         let body = self
             .statement
             .body

@@ -47,7 +47,7 @@ fn release(found: &mut Use<'_>) {
 
 /// Releases the reads of a parsed statement.
 pub(crate) fn release_reads(site: Site<'_, '_>, statement: &Statement, unit: &mut Unit<'_>) {
-    if !site.tables.options.mapping.keeps_names || asks_for_storage(&site.code.original[unit.range.clone()]) {
+    if !site.tables.keeps_names() || asks_for_storage(&site.code.original[unit.range.clone()]) {
         return;
     }
     let runner = unit.runner();
@@ -77,7 +77,7 @@ pub(crate) fn release_reads(site: Site<'_, '_>, statement: &Statement, unit: &mu
 
 /// Releases a read by name of which nothing more is known. `text` is its file.
 pub(crate) fn release_unparsed(tables: &Tables<'_>, runner: Runner, text: &str, found: &mut Use<'_>) {
-    if tables.options.mapping.keeps_names
+    if tables.keeps_names()
         && !found.writes
         && !found.is_moved
         && are_alike(tables, found, runner)

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use itertools::Itertools;
 use serde::Deserialize;
 use serde_json::Value;
 use skein_model::hash::Hash256;
 
-use super::files::File;
+use super::files::{File, relative};
 use super::yaml::{Leaf, leaves};
 use crate::names::base_name;
 
@@ -98,7 +99,7 @@ impl Node {
         let Some(Checksum { checksum, .. }) = self.checksum.as_ref().filter(|one| one.name == "sha256") else {
             return true;
         };
-        let squeezed = Vec::from_iter(text.split_whitespace()).join(" ");
+        let squeezed = text.split_whitespace().join(" ");
         [text.trim(), text, &squeezed].iter().any(|form| Hash256::of(form.as_bytes()).to_string() == *checksum)
     }
 }
@@ -202,7 +203,7 @@ pub(super) fn attach(
         let whole = locate(file);
         let nearest = whole.ancestors().skip(1).find_map(|folder| Some((folder, project_in(folder)?)));
         let Some((folder, project)) = nearest else { return true };
-        let path = whole.strip_prefix(folder).unwrap_or(&whole).to_string_lossy().replace('\\', "/");
+        let path = relative(folder, &whole).replace('\\', "/");
         let is_log = base_name(&path).starts_with("dbt.log");
         if is_log || project.output_folders.iter().any(|output| Path::new(&path).starts_with(output)) {
             return false;

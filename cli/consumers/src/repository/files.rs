@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
+use itertools::Itertools;
 
 use super::dbt::{self, ProjectFile};
 use super::stated::{NAMES, Stated};
@@ -199,16 +200,10 @@ impl Files {
             attach_stated(root, &whole, &mut files.read[first..], real)?;
         }
         files.read.sort_by(|one, other| one.name.cmp(&other.name));
-        let mut seen = std::collections::HashSet::new();
         let locate = |file: &File| file.path.canonicalize().unwrap_or_else(|_| file.path.clone());
-        files.read.retain(|file| seen.insert(locate(file)));
+        files.read = files.read.into_iter().unique_by(locate).collect();
         let root = root.join(".").canonicalize().context("the working folder cannot be read")?;
-        dbt::attach(
-            &mut files.read,
-            locate,
-            |path| path.strip_prefix(&root).unwrap_or(path).to_string_lossy().into_owned(),
-            |path| std::fs::read(path),
-        );
+        dbt::attach(&mut files.read, locate, |path| relative(&root, path), |path| std::fs::read(path));
         Ok(files)
     }
 
@@ -339,8 +334,12 @@ impl Files {
 }
 
 fn shown_name(root: &Path, path: &Path) -> String {
-    let relative = path.strip_prefix(root).unwrap_or(path);
-    relative.strip_prefix(".").unwrap_or(relative).to_string_lossy().into_owned()
+    relative(Path::new("."), path.strip_prefix(root).unwrap_or(path))
+}
+
+/// The path from `folder`, or the whole path if it is not below that folder.
+pub(super) fn relative(folder: &Path, path: &Path) -> String {
+    path.strip_prefix(folder).unwrap_or(path).to_string_lossy().into_owned()
 }
 
 fn is_skipped(folder: &Path) -> bool {
@@ -365,7 +364,7 @@ fn attach_stated(
     let outermost = scanned.ancestors().find(|folder| folder.is_dir()).unwrap_or(&root);
     let file_in =
         |folder: &Path| NAMES.iter().map(|name| folder.join(name)).find(|path| path.symlink_metadata().is_ok());
-    let shown = |path: &Path| path.strip_prefix(&root).unwrap_or(path).to_string_lossy().into_owned();
+    let shown = |path: &Path| relative(&root, path);
     let mut by_home: HashMap<PathBuf, Arc<Stated>> = HashMap::new();
     for file in files {
         let path = locate(&file.path)?;
@@ -379,7 +378,7 @@ fn attach_stated(
             by_home.insert(home.to_owned(), Arc::new(stated));
         }
         file.stated = Arc::clone(&by_home[home]);
-        file.stated_path = path.strip_prefix(home).unwrap_or(&path).to_string_lossy().replace('\\', "/");
+        file.stated_path = relative(home, &path).replace('\\', "/");
     }
     Ok(())
 }

@@ -34,7 +34,7 @@ impl Runner {
         let kinds = [Self::Spark, Self::Hive, Self::OtherEngine, Self::OtherDatabase];
         signs.captures_iter(code).filter_map(move |found| {
             let start = crate::code::line_start(code, found.get(0)?.start() + 1);
-            let position = (0..kinds.len()).find(|position| found.get(position + 1).is_some())?;
+            let position = found.iter().skip(1).position(|group| group.is_some())?;
             (!super::settings::is_comment(&code[start..])).then_some(kinds[position])
         })
     }

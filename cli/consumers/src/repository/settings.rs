@@ -17,17 +17,15 @@ pub(crate) fn definitions(text: &str, range: Range<usize>) -> Vec<Definition> {
         if is_comment(line) {
             continue;
         }
-        let mut add = |name: &str, from: usize, length: usize| {
-            let value = &line[from..from + length];
+        let mut add = |name: &str, value: &str| {
             // A dollar without braces is a variable in Makefiles and in files of the environment.
             let braced = pattern!(r"\$\(?(\w+)\)?").replace_all(value, "$${$1}").into_owned();
             found.push(Definition::new(name, range_in(text, name), braced, range_in(text, value)));
         };
-        let element =
-            |open: &str| line.find(open).and_then(|at| Some((at + open.len(), line[at + open.len()..].find('<')?)));
-        property = element("<name>").map(|(from, length)| &line[from..from + length]).or(property);
-        if let Some(((from, length), name)) = element("<value>").zip(property) {
-            add(name, from, length);
+        let element = |open: &str| Some(line.split_once(open)?.1.split_once('<')?.0);
+        property = element("<name>").or(property);
+        if let Some((name, value)) = property.zip(element("<value>")) {
+            add(name, value);
             continue;
         }
         for (at, _) in line.match_indices(['=', ':']) {
@@ -38,7 +36,7 @@ pub(crate) fn definitions(text: &str, range: Range<usize>) -> Vec<Definition> {
             let rest = &rest[usize::from(quote.is_some())..];
             let length = quote.map_or_else(|| Some(unquoted_length(rest)), |quote| rest.find(quote));
             if let Some(length) = length.filter(|length| *length > 0 && !name.is_empty()) {
-                add(name, line.len() - rest.len(), length);
+                add(name, &rest[..length]);
             }
         }
     }

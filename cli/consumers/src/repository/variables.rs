@@ -151,8 +151,7 @@ impl<'a> Variables<'a> {
     ) -> Self {
         let mut variables = Self { files, calls: Calls::of(files), ..Self::default() };
         for (position, (file, definitions)) in files.iter().zip(definitions).enumerate() {
-            let mut by_name: BTreeMap<String, Vec<Definition>> = BTreeMap::new();
-            definitions.into_iter().for_each(|one| by_name.entry(one.name.clone()).or_default().push(one));
+            let by_name = BTreeMap::from_iter(definitions.into_iter().into_group_map_by(|one| one.name.clone()));
             let is_general = |name: &&String| match file.language {
                 Language::Settings | Language::Shell => true,
                 Language::Sql => false,
@@ -239,7 +238,7 @@ impl<'a> Variables<'a> {
         let written = self.files[file].text[range.clone()].to_owned();
         let mut value = Value::new(template.clone(), Setting::At(vec![((file, range.clone()), written)]));
         for hole in code.holes.iter().rev() {
-            let [part] = <[Value; 1]>::try_from(inner(hole)?).ok()?;
+            let part = inner(hole)?.into_iter().exactly_one().ok()?;
             value.text.replace_range(hole.range.clone(), &part.text);
             value.parts.extend(part.places());
             if value.text.len() > MAX_EXPANDED_BYTES || value.parts.len() > MAX_PARTS {

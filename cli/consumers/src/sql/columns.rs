@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use skein_model::connection::LegacyEngine;
+use itertools::{Itertools, chain};
 use skein_protocol::consumers::{ColumnFate, OldColumn};
 use sqlparser::ast::{
     AccessExpr, BinaryOperator as Op, Expr, FunctionArg, FunctionArgExpr, FunctionArguments, Ident, Query, Visit,
@@ -13,7 +13,7 @@ use super::parse::token_of;
 use super::scopes::{Column, Walker};
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{Cursor, Kind, has_token};
-use crate::names::{Legacy, quoted};
+use crate::names::{Legacy, quoted, successors};
 
 /// Columns that tell where a row is stored.
 const VIRTUAL_COLUMNS: &str = "input__file__name|block__offset__inside__file|row__id";
@@ -244,7 +244,7 @@ impl<'m> Walker<'_, 'm> {
 
     /// Spark names the fields of a struct after its columns, as it names outputs. Hive numbers them.
     fn field(&mut self, value: &Expr) {
-        if self.site.tables.engine == LegacyEngine::Spark && !path(value).is_empty() {
+        if self.site.tables.is_spark() && !path(value).is_empty() {
             self.output(value, None);
         }
     }
@@ -259,7 +259,7 @@ impl<'m> Walker<'_, 'm> {
     /// Makes a range of the date from conditions on its year, month and day, so that partitions are still skipped.
     pub(super) fn date_range(&mut self, condition: &Expr) {
         // Hive has no `make_date`.
-        if self.site.tables.engine == LegacyEngine::Hive {
+        if !self.site.tables.is_spark() {
             return;
         }
         let mut all = Vec::new();
@@ -316,10 +316,7 @@ impl<'m> Walker<'_, 'm> {
         {
             // Without the cast, partitions are still skipped.
             let table = self.rewrite.uses[hit.table].table;
-            let is_date = table
-                .new_columns
-                .iter()
-                .any(|new| Some(new.name.as_str()) == hit.column.successor() && new.data_type == "date");
+            let is_date = successors(table, hit.column).any(|new| new.data_type == "date");
             let is_day = |at: &usize| {
                 self.site.has_hole(*at)
                     || (self.site.tokens[*at].text.len() == 12 && self.site.tokens[*at].text.matches('-').count() == 2)
@@ -440,15 +437,9 @@ impl Visitor for Expressions<'_, '_, '_> {
                 self.walker.compute([left, right])
             }
             Expr::Between { expr, low, high, .. } => self.walker.compare(&[expr, low, high]),
-            Expr::InList { expr, list, .. } => {
-                self.walker.compare(&std::iter::once(&**expr).chain(list).collect::<Vec<_>>())
-            }
+            Expr::InList { expr, list, .. } => self.walker.compare(&chain([&**expr], list).collect_vec()),
             Expr::Case { operand: Some(operand), conditions, .. } => {
-                self.walker.compare(
-                    &std::iter::once(&**operand)
-                        .chain(conditions.iter().map(|when| &when.condition))
-                        .collect::<Vec<_>>(),
-                );
+                self.walker.compare(&chain([&**operand], conditions.iter().map(|when| &when.condition)).collect_vec());
             }
             Expr::Struct { values, .. } => values.iter().for_each(|value| self.walker.field(value)),
             Expr::Function(function) => {
@@ -460,19 +451,15 @@ impl Visitor for Expressions<'_, '_, '_> {
                     && ["timestampadd", "timestampdiff", "dateadd", "datediff", "date_add", "date_diff"]
                         .contains(&&*name);
                 for (position, argument) in list.args.iter().enumerate() {
+                    let FunctionArg::Unnamed(argument) = argument else { continue };
                     match argument {
-                        FunctionArg::Unnamed(FunctionArgExpr::Expr(Expr::Identifier(unit)))
-                            if has_unit && position == 0 =>
-                        {
+                        FunctionArgExpr::Expr(Expr::Identifier(unit)) if has_unit && position == 0 => {
                             self.walker.done.extend(token_of(unit.span));
                         }
-                        FunctionArg::Unnamed(FunctionArgExpr::Expr(value)) if name == "struct" => {
-                            self.walker.field(value)
-                        }
-                        FunctionArg::Unnamed(FunctionArgExpr::Expr(value)) if name == "arrays_zip" => {
-                            self.walker.keep_name(value)
-                        }
-                        FunctionArg::Unnamed(star) if !matches!(star, FunctionArgExpr::Expr(_)) && name != "count" => {
+                        FunctionArgExpr::Expr(value) if name == "struct" => self.walker.field(value),
+                        FunctionArgExpr::Expr(value) if name == "arrays_zip" => self.walker.keep_name(value),
+                        FunctionArgExpr::Expr(_) => {}
+                        _ if name != "count" => {
                             let relations = self.walker.scopes.last().cloned().unwrap_or_default();
                             self.walker.bridge_whole(&relations);
                         }

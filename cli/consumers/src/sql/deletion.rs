@@ -116,7 +116,7 @@ impl<'a> Terms<'a, '_> {
             let is_function = value.get(at + 1).is_some_and(|next| next.is("("));
             let is_typed_literal = value.get(at + 1).is_some_and(|next| next.kind == Kind::Text);
             let is_keyword = token.is("AS|NULL|TRUE|FALSE|CURRENT_DATE|CURRENT_TIMESTAMP");
-            let is_variable = !self.site.code.holes_in(&token.range()).is_empty();
+            let is_variable = self.site.code.has_hole(&token.range());
             token.is("SELECT")
                 || token.is_name()
                     && !(is_type_or_parameter || is_function || is_typed_literal || is_keyword || is_variable)
@@ -177,7 +177,7 @@ fn equality(site: Site<'_, '_>, table: &TableMapping, span: Span) -> Option<Equa
     if holes.any(|hole| ["{}", "%s", "%d", "?"].contains(&&site.code.original[hole.range.clone()])) {
         return None;
     }
-    let text = site.code.filled(bytes, |hole| Some(format!("${{{}}}", hole.name)));
+    let text = site.code.filled(bytes, |hole| Some(hole.template()));
     let text = if is_quoted { text.get(1..text.len().saturating_sub(1))? } else { &text };
     let is_null = is_single && first.is("NULL") || text == "__HIVE_DEFAULT_PARTITION__";
     // A PARTITION clause names null with `=`, which in a condition selects no row.

@@ -12,7 +12,7 @@ use super::scopes::{Relation, Walker};
 use super::{Rewrite, rules};
 use crate::lexer::Cursor;
 use crate::mentions::has_word;
-use crate::names::Legacy;
+use crate::names::{Legacy, successors};
 
 /// A column of a relation whose values the policy has changed.
 #[derive(Debug, Clone)]
@@ -118,7 +118,7 @@ impl<'m> Walker<'_, 'm> {
         let is_call = other_side.eat("=|==|<=>") && other_side.name().is_some() && other_side.group().is_some();
         for masked in self.masked_values(expr) {
             let table = self.rewrite.uses[masked.position].table;
-            let mut new = table.new_columns.iter().filter(|new| masked.source.successor() == Some(&new.name));
+            let mut new = successors(table, masked.source);
             if !is_call || !new.any(|new| rules::is_expression_of(table, new, &tokens[start..other_side.at])) {
                 self.object_to(&masked);
             }

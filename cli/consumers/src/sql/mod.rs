@@ -202,6 +202,10 @@ impl<'m> Use<'m> {
 }
 
 impl Rewrite<'_> {
+    pub(crate) fn writes(&self) -> bool {
+        self.uses.iter().any(|one| one.writes)
+    }
+
     pub(crate) fn replace(&mut self, range: Range<usize>, text: impl Into<String>) {
         self.edits.push(Edit::replace(range, text));
     }
@@ -242,10 +246,10 @@ impl<'m> Site<'_, 'm> {
     }
 
     fn has_hole(&self, token: usize) -> bool {
-        !self.code.holes_in(&self.tokens[token].range()).is_empty()
+        self.code.has_hole(&self.tokens[token].range())
     }
 
-    fn expanded(&self, range: Range<usize>) -> Result<String, &Hole> {
+    pub(crate) fn expanded(&self, range: Range<usize>) -> Result<String, &Hole> {
         self.code.expanded(range, |hole| (self.value)(hole).map(|value| value.text))
     }
 
@@ -311,7 +315,7 @@ impl<'m> Site<'_, 'm> {
                 };
                 session.mode_set_at = range.end;
                 session.is_mode_unknown =
-                    !self.code.holes_in(&range).is_empty() || open_blocks(&self.code.original[..range.end]) != Some(0);
+                    self.code.has_hole(&range) || open_blocks(&self.code.original[..range.end]) != Some(0);
             }
         }
         Some(session)

@@ -23,7 +23,7 @@ const READS_OWN_ON_HIVE: &str = "on Hive, the partition's old rows stay when it 
 
 /// `others` are the statement's uses of tables in its queries.
 pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, others: &[Use<'_>], found: &mut Use<'_>) {
-    let is_spark = site.tables.engine == LegacyEngine::Spark;
+    let is_spark = site.tables.is_spark();
     if may_erase_partitions(site, statement, verb, found.table) {
         found.doubts.insert(format!("{MAY_ERASE}: compare each partition column with its value, or verify the edit"));
     }

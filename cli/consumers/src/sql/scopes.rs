@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::OldColumn;
 use sqlparser::ast::{
     Expr, Ident, JoinConstraint, JoinOperator, ObjectName, OrderBy, OrderByKind, Query, Select, SelectItem,
@@ -17,7 +16,7 @@ use super::masked::MaskedColumn;
 use super::parse::token_of;
 use super::statement::{Statement, Verb};
 use super::{Rewrite, Site, Use};
-use crate::edit::{Edit, Nesting};
+use crate::edit::Nesting;
 use crate::lexer::{Cursor, Span};
 use crate::names::{Legacy, has_column, has_same_shape, lost_columns, lost_name, old_column, old_shape, quoted};
 
@@ -45,6 +44,13 @@ pub(super) struct Relation<'m> {
     pub(super) masked: Vec<MaskedColumn<'m>>,
     /// Whether `*` leaves it out, as the right side of a semi join.
     is_hidden: bool,
+}
+
+impl Relation<'_> {
+    /// A relation whose columns are not known.
+    fn open() -> Self {
+        Self { is_open: true, ..Self::default() }
+    }
 }
 
 pub(super) struct Walker<'a, 'm> {
@@ -110,7 +116,7 @@ impl<'m> Walker<'_, 'm> {
     pub(super) fn shows_names(&self) -> bool {
         let is_in_expression = self.scopes.iter().rev().skip(1).any(|scope| !scope.is_empty());
         let inserts = self.statement.targets.iter().any(|(_, verb)| matches!(verb, Verb::Insert(_) | Verb::Change));
-        self.site.tables.engine == LegacyEngine::Spark && !is_in_expression && !inserts
+        self.site.tables.is_spark() && !is_in_expression && !inserts
     }
 
     pub(super) fn bridge(&mut self, table: usize) {
@@ -181,8 +187,9 @@ impl<'m> Walker<'_, 'm> {
                 self.rewrite.insert(found.range.start, Nesting::BeginsValue, begin);
                 self.rewrite.insert(end, Nesting::EndsTable, finish);
             } else if found.lacks_alias && self.qualifying.contains(&position) && table.old.table != table.new.table {
-                let is_renamed = !self.site.tables.keeps_name(table);
-                self.rewrite.edits.extend(is_renamed.then(|| Edit::insert(end, Nesting::EndsTable, alias)));
+                if !self.site.tables.keeps_name(table) {
+                    self.rewrite.insert(end, Nesting::EndsTable, alias);
+                }
             }
             self.site.rename(found, !found.changes.is_empty(), &mut self.rewrite);
         }
@@ -194,7 +201,7 @@ impl<'m> Walker<'_, 'm> {
         for named in query.with.iter().flat_map(|with| &with.cte_tables) {
             let name = named.alias.name.value.to_lowercase();
             if query.with.as_ref().is_some_and(|with| with.recursive) {
-                self.named_queries.push((name.clone(), Relation { is_open: true, ..Relation::default() }));
+                self.named_queries.push((name.clone(), Relation::open()));
             }
             let relation = self.query(&named.query);
             let relation = self.aliased(relation, Some(&named.alias));
@@ -225,7 +232,7 @@ impl<'m> Walker<'_, 'm> {
             }
             other => {
                 self.expressions(other, &[]);
-                Relation { is_open: true, ..Relation::default() }
+                Relation::open()
             }
         }
     }
@@ -399,7 +406,7 @@ impl<'m> Walker<'_, 'm> {
         relations: &mut Vec<Relation<'m>>,
         constraints: &mut Vec<&'q JoinConstraint>,
     ) {
-        let open = Relation { is_open: true, ..Relation::default() };
+        let open = Relation::open();
         let (relation, alias) = match factor {
             TableFactor::Table { name, alias, args: None, .. } => {
                 (self.table(name, alias.is_none()).unwrap_or(open), alias)
@@ -475,7 +482,7 @@ impl<'m> Walker<'_, 'm> {
         }
         let writes =
             self.statement.targets.iter().any(|(target, verb)| *target == span && matches!(verb, Verb::Change));
-        let other = Relation { alias, is_open: true, ..Relation::default() };
+        let other = Relation { alias, ..Relation::open() };
         let Some(mut found) = site.find(&span, writes, &mut self.rewrite) else { return Some(other) };
         found.lacks_alias = lacks_alias;
         let mut after = Cursor { tokens: site.tokens, at: span.end };

@@ -155,7 +155,7 @@ impl Reader<'_> {
 
     fn query(&mut self, with: &Span, pieces: impl IntoIterator<Item = Piece>) -> Result<(), Unparsed> {
         let all = [Piece::Tokens(with.clone()), Piece::Words("(")].into_iter().chain(pieces).chain([Piece::Words(")")]);
-        self.statement.queries.push(*parse::query(self.cursor.tokens, &all.collect::<Vec<_>>())?);
+        self.statement.queries.push(*parse::query(self.cursor.tokens, &all.collect_vec())?);
         Ok(())
     }
 

@@ -74,7 +74,7 @@ impl<'m> Site<'_, 'm> {
         }
         let mut found = Use::new(named, range, writes)?;
         let used = self.session.database.as_deref().and_then(|name| name.split('.').next());
-        let used = used.filter(|name| name.eq_ignore_ascii_case(&self.tables.options.mapping.catalog));
+        let used = used.filter(|name| self.tables.is_own_catalog(name));
         found.catalog = catalog_in(&text).or_else(|| used.map(str::to_lowercase));
         if !found.is_moved && self.session.perhaps_temporary.contains(&text.to_lowercase()) {
             found.refuse("another function creates a temporary view of this name");
@@ -94,7 +94,7 @@ impl<'m> Site<'_, 'm> {
         }
         found.change(format!("the table is {}", new.replace('`', "")));
         let takes_variable = self.session.database_variable.is_some() && !self.code.text[range.clone()].contains('.');
-        if self.code.holes_in(&range).is_empty() && !takes_variable || is_folder {
+        if !self.code.has_hole(&range) && !takes_variable || is_folder {
             return rewrite.replace(range, new);
         }
         // A variable without the database also serves for paths and logs, so it stays.
@@ -117,7 +117,7 @@ impl<'m> Site<'_, 'm> {
         let TableMapping { old, new, .. } = found.table;
         let mut parts = self.tokens.iter().filter(|token| token.is_name() && found.range.contains(&token.start)).rev();
         let spelt = |part: &Token<'_>, new: &str| {
-            if self.code.holes_in(&part.range()).is_empty() {
+            if !self.code.has_hole(&part.range()) {
                 return Some(quoted(new));
             }
             let quote = if part.kind == Kind::Quoted { "`" } else { "" };

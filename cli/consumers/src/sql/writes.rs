@@ -3,7 +3,6 @@
 use std::ops::Range;
 
 use itertools::Itertools;
-use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping, ViewMapping};
 
 use super::moved::MAY_ERASE;
@@ -90,13 +89,13 @@ pub(super) fn rewrite<'m>(
         let mut writer = Writer { site, statement, name, found: &mut found, rewrite };
         let outcome = match verb {
             Verb::Manual(why) | Verb::ManualRead(why) => Err((*why).to_owned()),
-            Verb::CreateIfMissing if !site.tables.options.mapping.keeps_names => Err(DEFINES.to_owned()),
-            Verb::ShowColumns if site.tables.engine == LegacyEngine::Spark => Err(SHOW_COLUMNS.to_owned()),
+            Verb::CreateIfMissing if !site.tables.keeps_names() => Err(DEFINES.to_owned()),
+            Verb::ShowColumns if site.tables.is_spark() => Err(SHOW_COLUMNS.to_owned()),
             Verb::Describe | Verb::ShowColumns if !has_same_shape(table) => {
                 Err("it lists the columns, which change: check the code that uses its result".to_owned())
             }
             Verb::Same { .. } | Verb::Change | Verb::Describe | Verb::ShowColumns | Verb::CreateIfMissing => Ok(()),
-            Verb::Insert(insert) if site.tables.engine == LegacyEngine::Hive => writer.insert_on_hive(insert),
+            Verb::Insert(insert) if !site.tables.is_spark() => writer.insert_on_hive(insert),
             Verb::Insert(insert) => writer.insert(insert),
             Verb::Delete(specs) => writer.delete(specs),
             Verb::ShowPartitions(spec) => writer.show_partitions(spec.as_ref()),
@@ -216,8 +215,8 @@ impl<'m> Writer<'_, '_, 'm> {
     }
 
     fn delete(&mut self, specs: &[Span]) -> Result<(), String> {
-        let each = specs.iter().map(|spec| Self::condition(&self.parts(Some(spec))?, ""));
-        let conditions = each.collect::<Result<Vec<_>, _>>()?;
+        let conditions: Vec<_> =
+            specs.iter().map(|spec| Self::condition(&self.parts(Some(spec))?, "")).try_collect()?;
         if conditions.iter().any(String::is_empty) {
             return Err("a partition of it has no value".to_owned());
         }
@@ -228,7 +227,7 @@ impl<'m> Writer<'_, '_, 'm> {
 
     fn show_partitions(&mut self, spec: Option<&Span>) -> Result<(), String> {
         let table = self.found.table;
-        let is_whole = self.site.tables.engine == LegacyEngine::Hive
+        let is_whole = !self.site.tables.is_spark()
             || table.is_repartitioned
             || self.site.tables.keeps_name(table)
             || self.site.has_hole(self.name.end - 1);
@@ -368,10 +367,8 @@ impl<'m> Writer<'_, '_, 'm> {
             self.around(None, &clause, body.start);
         }
         let bytes = self.site.bytes(&body);
-        self.rewrite.edits.extend([
-            Edit::insert(bytes.start, Nesting::BeginsQuery, begin),
-            Edit::insert(bytes.end, Nesting::EndsQuery, end),
-        ]);
+        self.rewrite.insert(bytes.start, Nesting::BeginsQuery, begin);
+        self.rewrite.insert(bytes.end, Nesting::EndsQuery, end);
         Ok(())
     }
 

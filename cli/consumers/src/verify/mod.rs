@@ -7,9 +7,10 @@ mod results;
 mod steps;
 mod writers;
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{HashMap, HashSet};
 
 use anyhow::Result;
+use itertools::Itertools;
 use skein_ledger::consumers::{ConsumerState, ProofLevel};
 use skein_model::connection::LegacyEngine;
 use skein_model::ids::TableName;
@@ -184,14 +185,8 @@ impl Verifier<'_> {
 }
 
 /// The fingerprints of the uses, by file, table and whether they write.
-fn accesses(scan: &Scan) -> BTreeMap<(String, TableName, bool), Vec<String>> {
-    let mut all: BTreeMap<_, Vec<String>> = BTreeMap::new();
-    for Finding { consumer, fingerprint, .. } in &scan.uses {
-        all.entry((consumer.file.clone(), consumer.table.clone(), consumer.writes))
-            .or_default()
-            .push(fingerprint.clone());
-    }
-    all
+fn accesses(scan: &Scan) -> HashMap<(String, TableName, bool), Vec<String>> {
+    scan.uses.iter().map(|one| (one.access(), one.fingerprint.clone())).into_group_map()
 }
 
 /// Gives the lowest level to each use that was not run and is gone, where its file has fewer such uses than before.
@@ -199,7 +194,7 @@ fn note_removed(old: &mut Scan, new: &Scan) {
     let before = accesses(old);
     let after = accesses(new);
     for one in old.uses.iter_mut().filter(|one| one.evidence.is_none()) {
-        let access = (one.consumer.file.clone(), one.consumer.table.clone(), one.consumer.writes);
+        let access = one.access();
         let remaining = after.get(&access).map_or(&[][..], Vec::as_slice);
         if remaining.len() >= before[&access].len() || remaining.contains(&one.fingerprint) {
             continue;
@@ -242,6 +237,10 @@ fn note(scan: &mut Scan, step: &Step<'_>, (level, evidence): &Verdict) {
 }
 
 impl Finding {
+    fn access(&self) -> (String, TableName, bool) {
+        (self.consumer.file.clone(), self.consumer.table.clone(), self.consumer.writes)
+    }
+
     fn record(&mut self, level: ProofLevel, evidence: &str) {
         self.consumer.level = Some(level);
         self.evidence = Some(evidence.to_owned());

@@ -5,7 +5,7 @@ use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 
 use crate::edit::{Edit, Nesting, applied_to_text};
 use crate::lexer::Cursor;
-use crate::names::{Legacy, Tables, quoted, quoted_table};
+use crate::names::{Legacy, Tables, quoted, quoted_table, successors};
 use crate::repository::MODE;
 use crate::scan::Runnable;
 use crate::sql::statement::{Effect, Statement, Verb};
@@ -49,7 +49,7 @@ pub(crate) fn baseline(uses: &[Use<'_>]) -> Vec<Edit> {
     let mut edits = Vec::new();
     for Use { table, range, lacks_alias, .. } in uses.iter().filter(|one| !one.is_moved && !one.writes) {
         let value = |column: &OldColumn| {
-            let new = table.new_columns.iter().find(|new| Some(new.name.as_str()) == column.successor());
+            let new = successors(table, column).next();
             let is_trimmed = column.padding().is_some()
                 && new.and_then(|new| new.sql.as_ref()).is_some_and(|sql| sql.starts_with("rtrim("));
             match new.filter(|_| is_trimmed || matches!(column.now, ColumnFate::Changed(_))) {
@@ -113,7 +113,7 @@ fn part<'m>(site: Site<'_, 'm>, statement: &Statement, is_old: bool) -> (Option<
     let (own, others): (Vec<_>, Vec<_>) =
         uses.iter().cloned().partition(|one| written.is_some_and(|table| table.old == one.table.old));
     let mut edits = if is_old && !statement.queries.is_empty() { baseline(&others) } else { Vec::new() };
-    if !is_old && site.tables.options.mapping.keeps_names {
+    if !is_old && site.tables.keeps_names() {
         // Until the cut-over, the kept name is still the old table's.
         for Use { table, range, lacks_alias, .. } in others.iter().filter(|_| !statement.queries.is_empty()) {
             let alias = if *lacks_alias { format!(" {}", quoted(&table.old.table)) } else { String::new() };

@@ -168,9 +168,7 @@ fn relation(tables: &Tables<'_>, node: &Node) -> Option<String> {
         return None;
     }
     let name = format!("{}.{}", node.schema.as_ref()?, node.alias.as_ref().unwrap_or(&node.name));
-    let mapping = &tables.options.mapping;
-    let catalog =
-        node.database.as_ref().filter(|catalog| !mapping.keeps_names && catalog.eq_ignore_ascii_case(&mapping.catalog));
+    let catalog = node.database.as_ref().filter(|catalog| !tables.keeps_names() && tables.is_own_catalog(catalog));
     Some(catalog.map_or_else(|| name.clone(), |catalog| format!("{catalog}.{name}")))
 }
 
@@ -246,7 +244,7 @@ impl Graph<'_> {
     fn written<'m>(&self, tables: &Tables<'m>, node: &Node, relations: &HashSet<String>) -> Vec<Use<'m>> {
         let Some(name) = relation(tables, node).filter(|_| builds_relation(node)) else { return Vec::new() };
         let named = match tables.find(&name, None) {
-            Named::Old(table) if tables.options.mapping.keeps_names => Named::Moved(table),
+            Named::Old(table) if tables.keeps_names() => Named::Moved(table),
             named => named,
         };
         let Some(mut found) = Use::new(named, 0..0, true) else {

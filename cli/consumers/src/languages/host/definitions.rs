@@ -17,23 +17,23 @@ impl Program<'_> {
         let blocks = self.blocks();
         for (at, token) in self.tokens.iter().enumerate().take(self.tokens.len().saturating_sub(2)) {
             let mut cursor = self.cursor(at);
-            if cursor.eat("widgets . text|dropdown (") && self.cursor(cursor.at + 1).sees(",") {
+            if cursor.eat("widgets . text|dropdown (") && self.sees(cursor.at + 1, ",") {
                 found.extend(self.definition(cursor.at, cursor.at + 2).map(as_default));
             } else if token.is("def") {
                 let scope = self.scope(&blocks, at + 1);
                 found.extend(self.parameters(at + 1).into_iter().map(|one| Definition { scope: scope.clone(), ..one }));
             } else if self.follows(at, "for") && token.is_name()
                 || self.cursor(at + 1).eat("< -")
-                || self.cursor(at + 1).sees("=>")
+                || self.sees(at + 1, "=>")
             {
                 found.push(Definition { scope: self.scope(&blocks, at), ..self.unknown(at) });
-            } else if self.tokens[at + 1].is("=|:|->") {
+            } else if self.sees(at + 1, "=|:|->") {
                 let key = self.assigned(at + 1);
                 let fills_format = self.parents[at].is_some_and(|open| {
                     self.calls(open, "format") && self.tokens[open.saturating_sub(3)].kind == Kind::Text
                 });
-                if (self.tokens[key].kind == Kind::Word) == self.tokens[at + 1].is("=") && !fills_format {
-                    let is_argument = self.parents[at].is_some_and(|open| self.is_python || self.tokens[open].is("("));
+                if (self.tokens[key].kind == Kind::Word) == self.sees(at + 1, "=") && !fills_format {
+                    let is_argument = self.parents[at].is_some_and(|open| self.is_python || self.sees(open, "("));
                     let scope = if is_argument { None } else { self.scope(&blocks, key) };
                     found.extend(self.definition(key, at + 2).map(|one| Definition { is_argument, scope, ..one }));
                 }
@@ -48,7 +48,7 @@ impl Program<'_> {
                 let original = self.code.original;
                 for mut one in settings::definitions(original, text.range.clone()) {
                     if original[..one.range.start].ends_with('=') {
-                        one.value = self.code.filled(one.range.clone(), |hole| Some(format!("${{{}}}", hole.name)));
+                        one.value = self.code.filled(one.range.clone(), |hole| Some(hole.template()));
                         found.push(Definition { is_argument: true, ..one });
                     }
                 }
@@ -58,10 +58,7 @@ impl Program<'_> {
     }
 
     fn template(&self, text: &Text) -> String {
-        let is_plain = |name: &str| !name.contains(['{', '}', ':']);
-        let name = |hole: &Hole| {
-            if is_plain(&hole.name) { format!("${{{}}}", hole.name) } else { UNKNOWN.to_owned() }
-        };
+        let name = |hole: &Hole| if hole.name.contains(['{', '}', ':']) { UNKNOWN.to_owned() } else { hole.template() };
         self.code.filled(text.range.clone(), |hole| Some(name(hole)))
     }
 
@@ -74,7 +71,7 @@ impl Program<'_> {
         let token = self.tokens.get(first)?;
         let key = &self.tokens[key];
         let define = |value: String, range| Definition::new(key.unquoted(), key.range(), value, range);
-        let ends = |end: usize| !self.cursor(end).sees(".|(|[|%|+|if|or|and|?") || self.starts[end] == end;
+        let ends = |end: usize| !self.sees(end, ".|(|[|%|+|if|or|and|?") || self.starts[end] == end;
         if let Some(text) = self.text_at(first) {
             let end = self.format_arguments(text).map_or(text.tokens.end, |format| format.end);
             let value = if ends(end) { self.template(text) } else { UNKNOWN.to_owned() };
@@ -103,15 +100,15 @@ impl Program<'_> {
         let items = |open: usize| -> Vec<Span> {
             let all = self.arguments(open).unwrap_or_default();
             all.into_iter()
-                .filter(|item| !(item.is_empty() || item.len() == 1 && self.tokens[item.start].is("self|cls")))
+                .filter(|item| !(item.is_empty() || item.len() == 1 && self.sees(item.start, "self|cls")))
                 .collect()
         };
         let calls: Vec<Vec<Span>> = self.callers(name).map(|at| items(at + 1)).collect();
         let mut found = Vec::new();
         for (position, parameter) in items(name + 1).into_iter().enumerate() {
             let key = parameter.start;
-            let is_keyword = |item: &Span| self.cursor(item.start + 1).sees("=");
-            let default = parameter.clone().find(|at| self.tokens[*at].is("=")).map(|equals| equals + 1);
+            let is_keyword = |item: &Span| self.sees(item.start + 1, "=");
+            let default = parameter.clone().find(|at| self.sees(*at, "=")).map(|equals| equals + 1);
             let argument = |arguments: &Vec<Span>| {
                 let named = arguments
                     .iter()

@@ -32,7 +32,7 @@ impl Program<'_> {
             let Some(word) = word else { break };
             words.insert(0, word);
         }
-        words.into_iter().filter(|word| *word == open - 1 || !self.tokens[*word].is("self|this")).collect()
+        words.into_iter().filter(|word| *word == open - 1 || !self.sees(*word, "self|this")).collect()
     }
 
     pub(super) fn function_name(&self, open: usize) -> String {
@@ -69,17 +69,17 @@ impl Program<'_> {
 
     /// The program from whose driver every value of a variable comes.
     fn driver(&self, variable: usize, steps: usize) -> Option<Runner> {
-        let all = (0..self.tokens.len() - 2).filter(|at| self.tokens[*at].text == self.tokens[variable].text);
+        let all = self.namesakes(variable).filter(|at| at + 2 < self.tokens.len());
         let value = |at: usize| match () {
-            () if self.tokens[at + 1].is("=") && self.tokens[self.starts[at]].is("def") => Some(self.starts[at]),
-            () if self.tokens[at + 1].is("=") && self.cursor(at + 2).sees("None|null") => None,
-            () if self.tokens[at + 1].is("=|:") && self.tokens[self.starts[at]].is("def") => Some(at + 2),
+            () if self.sees(at + 1, "=") && self.sees(self.starts[at], "def") => Some(self.starts[at]),
+            () if self.sees(at + 1, "=") && self.sees(at + 2, "None|null") => None,
+            () if self.sees(at + 1, "=|:") && self.sees(self.starts[at], "def") => Some(at + 2),
             () if self.follows(at, "as") => Some(self.starts[at] + 1),
             () if self.follows(at, "SparkSession") => Some(at - 1),
-            () if self.tokens[at + 1].is("=") && self.receiver(&(at..at + 1)).is_some() => None,
-            () if self.tokens[at + 1].is("=|:") => Some(at + 2),
+            () if self.sees(at + 1, "=") && self.receiver(&(at..at + 1)).is_some() => None,
+            () if self.sees(at + 1, "=|:") => Some(at + 2),
             // A parameter has no known value.
-            () if self.tokens[self.starts[at]].is("def") && self.tokens[at + 1].is(",|)") => Some(self.starts[at]),
+            () if self.sees(self.starts[at], "def") && self.sees(at + 1, ",|)") => Some(self.starts[at]),
             () => None,
         };
         let origin = |first: usize| {
@@ -87,7 +87,7 @@ impl Program<'_> {
             while cursor.eat("new|(") || cursor.eat("self|this .") {}
             let first = cursor.at.min(self.tokens.len() - 1);
             let end = self.operand_end(first);
-            if self.cursor(end).sees("if|or|?") && self.starts[end] != end {
+            if self.sees(end, "if|or|?") && self.starts[end] != end {
                 return None;
             }
             let expression = self.written(&(first..end));
@@ -109,7 +109,7 @@ impl Program<'_> {
         let mut depth = self.depth(token);
         for at in (0..token).rev() {
             let is_outside = self.starts[at] == self.starts[token] || self.depth(at) < depth;
-            if is_outside && self.tokens[at].is("def") {
+            if is_outside && self.sees(at, "def") {
                 return Some(at + 1);
             }
             if self.starts[at] == at {
@@ -126,39 +126,30 @@ impl Program<'_> {
 
     /// The tokens that have the name of the function that is defined at `name`, outside of definitions.
     pub(super) fn callers(&self, name: usize) -> impl Iterator<Item = usize> {
-        (0..self.tokens.len())
-            .filter(move |at| self.tokens[*at].text == self.tokens[name].text && !self.follows(*at, "def"))
+        self.namesakes(name).filter(|at| !self.follows(*at, "def"))
     }
 
     /// The words and the format strings that read a variable, within its function if it is local.
     fn readers(&self, variable: usize) -> Vec<usize> {
         let name = self.tokens[variable].text;
         let scope = match self.enclosing_function(variable) {
-            Some(function) if !self.follows(variable, ".") => {
-                let is_after = |at: &usize| self.starts[*at] == *at && self.depth(*at) <= self.depth(function);
-                variable + 1..(variable + 1..self.tokens.len()).find(is_after).unwrap_or(self.tokens.len())
-            }
+            Some(function) if !self.follows(variable, ".") => variable + 1..self.block_end(function, variable + 1),
             _ => 0..self.tokens.len(),
         };
-        let fills = |text: &Text| self.code.holes_in(&text.range).iter().any(|hole| hole.name == name);
-        let is_read =
-            |at: &usize| self.tokens[*at].text == name && !self.cursor(at + 1).sees("=|+=|(") && *at != variable;
+        let fills = |text: &Text| self.holes(text).iter().any(|hole| hole.name == name);
+        let is_read = |at: &usize| self.tokens[*at].text == name && !self.sees(at + 1, "=|+=|(") && *at != variable;
         scope.filter(|at| is_read(at) || self.text_at(*at).is_some_and(fills)).collect()
     }
 
     /// The parameter that gets the token `argument`, if the file defines the function of the call once.
     pub(super) fn parameter(&self, open: usize, argument: usize) -> Option<usize> {
         let [name] = self.chain(open)[..] else { return None };
-        let defines = |at: &usize| self.follows(*at, "def") && self.tokens[*at].text == self.tokens[name].text;
-        let definition = (0..self.tokens.len()).filter(defines).exactly_one().ok()?;
-        let mut parameters = self
-            .arguments(definition + 1)?
-            .into_iter()
-            .map(|item| item.start)
-            .filter(|at| !self.tokens[*at].is("self|cls"));
+        let definition = self.namesakes(name).filter(|at| self.follows(*at, "def")).exactly_one().ok()?;
+        let mut parameters =
+            self.arguments(definition + 1)?.into_iter().map(|item| item.start).filter(|at| !self.sees(*at, "self|cls"));
         let (position, item) =
             self.arguments(open)?.into_iter().enumerate().find(|(_, item)| item.contains(&argument))?;
-        if self.cursor(item.start + 1).sees("=") {
+        if self.sees(item.start + 1, "=") {
             return parameters.find(|at| self.tokens[*at].text == self.tokens[item.start].text);
         }
         parameters.nth(position).filter(|at| self.tokens[*at].kind == Kind::Word)
@@ -168,10 +159,10 @@ impl Program<'_> {
     fn onward(&self, token: usize) -> Vec<usize> {
         let start = self.starts[token];
         let is_outer = |at: &usize| self.parents[*at] == self.parents[start];
-        match (start..token).filter(is_outer).rfind(|at| self.tokens[*at].is("=|+=|return|in|append|add")) {
-            Some(at) if self.tokens[at].is("return") || self.tokens[start].is("def") => self.callers_of_body(token),
-            Some(at) if self.tokens[at].is("in") && !self.tokens[start].is("for") => Vec::new(),
-            Some(at) if self.tokens[at].is("append|add") || self.follows(at, "]") => self.readers(start),
+        match (start..token).filter(is_outer).rfind(|at| self.sees(*at, "=|+=|return|in|append|add")) {
+            Some(at) if self.sees(at, "return") || self.sees(start, "def") => self.callers_of_body(token),
+            Some(at) if self.sees(at, "in") && !self.sees(start, "for") => Vec::new(),
+            Some(at) if self.sees(at, "append|add") || self.follows(at, "]") => self.readers(start),
             Some(at) => self.readers(self.assigned(at)),
             None => Vec::new(),
         }
@@ -197,7 +188,7 @@ impl Host<'_, '_> {
             let span = program.widened(at..at + 1);
             let is_whole = program.tokens[at].kind == Kind::Word && !program.is_piece(&span);
             program.is_message(&span) || is_whole && program.receiver(&span).is_some_and(executes)
-        }) && !program.tokens.windows(2).any(|pair| pair[0].text == program.tokens[parameter].text && pair[1].is("+="))
+        }) && !program.namesakes(parameter).any(|at| program.sees(at + 1, "+="))
     }
 
     /// The engine of all calls that a string reaches, whole or as a piece, through the variables and functions of its file.
@@ -217,10 +208,14 @@ impl Host<'_, '_> {
                 engines.push(reader.unshown(sql, None));
                 break;
             }
-            let brackets = std::iter::successors(program.parents[at], |open| program.parents[*open]);
-            let mut calls = brackets.take_while(|open| program.starts[*open] == program.starts[at]).filter(|open| {
-                program.callee(*open).is_some() && !program.calls(*open, COLLECTORS) && !program.calls(*open, CARRIERS)
-            });
+            let mut calls = program
+                .brackets_around(at)
+                .take_while(|open| program.starts[*open] == program.starts[at])
+                .filter(|open| {
+                    program.callee(*open).is_some()
+                        && !program.calls(*open, COLLECTORS)
+                        && !program.calls(*open, CARRIERS)
+                });
             let Some(open) = calls.next() else {
                 next.extend(program.onward(at));
                 continue;

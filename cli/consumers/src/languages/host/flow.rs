@@ -40,15 +40,15 @@ impl Program<'_> {
         let name = open.checked_sub(1)?;
         let token = &self.tokens[name];
         let is_name = token.kind == Kind::Word && !token.is("return|in|else|or|and|yield");
-        (self.tokens[open].is("(") && is_name && self.starts[name] == self.starts[open]).then_some(name)
+        (self.sees(open, "(") && is_name && self.starts[name] == self.starts[open]).then_some(name)
     }
 
     pub(super) fn calls(&self, open: usize, functions: &str) -> bool {
-        self.callee(open).is_some_and(|name| self.tokens[name].is(functions))
+        self.callee(open).is_some_and(|name| self.sees(name, functions))
     }
 
     pub(super) fn follows(&self, token: usize, words: &str) -> bool {
-        token > 0 && self.tokens[token - 1].is(words)
+        token > 0 && self.sees(token - 1, words)
     }
 
     /// The first token of the dotted name that ends with `last`.
@@ -72,9 +72,7 @@ impl Program<'_> {
                 let is_whole = cursor.group() == Some(span.clone());
                 span.start = match self.callee(span.start - 1) {
                     None if is_whole => span.start - 1,
-                    Some(name) if is_whole && self.tokens[name].is("dedent|cleandoc|text|Template") => {
-                        self.path_start(name)
-                    }
+                    Some(name) if is_whole && self.sees(name, "dedent|cleandoc|text|Template") => self.path_start(name),
                     Some(name) if cursor.at > span.end && self.is_string_format(name) => name - 2,
                     _ => return span,
                 };
@@ -103,11 +101,10 @@ impl Program<'_> {
 
     /// Whether an expression is only compared with another.
     pub(super) fn is_compared(&self, span: &Span) -> bool {
-        let is_asserted = self.tokens[self.starts[span.start]].is("assert");
-        let mut brackets = std::iter::successors(self.parents[span.start], |open| self.parents[*open]);
-        let call = brackets.find(|open| self.callee(*open).is_some());
+        let is_asserted = self.sees(self.starts[span.start], "assert");
+        let call = self.brackets_around(span.start).find(|open| self.callee(*open).is_some());
         self.follows(span.start, "==|!=")
-            || self.cursor(span.end).sees("==|!=|in|not")
+            || self.sees(span.end, "==|!=|in|not")
             || call.map_or(is_asserted, |open| self.calls(open, COMPARISONS))
     }
 
@@ -116,22 +113,21 @@ impl Program<'_> {
         let first = text.tokens.start;
         let is_subscript = first > 1
             && self.follows(first, "[")
-            && self.cursor(text.tokens.end).sees("]")
-            && (self.tokens[first - 2].is("]|)")
-                || self.tokens[first - 2].is_name() && !self.tokens[first - 2].is("in|return|else|or"));
+            && self.sees(text.tokens.end, "]")
+            && (self.sees(first - 2, "]|)")
+                || self.tokens[first - 2].is_name() && !self.sees(first - 2, "in|return|else|or"));
         let names_column = self.receiver(&text.tokens).is_some_and(|open| self.calls(open, COLUMN_CALLS));
         let content = self.content(text);
         // The value is a mention itself.
-        let repeats = |value: &Text| {
-            self.cursor(text.tokens.end).sees(":|->") && self.content(value).contains(&format!(".{content}"))
-        };
+        let repeats =
+            |value: &Text| self.sees(text.tokens.end, ":|->") && self.content(value).contains(&format!(".{content}"));
         (is_subscript || names_column || self.text_at(text.tokens.end + 1).is_some_and(repeats))
             && !content.contains(['.', '/', ' '])
     }
 
     /// The variable that the token `equals` assigns, or the keyword that it passes.
     pub(super) fn assigned(&self, equals: usize) -> usize {
-        let is_typed = equals > 2 && self.tokens[equals - 2].is(":") && self.tokens[equals - 1].is("str|String");
+        let is_typed = equals > 2 && self.sees(equals - 2, ":") && self.sees(equals - 1, "str|String");
         if is_typed { equals - 3 } else { equals.saturating_sub(1) }
     }
 
@@ -149,19 +145,16 @@ impl Program<'_> {
 
     pub(super) fn is_piece(&self, span: &Span) -> bool {
         let is_collected =
-            |open: usize| self.tokens[open].is("[") || self.calls(open, COLLECTORS) || self.follows(open, "(");
+            |open: usize| self.sees(open, "[") || self.calls(open, COLLECTORS) || self.follows(open, "(");
         self.follows(span.start, "+|+=|return")
-            || self.cursor(span.end).sees("+|+=|.")
+            || self.sees(span.end, "+|+=|.")
             || self.parents[span.start].is_some_and(is_collected)
     }
 
     fn follow(&self, span: &Span, flow: &mut Flow) {
         match self.receiver(span) {
             _ if self.is_message(span) => {}
-            _ if span.start > 1
-                && self.tokens[span.start - 2].unquoted() == "-e"
-                && self.cursor(span.end).sees("]|,") =>
-            {
+            _ if span.start > 1 && self.tokens[span.start - 2].unquoted() == "-e" && self.sees(span.end, "]|,") => {
                 flow.is_shared = true;
             }
             _ if self.follows(span.start, "return")
@@ -174,7 +167,7 @@ impl Program<'_> {
             Some(open) => {
                 flow.calls.push(open);
                 flow.arguments.push(span.start);
-                flow.is_shared |= !self.follows(span.start, "(|,|=") || !self.cursor(span.end).sees(")|,");
+                flow.is_shared |= !self.follows(span.start, "(|,|=") || !self.sees(span.end, ")|,");
             }
             None => {
                 flow.is_shared = true;
@@ -202,9 +195,9 @@ impl Program<'_> {
     fn follow_variable(&self, holder: usize, from: usize, flow: &mut Flow) {
         let name = self.tokens[holder].text;
         let depth = |token: usize| self.depth(token);
-        let all = (0..self.tokens.len()).filter(|at| self.tokens[*at].text == name && !self.cursor(at + 1).sees("("));
+        let all = self.namesakes(holder).filter(|at| !self.sees(at + 1, "("));
         let (mut assignments, reads): (Vec<usize>, Vec<usize>) =
-            all.partition(|at| self.cursor(at + 1).sees("=") || self.cursor(at + 1).eat(": str|String ="));
+            all.partition(|at| self.sees(at + 1, "=") || self.cursor(at + 1).eat(": str|String ="));
         assignments.retain(|at| *at != holder && self.receiver(&(*at..at + 1)).is_none());
         let is_same_block =
             |at: usize| (holder..=at).all(|between| depth(between) >= depth(holder)) && depth(at) == depth(holder);
@@ -220,12 +213,11 @@ impl Program<'_> {
             flow.is_shared |= !assignments.is_empty() && depth(at) < depth(holder);
             flow.is_shared |= assignments.iter().any(|other| (holder..at).contains(other));
         }
-        let is_filled = |text: &&Text| {
-            is_reached(text.tokens.start) && self.code.holes_in(&text.range).iter().any(|hole| hole.name == name)
-        };
+        let is_filled =
+            |text: &&Text| is_reached(text.tokens.start) && self.holes(text).iter().any(|hole| hole.name == name);
         flow.is_partial |=
             self.texts.iter().filter(is_filled).any(|text| !self.is_message(&self.widened(text.tokens.clone())));
-        flow.is_shared |= self.starts.get(from) == Some(&self.starts[holder]) && !self.tokens[from].is(";");
+        flow.is_shared |= self.starts.get(from) == Some(&self.starts[holder]) && !self.sees(from, ";");
         flow.holder = Some(holder);
     }
 
@@ -243,7 +235,7 @@ impl Program<'_> {
 
     /// Whether a transfer runs an argument on its target, which may be any database.
     pub(super) fn is_for_target(&self, open: usize, argument: usize) -> bool {
-        let keyword = (open + 1..argument).rfind(|at| self.parents[*at] == Some(open) && self.tokens[*at].is("="));
+        let keyword = (open + 1..argument).rfind(|at| self.parents[*at] == Some(open) && self.sees(*at, "="));
         keyword.is_some_and(|equals| {
             pattern!(r"(?:pre|post)_?(?:operator|sql|actions)").is_match(self.tokens[equals - 1].text)
         }) || self.calls(open, "option") && !self.is_jdbc(open)

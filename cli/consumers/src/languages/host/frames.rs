@@ -46,7 +46,7 @@ pub(super) fn calls(program: &mut Program<'_>) -> BTreeMap<usize, Call> {
             _ => false,
         };
         let mut cursor = program.cursor(method + 1);
-        let Some(arguments) = cursor.group().filter(|_| is_wanted && program.tokens[method - 1].is(".")) else {
+        let Some(arguments) = cursor.group().filter(|_| is_wanted && program.sees(method - 1, ".")) else {
             continue;
         };
         let Some(first) = cursor.items(arguments.clone()).into_iter().next().filter(|first| !first.is_empty()) else {
@@ -57,9 +57,10 @@ pub(super) fn calls(program: &mut Program<'_>) -> BTreeMap<usize, Call> {
         };
         let text = program.text_at(first.start).filter(is_whole).cloned();
         let range = text.as_ref().map_or_else(|| program.bytes(&first), |text| text.range.clone());
-        let has_strings = variable(&program.code.original[range.clone()]).contains(['"', '\'']);
+        let expression = variable(&program.code.original[range.clone()]);
+        let has_strings = expression.contains(['"', '\'']);
         if text.is_none() && !has_strings {
-            program.code.cut(range.clone(), variable(&program.code.original[range.clone()]));
+            program.code.cut(range.clone(), expression);
         }
         let is_computed = text.is_none() && has_strings;
         calls.insert(method, Call { method, arguments, first, range, text, is_computed });
@@ -93,7 +94,7 @@ pub(super) fn read<'m>(
     let mut unit = reader.unit(&program.code, &tokens, reading, |site| {
         let mut rewrite = Rewrite::default();
         let found = if is_folder {
-            let path = program.code.expanded(call.range.clone(), |hole| (site.value)(hole).map(|value| value.text));
+            let path = site.expanded(call.range.clone());
             let table = path
                 .ok()
                 .and_then(|path| site.tables.at(&path))
@@ -154,7 +155,7 @@ pub(super) fn read<'m>(
         reading.mentions.explain(call.range.clone());
     }
     (unit.sql, unit.anchor) = (None, Some(program.anchor(call.method)));
-    if unit.rewrite.uses.iter().any(|one| one.writes) {
+    if unit.rewrite.writes() {
         unit.known_mode = program.mode_at(call.method);
     }
     // Any line of the program can change a DataFrame, so a mark vouches for the whole file.
@@ -183,8 +184,7 @@ pub(super) fn read<'m>(
 fn note_computed_writer(program: &Program<'_>, call: &Call, reading: &mut Reading<'_>) {
     let Some(last) = program.texts.iter().rfind(|text| call.first.contains(&text.tokens.start)) else { return };
     let string = program.content(last);
-    let ends_name =
-        last.tokens.end == call.first.end && string.contains('.') && program.code.holes_in(&last.range).is_empty();
+    let ends_name = last.tokens.end == call.first.end && string.contains('.') && program.holes(last).is_empty();
     if !ends_name {
         reading.writes_any_table = true;
         reading.not_understood(call.range.start, "it writes a table whose name the program computes");
@@ -204,11 +204,9 @@ fn list(items: impl IntoIterator<Item = String>) -> String {
 fn listed_columns(program: &Program<'_>, call: &Call) -> Option<Vec<String>> {
     let close = call.method - 2;
     let open = program.parents[close]
-        .filter(|open| program.tokens[close].is(")") && program.calls(*open, "select|selectExpr|toDF"))?;
+        .filter(|open| program.sees(close, ")") && program.calls(*open, "select|selectExpr|toDF"))?;
     let name = |item: Range<usize>| {
-        let text = program
-            .text_at(item.start)
-            .filter(|text| text.tokens == item && program.code.holes_in(&text.range).is_empty())?;
+        let text = program.text_at(item.start).filter(|text| text.tokens == item && program.holes(text).is_empty())?;
         let found = pattern!(r"(?:^|[\s.])`?(\w+)`?$").captures(program.content(text))?;
         Some(found[1].to_owned())
     };
@@ -221,7 +219,7 @@ fn listed_columns(program: &Program<'_>, call: &Call) -> Option<Vec<String>> {
 fn statement<'a>(program: &Program<'a>, call: &Call) -> &'a str {
     let first = program.starts[call.method];
     let end = (call.method..program.tokens.len()).find(|at| program.starts[*at] != first);
-    &program.code.original[program.bytes(&(first..end.unwrap_or(program.tokens.len())))]
+    program.written(&(first..end.unwrap_or(program.tokens.len())))
 }
 
 /// Gives the DataFrame its old columns. What the program does with them is not known.
@@ -250,8 +248,8 @@ fn select(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec
 /// The token of `write` in the chain before the call, and the mode that the chain sets.
 fn chain(program: &Program<'_>, call: &Call) -> Option<(usize, String)> {
     let statement = program.starts[call.method];
-    let write = (statement + 1..call.method)
-        .rfind(|at| program.tokens[*at].text == "write" && program.tokens[at - 1].is("."))?;
+    let write =
+        (statement + 1..call.method).rfind(|at| program.tokens[*at].text == "write" && program.sees(at - 1, "."))?;
     let (mut cursor, mut mode) = (program.cursor(write + 1), String::new());
     cursor.eat("( )");
     let mut is_mode = |argument: &Range<usize>| {
@@ -297,7 +295,7 @@ fn conversion(table: &TableMapping) -> Result<Option<String>, String> {
 
 /// Rewrites a writer only where a DataFrame with other columns than the table's makes the new code fail.
 fn write(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<Edit>, String> {
-    let (table, by_position) = (found.table, program.tokens[call.method].is("insertInto"));
+    let (table, by_position) = (found.table, program.sees(call.method, "insertInto"));
     let (write, mode) = chain(program, call).ok_or("no rule knows the options of its writer")?;
     let conversion = conversion(table)?;
     let mut edits = Vec::new();
@@ -319,9 +317,7 @@ fn write(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<
             found.change("it calls overwritePartitions, or it would erase all other partitions");
             "overwritePartitions()"
         }
-        "overwrite"
-            if program.is_python && program.cursor(program.starts[write]).sees("else|elif|except|finally|case") =>
-        {
+        "overwrite" if program.is_python && program.sees(program.starts[write], "else|elif|except|finally|case") => {
             return Err("it needs an import before it: give it a line of its own".to_owned());
         }
         "overwrite" => {

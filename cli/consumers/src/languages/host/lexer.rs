@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::code::{Code, braces_length, range_in};
+use crate::code::{Code, Hole, braces_length, range_in};
 use crate::edit::on_one_line;
 use crate::lexer::{Cursor, FILLER, Kind, Span, Token, ends_name};
 use crate::reader::script::beginning;
@@ -28,6 +28,7 @@ pub(super) struct Text {
 }
 
 /// A file of a host language. Its tokens are those of the original text.
+#[derive(Default)]
 pub(super) struct Program<'a> {
     pub(super) is_python: bool,
     pub(super) tokens: Vec<Token<'a>>,
@@ -214,15 +215,8 @@ impl<'a> Program<'a> {
     pub(super) fn of(source: &'a Source<'_>, language: Language) -> Option<Self> {
         let cells = source.ranges_of(language);
         cells.first()?;
-        let mut program = Self {
-            is_python: language == Language::Python,
-            tokens: Vec::new(),
-            starts: Vec::new(),
-            parents: Vec::new(),
-            broken: Vec::new(),
-            texts: Vec::new(),
-            code: Code::new(&source.text),
-        };
+        let mut program =
+            Self { is_python: language == Language::Python, code: Code::new(&source.text), ..Self::default() };
         for cell in cells {
             let count = program.tokens.len();
             if lex(&mut program, cell.clone()).is_none() {
@@ -256,6 +250,25 @@ impl<'a> Program<'a> {
             }
         }
         cursor.at
+    }
+
+    /// Whether there is a token at this position, and it is one of the words.
+    pub(super) fn sees(&self, at: usize, words: &str) -> bool {
+        self.cursor(at).sees(words)
+    }
+
+    /// The positions of all tokens that have this token's text, including its own.
+    pub(super) fn namesakes(&self, token: usize) -> impl Iterator<Item = usize> {
+        (0..self.tokens.len()).filter(move |at| self.tokens[*at].text == self.tokens[token].text)
+    }
+
+    /// The opening brackets that enclose a token, innermost first.
+    pub(super) fn brackets_around(&self, token: usize) -> impl Iterator<Item = usize> {
+        std::iter::successors(self.parents[token], |open| self.parents[*open])
+    }
+
+    pub(super) fn holes(&self, text: &Text) -> &[Hole] {
+        self.code.holes_in(&text.range)
     }
 
     pub(super) fn cursor(&self, at: usize) -> Cursor<'_> {
@@ -294,7 +307,7 @@ impl<'a> Program<'a> {
             if let Some(last) = literals.last() {
                 let glue = last.content.end..literal.content.start;
                 match value.take() {
-                    Some(value) => self.code.cut(glue, variable(&self.code.original[self.bytes(&value)])),
+                    Some(value) => self.code.cut(glue, variable(self.written(&value))),
                     None => self.code.fill(glue, FILLER),
                 }
             }
@@ -316,7 +329,7 @@ impl<'a> Program<'a> {
                 continue;
             }
             let bytes = self.bytes(&operand);
-            self.code.cut(end..bytes.end, variable(&self.code.original[bytes.clone()]));
+            self.code.cut(end..bytes.end, variable(self.written(&operand)));
             at = operand.end;
             break bytes.end;
         };
@@ -331,16 +344,15 @@ impl<'a> Program<'a> {
 
     fn mask_margins(&mut self, text: &Text) {
         if !self.is_python {
-            let (original, mut at) = (self.code.original, text.range.start);
+            let original = self.code.original;
             for line in original[text.range.clone()].split_inclusive('\n') {
-                let margin = at + line.len() - line.trim_start().len();
+                let margin = range_in(original, line.trim_start()).start;
                 if margin < text.range.end
                     && self.code.text[margin..].starts_with('|')
                     && !self.code.text[margin..].starts_with("|| ")
                 {
                     self.code.fill(margin..margin + 1, ' ');
                 }
-                at += line.len();
             }
         }
     }
@@ -369,11 +381,11 @@ impl<'a> Program<'a> {
 
     /// The variable that an argument of a format string passes.
     pub(super) fn argument_variable(&self, argument: &Span) -> String {
-        let is_keyword = argument.len() > 2 && self.tokens[argument.start + 1].is("=");
+        let is_keyword = argument.len() > 2 && self.sees(argument.start + 1, "=");
         let value = argument.start + if is_keyword { 2 } else { 0 }..argument.end;
         match &self.tokens[value.clone()] {
             [literal] if literal.kind == Kind::Text => argument_name(literal),
-            _ => variable(&self.code.original[self.bytes(&value)]).to_owned(),
+            _ => variable(self.written(&value)).to_owned(),
         }
     }
 

@@ -10,20 +10,24 @@ use crate::mentions::is_word_char;
 const MAX_STEPS: usize = 2;
 
 impl Program<'_> {
+    /// The first statement at or after `from` that is not indented deeper than `head`, or the end of the program.
+    pub(super) fn block_end(&self, head: usize, from: usize) -> usize {
+        let is_after = |at: &usize| self.starts[*at] == *at && self.depth(*at) <= self.depth(head);
+        (from..self.tokens.len()).find(is_after).unwrap_or(self.tokens.len())
+    }
+
     /// The tokens of each function and class of Python, from its keyword, in their order.
     pub(super) fn blocks(&self) -> Vec<Span> {
-        let count = self.tokens.len();
-        let heads = (0..count).filter(|at| self.is_python && ["def", "class"].contains(&self.tokens[*at].text));
-        let end =
-            |head: usize| (head + 1..count).find(|at| self.starts[*at] == *at && self.depth(*at) <= self.depth(head));
-        heads.map(|head| head..end(head).unwrap_or(count)).collect()
+        let heads =
+            (0..self.tokens.len()).filter(|at| self.is_python && ["def", "class"].contains(&self.tokens[*at].text));
+        heads.map(|head| head..self.block_end(head, head + 1)).collect()
     }
 
     /// The function in which the token `name` is a local variable, unless its variables can leave it without being named.
     fn function_of<'b>(&self, blocks: &'b [Span], name: usize) -> Option<&'b Span> {
         let block = blocks.iter().rfind(|block| block.contains(&name))?;
         let escapes = has_token(&self.tokens[block.clone()], "global|nonlocal|locals|vars");
-        (self.tokens[block.start].is("def") && !self.follows(name, ".") && !escapes).then_some(block)
+        (self.sees(block.start, "def") && !self.follows(name, ".") && !escapes).then_some(block)
     }
 
     /// The bytes of that function.
@@ -39,7 +43,7 @@ impl Program<'_> {
         let Some(function) = self.function_of(&blocks, parameter) else { return false };
         // A decorator gets the arguments too.
         let before = self.starts[function.start].checked_sub(1);
-        let is_decorated = before.is_some_and(|last| self.tokens[self.starts[last]].is("@"));
+        let is_decorated = before.is_some_and(|last| self.sees(self.starts[last], "@"));
         let reads_labels = pattern!(r"\.(?:task|dag|group)_id\b").is_match(self.code.original);
         !is_decorated
             && !reads_labels
@@ -53,7 +57,7 @@ impl Program<'_> {
         function.clone().filter(move |at| {
             *at != variable
                 && self.tokens[*at].text.split(|c| !is_word_char(c)).any(|word| word == name)
-                && !self.cursor(at + 1).sees("=")
+                && !self.sees(at + 1, "=")
         })
     }
 
@@ -64,7 +68,7 @@ impl Program<'_> {
             if !is_split {
                 return self.is_in_label(at);
             }
-            let mut targets = (start..at - 1).filter(|target| !self.tokens[*target].is(","));
+            let mut targets = (start..at - 1).filter(|target| !self.sees(*target, ","));
             steps > 0
                 && targets.all(|target| {
                     self.tokens[target].kind == Kind::Word && self.only_labels(target, function, steps - 1)
@@ -80,8 +84,7 @@ impl Program<'_> {
                 || self.format_arguments(text).is_some_and(|format| format.arguments.iter().any(is_argument))
         };
         let text = self.texts.iter().find(has_it);
-        let has_call =
-            text.is_some_and(|text| self.code.holes_in(&text.range).iter().any(|hole| hole.name.contains('(')));
+        let has_call = text.is_some_and(|text| self.holes(text).iter().any(|hole| hole.name.contains('(')));
         let span = self.widened(text.map_or(at..at + 1, |text| text.tokens.clone()));
         // Printed text may go to an engine.
         let is_printed = self.receiver(&span).is_some_and(|open| self.calls(open, "print"));

@@ -50,7 +50,7 @@ impl Program<'_> {
             let is_alike =
                 |other: &lexer::Literal| quotes(other) == quotes(literal) && other.interpolates == literal.interpolates;
             // A variable's spelling holds only in its own kind of literal.
-            let is_in_place = !self.code.holes_in(&(edit.start..edit.end)).is_empty();
+            let is_in_place = self.code.has_hole(&(edit.start..edit.end));
             let keeps_variables = !edit.has_copy() || is_in_place || text.literals.iter().all(is_alike);
             (is_alike(last) && keeps_variables).then(|| edit.escape(|sql| literal.spelt(sql)))?
         };
@@ -116,7 +116,7 @@ impl<'a, 'm> Host<'a, 'm> {
         let statement = &program.tokens[program.starts[at]..=at];
         let is_import = statement[0].is("import|from") && !statement.iter().any(|one| one.is(";"));
         program.tokens[at].kind == Kind::Word
-            && (is_import && !program.cursor(at + 1).sees("as|=>") || program.is_message(&(at..at + 1)))
+            && (is_import && !program.sees(at + 1, "as|=>") || program.is_message(&(at..at + 1)))
     }
 
     /// The variables that are given to a format string are explained if the fields that they fill are.
@@ -125,7 +125,7 @@ impl<'a, 'm> Host<'a, 'm> {
         let is_message = program.is_message(&program.widened(text.tokens.clone()));
         for argument in program.format_arguments(text).into_iter().flat_map(|format| format.arguments) {
             let name = program.argument_variable(&argument);
-            let mut fields = program.code.holes_in(&text.range).iter().filter(|hole| hole.name == name).peekable();
+            let mut fields = program.holes(text).iter().filter(|hole| hole.name == name).peekable();
             let is_printed = is_message && argument.len() == 1;
             if is_printed || fields.peek().is_some() && fields.all(|hole| reading.explained.contains(&hole.range)) {
                 reading.explained.push(program.bytes(&argument));
@@ -161,7 +161,7 @@ impl<'a, 'm> Host<'a, 'm> {
         if is_label || program.is_key(text) || call.is_some_and(is_foreign) && !is_given_to("options") {
             return reading.mentions.explain(text.range.clone());
         }
-        let holes = program.code.holes_in(&text.range);
+        let holes = program.holes(text);
         // Prose can begin as SQL does. It is taken for SQL only with a further sign.
         let is_sql = is_capital
             .is_some_and(|is_capital| is_capital || !holes.is_empty() || reading.mentions.has_any(text.range.clone()));

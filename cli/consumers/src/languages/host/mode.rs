@@ -75,7 +75,7 @@ impl Program<'_> {
     fn is_branch(&self, token: usize) -> bool {
         let first = self.starts[token];
         let mut own = (first..self.tokens.len()).take_while(|at| self.starts[*at] == first);
-        own.any(|at| self.tokens[at].is("if|elif|else|for|while|except|catch|case"))
+        own.any(|at| self.sees(at, "if|elif|else|for|while|except|catch|case"))
     }
 
     /// Whether that statement does, or one whose block has it.
@@ -89,7 +89,7 @@ impl Program<'_> {
         let first = self.starts[open];
         let callee = self.path_start(open - 1)..open;
         let is_assigned =
-            self.follows(callee.start, "=") && callee.start - first == if self.tokens[first].is("val") { 3 } else { 2 };
+            self.follows(callee.start, "=") && callee.start - first == if self.sees(first, "val") { 3 } else { 2 };
         let mut cursor = self.cursor(open);
         cursor.group();
         if cursor.eat(". show|collect|count") {
@@ -138,9 +138,7 @@ impl Program<'_> {
         let ends_statement = match self.tokens[last].text {
             "{" | ";" => return true,
             "=>" => return self.begins_block(last),
-            ")" | "}" | "]" => {
-                self.parents[last].is_some_and(|open| open == 0 || !self.tokens[open - 1].is("if|while|for"))
-            }
+            ")" | "}" | "]" => self.parents[last].is_some_and(|open| open == 0 || !self.sees(open - 1, "if|while|for")),
             "else" | "then" | "do" | "yield" | "try" | "catch" | "finally" | "return" => false,
             _ => self.tokens[last].kind != Kind::Symbol,
         };

@@ -25,7 +25,7 @@ const TEMPLATE: &str = "skein_template_";
 
 /// Adds the units of the sensors, and gives the tokens that they explain.
 pub(super) fn read<'m>(reader: Reader<'_, 'm>, program: &Program<'_>, reading: &mut Reading<'m>) -> Vec<Range<usize>> {
-    let sensors = (0..program.tokens.len()).filter(|at| program.is_python && program.tokens[*at].is(SENSORS));
+    let sensors = (0..program.tokens.len()).filter(|at| program.is_python && program.sees(*at, SENSORS));
     sensors.filter_map(|at| sensor(reader, program, at, reading)).flatten().collect()
 }
 
@@ -71,7 +71,7 @@ fn sensor<'m>(
     let of_path = |path: String| path.split('/').map(|part| part.replacen('=', "='", 1) + "'").join(" AND ");
     let condition =
         named.map(|(_, path)| path).or_else(|| string("partition_name")).map(of_path).or_else(|| string("partition"));
-    let is_default = argument("metastore_conn_id|mysql_conn_id").is_none() && !program.tokens[at - at.min(1)].is(".");
+    let is_default = argument("metastore_conn_id|mysql_conn_id").is_none() && !program.sees(at - at.min(1), ".");
     let probe = condition.filter(|_| is_default).ok_or_else(|| {
         "it waits for a partition, which Iceberg never registers: probe for rows with SqlSensor".to_owned()
     });

@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
+use itertools::Itertools;
+
 use crate::code::{Code, Hole, braces_length};
-use crate::lexer::FILLER;
+use crate::lexer::{FILLER, ends_name};
 
 /// Deepest nesting of command substitutions.
 const MAX_DEPTH: usize = 50;
@@ -60,13 +62,11 @@ impl Word {
 
     /// Its value, with each variable as `${name}`.
     pub(super) fn template(&self, text: &str) -> String {
-        let holes = self.holes.iter().map(|hole| (hole.range.clone(), format!("${{{}}}", hole.name)));
-        let mut changes: Vec<_> =
-            self.removed.iter().map(|range| (range.clone(), String::new())).chain(holes).collect();
-        changes.sort_by_key(|(range, _)| range.start);
+        let holes = self.holes.iter().map(|hole| (hole.range.clone(), hole.template()));
+        let changes = self.removed.iter().map(|range| (range.clone(), String::new())).chain(holes);
         let mut template = String::new();
         let mut at = self.range.start;
-        for (range, new) in changes {
+        for (range, new) in changes.sorted_by_key(|(range, _)| range.start) {
             template.extend([&text[at..range.start], &new]);
             at = range.end;
         }
@@ -88,6 +88,7 @@ struct Pending {
     quoting: Quoting,
 }
 
+#[derive(Default)]
 struct Lexer<'a> {
     text: &'a str,
     at: usize,
@@ -99,13 +100,7 @@ struct Lexer<'a> {
 
 /// The commands of `range`, unless a quote or a substitution is not closed.
 pub(super) fn lex(text: &str, range: Range<usize>) -> Option<Lexed> {
-    let mut lexer = Lexer {
-        text: &text[..range.end],
-        at: range.start,
-        closers: Vec::new(),
-        pending: Vec::new(),
-        lexed: Lexed::default(),
-    };
+    let mut lexer = Lexer { text: &text[..range.end], at: range.start, ..Lexer::default() };
     lexer.commands()?;
     Some(lexer.lexed)
 }
@@ -238,7 +233,7 @@ impl<'a> Lexer<'a> {
                 let length = braces_length(rest)?;
                 self.at += length;
                 let content = &rest[1..length - 1];
-                if content.chars().all(|c| c.is_alphanumeric() || c == '_') { content } else { "?" }
+                if content.contains(ends_name) { "?" } else { content }
             }
             '$' => {
                 let Some(name) = pattern!(r"^(?:[A-Za-z_][A-Za-z0-9_]*|[0-9@*#?$])").find(rest) else {
