@@ -1,5 +1,5 @@
 //! Plans of release 0.1 with a filter or a check are replaced before any work is done by them. Plans of a later
-//! release are refused. A plan whose notes another release has stored differently keeps its approval.
+//! release are refused. A plan that is made again keeps its approval only if it has the same hash.
 
 use serde_json::{Value, json};
 use skein_decisions::machine::outcome;
@@ -80,26 +80,15 @@ fn an_old_plan_without_expressions_runs_as_it_was_approved() {
 }
 
 #[test]
-fn an_approval_holds_for_a_new_plan_that_differs_only_in_the_kinds_or_the_wording_of_its_notes() {
-    let without_kinds: fn(Plan) -> Value = |mut plan| {
-        assert!(plan.notes.writes_kinds());
-        plan.notes.omit_kinds();
-        json!(plan)
-    };
-    let reworded: fn(Plan) -> Value = |plan| {
-        let mut plan = json!(plan);
-        plan["notes"][0] = json!("other words");
-        plan
-    };
-    for rewrite in [without_kinds, reworded] {
-        simulate(async {
-            let plan_again = vec![Request::Pause, Request::Retry];
-            let site = with_stored_plan_and_requests("  filter: id >= 0", rewrite, plan_again).await;
-            site.until_committed().await;
-            let history = site.history("a").join("\n");
-            assert!(history.contains("is the one that was approved before"), "{history}");
-        });
-    }
+fn a_released_plan_that_is_made_again_needs_a_new_approval() {
+    let released = |plan| json!(Plan { format: 8, ..plan });
+    simulate(async {
+        let site = with_stored_plan_and_requests("", released, vec![Request::Pause, Request::Retry]).await;
+        site.until_phase("a", Phase::Approval).await;
+        assert_eq!(site.world.calls(Call::RunBatch), 0);
+        site.approve("a").await;
+        site.until_committed().await;
+    });
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! Plainer sentences for common notes, which views show in place of the stored ones.
 //!
-//! The stored sentences stay as they were released. A plan's hash covers them, so a plan that was approved at format 8 would
-//! need a new approval if it were made again with other words.
+//! A stored plan keeps its sentences, because its hash covers them. Rewording them here also reaches the plans of earlier releases.
 
 use skein_model::note::{
     ColumnNote, FILE_TYPES, IcebergNote, ListingNote, Note, NoteKind, Notes, RoundNote, RuleNote, SourceNote,

@@ -109,14 +109,8 @@ impl Notes {
         }
     }
 
-    /// Makes the document store only sentences, as those of format 8 do. This also holds for notes that are added later.
-    pub fn omit_kinds(&mut self) {
-        self.omits_kinds = true;
-    }
-
     /// Whether the document has the field `noteKinds`.
-    #[must_use]
-    pub fn writes_kinds(&self) -> bool {
+    fn writes_kinds(&self) -> bool {
         !self.omits_kinds && !self.is_empty()
     }
 

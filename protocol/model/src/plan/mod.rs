@@ -44,17 +44,17 @@ pub use stage::{Batch, BatchInput, BatchTotals, KeptBatch, Reads, Sends, Stage, 
 pub use strategy::{PlannedSpark, SparkRole, Strategy, StrategyKind};
 use witness_scope::Witnessed;
 
-/// The [`Plan::format`] of a plan that needs no stored format above 7.
+/// The [`Plan::format`] of a plan that is not admitted yet. The key under which rules are approved covers it, so it must not change.
 pub const PLAN_FORMAT: u32 = 1;
 /// From this format on, nodes read data files in which the dots of column names are escaped.
-pub const ESCAPED_DOTS_FORMAT: u32 = 8;
+const ESCAPED_DOTS_FORMAT: u32 = 8;
 
 /// A plan that can be executed.
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Plan {
-    /// The least stored format that a node must read to execute it. Formats up to 7 are written as 1.
+    /// A stored format that a node must read to execute it. Releases up to 0.6 wrote the least such format, and 1 for those up to 7.
     pub format: u32,
     /// The migration.
     pub migration: MigrationId,

@@ -150,14 +150,6 @@ impl DataType {
         }
     }
 
-    /// Whether its text has a field's name in backticks, which release 0.5 cannot parse.
-    #[must_use]
-    pub fn has_quoted_names(&self) -> bool {
-        self.contains(
-            &|part| matches!(part, Self::Struct(fields) if fields.iter().any(|field| needs_quotes(&field.name))),
-        )
-    }
-
     /// True for types without parts.
     #[must_use]
     pub fn is_primitive(&self) -> bool {

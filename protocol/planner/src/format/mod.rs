@@ -1,8 +1,6 @@
 //! The limits and the format of a stored plan, and its strict reading for execution.
 
-pub mod approved;
 mod limits;
-mod needs;
 #[cfg(test)]
 mod tests;
 
@@ -14,20 +12,15 @@ use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::{Code, Problem};
 use skein_wire::Format;
 
-/// Gives a plan its format, or refuses it if it is too large.
+/// Gives a plan the format of this release, or refuses it if it is too large.
 #[must_use]
 pub fn admit(planned: Planned) -> Planned {
     let Planned::Ready(mut plan) = planned else { return planned };
-    declare(&mut plan);
+    plan.format = Format::NEWEST.0.into();
     let Some(problem) = limits::LIMITS.exceeded_by(&plan) else { return Planned::Ready(plan) };
     let Plan { source, target, notes, .. } = *plan;
     let problems = vec![problem.of(&source.dataset)];
     Planned::Refused(Refusal { dataset: source.dataset, target: Some(target.name), problems, notes })
-}
-
-/// Gives a plan the format that it needs.
-pub fn declare(plan: &mut Plan) {
-    plan.format = plan.format.max(needs::least_format(plan));
 }
 
 /// Reads a stored plan for execution.

@@ -55,8 +55,3 @@ fn identifier_fields_are_lost_together_and_a_note_says_why() {
         assert!(plan.notes.has(&note.into()), "{spec}: {:?}", plan.notes);
     }
 }
-
-#[test]
-fn identifier_fields_need_format_9() {
-    assert!(matches!(crate::format::admit(planned("", &keyed())), Planned::Ready(plan) if plan.format == 9));
-}

@@ -16,7 +16,7 @@ use skein_model::note::{NoteKind, WorkNote};
 use skein_model::pages::Granularity;
 use skein_model::plan::pack::{Pack, PackMode};
 use skein_model::plan::write_properties::WriteProperties;
-use skein_model::plan::{Batch, ESCAPED_DOTS_FORMAT, Plan, SparkRole, Stage, StageKind};
+use skein_model::plan::{Batch, Plan, SparkRole, Stage, StageKind};
 use skein_model::source::SourceFormat;
 
 use classes::{AsPiece, Classes, Piece};
@@ -45,9 +45,6 @@ impl Unit {
 
 /// Arranges the stages and files of a plan . Doing it twice changes nothing.
 pub fn arrange(plan: &mut Plan, sizes: &Granularity) {
-    if plan.target.columns.iter().any(|column| column.name.contains('.')) {
-        plan.format = plan.format.max(ESCAPED_DOTS_FORMAT);
-    }
     plan.notes.retain(|kind| !matches!(kind, NoteKind::Work(WorkNote::PackingStage { .. })));
     let is_written = plan.stages.last().is_some_and(|stage| stage.kind == StageKind::Write);
     let makes_all_files = plan.strategy.adopting_batches == 0 && plan.strategy.spark_role() != Some(SparkRole::Writes);

@@ -163,8 +163,6 @@ fn no_batch_of_fifty_terabytes_reads_more_than_some_hundred_files() {
     let packs = plan.stages.last().unwrap().batches.iter().map(|batch| batch.pack.unwrap());
     assert!(packs.clone().all(|pack| pack.carried().len() <= 1));
     assert!(packs.flat_map(|pack| pack.carried()).eq(0..60_000));
-    crate::format::declare(&mut plan);
-    assert_eq!(plan.format, 9);
 }
 
 /// The sample plan with `rules`, over partitions with so many files. Each file has 8 MiB, in four row groups of `group_rows`.

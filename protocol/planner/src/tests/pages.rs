@@ -9,9 +9,8 @@ use skein_model::pages::{Granularity, named_by};
 use skein_model::plan::{Plan, Planned};
 use skein_model::source::{DeltaFormat, LoadedPages, OtherFormat, SourceFile, SourceFormat};
 
-use crate::format::{self, approved};
 use crate::samples::{inspection, planned, policy};
-use crate::{merge, script};
+use crate::{format, merge, script};
 
 const SIZES: Granularity = Granularity { files_per_page: 7, inline_files: 10, ..Granularity::NORMAL };
 
@@ -80,7 +79,8 @@ fn a_root_has_the_totals_and_becomes_whole_only_with_every_page() {
     assert!(root.stages[0].batches.iter().all(|batch| batch.inputs.len() == 1));
 
     let mut whole = root.clone().into_whole(&pages).unwrap();
-    whole.inline_files();
+    whole.source.files.inline();
+    whole.dated_partitions = None;
     assert_eq!(whole.hash(), inline(&table("t", 300)).hash());
     pages.pop_last();
     assert!(root.into_whole(&pages).is_err());
@@ -128,18 +128,5 @@ fn each_batch_of_a_merge_finds_its_files_in_their_tables() {
         assert_eq!(excerpt.batch(id(number)), Some(batch));
         assert_eq!(excerpt.batch(id(number + 1)), None);
         assert!(batch.inputs.iter().all(|input| found(&excerpt, input.file) == found(&whole, input.file)));
-    }
-}
-
-#[test]
-fn a_plan_that_was_approved_without_pages_keeps_its_hash_unless_it_has_changed() {
-    let mut released = inline(&table("t", 20));
-    released.notes.omit_kinds();
-    let mut again = paged(&table("t", 20));
-    assert_eq!(approved::unless_same(again.clone(), released.clone()).hash(), released.hash());
-
-    again.target.zstd_level += 1;
-    for changed in [again, paged(&table("t", 21))] {
-        assert_eq!(approved::unless_same(changed.clone(), released.clone()).hash(), changed.hash());
     }
 }

@@ -11,7 +11,7 @@ use skein_decisions::packing;
 use skein_model::data_plane::{BatchRequest, StagedFile};
 use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::plan::pack::{Pack, PackMode};
-use skein_model::plan::{Batch, BatchInput, Plan, Stage, StageKind};
+use skein_model::plan::{Batch, BatchInput, Plan, Planned, Stage, StageKind};
 use skein_model::problem::Code;
 
 use crate::batch::fixture::{Ran, Warehouse, hashes, request, rows_of, table};
@@ -124,7 +124,10 @@ fn a_column_with_a_dot_and_a_bloom_filter_is_stored_as_icebergs_writers_store_it
     let bloom = "write.parquet.bloom-filter-enabled.column.geo.city";
     let mut plan = warehouse.plan(&format!("#target, tableProperties: {{ {bloom}: \"true\" }}"));
     skein_planner::layout::arrange(&mut plan, &skein_model::pages::Granularity::NORMAL.with_coarse_batches());
-    let ran = warehouse.run(plan);
+    let Planned::Ready(plan) = skein_planner::format::admit(Planned::Ready(Box::new(plan))) else {
+        panic!("it is small")
+    };
+    let ran = warehouse.run(*plan);
     let file = std::fs::File::open(&ran.files[0].location).unwrap();
     let footer = ParquetMetaDataReader::new().parse_and_finish(&file).unwrap();
     let chunk = footer.row_group(0).column(0);

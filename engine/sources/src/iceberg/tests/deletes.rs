@@ -131,7 +131,7 @@ fn equality_deletes_hold_in_their_partition_for_nulls_and_after_their_column_is_
 }
 
 #[test]
-fn a_delete_changes_the_fingerprint_of_its_file_and_needs_format_8() {
+fn a_delete_changes_the_fingerprint_of_its_file() {
     let site = numbered(4);
     for delete in [site.position(1), site.keys(vec![(1, "n", longs([2]))]), site.vector(&[3])] {
         let before = site.plan();
@@ -139,10 +139,8 @@ fn a_delete_changes_the_fingerprint_of_its_file_and_needs_format_8() {
         let listed = site.source.list_files(&before).unwrap();
         assert!(source_changes::changes(&before, &listed).unwrap().why.contains("other deletes"));
         assert_ne!(listed.at(0).id(), before.source.files.at(0).id());
-        let mut after = site.plan();
-        skein_planner::format::declare(&mut after);
+        let after = site.plan();
         assert_eq!(listed.at(0).id(), after.source.files.at(0).id());
-        assert_eq!(after.format, 8);
     }
 }
 

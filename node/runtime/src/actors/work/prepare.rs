@@ -5,10 +5,8 @@ use skein_decisions::schedule::waits_for;
 use skein_ledger::entry::{RulesApproval, Work};
 use skein_ledger::migration::RunKind;
 use skein_ledger::{Entry, Migration};
-use skein_model::hash::Hash256;
 use skein_model::inspection::Inspection;
-use skein_model::plan::{Plan, Planned};
-use skein_planner::format::approved;
+use skein_model::plan::Planned;
 use skein_planner::{carry, inference};
 
 use super::WorkError;
@@ -45,8 +43,7 @@ impl Worker {
             plan.paginate(&sizes);
             Some(plan)
         };
-        let mut plan = Box::new(core.compute(plan).await?.ok_or_else(impossible)?);
-        skein_planner::format::declare(&mut plan);
+        let plan = Box::new(core.compute(plan).await?.ok_or_else(impossible)?);
         let (document, plan) = core.store_plan(plan).await?;
         let rules = RulesApproval { key: document, are_new: false, question: None };
         Ok(outcome::prepared(self.context.fence, (&Planned::Ready(plan), document), Some(rules), Vec::new()))
@@ -96,37 +93,12 @@ impl Worker {
                     let sizes = core.config.granularity;
                     let keep = move || (carry::keep_batches(&mut plan, &earlier, &run.results, may_pack, &sizes), plan);
                     (kept, plan) = core.compute(keep).await?;
-                    skein_planner::format::declare(&mut plan);
                 }
                 skein_decisions::lifecycle::add_target_batches(&mut plan);
-                if approval.is_none() {
-                    plan = self.as_approved(migration, plan).await?;
-                }
                 let (hash, plan) = core.store_plan(plan).await?;
                 (hash, Planned::Ready(plan))
             }
         };
         Ok(outcome::prepared(self.context.fence, (&planned, document), approval, kept))
-    }
-
-    /// An approval names a hash. So a plan that was approved before keeps the notes that it had then, if their facts are the same.
-    async fn as_approved(&self, migration: &Migration, mut plan: Box<Plan>) -> Result<Box<Plan>, WorkError> {
-        let core = &self.core;
-        let mut hashes: Vec<Hash256> =
-            core.ledger.read(|state| state.access().approvals(migration.id).iter().map(|given| given.plan).collect());
-        hashes.extend(migration.approved.as_ref().map(|approved| approved.0));
-        let Some(latest) = hashes.first().copied() else { return Ok(plan) };
-        let (is_approved, plan) = core.compute(move || (approved::restore_hash(&mut plan, &hashes), plan)).await?;
-        if is_approved {
-            return Ok(plan);
-        }
-        match core.executable_plan(latest).await {
-            Ok(earlier) => Ok(Box::new(core.compute(move || approved::unless_same(*plan, earlier)).await?)),
-            // Nodes may remove the plans of earlier runs.
-            Err(error) => {
-                tracing::info!(%error, "the approved plan cannot be read, so the new plan needs an approval of its own");
-                Ok(plan)
-            }
-        }
     }
 }

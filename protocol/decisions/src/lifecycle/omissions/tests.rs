@@ -13,9 +13,8 @@ fn plan_with(omission: Omission) -> Plan {
 }
 
 #[test]
-fn a_stray_file_changes_neither_the_approval_nor_the_format() {
-    let mut stray = plan_with(Omission::file(OmissionKind::HiddenFiles, "_old/"));
-    skein_planner::format::declare(&mut stray);
+fn a_stray_file_does_not_change_the_approval() {
+    let stray = plan_with(Omission::file(OmissionKind::HiddenFiles, "_old/"));
     assert_eq!(rules::approval(&stray, false, None), rules::approval(&sample(""), false, None));
 }
 
@@ -23,8 +22,9 @@ fn a_stray_file_changes_neither_the_approval_nor_the_format() {
 fn a_plan_of_format_8_has_a_missing_column_only_in_its_notes() {
     let mut plan = plan_with(Omission::missing_column("extra", "it is the index of a pandas DataFrame"));
     plan.omissions = Default::default();
-    plan.notes.omit_kinds();
-    let stored: Plan = serde_json::from_value(serde_json::json!(plan)).unwrap();
+    let mut document = serde_json::json!(plan);
+    document.as_object_mut().unwrap().remove("noteKinds").unwrap();
+    let stored: Plan = serde_json::from_value(document).unwrap();
     let list = of_table(&stored, None, None);
     assert_eq!(list.entries()[0].column.as_deref(), Some("extra"));
 }

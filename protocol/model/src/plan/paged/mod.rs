@@ -62,12 +62,6 @@ impl Plan {
         united.eq(table.files.iter().map(|file| united_path(&table.dataset, &file)))
     }
 
-    /// Makes a whole plan name its files itself, as plans before format 9 do.
-    pub fn inline_files(&mut self) {
-        self.listed_tables_mut().for_each(|table| table.files.inline());
-        self.dated_partitions = None;
-    }
-
     /// The plan as it is stored, hashed and shown. A plan without pages is its own root.
     #[must_use]
     pub fn root(&self) -> Cow<'_, Self> {
