@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use axum::body::{Body, to_bytes};
 use axum::http::{Method, Request};
-use skein_protocol::api::compatibility::{API_VERSION_HEADER, ApiVersion};
 use tokio::time::timeout;
 use tower::ServiceExt;
 
@@ -70,7 +69,6 @@ pub(crate) fn call(machine: &Machine, call: Call) -> Option<Underway> {
     let token = call.token.or_else(|| machine.token())?;
     let request = Request::builder().method(call.method).uri(call.path);
     let mut request = request.header("authorization", format!("Bearer {token}"));
-    request = request.header(API_VERSION_HEADER, ApiVersion::NEWEST.to_string());
     if let Some(key) = call.key {
         request = request.header("idempotency-key", key);
     }

@@ -135,7 +135,7 @@ pub async fn router(core: Arc<Core>, frontend: Frontend) -> std::io::Result<Rout
                 dated.layer(from_fn_with_state(guard, middleware::authorize))
             }
         };
-        all = all.route(route.path, handler.layer(from_fn(request::compatibility::identify)));
+        all = all.route(route.path, handler.layer(from_fn(request::compatibility::require_same_release)));
     }
     let all = all.merge((frontend.pages)(&api));
     let all = all.layer(from_fn_with_state(api.clone(), middleware::handle)).layer(from_fn(request::headers::guarded));

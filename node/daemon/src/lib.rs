@@ -8,7 +8,6 @@ mod configuration;
 mod data_disk;
 mod init;
 mod lines;
-mod log_filter;
 mod otlp;
 mod output;
 mod programs;

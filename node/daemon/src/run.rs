@@ -16,6 +16,7 @@ use skein_node_cluster::pki::JoinToken;
 use skein_node_runtime::config::{Config, FleetConfig};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::Layer;
+use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
@@ -110,7 +111,9 @@ fn restart_purpose(error: &anyhow::Error, data_folder: &Path) -> Option<&'static
 }
 
 pub(crate) fn start_log(filter: &str, traces: Option<&Traces>, kept: Option<&Lines>) -> Result<()> {
-    let targets = crate::log_filter::parse(filter)?;
+    let targets = filter.parse::<Targets>().with_context(|| {
+        format!("{filter:?} is not a log filter; expected a level such as info, or warn,skein_engine=debug")
+    })?;
     let lines = tracing_subscriber::fmt::layer().with_writer(LogWriter(None)).with_ansi(false);
     // The filter is the log's own: what is traced does not depend on what is logged.
     let log = tracing_subscriber::registry().with(lines.with_filter(targets));

@@ -72,7 +72,7 @@ fn the_plugins_types_are_the_generated_ones() {
          export const API_VERSION = \"{}\";\n\
          export const PLAN_FORMAT = {};\n",
         types.concat(),
-        api::compatibility::ApiVersion::NEWEST,
+        concat!(env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR")),
         skein_wire::Format::NEWEST.0
     );
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../backstage/plugins/skein-common/src/generated.ts");

@@ -18,7 +18,6 @@ use anyhow::{Context, Result, anyhow, bail};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use skein_model::problem::Code;
-use skein_protocol::api::compatibility::{API_VERSION_HEADER, ApiVersion};
 use skein_protocol::api::{AGE_HEADER, CURRENT_PARAMETER, ProblemDocument};
 use ureq::http::{Response, StatusCode};
 use ureq::{Agent, Body, RequestBuilder};
@@ -39,7 +38,7 @@ const ELECTION_PATIENCE: Duration = Duration::from_secs(60);
 const ELECTION_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The cure for an answer of another release.
-pub(crate) const UPGRADE: &str = "next: install the `skein` of the node's release";
+const UPGRADE: &str = "next: install the `skein` of the node's release";
 
 /// A problem that the node reported.
 #[derive(Debug)]
@@ -300,9 +299,8 @@ impl Client {
         })
     }
 
-    /// Says who calls, and with which release.
+    /// Says who calls.
     fn authorized<B>(&self, request: RequestBuilder<B>) -> RequestBuilder<B> {
-        let request = request.header(API_VERSION_HEADER, ApiVersion::NEWEST.to_string());
         match &self.token {
             Some(token) => request.header("authorization", format!("Bearer {token}")),
             None => request,

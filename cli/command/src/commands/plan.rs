@@ -329,7 +329,7 @@ pub(crate) fn whole(one: &PlannedDataset) -> String {
     for note in &PlanDiff::further_notes(plan, output::is_verbose()) {
         line("note", note);
     }
-    // The plan of a later release has another hash once this one has read it.
+    // The node may have hidden parts of the plan that its hash covers.
     line("plan", &one.hash.unwrap_or_else(|| plan.hash()).to_string());
     if !output::is_verbose() {
         return text;

@@ -46,7 +46,7 @@ fn verdict(summary: &Summary) -> (Tone, String) {
         *stopped.entry(table.phase).or_default() += 1;
         others.entry(table.phase).and_modify(|count| *count = count.saturating_sub(1));
     }
-    let mut published = format!("{} published", output::counted(totals.published_tables(), "table"));
+    let mut published = format!("{} published", output::counted(totals.published, "table"));
     let stopped = outcomes(&stopped);
     if !stopped.is_empty() {
         published += &format!(" ({})", stopped.join(", "));
@@ -108,7 +108,7 @@ fn text(summary: &Summary, is_detailed: bool) -> String {
         let found = output::number(totals.differences);
         text += &line("differences", &format!("{found} found; each stopped its migration"));
     }
-    if totals.published_tables() > 0 {
+    if totals.published > 0 {
         text.extend(totals.lake.iter().map(|lake| line("rows", &lake.text())));
         let [read, removed, written] = [totals.rows_read, totals.rows_removed, totals.rows_written].map(output::number);
         let copied = format!("{read} rows read, {removed} removed by rules, {written} written");
@@ -160,7 +160,7 @@ fn policies(policies: &[PolicyTotals]) -> String {
     for PolicyTotals { policy, totals, .. } in policies {
         table.row(&[
             policy,
-            &output::number(totals.published_tables()),
+            &output::number(totals.published),
             &output::number(totals.count(Phase::RolledBack)),
             &output::number(totals.count(Phase::Quarantined)),
             &totals.lake.as_ref().map(LakeTotal::cell).unwrap_or_default(),

@@ -9,6 +9,7 @@ use skein_ledger::{Phase, Standing};
 use skein_model::ids::{Generation, MigrationId, NodeId, Run, SessionNo, TableName};
 use skein_model::problem::Code;
 use skein_protocol::api::{FleetView, MigrationRow, NodeRole, NodeRow, PolicyRow, Status};
+use skein_protocol::lake::LakeTotal;
 
 use super::screen::{Next, Part, Screen};
 use super::snapshot::{Counts, Snapshot};
@@ -93,7 +94,13 @@ fn snapshot(nodes: u64, problems: u64) -> Snapshot {
     Snapshot {
         at: 1_000,
         age_millis: Some(3),
-        status: Status { phases, batches: 10, batches_done: 5, ..Status::default() },
+        status: Status {
+            phases,
+            batches: 10,
+            batches_done: 5,
+            lake: Some(LakeTotal { tables: 5, ..LakeTotal::default() }),
+            ..Status::default()
+        },
         fleet: FleetView {
             fleet: "f00".to_owned(),
             answered_by: NodeId(1),

@@ -8,7 +8,6 @@ use axum::response::{IntoResponse, Response};
 use schemars::SchemaGenerator;
 use schemars::generate::SchemaSettings;
 use serde_json::{Map, Value, json};
-use skein_protocol::api::compatibility::{API_VERSION_HEADER, ApiVersion};
 use skein_protocol::api::{AGE_HEADER, APPLIED_INDEX_HEADER, CURRENT_PARAMETER, ProblemDocument};
 
 use super::{Media, Route};
@@ -38,11 +37,7 @@ pub(super) fn document(frontend: Frontend) -> Value {
         "info": {
             "title": "Skein",
             "version": env!("CARGO_PKG_VERSION"),
-            "description": format!(
-                "Moves datasets from a legacy warehouse to Apache Iceberg. Errors are problem documents with a stable code. \
-                 Send the header `{API_VERSION_HEADER}: {}` to get large plans with pages in the place of their lists of files.",
-                ApiVersion::NEWEST
-            ),
+            "description": "Moves datasets from a legacy warehouse to Apache Iceberg. Errors are problem documents with a stable code.",
             "license": { "name": "Apache-2.0", "identifier": "Apache-2.0" },
         },
         "servers": [{ "url": "/" }],

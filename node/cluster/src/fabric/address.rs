@@ -32,15 +32,6 @@ pub enum Address {
 pub struct InvalidAddress(String);
 
 impl Address {
-    /// The DNS name or IP address alone, as a certificate has it.
-    #[must_use]
-    pub fn host(&self) -> String {
-        match self {
-            Self::Ip(address) => address.ip().to_string(),
-            Self::Name { host, .. } => host.trim_end_matches('.').to_owned(),
-        }
-    }
-
     /// False for port 0 and for `0.0.0.0`, which are only good for listening.
     #[must_use]
     pub fn can_be_dialled(&self) -> bool {

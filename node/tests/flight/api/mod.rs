@@ -306,30 +306,24 @@ fn a_paged_plan_is_shown_as_its_root_and_its_files_can_be_listed() {
 }
 
 #[test]
-fn a_released_caller_gets_the_files_of_a_paged_plan_inline_with_the_true_hash() {
-    async fn ask(site: &Site, agent: &str, method: Method, path: &str, body: String) -> String {
-        let request = Request::builder().method(method).uri(path).header("user-agent", agent);
-        let request = request.header("authorization", format!("Bearer {}", site.token));
-        let (status, text) = site.send(request.body(Body::from(body)).unwrap()).await;
-        assert_eq!(status, StatusCode::OK, "{path}: {text}");
-        text
-    }
-
+fn only_the_command_line_of_another_release_is_refused() {
+    const PATCH: &str = concat!("skein/", env!("CARGO_PKG_VERSION_MAJOR"), ".", env!("CARGO_PKG_VERSION_MINOR"), ".99");
     simulate(async {
-        let site = Site::with_tables(&["a"], 5, 4).await;
-        let fresh = ask(&site, "curl", Method::POST, "/v1/plan", policy("")).await;
-        assert_eq!(fresh.matches("modifiedNanos").count(), 5, "{fresh}");
-        site.apply(&policy("")).await;
-        site.until_committed().await;
-        let listed = site.get("/v1/migrations/db.a/files").await;
-        let hash = listed["plan"].as_str().unwrap();
-        assert!(fresh.contains(hash), "{fresh}");
-
-        let text = ask(&site, "curl", Method::GET, "/v1/migrations/db.a/plan", String::new()).await;
-        assert!(!text.contains("filePages") && !text.contains("inputCounts"), "{text}");
-        let answer: Value = serde_json::from_str(&text).unwrap();
-        assert_eq!(answer["hash"], hash);
-        assert_eq!(answer["planned"]["ready"]["source"]["files"], listed["files"]);
+        let site = Site::with_tables(&["a"], 1, 4).await;
+        for (agent, is_refused) in [("skein/0.5.0", true), ("skein/99.0.0", true), (PATCH, false), ("curl/0.1", false)]
+        {
+            let request = Request::builder().uri("/v1/status").header("user-agent", agent);
+            let request = request.header("authorization", format!("Bearer {}", site.token));
+            let request = request.header("skein-api-version", "0.4");
+            let (status, text) = site.send(request.body(Body::empty()).unwrap()).await;
+            if is_refused {
+                assert_eq!(status, StatusCode::BAD_REQUEST, "{agent}: {text}");
+                assert!(text.contains(&agent["skein/".len()..]), "{text}");
+                assert!(text.contains(env!("CARGO_PKG_VERSION")), "{text}");
+            } else {
+                assert_eq!(status, StatusCode::OK, "{agent}: {text}");
+            }
+        }
     });
 }
 

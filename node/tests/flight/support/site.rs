@@ -14,7 +14,6 @@ use skein_node::{Node, NodeError, NodeHandle};
 use skein_node_cluster::env::Env;
 use skein_node_cluster::host::Clock;
 use skein_node_runtime::config::Config;
-use skein_protocol::api::compatibility::{API_VERSION_HEADER, ApiVersion};
 use skein_testing::memory::MemoryHost;
 use skein_testing::scripted::{ScriptedPlane, VirtualClock, World, connections};
 use tokio::runtime::{Builder, RngSeed, Runtime};
@@ -92,7 +91,6 @@ impl Site {
     pub(crate) async fn call(&self, method: Method, path: &str, body: impl Into<Body>) -> (StatusCode, String) {
         let request = Request::builder().method(method).uri(path);
         let request = request.header("authorization", format!("Bearer {}", self.token));
-        let request = request.header(API_VERSION_HEADER, ApiVersion::NEWEST.to_string());
         self.send(request.body(body.into()).unwrap()).await
     }
 

@@ -141,7 +141,6 @@ pub struct Preview {
     /// The action.
     pub action: BulkAction,
     /// The phases in which a migration can allow the action. Empty from a node that does not tell them.
-    #[serde(default)]
     pub allowed_phases: Vec<Phase>,
     /// The affected migrations. Send them back as `seen` to act on exactly these.
     pub seen: Vec<Seen>,
@@ -178,6 +177,6 @@ pub struct Refusals {
     pub count: u64,
     /// The problem of the first.
     pub problem: Problem,
-    /// Their source tables. Releases up to 0.2.0 send only the first five.
+    /// Their source tables.
     pub datasets: Vec<TableName>,
 }

@@ -266,7 +266,6 @@ pub struct Facets {
     /// Migrations with this filter.
     pub total: u64,
     /// How many of the migrations in the state `completed` were cancelled or rolled back, and so are not done.
-    #[serde(default)]
     pub abandoned: u64,
     /// Facets that have a value at all.
     pub facets: Vec<Facet>,

@@ -47,7 +47,6 @@ pub struct MigrationLog {
     /// The nodes that did not answer in time.
     pub silent: Vec<SilentNode>,
     /// Whether warnings or errors of this migration were dropped because of the size limits of the stored log.
-    #[serde(default)]
     pub dropped: bool,
 }
 

@@ -7,7 +7,6 @@ mod actions;
 mod approvals;
 mod audit;
 mod bulk;
-pub mod compatibility;
 mod connections;
 mod events;
 mod fleet;
@@ -172,35 +171,26 @@ pub struct Status {
     /// Batches that are done and all batches of those migrations.
     pub batches_done: u64,
     /// Published tables whose requested sync, release of held partitions or copy of late writes is not done.
-    #[serde(default)]
     pub syncing: u32,
     /// The migrations that only compare their targets.
-    #[serde(default)]
     pub comparisons: u32,
     /// Tables that lack rows which were written to their sources after the cut-over.
-    #[serde(default)]
     pub lacking_rows: u32,
     /// Tables with partitions that a rollback holds.
-    #[serde(default)]
     pub held: u32,
     /// The rows that the last round of each table, or else its first load, took out of it.
-    #[serde(default)]
     pub rows_removed_from_tables: u64,
     /// Tables that are cut over, including the retired ones.
-    #[serde(default)]
     pub cut_over: u32,
     /// Tables whose sources are retired.
-    #[serde(default)]
     pub retired: u32,
     /// All batches.
     pub batches: u64,
     /// The published tables, and the rows that they hold now.
-    #[serde(default)]
     pub lake: Option<crate::lake::LakeTotal>,
     /// Rows by the footers.
     pub rows_planned: u64,
     /// Planned migrations that `rowsPlanned` leaves out, because their files do not count their rows.
-    #[serde(default)]
     pub uncounted: u32,
     /// Rows that first copies have read. Like the batches and bytes, they leave out cancelled and rolled-back tables.
     pub rows_in: u64,
@@ -213,19 +203,14 @@ pub struct Status {
     /// Bytes written.
     pub bytes_out: u64,
     /// Estimated seconds until all that waits for nobody is through; absent when nothing is left or nobody works.
-    #[serde(default)]
     pub ends_in_seconds: Option<u64>,
     /// A problem of the fleet or of its batches, with the cure; absent if there is none.
-    #[serde(default)]
     pub trouble: Option<String>,
     /// Migrations that wait for a connection or a disk that is down, full or read-only. `trouble` names it.
-    #[serde(default)]
     pub waiting_for_outages: u32,
     /// Policies whose newest version waits for an approval.
-    #[serde(default)]
     pub pending_versions: u32,
     /// Policies whose newest version was rejected.
-    #[serde(default)]
     pub rejected_versions: u32,
     /// The windows of partitions to which some of those migrations are limited.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -239,12 +224,9 @@ pub struct Status {
 }
 
 impl Status {
-    /// The published tables, including those that have paused since. A node of an earlier release does not count these.
+    /// The published tables, including those that have paused since.
     #[must_use]
     pub fn published(&self) -> u64 {
-        match &self.lake {
-            Some(lake) => lake.tables,
-            None => self.phases.get(&Phase::Committed).copied().unwrap_or(0).into(),
-        }
+        self.lake.as_ref().map_or(0, |lake| lake.tables)
     }
 }

@@ -54,7 +54,6 @@ pub struct Summary {
     /// Further migrations: they are counted, and have no line.
     pub left_out: u64,
     /// The progress of all tables at the end of the period.
-    #[serde(default)]
     pub programme: Programme,
 }
 
@@ -83,7 +82,6 @@ pub struct Milestones {
     /// Equal to their sources at the last poll, sync or verification.
     pub in_step: Volume,
     /// In step, and no scanned code still needs their sources.
-    #[serde(default)]
     pub consumers_moved: Volume,
     /// Handed over to their writers.
     pub handed_over: Volume,
@@ -115,10 +113,8 @@ pub struct Totals {
     /// Migrations by where they stood at the end of the period: those that came to their end in it, and those under way.
     pub phases: BTreeMap<Phase, u64>,
     /// Tables that were published in the period and still were at its end, including those that had paused.
-    #[serde(default)]
     pub published: u64,
     /// Those of them that are published now, and the rows that they hold now.
-    #[serde(default)]
     pub lake: Option<crate::lake::LakeTotal>,
     /// Rows that the first copies read from the sources.
     pub rows_read: u64,
@@ -147,12 +143,6 @@ impl Totals {
     #[must_use]
     pub fn count(&self, phase: Phase) -> u64 {
         self.phases.get(&phase).copied().unwrap_or_default()
-    }
-
-    /// The published tables. A node of an earlier release sends only the phases.
-    #[must_use]
-    pub fn published_tables(&self) -> u64 {
-        if self.lake.is_some() { self.published } else { self.count(Phase::Committed) }
     }
 }
 
@@ -227,10 +217,8 @@ pub struct Proofs {
     /// How many tables each check was made of. All of them hold: what differs is not published.
     pub checks: Vec<CheckedTables>,
     /// Tables with the weaker proof, because only Spark could read their sources.
-    #[serde(default)]
     pub read_by_spark: u64,
     /// Tables whose rows neither Hive nor Spark has confirmed, as a witness or by writing them.
-    #[serde(default)]
     pub unconfirmed: u64,
     /// Values that do not fit their columns' types and are null, as the legacy system shows them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -273,7 +261,6 @@ pub struct RemovedRows {
     /// The rule, as plans name it (`filter`, `clean[0]`).
     pub rule: String,
     /// The rule, as policies name it (`filter`, `dropDuplicates`).
-    #[serde(default)]
     pub name: Option<String>,
     /// The rows that it removes, in words.
     pub what: Option<String>,
@@ -324,10 +311,8 @@ pub struct DatasetLine {
     /// Seconds from the first batch to the publication.
     pub seconds: Option<u64>,
     /// When its table was published, if that was in the period and it still was at its end, whatever its phase.
-    #[serde(default)]
     pub published_at: Option<u64>,
     /// The rows that its table holds now. Null if the table is not published, or if the number is unknown.
-    #[serde(default)]
     pub rows: Option<u64>,
     /// Why the rows of a published table are unknown, or what their number leaves out.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -31,7 +31,6 @@ pub struct ProgrammeOverview {
     /// All tables that a policy selects.
     pub all: ProgrammeGroup,
     /// The published tables, and the rows that they hold now.
-    #[serde(default)]
     pub lake: Option<LakeTotal>,
     /// By the policy's label `wave`, or its name if it has none.
     pub waves: Vec<ProgrammeGroup>,
@@ -66,7 +65,6 @@ pub struct StageTotal {
     /// How many.
     pub tables: u64,
     /// How many tables are at this stage now, and not further.
-    #[serde(default)]
     pub current: u64,
     /// Their share of the group's tables, rounded down.
     pub percent: u64,
@@ -89,7 +87,6 @@ pub struct GridCell {
     /// Whether an item of the inbox is about it.
     pub needs_person: bool,
     /// Whether it lacks rows that were written to its source after the cut-over.
-    #[serde(default)]
     pub lacks_rows: bool,
 }
 

@@ -29,7 +29,6 @@ pub struct PlanDifference {
     /// Settings, columns, rules and checks that are not the same, in this order.
     pub changes: Vec<PlanChange>,
     /// Source partitions with other files than before.
-    #[serde(default)]
     pub partitions: PartitionChanges,
     /// How much the earlier plan moves.
     pub size_before: PlanSize,
@@ -37,7 +36,6 @@ pub struct PlanDifference {
     pub size_after: PlanSize,
     /// Whether the later plan is a round of a published table. `sizeAfter` is then only what that round copies. Unless an earlier
     /// plan was named, the changes are those since the table's approved rules, and `before` is its first plan.
-    #[serde(default)]
     pub is_round: bool,
     /// Parts of the script with changed lines, each with some equal lines round them.
     pub script: Vec<Vec<ScriptLine>>,
@@ -81,21 +79,6 @@ pub enum PlanPart {
     Check,
     /// A loss, widening or assumption.
     Note,
-}
-
-impl PlanPart {
-    /// The part in words.
-    #[must_use]
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Setting => "setting",
-            Self::SourceColumn => "column of the source",
-            Self::TargetColumn => "column of the target",
-            Self::Rule => "rule",
-            Self::Check => "check",
-            Self::Note => "note",
-        }
-    }
 }
 
 /// How much a plan moves.

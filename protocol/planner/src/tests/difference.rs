@@ -6,7 +6,7 @@ use crate::samples::ready as sample;
 fn said(difference: &PlanDifference) -> Vec<String> {
     let text = |value: &Option<String>| value.clone().unwrap_or_else(|| "–".to_owned());
     let line = |change: &PlanChange| {
-        format!("{} {}: {} -> {}", change.part.as_str(), change.name, text(&change.before), text(&change.after))
+        format!("{:?} {}: {} -> {}", change.part, change.name, text(&change.before), text(&change.after))
     };
     difference.changes.iter().map(line).collect()
 }
@@ -29,10 +29,10 @@ fn columns_rules_and_the_script_are_compared() {
     let after = sample("  schema: { drop: [c] }\n  clean: [{ dropDuplicates: exact }]\n");
     let difference = difference(&before, &after);
     let said = said(&difference);
-    for wanted in ["column of the target c: string, from c", "column of the target x: string, always null -> –"] {
+    for wanted in ["TargetColumn c: string, from c", "TargetColumn x: string, always null -> –"] {
         assert!(said.iter().any(|line| line.starts_with(wanted)), "{wanted}: {said:#?}");
     }
-    assert!(said.contains(&"rule dropDuplicates: – -> removes exact duplicates".to_owned()), "{said:#?}");
+    assert!(said.contains(&"Rule dropDuplicates: – -> removes exact duplicates".to_owned()), "{said:#?}");
     let lines: Vec<&ScriptLine> = difference.script.iter().flatten().collect();
     assert!(lines.iter().any(|line| line.fate == Fate::Added && line.text.contains("ROW_NUMBER")), "{lines:#?}");
     assert!(lines.iter().any(|line| line.fate == Fate::Removed && line.text.contains("AS `x`")), "{lines:#?}");

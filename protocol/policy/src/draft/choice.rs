@@ -8,8 +8,6 @@ use std::collections::{BTreeMap, HashSet};
 use skein_model::glob::Glob;
 use skein_model::ids::TableName;
 
-use crate::Source;
-
 /// A whole database but for some of its tables is said so when at least so many are wanted for each that is not.
 const WANTED_FOR_EACH_LEFT_OUT: usize = 4;
 
@@ -27,12 +25,6 @@ pub struct Selection {
     pub include: Vec<Glob>,
     /// What is left out all the same.
     pub exclude: Vec<Glob>,
-}
-
-impl From<&Source> for Selection {
-    fn from(source: &Source) -> Self {
-        Self { include: source.include.clone(), exclude: source.exclude.clone() }
-    }
 }
 
 impl Looked<'_> {

@@ -4,15 +4,13 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 
 use serde_json::Value;
-use skein_protocol::api::compatibility::API_VERSION_HEADER;
 use skein_tests::Cli;
 
 use super::{Folders, WITH_COMPARISONS, get};
 
 /// Values of today, and what a later release says instead.
-const LATER: [(&str, &str); 4] = [
+const LATER: [(&str, &str); 3] = [
     (r#""committed""#, r#""archived""#),
-    (r#"{"kind":"write"}"#, r#"{"kind":"cluster"}"#),
     (r#""FILE_DAMAGED""#, r#""FILE_MELTED""#),
     (r#""plans_approved""#, r#""plans_blessed""#),
 ];
@@ -62,12 +60,10 @@ fn programs_may_announce_any_release_and_the_command_line_refuses_later_values()
     let path = "/v1/migrations/others.delta/plan";
     let exact = node.cli.document(&["show", "others.delta", "--plan"]);
     assert_eq!(source_format(&exact), "delta");
-    assert_eq!(source_format(&get(&node.cli, path, &[(API_VERSION_HEADER, "0.4")])), "delta");
+    assert_eq!(source_format(&get(&node.cli, path, &[("skein-api-version", "0.4")])), "delta");
     assert_eq!(source_format(&get(&node.cli, path, &[])), "delta");
     let later = with_later_node(&node.cli);
     let list = later.run(&["list", "--policy", "committed"]).ended_with(1);
     assert!(list.stderr.contains("archived") && list.stderr.contains("release"), "{list:?}");
-    later.run(&["approve", "waits.t0", "--yes"]).ended_with(1);
-    node.cli.run(&["reject", "waits.t0", "--yes"]).ended_with(0);
     node.stop();
 }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use skein_protocol::api::compatibility::{API_VERSION_HEADER, ApiVersion};
 use skein_tests::until;
 use ureq::Agent;
 use ureq::http::Request;
@@ -83,7 +82,6 @@ impl Client {
     ) -> Result<Value, Refusal> {
         let mut request = Request::builder().method(method).uri(format!("{node}{path}"));
         request = request.header("authorization", format!("Bearer {}", self.token));
-        request = request.header(API_VERSION_HEADER, ApiVersion::NEWEST.to_string());
         if let Some(key) = key {
             request = request.header("idempotency-key", key);
         }

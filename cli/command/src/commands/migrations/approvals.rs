@@ -160,7 +160,8 @@ pub(super) fn of_policy(plans: &[ApprovalRow]) -> String {
         let question = waiting.row.question.as_deref();
         let lacks_diff =
             waiting.diff.is_none() || waiting.approved_before.is_some() && waiting.since_approval.is_none();
-        let missing = lacks_diff.then_some("the node sent no diff; use `skein show TABLE --plan` or `--diff`");
+        let missing =
+            lacks_diff.then_some("the node cannot read a plan to compare; use `skein show TABLE --plan` or `--diff`");
         for remark in question.into_iter().chain(missing) {
             remarks.entry(remark).or_default().push(&waiting.row.dataset);
         }

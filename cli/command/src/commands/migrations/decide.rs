@@ -1,10 +1,8 @@
 //! `approve` and `reject`: always by the hash of the plan, and the number of the policy's version, that were seen.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, bail};
-use serde::Deserialize;
-use serde_json::value::RawValue;
 use skein_ledger::Phase;
 use skein_model::hash::Hash256;
 use skein_protocol::api::{
@@ -16,14 +14,11 @@ use super::lifecycle::cutover;
 use super::selection::{Selection, filter_of, is_published};
 use super::{approvals, attention};
 use crate::args::Choice;
-use crate::client::{Client, UPGRADE};
+use crate::client::Client;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::input::{confirm, is_dialogue};
 use crate::{next_step, output};
-
-/// More plans than this are read before their approval only if the fleet's format allows plans of a later release.
-const ALWAYS_READ: usize = 20;
 
 /// How to decide.
 pub(crate) struct Options<'a> {
@@ -83,7 +78,6 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
         }
     }
     if options.approve {
-        require_known_plans(client, &rows)?;
         output::tell(&warnings::of_rows(&rows));
     }
     let asks = options.plan.is_none() && !options.yes;
@@ -207,32 +201,6 @@ fn waiting_plans(client: &Client, rows: &[MigrationRow]) -> Result<Vec<ApprovalR
         plans.extend(page.items.into_iter().filter(|waiting| chosen.contains(&waiting.row.id)));
     }
     Ok(plans)
-}
-
-/// Fails if this release could not show all of a plan, because then the approver may not have seen all of it.
-fn require_known_plans(client: &Client, rows: &[MigrationRow]) -> Result<()> {
-    #[derive(Deserialize)]
-    struct UnreadPlan {
-        planned: BTreeMap<String, Box<RawValue>>,
-    }
-
-    if rows.len() > ALWAYS_READ && client.fleet()?.format <= skein_wire::Format::NEWEST.0 {
-        return Ok(());
-    }
-    for row in rows {
-        let answer = client.get_text(&format!("/v1/migrations/{}/plan", row.id), &[])?;
-        let UnreadPlan { planned } =
-            serde_json::from_str(&answer).with_context(|| format!("the plan of {} is not understood", row.dataset))?;
-        let why = match planned.get("ready").map(|plan| skein_planner::format::read(plan.get().as_bytes())) {
-            Some(Ok(_)) => continue,
-            Some(Err(problem)) => problem.why,
-            // It was planned again a moment ago, and the node will refuse the approval.
-            None if planned.contains_key("refused") => continue,
-            None => "it is of an unknown kind".to_owned(),
-        };
-        bail!("nothing was approved: this release cannot show all of the plan of {}: {why}\n{UPGRADE}", row.dataset);
-    }
-    Ok(())
 }
 
 fn items(rows: &[MigrationRow]) -> Result<Vec<PlanDecision>> {

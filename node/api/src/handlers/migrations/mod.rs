@@ -15,10 +15,10 @@ pub mod tasks;
 pub mod usage;
 pub mod versions;
 
+use axum::Json;
 use axum::extract::Path;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use axum::{Extension, Json};
 use skein_ledger::access::Rights;
 use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::hash::Hash256;
@@ -31,14 +31,13 @@ use skein_protocol::api::{
 use skein_protocol::next_step;
 use skein_protocol::redaction::Redact;
 
-use super::plans::{shown, stored_inline};
+use super::plans::shown;
 use crate::Api;
 use crate::disclosure::Disclosure;
 use crate::error::{ApiError, JsonResult};
 use crate::lists::listing::Wanted;
 use crate::report::report;
 use crate::request::auth::Caller;
-use crate::request::compatibility::InlineClient;
 use crate::request::extract::{Call, Params};
 use crate::request::visibility::sees;
 use crate::rows::{migration_detail, migration_row};
@@ -75,21 +74,14 @@ pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationD
     Ok(detail)
 }
 
-pub async fn plan(
-    Call(api, caller): Call,
-    inline: Option<Extension<InlineClient>>,
-    Path(name): Path<String>,
-) -> JsonResult<PlannedDataset> {
+pub async fn plan(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<PlannedDataset> {
     let (plan, refusal) = documents(&api, &caller.rights, &name)?;
     let planned = match (plan, refusal) {
         (Some(hash), _) => Planned::Ready(Box::new(drift::plan_in_force(&api.core, hash).await?)),
         (None, Some(hash)) => Planned::Refused(api.core.document::<Refusal>("the refusal", hash).await?),
         (None, None) => return Err(unplanned(&name)),
     };
-    let mut planned = match planned {
-        Planned::Ready(root) if inline.is_some() => stored_inline(&api.core, *root).await?,
-        other => shown(other),
-    };
+    let mut planned = shown(planned);
     // These fields are not part of the API.
     if let Planned::Ready(plan) = &mut planned.planned {
         plan.readings.clear();

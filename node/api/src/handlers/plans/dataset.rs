@@ -3,9 +3,8 @@
 use std::sync::Arc;
 
 use skein_decisions::machine::outcome::estimated_seconds;
-use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
-use skein_model::plan::{Plan, Planned, Refusal};
+use skein_model::plan::{Planned, Refusal};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::agent::workbench::PolicyTables;
 use skein_node_runtime::core::Core;
@@ -17,20 +16,6 @@ use skein_protocol::api::{PlanDiff, PlannedDataset};
 
 use crate::error::ApiError;
 
-/// No release without pages could plan a larger table, so none of their callers expects its files.
-const MAX_INLINE_FILES: usize = 1_000_000;
-
-/// How an answer has the files of a paged plan.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum PlanForm {
-    /// It only names their pages.
-    Root,
-    /// It includes the encoded pages of the sources.
-    WithPages,
-    /// It lists them as a small plan does.
-    Inline,
-}
-
 /// Every failure becomes a refusal of this dataset, so that the others are still planned.
 pub(super) async fn plan(
     core: Arc<Core>,
@@ -38,17 +23,13 @@ pub(super) async fn plan(
     generation: Generation,
     subject: Subject,
     is_sampled: bool,
-    form: PlanForm,
+    has_pages: bool,
 ) -> PlannedDataset {
     if is_sampled {
         let planned = Box::pin(sampled(&core, policy, generation, &subject)).await;
         return planned.unwrap_or_else(|error| refused(subject, error.into_problem()));
     }
-    let show: fn(Planned) -> PlannedDataset = match form {
-        PlanForm::Root => shown,
-        PlanForm::WithPages => shown_with_pages,
-        PlanForm::Inline => shown_inline,
-    };
+    let show = if has_pages { shown_with_pages } else { shown };
     let problem = match first::plan(&core, policy.clone(), (&subject, generation), None).await {
         Ok(FirstPlan::Made(mut planned, _, adoptable_bytes)) => {
             if let Planned::Refused(refusal) = &mut planned {
@@ -111,40 +92,14 @@ fn shown_with_pages(planned: Planned) -> PlannedDataset {
     answer
 }
 
-/// A stored plan for a caller that knows no pages.
-pub(crate) async fn stored_inline(core: &Core, root: Plan) -> Result<PlannedDataset, ApiError> {
-    let plan = if fits_inline(&root) { core.whole_plan(root).await? } else { root };
-    Ok(core.compute(move || shown_inline(Planned::Ready(Box::new(plan)))).await?)
-}
-
-fn fits_inline(plan: &Plan) -> bool {
-    plan.listed_tables().all(|table| table.files.len() <= MAX_INLINE_FILES)
-}
-
-/// A whole plan with its files inline. Its hash stays that of its root.
-fn shown_inline(planned: Planned) -> PlannedDataset {
-    match planned {
-        Planned::Ready(mut plan) if fits_inline(&plan) => {
-            let hash = plan.hash();
-            plan.inline_files();
-            ready(plan, hash)
-        }
-        other => shown(other),
-    }
-}
-
 /// A plan's root with its hash, estimate and diff.
 pub(crate) fn shown(planned: Planned) -> PlannedDataset {
     let Planned::Ready(mut plan) = planned else {
         return PlannedDataset { planned, hash: None, estimated_seconds: 0, adoptable_bytes: 0, diff: None };
     };
     *plan = plan.into_root();
+    // An approval names the hash of the stored plan, so it is computed before anything is hidden.
     let hash = plan.hash();
-    ready(plan, hash)
-}
-
-/// An approval names the hash of the stored plan, so `hash` is computed before anything is hidden.
-fn ready(mut plan: Box<Plan>, hash: Hash256) -> PlannedDataset {
     let estimated_seconds = estimated_seconds(&plan);
     plan.hide_compared_partitions();
     let diff = Some(PlanDiff::of(&plan));

@@ -10,7 +10,6 @@ mod planning;
 
 use std::convert::Infallible;
 
-use axum::Extension;
 use axum::body::{Body, Bytes};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
@@ -19,28 +18,21 @@ use skein_protocol::api::{PlanLine, PlanQuery};
 
 use super::policies::document;
 use crate::error::ApiError;
-use crate::request::compatibility::InlineClient;
 use crate::request::extract::{Call, Params};
 use crate::request::headers::JSON_LINES;
-use dataset::PlanForm;
-pub(crate) use dataset::{shown, stored_inline};
+pub(crate) use dataset::shown;
 pub use lines::add;
 pub use planning::Planning;
 
 pub(crate) async fn plan(
     Call(api, caller): Call,
-    inline: Option<Extension<InlineClient>>,
     Params(query): Params<PlanQuery>,
     body: Body,
 ) -> Result<Response, ApiError> {
     let (policy, _) = document(&api.core, body).await?;
     let mut planning = Planning::of(&api.core, &caller, policy).await?;
     planning.is_sampled = query.sample;
-    if query.pages {
-        planning.form = PlanForm::WithPages;
-    } else if inline.is_some() {
-        planning.form = PlanForm::Inline;
-    }
+    planning.has_pages = query.pages;
     let unused_masks = planning.unused_masks().await?;
     let published = planning.published().await;
     let body = lines::answer(planning, published, unused_masks, &query).map(|line| Ok::<_, Infallible>(encoded(&line)));

@@ -17,7 +17,7 @@ use skein_policy::{Policy, UnusedMask};
 use skein_protocol::api::{BehindTable, PlanDiff, PlannedDataset};
 use skein_protocol::readiness::{ReadinessItem, ReadinessTable};
 
-use super::dataset::{self, PlanForm};
+use super::dataset;
 use crate::error::ApiError;
 use crate::handlers::policies::{may_apply, select};
 use crate::request::auth::Caller;
@@ -46,8 +46,8 @@ pub struct Planning {
     pub unchanged: u32,
     /// Whether each plan is made from a few files.
     pub(super) is_sampled: bool,
-    /// The form of large plans.
-    pub(super) form: PlanForm,
+    /// Whether large plans include the encoded pages of their sources, and do not only name them.
+    pub(super) has_pages: bool,
 }
 
 impl Planning {
@@ -83,7 +83,7 @@ impl Planning {
             settled: kept_as(Kept::Settled),
             unchanged: kept_as(Kept::Unchanged),
             is_sampled: false,
-            form: PlanForm::Root,
+            has_pages: false,
             datasets: applied.datasets,
         })
     }
@@ -111,9 +111,9 @@ impl Planning {
         let policy = self.policy.clone();
         let generation = self.generation;
         let is_sampled = self.is_sampled;
-        let form = self.form;
+        let has_pages = self.has_pages;
         stream::iter(subjects)
-            .map(move |subject| dataset::plan(core.clone(), policy.clone(), generation, subject, is_sampled, form))
+            .map(move |subject| dataset::plan(core.clone(), policy.clone(), generation, subject, is_sampled, has_pages))
             .buffered(self.inspections_at_once())
     }
 

@@ -49,7 +49,7 @@ pub(crate) async fn document(Visit(api, visitor): Visit, Path((name, document)):
     let path = Path(name);
     let text = match document.as_str() {
         "migration" => migrations::show(call, path).await.and_then(|found| pretty(&found.0)),
-        "plan" => migrations::plan(call, None, path).await.and_then(|found| pretty(&found.0)),
+        "plan" => migrations::plan(call, path).await.and_then(|found| pretty(&found.0)),
         "report" => migrations::show_report(call, path).await.and_then(|found| pretty(&found.0)),
         "lineage" => migrations::lineage::events(call, path).await.and_then(|found| pretty(&found.0)),
         other => {

@@ -47,7 +47,6 @@ pub struct FleetView {
     /// Whether the answering node knows of a leader that a majority of voters follows. Without it nothing is recorded.
     pub quorum: bool,
     /// The format in which the fleet stores and sends: the newest that all of its nodes read.
-    #[serde(default)]
     pub format: u8,
     /// All nodes that are or were members, by id.
     pub nodes: Vec<NodeRow>,
@@ -85,7 +84,6 @@ pub struct NodeRow {
     /// Its version.
     pub version: String,
     /// The newest format that it reads.
-    #[serde(default)]
     pub format: u8,
     /// Batches and final work that it runs at once.
     pub slots: u32,

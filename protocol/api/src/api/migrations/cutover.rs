@@ -88,28 +88,21 @@ pub struct CutoverView {
     /// Why it was given up, why it went back to the last round, or why its command fails.
     pub problem: Option<Problem>,
     /// In a dry run: the code that still writes the sources, by the last scans.
-    #[serde(default)]
     pub unmoved_writers: Vec<String>,
     /// The window of partitions. The new tables lack the others, so a request needs `acceptedWindow`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub window: Option<String>,
     /// In a dry run: what should hold before it.
-    #[serde(default)]
     pub readiness: Vec<ReadinessItem>,
     /// In the answer to a request with `skipBlocked`: the tables that are left out, each with its problem.
-    #[serde(default)]
     pub skipped: Vec<CutoverTable>,
     /// The node's time, from which a countdown starts; 0 in a dry run.
-    #[serde(default)]
     pub now: u64,
     /// Since when the writers wait, while they do.
-    #[serde(default)]
     pub stopped_at: Option<u64>,
     /// The end of the quiet time, while that runs. A write to a source starts it again.
-    #[serde(default)]
     pub quiet_until: Option<u64>,
     /// When it will be aborted because the writers have waited too long, while that can still happen.
-    #[serde(default)]
     pub timeout_at: Option<u64>,
     /// Its next step, or that of its tables after its end. Absent in a dry run and in lists.
     #[serde(default, skip_serializing_if = "Option::is_none")]

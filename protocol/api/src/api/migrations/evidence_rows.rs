@@ -13,7 +13,6 @@ pub struct EvidenceRows {
     /// Count and checksum at each step from the source to the target.
     pub sums: Vec<(String, RowSum)>,
     /// The same with the names of rules (`dropDuplicates`) in place of their ids (`clean[0]`).
-    #[serde(default)]
     pub steps: Vec<(String, RowSum)>,
     /// Where rows came from and went in a merge, with rejects, or in a table that existed.
     pub accounts: Vec<(String, String)>,
@@ -22,7 +21,6 @@ pub struct EvidenceRows {
     /// Skein's checks and the policy's.
     pub checks: Vec<RuleCheck>,
     /// The comparisons that did not run. Their figures in the evidence prove nothing.
-    #[serde(default)]
     pub skipped: SkippedComparisons,
 }
 

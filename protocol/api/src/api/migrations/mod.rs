@@ -34,13 +34,10 @@ pub struct MigrationRow {
     /// The policy.
     pub policy: PolicyName,
     /// The team that owns the policy.
-    #[serde(default)]
     pub team: String,
     /// The connection of the source table.
-    #[serde(default)]
     pub source_connection: ConnectionName,
     /// The connection of the target table.
-    #[serde(default)]
     pub target_connection: ConnectionName,
     /// The policy's generation.
     pub generation: Generation,
@@ -51,7 +48,6 @@ pub struct MigrationRow {
     /// Its phase.
     pub phase: Phase,
     /// Its stage in the programme; null if it was cancelled or superseded.
-    #[serde(default)]
     pub stage: Option<TableStage>,
     /// Its phase before it was paused or quarantined.
     pub from: Option<Phase>,
@@ -72,7 +68,6 @@ pub struct MigrationRow {
     /// All batches.
     pub batches: u32,
     /// The rows that its table holds now. Null if the table is not published, or if the number is unknown.
-    #[serde(default)]
     pub rows: Option<u64>,
     /// Why the rows of a published table are unknown, or what their number leaves out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -113,13 +108,10 @@ pub struct BatchRow {
     /// `waiting`, `running` or `done`.
     pub state: String,
     /// The node that runs it, or that ran it to its end.
-    #[serde(default)]
     pub node: Option<NodeId>,
     /// When that began, milliseconds since 1970.
-    #[serde(default)]
     pub started_at: Option<u64>,
     /// When it was done, or failed last, milliseconds since 1970.
-    #[serde(default)]
     pub ended_at: Option<u64>,
     /// Attempts that failed.
     pub failures: u32,
@@ -148,23 +140,18 @@ pub struct MigrationDetail {
     /// The owner's epoch.
     pub epoch: Epoch,
     /// The end of the sentence "It waits for …"; absent while it runs and after its end.
-    #[serde(default)]
     pub waits_for: Option<String>,
     /// The actions that its phase allows, whatever the caller's rights.
-    #[serde(default)]
     pub allowed: Vec<Action>,
     /// How fast its batches are done, once one is: an estimate.
-    #[serde(default)]
     pub pace: Option<Pace>,
     /// The phases of all its runs.
-    #[serde(default)]
     pub spans: Vec<Span>,
     /// Its problem, or the outage that it waits for (`CONNECTION_RESTING`).
     pub problem: Option<Problem>,
     /// The approval that holds: plan, by whom, when.
     pub approved: Option<(Hash256, String, u64)>,
     /// Blob of the evidence that made it pause.
-    #[serde(default)]
     pub difference: Option<Hash256>,
     /// Batches (the first thousand).
     pub batches: Vec<BatchRow>,
@@ -241,7 +228,6 @@ pub struct Report {
     #[serde(flatten)]
     pub notes: Notes,
     /// What the target lacks of the source. In a comparison, what was not compared as it is stored.
-    #[serde(default)]
     pub omissions: skein_model::omission::Omissions,
     /// The verdict in one sentence.
     pub verdict: String,
@@ -251,7 +237,6 @@ pub struct Report {
     /// Evidence of the whole table, once validated.
     pub table: Option<TableEvidence>,
     /// The same as rows for people.
-    #[serde(default)]
     pub rows: crate::api::EvidenceRows,
     /// Evidence batch by batch, as far as they are done: `stage.batch` and the evidence.
     pub batches: Vec<(String, BatchEvidence)>,
@@ -267,10 +252,8 @@ pub struct Report {
     /// How it is undone.
     pub undo: String,
     /// Partitions that are unlike the table's history.
-    #[serde(default)]
     pub anomalies: anomalies::Anomalies,
     /// The source's grants in its metastore, as statements for the new table. Only a swap of names gives them.
-    #[serde(default)]
     pub grants: Vec<String>,
     /// The requests and bytes that it has cost. Absent if none were counted, as on local disks.
     #[serde(default, skip_serializing_if = "Option::is_none")]

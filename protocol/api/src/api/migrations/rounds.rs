@@ -32,7 +32,6 @@ pub struct FollowStatus {
     /// Whether Skein polls its source. If not, it changes only by a sync.
     pub is_followed: bool,
     /// Whether it was unfollowed or excluded, so that commands for its whole policy leave it out.
-    #[serde(default)]
     pub is_left_out: bool,
     /// Partitions that differed from the source at the last poll or round.
     pub behind: u32,

@@ -23,7 +23,6 @@ pub struct LintAnswer {
     /// Every error, in the order of the document.
     pub errors: Vec<PolicyError>,
     /// Likely mistakes in a valid document.
-    #[serde(default)]
     pub warnings: Vec<String>,
 }
 
@@ -95,7 +94,6 @@ pub struct PlannedDataset {
     /// Estimated seconds of one slot.
     pub estimated_seconds: u64,
     /// Bytes that `strategy: adopt` would not copy.
-    #[serde(default)]
     pub adoptable_bytes: u64,
     /// How the target will differ from the source; absent for a refusal.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -216,22 +214,18 @@ pub struct PlanTotals {
     /// Datasets that are settled already.
     pub settled: u32,
     /// Datasets for which the policy changes nothing.
-    #[serde(default)]
     pub unchanged: u32,
     /// Rows by the footers, where they are known.
     pub rows: u64,
     /// Ready datasets that `rows` leaves out, because their files do not count their rows.
-    #[serde(default)]
     pub uncounted: u32,
     /// Bytes of the sources.
     pub bytes: u64,
     /// Estimated seconds of one slot.
     pub seconds: u64,
     /// The same estimate in milliseconds.
-    #[serde(default)]
     pub millis: u64,
     /// Bytes that `strategy: adopt` would not copy.
-    #[serde(default)]
     pub adoptable_bytes: u64,
 }
 
@@ -321,7 +315,6 @@ pub struct PolicyDetail {
     /// The policy's row.
     pub row: PolicyRow,
     /// Its generations that made migrations, and the present one; the newest first.
-    #[serde(default)]
     pub generations: Vec<GenerationRow>,
     /// The document with all defaults: that of the pending version, or else that of the version in force.
     pub document: serde_json::Value,
