@@ -13,7 +13,7 @@ use arrow::datatypes::{DataType as ArrowType, Field, Fields, Schema, SchemaRef, 
 use skein_model::source::SourceColumn;
 use skein_model::types::{DataType, StructField};
 
-pub use skein_model::types::is_same_name;
+pub use skein_model::types::{decimal_text, is_same_name};
 
 /// The zone of instants, spelt as iceberg-rust spells it.
 pub const UTC: &str = "+00:00";
@@ -133,16 +133,6 @@ pub fn narrow(value: i64, to: &DataType) -> i64 {
         DataType::Int => i64::from(value as i32),
         _ => value,
     }
-}
-
-/// A decimal in plain notation, with all `scale` digits of its fraction.
-pub fn decimal_text(unscaled: impl ToString, scale: u32) -> String {
-    let unscaled = unscaled.to_string();
-    let sign = if unscaled.starts_with('-') { "-" } else { "" };
-    let scale = scale as usize;
-    let digits = format!("{:0>width$}", unscaled.trim_start_matches('-'), width = scale + 1);
-    let (whole, fraction) = digits.split_at(digits.len() - scale);
-    if fraction.is_empty() { format!("{sign}{whole}") } else { format!("{sign}{whole}.{fraction}") }
 }
 
 #[cfg(test)]

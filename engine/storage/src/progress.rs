@@ -2,14 +2,14 @@
 //!
 //! In: paths, before their files are decoded. Out: calls of whoever listens; nothing where nobody does.
 
-use std::fmt;
 use std::sync::Arc;
 
 /// Called with the number of a reader and the file that it is about to read.
 type Listener = dyn Fn(usize, &str) + Send + Sync;
 
 /// Tells which files are being read.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, derive_more::Debug)]
+#[debug("ReadProgress")]
 pub struct ReadProgress(Option<Arc<Listener>>);
 
 impl ReadProgress {
@@ -23,11 +23,5 @@ impl ReadProgress {
         if let Some(listener) = &self.0 {
             listener(reader, path);
         }
-    }
-}
-
-impl fmt::Debug for ReadProgress {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(if self.0.is_some() { "Telling(to somebody)" } else { "Telling(to nobody)" })
     }
 }

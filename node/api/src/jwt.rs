@@ -2,8 +2,6 @@
 //!
 //! It applies the rules that hold for every token. Each caller then verifies the signature with its own algorithms and keys.
 
-use std::fmt;
-
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::Deserialize;
@@ -31,25 +29,18 @@ impl JwtKind {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, derive_more::Display)]
 pub(crate) enum JwtError {
+    #[display("it is not a signed JSON Web Token")]
     Malformed,
+    #[display("it has critical extensions (crit)")]
     CriticalExtension,
+    #[display("its type (typ) is that of another kind of token")]
     OtherPurpose,
+    #[display("its claim {_0} is not a number")]
     TimeIsNoNumber(&'static str),
+    #[display("it is not valid yet (nbf)")]
     NotValidYet,
-}
-
-impl fmt::Display for JwtError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Malformed => f.write_str("it is not a signed JSON Web Token"),
-            Self::CriticalExtension => f.write_str("it has critical extensions (crit)"),
-            Self::OtherPurpose => f.write_str("its type (typ) is that of another kind of token"),
-            Self::TimeIsNoNumber(claim) => write!(f, "its claim {claim} is not a number"),
-            Self::NotValidYet => f.write_str("it is not valid yet (nbf)"),
-        }
-    }
 }
 
 impl JwtError {

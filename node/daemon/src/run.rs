@@ -92,14 +92,9 @@ pub(crate) fn run(arguments: &RunArguments, plane: &MakePlane) -> Result<()> {
 }
 
 /// A running node has found out that its data folder is an older copy.
-#[derive(Debug)]
+#[derive(Debug, derive_more::Display)]
+#[display("the node cannot continue under its id")]
 struct MustRejoin;
-
-impl std::fmt::Display for MustRejoin {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("the node cannot continue under its id")
-    }
-}
 
 /// How another start would overcome the error, if it would.
 fn restart_purpose(error: &anyhow::Error, data_folder: &Path) -> Option<&'static str> {

@@ -3,7 +3,6 @@
 //! In: an environment on an empty data folder. Out: node files: identity, credentials, the first join token, the addresses of
 //! members. Holds: the order of the steps; each can be repeated after a crash. Not here: running the node, asking people.
 
-use std::fmt;
 use std::net::SocketAddr;
 
 use skein_model::ids::NodeId;
@@ -45,7 +44,8 @@ pub enum FoundingError {
 }
 
 /// The first join token of a new fleet.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Founded({node}, expires at {expires_at})")]
 pub struct Founded {
     /// The node that founded it.
     pub node: NodeId,
@@ -53,15 +53,6 @@ pub struct Founded {
     pub token: String,
     /// It is of no use from this time on, milliseconds since 1970.
     pub expires_at: u64,
-}
-
-impl fmt::Debug for Founded {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Founded")
-            .field("node", &self.node)
-            .field("expires_at", &self.expires_at)
-            .finish_non_exhaustive()
-    }
 }
 
 /// Founds a fleet: its authority, this node's identity and certificate, the first join token. Blocks; starts nothing.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::named_enum;
+use skein_model::note::NameList;
 use skein_model::source::ViewDefinition;
 
 /// Most characters of a name, path, URL or note.
@@ -182,8 +183,5 @@ pub const MOVE_WRITERS: &str = "put the edits of `skein consumers rewrite` on a 
 /// The first few of `writers` in a sentence.
 #[must_use]
 pub fn writers_in_words(writers: &[String]) -> String {
-    let more =
-        writers.len().checked_sub(NAMED_WRITERS).filter(|more| *more > 0).map(|more| format!(" and {more} more"));
-    let named = writers[..writers.len().min(NAMED_WRITERS)].join(", ");
-    format!("writers have not moved: {named}{}", more.unwrap_or_default())
+    format!("writers have not moved: {}", NameList::first(NAMED_WRITERS, writers))
 }

@@ -19,7 +19,6 @@ macro_rules! number {
         #[serde(transparent)]
         pub struct $name(pub $inner);
 
-
         impl $name {
             /// The number that follows.
             #[must_use]
@@ -37,7 +36,6 @@ macro_rules! name {
         #[derive(derive_more::Display)]
         #[serde(transparent)]
         pub struct $name(pub String);
-
 
         impl From<&str> for $name {
             fn from(text: &str) -> Self {
@@ -109,7 +107,7 @@ macro_rules! uuid_id {
     ($(#[$doc:meta])* $name:ident) => {
         $(#[$doc])*
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default, Serialize, Deserialize)]
-        #[derive(derive_more::Display)]
+        #[derive(derive_more::Display, derive_more::FromStr)]
         #[serde(transparent)]
         pub struct $name(pub Uuid);
 
@@ -126,14 +124,6 @@ macro_rules! uuid_id {
             }
         }
 
-
-        impl FromStr for $name {
-            type Err = uuid::Error;
-
-            fn from_str(text: &str) -> Result<Self, Self::Err> {
-                text.parse().map(Self)
-            }
-        }
 
         impl JsonSchema for $name {
             fn schema_name() -> std::borrow::Cow<'static, str> {

@@ -460,6 +460,13 @@ fn released_loss(omission: &Omission) -> Option<LossKind> {
     RELEASED_LOSSES.iter().find(|(start, _)| detail.starts_with(start)).map(|(_, kind)| *kind)
 }
 
+/// Spark's streaming log has batches such as `0` and `9.compact`, and hidden checksum and temporary files.
+#[must_use]
+pub fn is_streaming_log_file(name: &str) -> bool {
+    let batch = name.strip_suffix(".compact").unwrap_or(name);
+    batch.parse::<u64>().is_ok() || name.starts_with('.') && (name.ends_with(".crc") || name.ends_with(".tmp"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -2,8 +2,6 @@
 //!
 //! Holds: [`Secret`]. Not here: where they come from (the binary resolves `${env:NAME}` and `${file:PATH}`).
 
-use std::fmt;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -11,9 +9,10 @@ use crate::problem::Problem;
 
 /// A text that is not shown: `Debug` and `Display` write a placeholder. It is serialised as it is, because workers of a
 /// node get their connections that way; nothing else ever serialises a connection.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, derive_more::Display)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, derive_more::Display, derive_more::Debug)]
 #[serde(transparent)]
 #[display("…")]
+#[debug("Secret(…)")]
 pub struct Secret(String);
 
 impl Secret {
@@ -30,26 +29,15 @@ impl Secret {
     }
 }
 
-impl fmt::Debug for Secret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Secret(…)")
-    }
-}
-
 /// Shorter texts are words that stand everywhere: hiding them would hide what went wrong.
 const LEAST_BYTES: usize = 8;
 /// Stands where a secret was.
 const HIDDEN: &str = "(secret)";
 
 /// Texts that are taken out of whatever others say: some services repeat a request, with its token, when they refuse it.
-#[derive(Clone, Default, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
+#[debug("{} secrets", _0.len())]
 pub struct Secrets(Vec<String>);
-
-impl fmt::Debug for Secrets {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} secrets", self.0.len())
-    }
-}
 
 impl Secrets {
     /// These, also as they stand in forms and addresses.

@@ -1,6 +1,6 @@
 //! Numbers, sizes and times as people read them, on the command line and in the console.
 
-use crate::time::civil::date_parts;
+use crate::time::civil::seconds_text;
 
 /// A number with separators between its thousands.
 #[must_use]
@@ -119,10 +119,7 @@ pub fn took(millis: u64) -> String {
 /// A time in UTC, from milliseconds since 1970.
 #[must_use]
 pub fn time(millis: u64) -> String {
-    let seconds = millis / 1000;
-    let (year, month, day) = date_parts((seconds / 86_400).cast_signed());
-    let of_day = seconds % 86_400;
-    format!("{year:04}-{month:02}-{day:02} {:02}:{:02}:{:02}Z", of_day / 3600, of_day % 3600 / 60, of_day % 60)
+    seconds_text((millis / 1000).cast_signed()) + "Z"
 }
 
 /// What readers find where a target was taken back.
@@ -186,6 +183,12 @@ pub fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
     let formatted = panic.downcast_ref::<String>().map(String::as_str);
     let literal = panic.downcast_ref::<&str>().copied();
     formatted.or(literal).unwrap_or("without a message").to_owned()
+}
+
+/// A list that was cut: `listed`, and the number of the items that it leaves out.
+#[must_use]
+pub fn and_more(listed: String, more: u64) -> String {
+    if more == 0 { listed } else { format!("{listed} and {} more", number(more)) }
 }
 
 #[cfg(test)]

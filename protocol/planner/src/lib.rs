@@ -359,7 +359,10 @@ fn note_kind(plan: &mut Plan, policy: &Policy, is_round: bool) {
         });
     }
     let is_plain = |name: &str| {
-        plan.target.columns.iter().any(|column| column.name == name && column.data_type.iceberg_primitive().is_some())
+        plan.target
+            .columns
+            .iter()
+            .any(|column| column.name == name && column.data_type.is_primitive() && column.data_type.is_target_type())
     };
     let passed_on = WriteProperties(&plan.target.properties).only_passed_on(is_plain);
     if !passed_on.is_empty() {

@@ -61,10 +61,7 @@ pub(crate) fn explained(problem: &Problem, is_example: bool) -> String {
 pub(crate) fn some_of(names: impl IntoIterator<Item: Display>) -> String {
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
     let shown = one_line(&names[..names.len().min(SHOWN_NAMES)].join(", "));
-    match names.len().saturating_sub(SHOWN_NAMES) {
-        0 => shown,
-        more => format!("{shown} and {} more", number(more as u64)),
-    }
+    skein_model::shown::and_more(shown, names.len().saturating_sub(SHOWN_NAMES) as u64)
 }
 
 /// A verdict, followed by the windows of partitions that limit it.

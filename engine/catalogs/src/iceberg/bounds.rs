@@ -10,6 +10,7 @@ use iceberg::spec::{PrimitiveLiteral, PrimitiveType};
 use skein_engine_rows::extremes::{next_bytes, next_text};
 
 use super::transform::first_characters;
+use super::value::signed_integer;
 
 /// Characters of a text, and bytes of a binary value, that bounds keep; as in other Iceberg writers.
 pub(super) const BOUND_LENGTH: usize = skein_model::plan::write_properties::MetricsMode::DEFAULT_LENGTH;
@@ -41,15 +42,8 @@ pub(super) fn value(kind: &PrimitiveType, bytes: &[u8]) -> Option<PrimitiveLiter
 /// big-endian.
 #[must_use]
 pub(super) fn decimal(bytes: &[u8], little_endian: bool) -> Option<PrimitiveLiteral> {
-    let mut bytes = bytes.to_vec();
-    if little_endian {
-        bytes.reverse();
-    }
-    let first = *bytes.first()?;
-    let mut wide = [if first & 0x80 == 0 { 0 } else { 0xff }; 16];
-    let start = wide.len().checked_sub(bytes.len())?;
-    wide[start..].copy_from_slice(&bytes);
-    Some(PrimitiveLiteral::Int128(i128::from_be_bytes(wide)))
+    let unscaled = if little_endian { signed_integer(bytes.iter().rev()) } else { signed_integer(bytes.iter()) };
+    unscaled.filter(|_| bytes.len() <= size_of::<i128>()).map(PrimitiveLiteral::Int128)
 }
 
 /// Compares values of one type; floating-point numbers by all their bits' meaning, so that -0.0 is less than 0.0.

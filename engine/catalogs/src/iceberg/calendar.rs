@@ -2,7 +2,7 @@
 //!
 //! In: numbers, ISO 8601 texts. Out: the other. Holds: nothing. Not here: zones (all is UTC or wall-clock time).
 
-use skein_model::time::civil::{date_parts, days_of};
+use skein_model::time::civil::{date_parts, parse_clock, parse_date};
 
 /// Microseconds of a second.
 pub(super) const MICROS_PER_SECOND: i64 = 1_000_000;
@@ -24,16 +24,8 @@ pub(super) fn date_text(day: i64) -> String {
 /// The day of a date's text.
 #[must_use]
 pub(super) fn date_of(text: &str) -> Option<i64> {
-    let (sign, rest) = match text.as_bytes().first()? {
-        b'-' => (-1, &text[1..]),
-        b'+' => (1, &text[1..]),
-        _ => (1, text),
-    };
-    let mut parts = rest.split('-');
-    let (year, month, day) = (number(parts.next()?)?, number(parts.next()?)?, number(parts.next()?)?);
-    let found = days_of(sign * year, month, day);
     // Days that do not exist come back as others.
-    (parts.next().is_none() && date_parts(found) == (sign * year, month, day)).then_some(found)
+    parse_date(text).filter(|day| date_text(*day) == text)
 }
 
 /// Microseconds since 1970 as `2017-11-16T22:31:08.123456`; the fraction is left out where it is zero.
@@ -52,26 +44,16 @@ pub(super) fn timestamp_text(micros: i64) -> String {
 #[must_use]
 pub(super) fn timestamp_of(text: &str) -> Option<i64> {
     let (date, time) = text.split_once('T')?;
-    let (clock, fraction) = time.split_once('.').unwrap_or((time, "0"));
-    let mut parts = clock.split(':');
-    let (hour, minute, second) = (number(parts.next()?)?, number(parts.next()?)?, number(parts.next()?)?);
-    if parts.next().is_some() || hour > 23 || minute > 59 || second > 59 || fraction.len() > 6 {
-        return None;
-    }
-    let micros = number(&format!("{fraction:0<6}"))?;
-    let time = ((hour * 60 + minute) * 60 + second) * MICROS_PER_SECOND + micros;
+    let time = parse_clock(time).filter(|_| time.len() <= "22:31:08.123456".len())?;
     // The first day of the range of 64 bits is not whole, so its start alone would not fit.
     let sum = i128::from(date_of(date)?) * i128::from(MICROS_PER_DAY) + i128::from(time);
     i64::try_from(sum).ok()
 }
 
-fn number(digits: &str) -> Option<i64> {
-    (!digits.is_empty() && digits.len() <= 7 && digits.bytes().all(|byte| byte.is_ascii_digit()))
-        .then(|| digits.parse().ok())?
-}
-
 #[cfg(test)]
 mod tests {
+    use skein_model::time::civil::days_of;
+
     use super::*;
 
     #[test]

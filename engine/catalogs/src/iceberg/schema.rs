@@ -350,7 +350,7 @@ fn partition_spec(target: &PlanTarget, schema: &SchemaRef) -> Result<PartitionSp
             source_id: target.field_ids()[column].id,
             field_id: Some(FIRST_PARTITION_FIELD_ID + offset),
             name: avro_name(&field.name),
-            transform: iceberg_transform(field.transform),
+            transform: field.transform.to_string().parse::<IcebergTransform>().map_err(|error| error.to_string())?,
         };
         builder = builder.add_unbound_field(field).map_err(|error| error.to_string())?;
     }
@@ -373,18 +373,6 @@ fn sort_order(target: &PlanTarget) -> Result<SortOrder, String> {
     Ok(SortOrder { order_id, fields })
 }
 
-fn iceberg_transform(transform: Transform) -> IcebergTransform {
-    match transform {
-        Transform::Identity => IcebergTransform::Identity,
-        Transform::Year => IcebergTransform::Year,
-        Transform::Month => IcebergTransform::Month,
-        Transform::Day => IcebergTransform::Day,
-        Transform::Hour => IcebergTransform::Hour,
-        Transform::Bucket(buckets) => IcebergTransform::Bucket(buckets),
-        Transform::Truncate(width) => IcebergTransform::Truncate(width),
-    }
-}
-
 fn refused(target: &PlanTarget, why: String) -> Failure {
     let what = format!("making the Iceberg schema of {} failed", target.name);
     Failure::permanent(Problem::new(
@@ -397,16 +385,8 @@ fn refused(target: &PlanTarget, why: String) -> Failure {
 
 /// The transform as plans name it. Plans have no void or unknown transform.
 pub fn plan_transform(transform: IcebergTransform) -> Option<Transform> {
-    Some(match transform {
-        IcebergTransform::Identity => Transform::Identity,
-        IcebergTransform::Year => Transform::Year,
-        IcebergTransform::Month => Transform::Month,
-        IcebergTransform::Day => Transform::Day,
-        IcebergTransform::Hour => Transform::Hour,
-        IcebergTransform::Bucket(buckets) => Transform::Bucket(buckets),
-        IcebergTransform::Truncate(width) => Transform::Truncate(width),
-        IcebergTransform::Void | IcebergTransform::Unknown => return None,
-    })
+    // Both types are written and parsed in the form of Iceberg's specification.
+    transform.to_string().parse().ok()
 }
 
 #[cfg(test)]
@@ -436,8 +416,9 @@ mod tests {
         let target = fixture::all_types();
         let shape = TableShape::of(&target).unwrap();
         for (column, field) in target.columns.iter().zip(shape.schema.as_struct().fields()) {
-            if let Some(name) = column.data_type.iceberg_primitive() {
-                assert_eq!(field.field_type.to_string().replace(", ", ","), name.replace(", ", ","));
+            if column.data_type.is_primitive() {
+                let name = column.data_type.to_string().replace("bigint", "long");
+                assert_eq!(field.field_type.to_string().replace(", ", ","), name);
             }
             assert!(!field.required);
         }

@@ -50,7 +50,7 @@ pub fn to_json(kind: &PrimitiveType, value: Option<&PrimitiveLiteral>) -> Result
         (T::Double, L::Double(number)) => float_json(number.0),
         (T::Decimal { scale, .. }, L::Int128(unscaled)) => Value::String(decimal_text(*unscaled, *scale)),
         (T::String, L::String(text)) => Value::String(text.clone()),
-        (T::Binary, L::Binary(bytes)) => Value::String(bytes.iter().map(|byte| format!("{byte:02x}")).collect()),
+        (T::Binary, L::Binary(bytes)) => Value::String(hex::encode(bytes)),
         (T::Uuid, L::UInt128(number)) => Value::String(uuid::Uuid::from_u128(*number).to_string()),
         (T::Time, L::Long(micros)) if (0..calendar::MICROS_PER_DAY).contains(micros) => {
             Value::from(calendar::timestamp_text(*micros).trim_start_matches("1970-01-01T"))
@@ -81,7 +81,7 @@ pub fn from_json(kind: &PrimitiveType, json: &Value) -> Result<Option<PrimitiveL
         T::Double => json_float(json).map(|number| L::Double(number.into())),
         T::Decimal { scale, .. } => text.and_then(|text| decimal_of(text, *scale)).map(L::Int128),
         T::String => text.map(|text| L::String(text.to_owned())),
-        T::Binary => text.and_then(bytes_of_hex).map(L::Binary),
+        T::Binary => text.and_then(|text| hex::decode(text).ok()).map(L::Binary),
         T::Date => text.and_then(calendar::date_of).and_then(|days| i32::try_from(days).ok()).map(L::Int),
         T::Timestamp => text.and_then(calendar::timestamp_of).map(L::Long),
         T::Timestamptz => {
@@ -187,18 +187,13 @@ fn json_float(json: &Value) -> Option<f64> {
 }
 
 fn decimal_of(text: &str, scale: u32) -> Option<i128> {
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let digits = whole.strip_prefix('-').unwrap_or(whole);
-    let fits = fraction.len() == scale as usize && !digits.is_empty();
-    let plain = digits.bytes().chain(fraction.bytes()).all(|byte| byte.is_ascii_digit());
-    if fits && plain { format!("{whole}{fraction}").parse().ok() } else { None }
+    text.replace('.', "").parse().ok().filter(|unscaled| decimal_text(unscaled, scale) == text)
 }
 
-fn bytes_of_hex(text: &str) -> Option<Vec<u8>> {
-    if !text.len().is_multiple_of(2) || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
-        return None;
-    }
-    text.as_bytes().chunks_exact(2).map(|pair| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok()).collect()
+/// A number in two's complement, of any length, with its highest byte first.
+pub fn signed_integer<'a>(mut bytes: impl Iterator<Item = &'a u8>) -> Option<i128> {
+    let first = i128::from(bytes.next()?.cast_signed());
+    bytes.try_fold(first, |number, byte| Some(number.checked_mul(256)? + i128::from(*byte)))
 }
 
 #[cfg(test)]

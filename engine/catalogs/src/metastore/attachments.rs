@@ -7,6 +7,7 @@ use skein_model::source::Grant;
 use thrift::protocol::{TInputProtocol, TType};
 
 use super::tree::{Value, structure, text};
+use super::wire::read_fields;
 use super::{MetastoreError, Session, wire};
 
 /// The call, the kind of constraint, the request's fields for catalog, database and table, and the answer's field for the column.
@@ -33,31 +34,24 @@ fn strings(input: &mut dyn TInputProtocol, wanted: i16) -> thrift::Result<BTreeS
     wire::list(input, TType::Struct, read).map(BTreeSet::from_iter)
 }
 
+fn principal_kind(number: i32) -> &'static str {
+    match number {
+        2 => "ROLE",
+        3 => "GROUP",
+        _ => "USER",
+    }
+}
+
 /// Reads a `HiveObjectPrivilege`.
 fn grant(input: &mut dyn TInputProtocol) -> thrift::Result<Grant> {
     let mut grant = Grant::default();
-    wire::fields(input, |input, number, kind| {
-        match (number, kind) {
-            (2, TType::String) => grant.principal = input.read_string()?,
-            (3, TType::I32) => {
-                grant.kind = match input.read_i32()? {
-                    2 => "ROLE",
-                    3 => "GROUP",
-                    _ => "USER",
-                }
-                .to_owned();
-            }
-            (4, TType::Struct) => wire::fields(input, |input, number, kind| {
-                match (number, kind) {
-                    (1, TType::String) => grant.privilege = input.read_string()?,
-                    (5, TType::Bool) => grant.may_grant = input.read_bool()?,
-                    _ => return Ok(false),
-                }
-                Ok(true)
-            })?,
-            _ => return Ok(false),
-        }
-        Ok(true)
+    read_fields!(input, {
+        (2, String) => grant.principal = input.read_string()?,
+        (3, I32) => grant.kind = principal_kind(input.read_i32()?).to_owned(),
+        (4, Struct) => read_fields!(input, {
+            (1, String) => grant.privilege = input.read_string()?,
+            (5, Bool) => grant.may_grant = input.read_bool()?,
+        })?,
     })?;
     Ok(grant)
 }

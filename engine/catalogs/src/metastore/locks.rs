@@ -9,7 +9,7 @@ use thrift::protocol::{TInputProtocol, TType};
 
 use super::request::naming;
 use super::tree::{Field, Value, list, structure, text};
-use super::wire::{self, fields};
+use super::wire::{self, read_fields};
 use super::{MetastoreError, Session};
 
 const AGENT: &str = "skein";
@@ -42,13 +42,9 @@ fn lock_id(id: i64) -> Value {
 /// A lock's id, and whether it is held.
 fn response(input: &mut dyn TInputProtocol) -> thrift::Result<(i64, bool)> {
     let (mut id, mut state) = (0, 0);
-    fields(input, |input, number, kind| {
-        match (number, kind) {
-            (1, TType::I64) => id = input.read_i64()?,
-            (2, TType::I32) => state = input.read_i32()?,
-            _ => return Ok(false),
-        }
-        Ok(true)
+    read_fields!(input, {
+        (1, I64) => id = input.read_i64()?,
+        (2, I32) => state = input.read_i32()?,
     })?;
     Ok((id, state == ACQUIRED))
 }
@@ -69,15 +65,11 @@ fn listed_locks(input: &mut dyn TInputProtocol) -> thrift::Result<Vec<ListedLock
 
 fn listed_lock(input: &mut dyn TInputProtocol) -> thrift::Result<ListedLock> {
     let mut lock = ListedLock::default();
-    fields(input, |input, number, kind| {
-        match (number, kind) {
-            (1, TType::I64) => lock.id = input.read_i64()?,
-            (5, TType::I32) => lock.is_held = input.read_i32()? == ACQUIRED,
-            (8, TType::I64) => lock.heartbeat = input.read_i64()?,
-            (13, TType::String) => lock.agent = input.read_string()?,
-            _ => return Ok(false),
-        }
-        Ok(true)
+    read_fields!(input, {
+        (1, I64) => lock.id = input.read_i64()?,
+        (5, I32) => lock.is_held = input.read_i32()? == ACQUIRED,
+        (8, I64) => lock.heartbeat = input.read_i64()?,
+        (13, String) => lock.agent = input.read_string()?,
     })?;
     Ok(lock)
 }

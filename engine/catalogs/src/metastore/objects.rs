@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use thrift::protocol::{TInputProtocol, TType};
 
-use super::wire::{fields, invalid, list, optional_field, text_map, texts};
+use super::wire::{invalid, list, optional_field, read_fields, text_map, texts};
 
 /// A column.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -76,38 +76,26 @@ fn text(input: &mut dyn TInputProtocol) -> thrift::Result<Option<String>> {
 
 fn column(input: &mut dyn TInputProtocol) -> thrift::Result<Column> {
     let mut column = Column::default();
-    fields(input, |input, number, kind| {
-        match (number, kind) {
-            (1, TType::String) => column.name = input.read_string()?,
-            (2, TType::String) => column.type_text = input.read_string()?,
-            (3, TType::String) => column.comment = text(input)?,
-            _ => return Ok(false),
-        }
-        Ok(true)
+    read_fields!(input, {
+        (1, String) => column.name = input.read_string()?,
+        (2, String) => column.type_text = input.read_string()?,
+        (3, String) => column.comment = text(input)?,
     })?;
     Ok(column)
 }
 
 fn storage(input: &mut dyn TInputProtocol) -> thrift::Result<Storage> {
     let mut storage = Storage::default();
-    fields(input, |input, number, kind| {
-        match (number, kind) {
-            (1, TType::List) => storage.columns = list(input, TType::Struct, column)?,
-            (2, TType::String) => storage.location = text(input)?,
-            (3, TType::String) => storage.input_format = text(input)?,
-            (6, TType::I32) => storage.buckets = input.read_i32()?,
-            (12, TType::Bool) => storage.is_skewed = input.read_bool()?,
-            (7, TType::Struct) => fields(input, |input, number, kind| {
-                match (number, kind) {
-                    (2, TType::String) => storage.serde = text(input)?,
-                    (3, TType::Map) => storage.serde_properties = text_map(input)?,
-                    _ => return Ok(false),
-                }
-                Ok(true)
-            })?,
-            _ => return Ok(false),
-        }
-        Ok(true)
+    read_fields!(input, {
+        (1, List) => storage.columns = list(input, TType::Struct, column)?,
+        (2, String) => storage.location = text(input)?,
+        (3, String) => storage.input_format = text(input)?,
+        (6, I32) => storage.buckets = input.read_i32()?,
+        (12, Bool) => storage.is_skewed = input.read_bool()?,
+        (7, Struct) => read_fields!(input, {
+            (2, String) => storage.serde = text(input)?,
+            (3, Map) => storage.serde_properties = text_map(input)?,
+        })?,
     })?;
     Ok(storage)
 }
@@ -115,18 +103,14 @@ fn storage(input: &mut dyn TInputProtocol) -> thrift::Result<Storage> {
 /// Reads a table.
 pub(super) fn table(input: &mut dyn TInputProtocol) -> thrift::Result<Table> {
     let mut table = Table::default();
-    fields(input, |input, number, kind| {
-        match (number, kind) {
-            (3, TType::String) => table.owner = text(input)?,
-            (4, TType::I32) => table.created_at = Some(input.read_i32()?),
-            (7, TType::Struct) => table.storage = storage(input)?,
-            (8, TType::List) => table.partition_columns = list(input, TType::Struct, column)?,
-            (9, TType::Map) => table.properties = text_map(input)?,
-            (10, TType::String) => table.view_text = text(input)?,
-            (12, TType::String) => table.kind = input.read_string()?,
-            _ => return Ok(false),
-        }
-        Ok(true)
+    read_fields!(input, {
+        (3, String) => table.owner = text(input)?,
+        (4, I32) => table.created_at = Some(input.read_i32()?),
+        (7, Struct) => table.storage = storage(input)?,
+        (8, List) => table.partition_columns = list(input, TType::Struct, column)?,
+        (9, Map) => table.properties = text_map(input)?,
+        (10, String) => table.view_text = text(input)?,
+        (12, String) => table.kind = input.read_string()?,
     })?;
     Ok(table)
 }
@@ -139,14 +123,10 @@ pub(super) fn found_table(input: &mut dyn TInputProtocol) -> thrift::Result<Tabl
 /// Reads a partition.
 pub(super) fn partition(input: &mut dyn TInputProtocol) -> thrift::Result<Partition> {
     let mut partition = Partition::default();
-    fields(input, |input, number, kind| {
-        match (number, kind) {
-            (1, TType::List) => partition.values = texts(input)?,
-            (6, TType::Struct) => partition.storage = storage(input)?,
-            (7, TType::Map) => partition.properties = text_map(input)?,
-            _ => return Ok(false),
-        }
-        Ok(true)
+    read_fields!(input, {
+        (1, List) => partition.values = texts(input)?,
+        (6, Struct) => partition.storage = storage(input)?,
+        (7, Map) => partition.properties = text_map(input)?,
     })?;
     Ok(partition)
 }

@@ -47,6 +47,20 @@ pub(super) fn fields(
     }
 }
 
+/// Reads a struct with one arm for each known field: `(number, type) => statement`.
+macro_rules! read_fields {
+    ($input:ident, { $(($number:literal, $kind:ident) => $read:expr,)* }) => {
+        super::wire::fields($input, |$input, number, kind| {
+            match (number, kind) {
+                $(($number, TType::$kind) => $read,)*
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })
+    };
+}
+pub(super) use read_fields;
+
 /// Reads a struct for the one field that has this number and type.
 pub(super) fn one_field<T>(
     input: &mut dyn TInputProtocol,

@@ -53,11 +53,6 @@ pub fn decode(text: &str) -> Result<String, String> {
         .map_err(|_| format!("the escapes in {text:?} make no UTF-8 text"))
 }
 
-fn hexadecimal(digits: &[u8]) -> Option<u8> {
-    let digit = |byte: u8| char::from(byte).to_digit(16);
-    u8::try_from(digit(digits[0])? * 16 + digit(digits[1])?).ok()
-}
-
 /// `rows` rows that hold a partition's value as `data_type`; `None` if the text is no such value.
 pub fn constant(value: Option<&str>, data_type: &DataType, rows: usize) -> Option<ArrayRef> {
     let Some(text) = value else {
@@ -120,7 +115,7 @@ fn single(text: &str, data_type: &DataType) -> Option<ArrayRef> {
         }
         DataType::Uuid => {
             text.split('-').map(str::len).eq([8, 4, 4, 4, 12]).then_some(())?;
-            let uuid: Vec<u8> = text.replace('-', "").as_bytes().chunks(2).map(hexadecimal).collect::<Option<_>>()?;
+            let uuid = hex::decode(text.replace('-', "")).ok()?;
             Arc::new(FixedSizeBinaryArray::try_from_iter(std::iter::once(uuid)).ok()?)
         }
         DataType::Array(_) | DataType::Map(..) | DataType::Struct(_) => return None,

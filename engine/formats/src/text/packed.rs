@@ -98,24 +98,18 @@ struct HadoopBlocks<R> {
     chunk: Cursor<Vec<u8>>,
 }
 
-impl<R: Read> HadoopBlocks<R> {
+impl<R: BufRead> HadoopBlocks<R> {
     fn new(packed: R, unpack: Unpack) -> Self {
         Self { packed, unpack, in_block: 0, chunk: Cursor::new(Vec::new()) }
     }
 
     /// The next length; `None` at the end of the file.
     fn length(&mut self) -> io::Result<Option<usize>> {
-        let mut bytes = [0; 4];
-        let mut filled = 0;
-        while filled < bytes.len() {
-            match self.packed.read(&mut bytes[filled..]) {
-                Ok(0) if filled == 0 => return Ok(None),
-                Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
-                Ok(read) => filled += read,
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) => return Err(error),
-            }
+        if self.packed.fill_buf()?.is_empty() {
+            return Ok(None);
         }
+        let mut bytes = [0; 4];
+        self.packed.read_exact(&mut bytes)?;
         let length = u32::from_be_bytes(bytes) as usize;
         if length > MAX_BLOCK_BYTES {
             return Err(damaged(&format!("a block of {length} bytes")));
@@ -149,7 +143,7 @@ fn damaged(why: &str) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, why)
 }
 
-impl<R: Read> Read for HadoopBlocks<R> {
+impl<R: BufRead> Read for HadoopBlocks<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         loop {
             let read = self.chunk.read(buffer)?;

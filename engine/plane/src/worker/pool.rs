@@ -6,9 +6,9 @@
 //! it; the files that it was writing are in no result, and are collected like those of any attempt that ended.
 
 use std::borrow::Cow;
+use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
-use std::{fmt, io};
 
 use skein_engine_batches::metrics::EngineMetrics;
 use skein_engine_storage::failure::{internal, of_io};
@@ -43,6 +43,9 @@ const RETRIES: [SmallerRetry; 3] = [
 ];
 
 /// The pool.
+#[derive(derive_more::Debug)]
+// The first order holds credentials.
+#[debug("Workers({program:?})")]
 pub(crate) struct Workers {
     program: WorkerProgram,
     /// Every worker's first order.
@@ -254,13 +257,6 @@ impl Workers {
     #[cfg(test)]
     pub(super) fn idle_workers(&self) -> usize {
         self.idle().workers.len()
-    }
-}
-
-impl fmt::Debug for Workers {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The first order holds credentials.
-        f.debug_struct("Workers").field("program", &self.program).finish_non_exhaustive()
     }
 }
 

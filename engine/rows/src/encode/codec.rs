@@ -109,6 +109,8 @@ struct Compressed {
 }
 
 /// Compresses the pages of a batch. They share zstd's contexts, because setting one up costs as much as a page.
+#[derive(derive_more::Debug)]
+#[debug("Codec({level:?}, {effort:?})")]
 pub struct Codec {
     level: ZstdLevel,
     effort: CompressionEffort,
@@ -214,12 +216,6 @@ impl Codec {
         }
         self.columns[leaf] = Some(ColumnEffort { trial: best, pages_until_trial: PAGES_BETWEEN_TRIALS });
         Ok(smallest)
-    }
-}
-
-impl std::fmt::Debug for Codec {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Codec").field("level", &self.level).field("effort", &self.effort).finish_non_exhaustive()
     }
 }
 

@@ -8,6 +8,7 @@ use serde::Deserialize;
 use serde::de::{MapAccess, Visitor};
 use serde_json::value::RawValue;
 use skein_model::expr::typed::{JsonStep, numbers};
+use skein_model::text::push_json_string;
 
 use super::values::Why;
 
@@ -121,13 +122,13 @@ fn write(value: &RawValue, out: &mut String, depth: usize) -> Result<(), Why> {
             out.push('{');
             for (number, (name, value)) in all.iter().filter_map(|(name, _)| last.remove_entry(name)).enumerate() {
                 *out += if number > 0 { "," } else { "" };
-                write_string(name, out);
+                push_json_string(name, out);
                 out.push(':');
                 write(value, out, depth + 1)?;
             }
             out.push('}');
         }
-        Some(b'"') => write_string(&parsed::<String>(value)?, out),
+        Some(b'"') => push_json_string(&parsed::<String>(value)?, out),
         Some(b'-' | b'0'..=b'9') if text.contains(['.', 'e', 'E']) => {
             *out += &numbers::real_text(text.parse().map_err(|_| "a JSON number cannot be read")?, false);
         }
@@ -144,19 +145,6 @@ fn write_array(values: &[&RawValue], out: &mut String, depth: usize) -> Result<(
     }
     out.push(']');
     Ok(())
-}
-
-/// Jackson writes the digits of an escape in upper case.
-fn write_string(text: &str, out: &mut String) {
-    out.push('"');
-    for c in text.chars() {
-        match "\"\\\u{8}\u{c}\n\r\t".find(c) {
-            Some(place) => out.extend(['\\', char::from(b"\"\\bfnrt"[place])]),
-            None if c < ' ' => *out += &format!("\\u{:04X}", u32::from(c)),
-            None => out.push(c),
-        }
-    }
-    out.push('"');
 }
 
 /// The members of an object, in their order.

@@ -3,7 +3,7 @@
 use skein_model::expr::typed::{Operation, TimePart, times};
 use skein_model::time::civil::date_parts;
 use skein_model::time::pattern::TimeLibrary;
-use skein_model::time::zone::{Classes, Zone};
+use skein_model::time::zone::Classes;
 
 use super::evaluate::Call;
 use super::values::{Column, Why, decimals, texts, wholes};
@@ -64,12 +64,6 @@ fn beginning(unit: TimePart, micros: i64) -> i64 {
     first * times::DAY_MICROS
 }
 
-/// The offset of a time on the zone's clocks. As in Java, one that occurs twice or never gets the offset from before the change.
-fn ahead_at_local(zone: &Zone, local: i64) -> i64 {
-    let [before, after] = [-1, 1].map(|days| zone.ahead(local + days * 86_400, Classes::New));
-    [before, after].into_iter().find(|offset| zone.ahead(local - offset, Classes::New) == *offset).unwrap_or(before)
-}
-
 pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, Why> {
     let first = call.at(0)?;
     match operation {
@@ -98,7 +92,7 @@ pub(super) fn result(call: &Call<'_>, operation: &Operation) -> Result<Column, W
             Ok(first.whole(row).and_then(|micros| {
                 let seconds = micros.div_euclid(SECOND);
                 micros.checked_add(
-                    SECOND * if *to_utc { -ahead_at_local(zone, seconds) } else { zone.ahead(seconds, Classes::New) },
+                    SECOND * if *to_utc { -zone.ahead_at_local(seconds) } else { zone.ahead(seconds, Classes::New) },
                 )
             }))
         }),

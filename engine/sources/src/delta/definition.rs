@@ -338,10 +338,7 @@ impl SchemaReader {
 
 fn primitive(name: &str) -> Option<DataType> {
     match name {
-        "byte" => Some(DataType::TinyInt),
-        "short" => Some(DataType::SmallInt),
-        "integer" => Some(DataType::Int),
-        "long" => Some(DataType::BigInt),
+        "byte" | "short" | "integer" | "long" => name.parse().ok(),
         "timestamp" => Some(DataType::TimestampTz),
         "timestamp_ntz" => Some(DataType::Timestamp),
         "boolean" | "float" | "double" | "string" | "binary" | "date" => name.parse().ok(),

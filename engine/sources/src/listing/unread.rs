@@ -3,9 +3,8 @@
 use std::path::Path;
 
 use skein_engine_storage::files::NAMELESS_FOLDER;
-use skein_model::omission::{Omission, OmissionKind, is_known_marker};
+use skein_model::omission::{Omission, OmissionKind, is_known_marker, is_streaming_log_file};
 
-use super::leftovers::streaming::is_log_file;
 use super::writers::{TEMPORARY_FOLDER, is_staging};
 use super::{SINK_LOG, Walk};
 use crate::location::names::{data_stem, is_excluded, is_hidden_data};
@@ -37,7 +36,7 @@ impl Walk<'_> {
         {
             for name in names {
                 let text = name.to_string_lossy();
-                if !is_log_file(&text) {
+                if !is_streaming_log_file(&text) {
                     self.omit_hidden(&path.join(&name), &text, &format!("{relative}/{text}"));
                 }
             }

@@ -81,15 +81,8 @@ fn has_own_word(name: &[String], other: &[String]) -> bool {
 
 /// Whether one letter after the first is added, missing, replaced, or swapped with its neighbour.
 fn is_typo(one: &str, other: &str) -> bool {
-    let one: Vec<char> = one.chars().collect();
-    let other: Vec<char> = other.chars().collect();
-    let same = one.iter().zip(&other).take_while(|(one, other)| one == other).count();
-    if same == 0 || one.len().max(other.len()) < MIN_TYPO_LETTERS {
-        return false;
-    }
-    let (one, other) = (&one[same..], &other[same..]);
-    let is_swapped = matches!((one, other), ([a, b, rest @ ..], [c, d, more @ ..]) if a == d && b == c && rest == more);
-    is_swapped || one.get(1..) == other.get(1..) || one.get(1..) == Some(other) || other.get(1..) == Some(one)
+    let is_long = one.chars().count().max(other.chars().count()) >= MIN_TYPO_LETTERS;
+    is_long && one.chars().next() == other.chars().next() && strsim::osa_distance(one, other) <= 1
 }
 
 #[cfg(test)]

@@ -43,7 +43,7 @@ pub(crate) fn text(given: Option<String>) -> Option<String> {
 
 /// A place as text that people need not read.
 pub(crate) fn cursor(place: &str) -> String {
-    place.bytes().map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(place)
 }
 
 /// The place that a cursor names, as `read` understands it.
@@ -59,10 +59,5 @@ pub(crate) fn foreign() -> ApiError {
 }
 
 fn plain(cursor: &str) -> Option<String> {
-    if !cursor.is_ascii() || !cursor.len().is_multiple_of(2) {
-        return None;
-    }
-    let bytes = cursor.as_bytes().chunks_exact(2);
-    let bytes = bytes.map(|pair| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok());
-    String::from_utf8(bytes.collect::<Option<Vec<u8>>>()?).ok()
+    String::from_utf8(hex::decode(cursor).ok()?).ok()
 }

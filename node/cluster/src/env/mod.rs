@@ -7,7 +7,6 @@
 
 pub mod system;
 
-use std::fmt;
 use std::sync::Arc;
 
 use skein_model::data_plane::DataPlane;
@@ -17,7 +16,8 @@ use crate::fabric::quic::QuicHost;
 use crate::host::{Blocking, Clock, Entropy, LedgerDisk, LogLines, Network, NodeFiles, Outbound, Processors, Provider};
 
 /// What a node has of the world. Cheap to clone; clones are the same world.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("Env({ledger_disk:?}, {files:?}, {network:?}, {fabrics:?})")]
 pub struct Env {
     /// Wall clock and monotonic clock.
     pub clock: Arc<dyn Clock>,
@@ -45,17 +45,6 @@ pub struct Env {
     pub log: Arc<dyn LogLines>,
     /// Moves the bytes of migrations. A program that only founds or recovers a ledger has none.
     pub data_plane: Option<Arc<dyn DataPlane>>,
-}
-
-impl fmt::Debug for Env {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Env")
-            .field("ledger_disk", &self.ledger_disk)
-            .field("files", &self.files)
-            .field("network", &self.network)
-            .field("fabrics", &self.fabrics)
-            .finish_non_exhaustive()
-    }
 }
 
 impl From<&Env> for QuicHost {

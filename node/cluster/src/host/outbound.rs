@@ -25,7 +25,9 @@ pub enum OutboundMethod {
 }
 
 /// One call over HTTP.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, derive_more::Debug)]
+// Without headers and address, which may hold secrets.
+#[debug("OutboundCall({} bytes)", body.len())]
 pub struct OutboundCall {
     /// How it is made.
     pub method: OutboundMethod,
@@ -39,13 +41,6 @@ pub struct OutboundCall {
     pub authorities: Option<String>,
     /// The whole call ends within this time.
     pub timeout: Duration,
-}
-
-impl fmt::Debug for OutboundCall {
-    /// Without headers and address, which may hold secrets.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("OutboundCall").field("bytes", &self.body.len()).finish_non_exhaustive()
-    }
 }
 
 /// An HTTP proxy for calls over HTTPS.
@@ -83,7 +78,9 @@ pub enum MailTls {
 }
 
 /// An SMTP server.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, derive_more::Debug)]
+// Without the password.
+#[debug("MailServer({host}:{port})")]
 pub struct MailServer {
     /// Its name.
     pub host: String,
@@ -97,13 +94,6 @@ pub struct MailServer {
     pub from: String,
     /// Certificate authorities besides the system's, as PEM.
     pub authorities: Option<String>,
-}
-
-impl fmt::Debug for MailServer {
-    /// Without the password.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("MailServer").field("host", &self.host).field("port", &self.port).finish_non_exhaustive()
-    }
 }
 
 /// One e-mail in plain text.

@@ -2,7 +2,6 @@
 //!
 //! In: events of the writer, the proposer and the storage. Out: [`LedgerStats`], a copy at one moment.
 
-use std::fmt;
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
@@ -10,18 +9,21 @@ use parking_lot::Mutex;
 
 /// Latencies are kept to two digits: enough to see a disk that got slower, 20 KB a histogram.
 const DIGITS: u8 = 2;
-/// Longest latency that is told apart, in microseconds: ten minutes.
-const LONGEST_MICROS: u64 = 600_000_000;
+/// Longest latency that is told apart, in microseconds: a day.
+const LONGEST_MICROS: u64 = 86_400_000_000;
 
 /// Counters of one ledger since it was opened.
+#[derive(derive_more::Debug, Default)]
+#[debug("{:?}", self.stats())]
 pub struct LedgerMetrics(Mutex<Counters>);
 
+#[derive(Default)]
 struct Counters {
     /// Its latencies are not kept here, but computed from the histograms.
     stats: LedgerStats,
-    sync_micros: Histogram<u64>,
-    commit_micros: Histogram<u64>,
-    propose_micros: Histogram<u64>,
+    sync: LatencyHistogram,
+    commit: LatencyHistogram,
+    propose: LatencyHistogram,
 }
 
 /// A latency's distribution, in microseconds.
@@ -66,36 +68,15 @@ pub struct LedgerStats {
     pub propose: Latency,
 }
 
-impl Default for LedgerMetrics {
-    fn default() -> Self {
-        let latencies = || {
-            Histogram::new_with_bounds(1, LONGEST_MICROS, DIGITS)
-                .expect("1 .. ten minutes at two digits are bounds that the histogram allows")
-        };
-        Self(Mutex::new(Counters {
-            stats: LedgerStats::default(),
-            sync_micros: latencies(),
-            commit_micros: latencies(),
-            propose_micros: latencies(),
-        }))
-    }
-}
-
-impl fmt::Debug for LedgerMetrics {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.stats().fmt(f)
-    }
-}
-
 impl LedgerMetrics {
     /// The counters now.
     #[must_use]
     pub fn stats(&self) -> LedgerStats {
         let counters = self.0.lock();
         LedgerStats {
-            sync: Latency::of(&counters.sync_micros),
-            commit: Latency::of(&counters.commit_micros),
-            propose: Latency::of(&counters.propose_micros),
+            sync: counters.sync.summary(),
+            commit: counters.commit.summary(),
+            propose: counters.propose.summary(),
             ..counters.stats
         }
     }
@@ -103,7 +84,7 @@ impl LedgerMetrics {
     pub(crate) fn synced(&self, took: Duration) {
         let mut counters = self.0.lock();
         counters.stats.syncs += 1;
-        record(&mut counters.sync_micros, took);
+        counters.sync.record(took);
     }
 
     pub(crate) fn wrote(&self, bytes: usize) {
@@ -114,7 +95,7 @@ impl LedgerMetrics {
         let mut counters = self.0.lock();
         counters.stats.commits += 1;
         counters.stats.commit_writes += writes as u64;
-        record(&mut counters.commit_micros, took);
+        counters.commit.record(took);
     }
 
     pub(crate) fn batch(&self) {
@@ -133,24 +114,33 @@ impl LedgerMetrics {
         let mut counters = self.0.lock();
         counters.stats.proposals += 1;
         counters.stats.repeated += u64::from(repeated);
-        record(&mut counters.propose_micros, took);
+        counters.propose.record(took);
     }
 }
 
-fn record(histogram: &mut Histogram<u64>, took: Duration) {
-    let micros = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
-    histogram.saturating_record(micros);
+/// Collects durations for a [`Latency`].
+pub struct LatencyHistogram(Histogram<u64>);
+
+impl Default for LatencyHistogram {
+    fn default() -> Self {
+        Self(Histogram::new_with_bounds(1, LONGEST_MICROS, DIGITS).expect("the bounds are valid"))
+    }
 }
 
-impl Latency {
-    /// The summary of a histogram of microseconds.
+impl LatencyHistogram {
+    /// Adds one measurement.
+    pub fn record(&mut self, took: Duration) {
+        self.0.saturating_record(u64::try_from(took.as_micros()).unwrap_or(u64::MAX));
+    }
+
+    /// The distribution of the measurements so far.
     #[must_use]
-    pub fn of(histogram: &Histogram<u64>) -> Self {
-        Self {
-            count: histogram.len(),
-            p50_micros: histogram.value_at_quantile(0.5),
-            p99_micros: histogram.value_at_quantile(0.99),
-            max_micros: histogram.max(),
+    pub fn summary(&self) -> Latency {
+        Latency {
+            count: self.0.len(),
+            p50_micros: self.0.value_at_quantile(0.5),
+            p99_micros: self.0.value_at_quantile(0.99),
+            max_micros: self.0.max(),
         }
     }
 }

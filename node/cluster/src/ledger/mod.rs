@@ -27,7 +27,6 @@ mod subscription;
 mod upgrade;
 mod witness;
 
-use std::fmt;
 use std::sync::Arc;
 
 use openraft::Raft;
@@ -45,7 +44,7 @@ use envelope::Envelopes;
 pub use error::LedgerError;
 pub use format::FormatInUse;
 pub use membership::{PreparedVoters, RaftView};
-pub use metrics::{Latency, LedgerMetrics, LedgerStats};
+pub use metrics::{Latency, LatencyHistogram, LedgerMetrics, LedgerStats};
 pub use peers::Peers;
 use proposals::funnel::LogAppender;
 pub use proposals::proposer::MAX_IN_FLIGHT;
@@ -91,6 +90,8 @@ impl Default for LedgerConfig {
 }
 
 /// The ledger of one node. Clones are the same ledger. Call [`Ledger::shutdown`] when done.
+#[derive(derive_more::Debug, Clone)]
+#[debug("Ledger({:?})", _0.boot)]
 pub struct Ledger<F: Fold>(Arc<Inner<F>>);
 
 struct Inner<F: Fold> {
@@ -279,17 +280,5 @@ impl<F: Fold> Ledger<F> {
         self.0.funnel.stop().await;
         self.0.raft.shutdown().await.map_err(LedgerError::storage)?;
         self.0.store.close().await
-    }
-}
-
-impl<F: Fold> Clone for Ledger<F> {
-    fn clone(&self) -> Self {
-        Self(self.0.clone())
-    }
-}
-
-impl<F: Fold> fmt::Debug for Ledger<F> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Ledger").field("boot", &self.0.boot).finish_non_exhaustive()
     }
 }

@@ -20,17 +20,12 @@ use crate::fabric::route::Route;
 use crate::fabric::{Address, CallError, DialFault, Fabric};
 
 /// The other nodes. A node that is alone reaches nobody.
-#[derive(Default)]
+#[derive(Default, derive_more::Debug)]
+#[debug("Peers({:?})", fabric.get())]
 pub struct Peers {
     fabric: OnceLock<Arc<dyn Fabric>>,
     routes: RwLock<BTreeMap<NodeId, Route>>,
     format: FormatInUse,
-}
-
-impl fmt::Debug for Peers {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Peers").field("fabric", &self.fabric.get()).finish_non_exhaustive()
-    }
 }
 
 impl Peers {

@@ -4,7 +4,6 @@
 //! make the ledger keep. A listener that falls behind is told so and reads the state instead; nobody waits for it.
 
 use std::collections::VecDeque;
-use std::fmt;
 use std::sync::Arc;
 
 use skein_ledger::fold::{Fold, Proposal};
@@ -15,6 +14,7 @@ use tokio::sync::broadcast::error::RecvError;
 const BATCHES_KEPT: usize = 1024;
 
 /// A proposal that became part of the state.
+#[derive(Debug, Clone)]
 pub struct Applied<F: Fold> {
     /// Its position among all applied proposals, from 1, without gaps.
     pub index: u64,
@@ -22,22 +22,6 @@ pub struct Applied<F: Fold> {
     pub proposal: Arc<Proposal<F::Entry>>,
     /// What the fold answered.
     pub answer: F::Answer,
-}
-
-impl<F: Fold> Clone for Applied<F> {
-    fn clone(&self) -> Self {
-        Self { index: self.index, proposal: self.proposal.clone(), answer: self.answer.clone() }
-    }
-}
-
-impl<F: Fold> fmt::Debug for Applied<F> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Applied")
-            .field("index", &self.index)
-            .field("proposal", &self.proposal)
-            .field("answer", &self.answer)
-            .finish()
-    }
 }
 
 /// What a listener gets.
@@ -73,18 +57,10 @@ impl<F: Fold> Subscription<F> {
     }
 }
 
+#[derive(Clone)]
 enum News<F: Fold> {
     Applied(Arc<[Applied<F>]>),
     Missed,
-}
-
-impl<F: Fold> Clone for News<F> {
-    fn clone(&self) -> Self {
-        match self {
-            Self::Applied(batch) => Self::Applied(batch.clone()),
-            Self::Missed => Self::Missed,
-        }
-    }
 }
 
 /// The sending end of all subscriptions.

@@ -3,7 +3,6 @@
 //! The key lies in one file with its certificate, so that a crash leaves both or neither.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -58,7 +57,8 @@ pub fn is_name(name: &str) -> bool {
 }
 
 /// A certificate for the API with its key, ready to be presented.
-#[derive(Clone)]
+#[derive(Clone, derive_more::Debug)]
+#[debug("ApiCredentials({names:?})")]
 pub struct ApiCredentials {
     /// Both, as the handshake takes them.
     pub key: Arc<CertifiedKey>,
@@ -68,12 +68,6 @@ pub struct ApiCredentials {
     pub not_before_millis: u64,
     /// Valid until, milliseconds since 1970.
     pub not_after_millis: u64,
-}
-
-impl fmt::Debug for ApiCredentials {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ApiCredentials").field("names", &self.names).finish_non_exhaustive()
-    }
 }
 
 impl ApiCredentials {

@@ -1,6 +1,5 @@
 //! The fleet's authority: one key that signs the certificates of all nodes and of their APIs.
 
-use std::fmt;
 use std::time::Duration;
 
 use rcgen::{
@@ -28,17 +27,13 @@ const CLOCK_SKEW: Duration = Duration::from_secs(15 * 3600);
 const SERIAL_BYTES: usize = 16;
 
 /// The authority with its key.
+#[derive(derive_more::Debug)]
+#[debug("Authority({})", self.hash())]
 pub struct Authority {
     /// Its certificate, PEM.
     pem: String,
     der: CertificateDer<'static>,
     issuer: Issuer<'static, KeyPair>,
-}
-
-impl fmt::Debug for Authority {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Authority").field("hash", &self.hash()).finish_non_exhaustive()
-    }
 }
 
 impl Authority {

@@ -1,7 +1,6 @@
 //! What a node presents to its peers, exchangeable while it runs.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 use parking_lot::RwLock;
@@ -12,6 +11,8 @@ use skein_protocol::certificates::CertificateValidity;
 use super::{Certificate, PkiError};
 
 /// One set of credentials.
+#[derive(derive_more::Debug)]
+#[debug("Credentials(..)")]
 pub struct Credentials {
     /// The certificates of the fleet's authority; a peer must have been signed by one of them.
     pub authorities: Vec<CertificateDer<'static>>,
@@ -22,15 +23,6 @@ pub struct Credentials {
     pub key: PrivatePkcs8KeyDer<'static>,
     /// The validity of this node's certificate, and of the authority's.
     pub validities: [CertificateValidity; 2],
-}
-
-impl fmt::Debug for Credentials {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Credentials")
-            .field("authorities", &self.authorities.len())
-            .field("chain", &self.chain.len())
-            .finish_non_exhaustive()
-    }
 }
 
 impl Credentials {

@@ -1,19 +1,13 @@
 //! A node's private key, and the request for a certificate of it.
 
-use std::fmt;
-
 use rcgen::{CertificateParams, DistinguishedName, KeyPair, PKCS_ECDSA_P256_SHA256};
 
 use super::PkiError;
 
 /// A private key that is not certified yet.
+#[derive(derive_more::Debug)]
+#[debug("NodeKey(..)")]
 pub struct NodeKey(KeyPair);
-
-impl fmt::Debug for NodeKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("NodeKey(..)")
-    }
-}
 
 impl NodeKey {
     /// Makes a key, with the randomness of the cryptographic library.

@@ -1,6 +1,5 @@
 //! Join tokens: a secret that lets one node in, and the hash of the authority that the node may believe.
 
-use std::fmt;
 use std::str::FromStr;
 
 use skein_model::hash::Hash256;
@@ -11,18 +10,13 @@ use crate::host::Entropy;
 const PREFIX: &str = "skein-join";
 
 /// A join token. Its text is a secret: show it once, to the person who asked for it.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, derive_more::Debug)]
+#[debug("JoinToken({authority})")]
 pub struct JoinToken {
     /// Proves that the joiner was let in. The ledger knows its hash.
     pub secret: Secret,
     /// SHA-256 of the authority's certificate: proves to the joiner that it talks to the fleet.
     pub authority: Hash256,
-}
-
-impl fmt::Debug for JoinToken {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("JoinToken").field("authority", &self.authority).finish_non_exhaustive()
-    }
 }
 
 /// A text that is not a join token. It is not repeated: it may be one with a slip in it.

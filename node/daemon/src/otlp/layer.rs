@@ -151,8 +151,7 @@ pub(super) fn trace_id(migration: MigrationId, run: u64) -> TraceId {
 
 /// The span that a batch has at its owner: the same wherever it is computed. An attempt is given once in a run.
 pub(super) fn batch_span_id(trace: TraceId, batch: &str, attempt: u64) -> SpanId {
-    let Hash256([a, b, c, d, e, f, g, h, ..]) = Hash256::of(format!("span\n{trace}\n{batch}\n{attempt}").as_bytes());
-    SpanId::from_bytes([a, b, c, d, e, f, g, h])
+    SpanId::from(Hash256::of(format!("span\n{trace}\n{batch}\n{attempt}").as_bytes()).first_word())
 }
 
 impl Fields {

@@ -1,6 +1,5 @@
 //! The way from other parts of the node to its actors.
 
-use std::fmt;
 use std::sync::Arc;
 
 use skein_decisions::fleet::load::PeerLoad;
@@ -14,14 +13,9 @@ pub(crate) trait SupervisorMailbox: Send + Sync {
 }
 
 /// The way to the actors; without any, nothing happens.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, derive_more::Debug)]
+#[debug("SupervisorHandle")]
 pub(crate) struct SupervisorHandle(Option<Arc<dyn SupervisorMailbox>>);
-
-impl fmt::Debug for SupervisorHandle {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("SupervisorHandle")
-    }
-}
 
 /// What is given to a node that asks for work.
 #[derive(Debug, Default)]

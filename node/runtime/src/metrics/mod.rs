@@ -5,26 +5,22 @@
 
 pub mod prometheus;
 
-use std::fmt;
 use std::time::Duration;
 
-use hdrhistogram::Histogram;
 use parking_lot::Mutex;
-use skein_node_cluster::ledger::Latency;
-
-/// Latencies are kept to two digits: enough to tell batches apart, 20 KB a histogram.
-const DIGITS: u8 = 2;
-/// Longest time that is told apart, in microseconds: a day.
-const LONGEST_MICROS: u64 = 24 * 60 * 60 * 1_000_000;
+use skein_node_cluster::ledger::{Latency, LatencyHistogram};
 
 /// Counters of one node since it started.
+#[derive(derive_more::Debug, Default)]
+#[debug("{:?}", self.stats())]
 pub struct Metrics(Mutex<Counters>);
 
+#[derive(Default)]
 struct Counters {
     stats: NodeStats,
-    batch_micros: Histogram<u64>,
-    work_micros: Histogram<u64>,
-    request_micros: Histogram<u64>,
+    batch: LatencyHistogram,
+    work: LatencyHistogram,
+    request: LatencyHistogram,
 }
 
 /// The counters of a node at one moment.
@@ -100,36 +96,15 @@ pub struct NodeStats {
     pub request: Latency,
 }
 
-impl Default for Metrics {
-    fn default() -> Self {
-        let latencies = || {
-            Histogram::new_with_bounds(1, LONGEST_MICROS, DIGITS)
-                .expect("1 .. a day at two digits are bounds that the histogram allows")
-        };
-        Self(Mutex::new(Counters {
-            stats: NodeStats::default(),
-            batch_micros: latencies(),
-            work_micros: latencies(),
-            request_micros: latencies(),
-        }))
-    }
-}
-
-impl fmt::Debug for Metrics {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.stats().fmt(f)
-    }
-}
-
 impl Metrics {
     /// The counters now.
     #[must_use]
     pub fn stats(&self) -> NodeStats {
         let counters = self.0.lock();
         NodeStats {
-            batch: Latency::of(&counters.batch_micros),
-            work: Latency::of(&counters.work_micros),
-            request: Latency::of(&counters.request_micros),
+            batch: counters.batch.summary(),
+            work: counters.work.summary(),
+            request: counters.request.summary(),
             ..counters.stats
         }
     }
@@ -140,19 +115,15 @@ impl Metrics {
     }
 
     pub(crate) fn batch_took(&self, time: Duration) {
-        record(&mut self.0.lock().batch_micros, time);
+        self.0.lock().batch.record(time);
     }
 
     pub(crate) fn work_took(&self, time: Duration) {
-        record(&mut self.0.lock().work_micros, time);
+        self.0.lock().work.record(time);
     }
 
     /// Records the duration of one API request.
     pub fn request_took(&self, time: Duration) {
-        record(&mut self.0.lock().request_micros, time);
+        self.0.lock().request.record(time);
     }
-}
-
-fn record(histogram: &mut Histogram<u64>, time: Duration) {
-    histogram.saturating_record(u64::try_from(time.as_micros()).unwrap_or(u64::MAX));
 }

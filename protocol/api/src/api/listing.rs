@@ -1,6 +1,5 @@
 //! Lists of migrations: which, in what order, and how many there are of each kind.
 
-use std::fmt;
 use std::str::FromStr;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -224,7 +223,8 @@ named_enum! {
 }
 
 /// The order of a list: by what, then by dataset.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, derive_more::Display)]
+#[display("{}{key}", if *descending { "-" } else { "" })]
 pub struct Sort {
     /// By what.
     pub key: SortKey,
@@ -235,12 +235,6 @@ pub struct Sort {
 impl Default for Sort {
     fn default() -> Self {
         Self { key: SortKey::Dataset, descending: false }
-    }
-}
-
-impl fmt::Display for Sort {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", if self.descending { "-" } else { "" }, self.key.as_str())
     }
 }
 

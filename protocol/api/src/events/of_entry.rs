@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::{Fence, Request, TransferReason};
 use skein_ledger::fold::Proposal;
+use skein_ledger::migration::history::with_reason;
 use skein_ledger::outage::{BlockedJob, OutageChange};
 use skein_ledger::{Answer, Entry, Migration, Phase, State};
 use skein_model::ids::{Generation, MigrationId, NodeId, PolicyName};
@@ -331,8 +332,4 @@ impl<'a> Moment<'a> {
 
 fn rows(totals: &BatchTotals) -> String {
     format!("{} rows read, {} written", shown::number(totals.rows_in), shown::number(totals.rows_out))
-}
-
-fn with_reason(what: &str, reason: &str) -> String {
-    if reason.is_empty() { what.to_owned() } else { format!("{what}: {reason}") }
 }

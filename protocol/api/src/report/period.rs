@@ -2,8 +2,8 @@
 //!
 //! In: text. Out: milliseconds since 1970, or why it is none.
 
+use chrono::NaiveDateTime;
 use skein_model::shown;
-use skein_model::time::civil::days_of;
 
 const DAY_MILLIS: u64 = 24 * 60 * 60 * 1000;
 
@@ -29,17 +29,9 @@ fn moment(text: &str) -> Result<(u64, bool), String> {
     let wrong = || format!("{text:?} is neither a day (2026-01-31) nor a moment (2026-01-31T08:00:00Z)");
     let day = text.len() == "2026-01-31".len();
     let whole = if day { format!("{text} 00:00:00Z") } else { text.replacen('T', " ", 1) };
-    let number = |from: usize, to: usize| -> Result<u64, String> {
-        let digits = whole.get(from..to).filter(|part| part.bytes().all(|byte| byte.is_ascii_digit()));
-        digits.and_then(|digits| digits.parse().ok()).ok_or_else(wrong)
-    };
-    let (year, month, date) = (number(0, 4)?, number(5, 7)?, number(8, 10)?);
-    let (hour, minute, second) = (number(11, 13)?, number(14, 16)?, number(17, 19)?);
-    if year < 1970 || !(1..=12).contains(&month) || !(1..=31).contains(&date) {
-        return Err(wrong());
-    }
-    let days = days_of(year.cast_signed(), month.cast_signed(), date.cast_signed()).cast_unsigned();
-    let at = days * DAY_MILLIS + (hour * 3600 + minute * 60 + second) * 1000;
+    let time = NaiveDateTime::parse_from_str(&whole, "%Y-%m-%d %H:%M:%SZ").map_err(|_| wrong())?;
+    let at = u64::try_from(time.and_utc().timestamp_millis()).map_err(|_| wrong())?;
+    // The parser also takes short numbers and leap seconds.
     if shown::time(at) == whole { Ok((at, day)) } else { Err(wrong()) }
 }
 

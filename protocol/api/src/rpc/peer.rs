@@ -3,8 +3,6 @@
 //! In: nothing. Out: serialisable types, each the payload of one [`Kind`](skein_wire::Kind). Holds: their bounds.
 //! Not here: frames (`wire`), how they are sent (the node), the ledger's entries.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
@@ -19,8 +17,9 @@ pub const MAX_NAMES_BYTES: usize = 16 << 10;
 pub const MAX_GOSSIP_BYTES: usize = 64 << 10;
 
 /// The secret of a join token. It is never shown; its hash is what the ledger knows.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, derive_more::Debug)]
 #[serde(transparent)]
+#[debug("Secret(..)")]
 pub struct Secret(pub [u8; 32]);
 
 impl Secret {
@@ -28,12 +27,6 @@ impl Secret {
     #[must_use]
     pub fn hash(&self) -> Hash256 {
         Hash256::of(&self.0)
-    }
-}
-
-impl fmt::Debug for Secret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Secret(..)")
     }
 }
 
@@ -94,16 +87,11 @@ pub struct ApiSignRequest {
 }
 
 /// `Kind::AuthorityKey`: a node gives the authority's key to a voter. The answer says whether the voter has stored it.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize, Deserialize, derive_more::Debug)]
+#[debug("AuthorityKey(..)")]
 pub struct AuthorityKey {
     /// The private key, PEM.
     pub pem: String,
-}
-
-impl fmt::Debug for AuthorityKey {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("AuthorityKey(..)")
-    }
 }
 
 /// A signed certificate.

@@ -172,8 +172,5 @@ fn without_views(name: &str, import: &UsageImport) -> Option<String> {
 
 fn some_of<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
     let names: Vec<&str> = names.into_iter().map(String::as_str).collect();
-    if names.len() <= NAMED {
-        return names.join(", ");
-    }
-    format!("{} and {} more", names[..NAMED].join(", "), shown::number((names.len() - NAMED) as u64))
+    shown::and_more(names[..names.len().min(NAMED)].join(", "), names.len().saturating_sub(NAMED) as u64)
 }

@@ -2,7 +2,7 @@
 
 use crate::lifecycle::Partition;
 use crate::source::SourceColumn;
-use crate::time::civil::{date_parts, days_of};
+use crate::time::civil::{date_parts, days_of, is_date};
 
 const YEAR: &[&str] = &["year", "yyyy", "yr", "y"];
 const MONTH: &[&str] = &["month", "mm", "mo", "m"];
@@ -108,8 +108,7 @@ fn date(value: &str) -> Option<(i64, &str)> {
 }
 
 fn valid_day(year: i64, month: i64, day: i64) -> Option<i64> {
-    let is_near = (1900..2200).contains(&year) && (1..=12).contains(&month) && (1..=31).contains(&day);
-    is_near.then(|| days_of(year, month, day)).filter(|days| date_parts(*days) == (year, month, day))
+    ((1900..2200).contains(&year) && is_date(year, month, day)).then(|| days_of(year, month, day))
 }
 
 #[cfg(test)]

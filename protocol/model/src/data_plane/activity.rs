@@ -5,7 +5,6 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::fmt;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -52,7 +51,8 @@ enum Mark {
 type Marks = BTreeMap<u64, Mark>;
 
 /// The activity of one job. Clones share it. The default gauge belongs to no job, and ignores marks.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, derive_more::Debug)]
+#[debug("ActivityGauge")]
 pub struct ActivityGauge {
     marks: Option<Arc<Mutex<Marks>>>,
     meter: Option<Arc<TrafficMeter>>,
@@ -171,12 +171,6 @@ impl Drop for ActivityMark {
 impl Drop for Restore {
     fn drop(&mut self) {
         CURRENT.set(std::mem::take(&mut self.0));
-    }
-}
-
-impl fmt::Debug for ActivityGauge {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("ActivityGauge").finish_non_exhaustive()
     }
 }
 

@@ -1,5 +1,7 @@
 //! "Did you mean": the known word that is closest to an unknown one.
 
+use strsim::osa_distance;
+
 /// Words longer than this are never compared: the work grows with the product of the lengths.
 const MAX_WORD_CHARS: usize = 64;
 
@@ -9,9 +11,11 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
         return None;
     }
     let wanted = plain(word);
-    let best =
-        known.into_iter().map(|candidate| (distance(&wanted, &plain(candidate)), candidate)).min_by_key(|(d, _)| *d);
-    let allowed = if wanted.len() <= 3 { 1 } else { 1 + wanted.len() / 4 };
+    let best = known
+        .into_iter()
+        .map(|candidate| (osa_distance(&wanted, &plain(candidate)), candidate))
+        .min_by_key(|(d, _)| *d);
+    let allowed = 1 + wanted.chars().count() / 4;
     best.filter(|(distance, candidate)| *distance <= allowed && *distance < candidate.len())
         .map(|(_, candidate)| candidate)
 }
@@ -20,31 +24,13 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 #[must_use]
 pub fn is_typo(word: &str, known: &str) -> bool {
     let word = plain(word);
-    let allowed = if word.len() <= 2 { 0 } else { 1 + word.len() / 8 };
-    word.len() <= MAX_WORD_CHARS && distance(&word, &plain(known)) <= allowed
+    let length = word.chars().count();
+    let allowed = if length <= 2 { 0 } else { 1 + length / 8 };
+    length <= MAX_WORD_CHARS && osa_distance(&word, &plain(known)) <= allowed
 }
 
-fn plain(text: &str) -> Vec<char> {
+fn plain(text: &str) -> String {
     text.chars().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
-}
-
-/// Edits (insert, remove, replace, swap neighbours) between two words.
-fn distance(a: &[char], b: &[char]) -> usize {
-    let mut before: Vec<usize> = Vec::new();
-    let mut above: Vec<usize> = (0..=b.len()).collect();
-    for (i, x) in a.iter().enumerate() {
-        let mut row = vec![i + 1];
-        for (j, y) in b.iter().enumerate() {
-            let replaced = above[j] + usize::from(x != y);
-            let mut best = replaced.min(above[j + 1] + 1).min(row[j] + 1);
-            if i > 0 && j > 0 && *x == b[j - 1] && a[i - 1] == *y {
-                best = best.min(before[j - 1] + 1);
-            }
-            row.push(best);
-        }
-        before = std::mem::replace(&mut above, row);
-    }
-    above[b.len()]
 }
 
 #[cfg(test)]

@@ -5,7 +5,6 @@
 
 mod granularity;
 
-use std::fmt;
 use std::sync::Arc;
 
 use schemars::JsonSchema;
@@ -43,7 +42,8 @@ impl PageRef {
 }
 
 /// A page in its stored form. Clones share the bytes.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, derive_more::Debug)]
+#[debug("Page({}, {} bytes)", hash.short(), stored.len())]
 pub struct Page {
     hash: Hash256,
     stored: Arc<[u8]>,
@@ -101,12 +101,6 @@ impl Page {
     /// When it is not a `T`.
     pub fn parse<'a, T: Deserialize<'a>>(&'a self) -> Result<T, serde_json::Error> {
         serde_json::from_slice(self.content())
-    }
-}
-
-impl fmt::Debug for Page {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Page({}, {} bytes)", self.hash.short(), self.stored.len())
     }
 }
 

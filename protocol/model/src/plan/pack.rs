@@ -7,6 +7,7 @@
 //! key order. The next stage orders the files of several sequences by their first keys, and divides them into *windows*. A batch
 //! reads only the files that overlap its window. The packing batches of such a unit share the evidence of its writing batches.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use schemars::JsonSchema;
@@ -194,4 +195,18 @@ impl Plan {
         let needs_own = counts_distinct || self.checks.min_max || self.checks.witness.is_some();
         !needs_own && self.pack_mode(id) != PackMode::Keep
     }
+}
+
+/// Divides `items`, in their order, into as many bins of about equal size as come nearest to `bin_bytes` each.
+pub fn equal_bins<T>(items: Vec<T>, bytes_of: impl Fn(&T) -> u64, bin_bytes: u64) -> Vec<Vec<T>> {
+    let bytes: u64 = items.iter().map(&bytes_of).sum();
+    let count = ((bytes + bin_bytes / 4) / bin_bytes.max(1)).max(1);
+    let mut bins: BTreeMap<u64, Vec<T>> = BTreeMap::new();
+    let mut before = 0;
+    for item in items {
+        let own = bytes_of(&item);
+        bins.entry((before + own / 2) / bytes.div_ceil(count).max(1)).or_default().push(item);
+        before += own;
+    }
+    bins.into_values().collect()
 }

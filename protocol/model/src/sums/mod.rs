@@ -2,7 +2,6 @@
 
 mod counts;
 
-use std::fmt;
 use std::str::FromStr;
 
 use schemars::JsonSchema;
@@ -11,15 +10,10 @@ use serde::{Deserialize, Serialize};
 pub use counts::{REJECTS, RowCounts};
 
 /// A sum of 128-bit hashes modulo 2^128; 32 hexadecimal digits in documents.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, PartialOrd, Ord, derive_more::Display)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, PartialOrd, Ord, derive_more::Display, derive_more::Debug)]
 #[display("{_0:032x}")]
+#[debug("{_0:032x}")]
 pub struct Sum128(pub u128);
-
-impl fmt::Debug for Sum128 {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{self}")
-    }
-}
 
 impl FromStr for Sum128 {
     type Err = std::num::ParseIntError;
@@ -30,22 +24,21 @@ impl FromStr for Sum128 {
 }
 
 /// A sum of signed 64-bit hashes, as a decimal number in documents (that is how SQL engines print it).
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, PartialOrd, Ord, derive_more::Display)]
+#[derive(
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    Default,
+    PartialOrd,
+    Ord,
+    derive_more::Display,
+    derive_more::Debug,
+    derive_more::FromStr,
+)]
+#[debug("{_0}")]
 pub struct SignedSum(pub i128);
-
-impl fmt::Debug for SignedSum {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
-
-impl FromStr for SignedSum {
-    type Err = std::num::ParseIntError;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        text.parse().map(Self)
-    }
-}
 
 crate::as_text!(Sum128, {"type": "string", "pattern": "^[0-9a-f]{32}$"});
 crate::as_text!(SignedSum, {"type": "string", "pattern": "^-?[0-9]+$"});

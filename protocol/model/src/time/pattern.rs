@@ -6,7 +6,7 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::civil::{date_parts, days_of};
+use super::civil::{date_parts, days_of, is_date, month_length};
 
 const MONTHS: [&str; 12] = [
     "January",
@@ -175,7 +175,7 @@ impl TimePattern {
         let mut time = TimeFields::EPOCH;
         self.read(&mut PatternInput { rest: text, library: TimeLibrary::Joda }, &mut time);
         let TimeFields { year, month, day, hour, .. } = time;
-        !((1..=12).contains(&month) && (1..=month_length(year, month)).contains(&day) && hour < 24)
+        !(is_date(year, month, day) && hour < 24)
     }
 
     /// The time in `text`, if all of it fits the pattern. Fields that the pattern lacks are those of 1970-01-01 00:00.
@@ -243,10 +243,6 @@ impl TimePattern {
         }
         text
     }
-}
-
-fn month_length(year: i64, month: i64) -> i64 {
-    days_of(year + month / 12, month % 12 + 1, 1) - days_of(year, month, 1)
 }
 
 /// The numbers in a text, unchecked.

@@ -94,6 +94,13 @@ impl Zone {
         self.clocks == Clocks::Fixed(0)
     }
 
+    /// The offset of a time on the zone's clocks. As in Java, one that occurs twice or never gets the offset from before the change.
+    #[must_use]
+    pub fn ahead_at_local(&self, local: i64) -> i64 {
+        let offsets = [-1, 1].map(|days| self.ahead(local + days * 86_400, Classes::New));
+        offsets.into_iter().find(|offset| self.ahead(local - offset, Classes::New) == *offset).unwrap_or(offsets[0])
+    }
+
     /// How many seconds its clocks are ahead of UTC at an instant, which is given in seconds since 1970.
     #[must_use]
     pub fn ahead(&self, instant: i64, classes: Classes) -> i64 {

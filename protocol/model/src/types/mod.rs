@@ -6,7 +6,6 @@
 mod names;
 mod united;
 
-use std::fmt;
 use std::str::FromStr;
 
 pub use names::{NameIndex, is_same_name, without_suffix};
@@ -17,23 +16,31 @@ pub const MAX_TYPE_DEPTH: usize = 24;
 pub const MAX_DECIMAL_PRECISION: u8 = 38;
 
 /// A column's type. Text form as Hive writes it; `timestamptz`, `time` and `uuid` are types of Iceberg alone.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, derive_more::Display)]
 pub enum DataType {
     /// `boolean`
+    #[display("boolean")]
     Boolean,
     /// `tinyint`, 8 bits
+    #[display("tinyint")]
     TinyInt,
     /// `smallint`, 16 bits
+    #[display("smallint")]
     SmallInt,
     /// `int`, 32 bits
+    #[display("int")]
     Int,
     /// `bigint`, 64 bits
+    #[display("bigint")]
     BigInt,
     /// `float`, 32 bits
+    #[display("float")]
     Float,
     /// `double`, 64 bits
+    #[display("double")]
     Double,
     /// `decimal(precision,scale)`
+    #[display("decimal({precision},{scale})")]
     Decimal {
         /// All digits, 1 to 38.
         precision: u8,
@@ -41,34 +48,46 @@ pub enum DataType {
         scale: u8,
     },
     /// `string`
+    #[display("string")]
     String,
     /// `char(length)`, padded with spaces
+    #[display("char({length})")]
     Char {
         /// Characters.
         length: u32,
     },
     /// `varchar(length)`
+    #[display("varchar({length})")]
     Varchar {
         /// Most characters.
         length: u32,
     },
     /// `binary`
+    #[display("binary")]
     Binary,
     /// `date`
+    #[display("date")]
     Date,
     /// `timestamp`: wall-clock time without a zone, microseconds
+    #[display("timestamp")]
     Timestamp,
     /// `timestamptz`: an instant in UTC, microseconds
+    #[display("timestamptz")]
     TimestampTz,
     /// `time`: a time of day, microseconds
+    #[display("time")]
     Time,
     /// `uuid`, 16 bytes
+    #[display("uuid")]
     Uuid,
     /// `array<element>`
+    #[display("array<{_0}>")]
     Array(Box<DataType>),
     /// `map<key,value>`
+    #[display("map<{_0},{_1}>")]
     Map(Box<DataType>, Box<DataType>),
     /// `struct<name:type,…>`
+    #[display("struct<{}>", _0.iter().map(field_text).collect::<Vec<_>>().join(","))]
     Struct(Vec<StructField>),
 }
 
@@ -162,25 +181,13 @@ impl DataType {
         !self
             .contains(&|part| matches!(part, Self::TinyInt | Self::SmallInt | Self::Char { .. } | Self::Varchar { .. }))
     }
+}
 
-    /// Iceberg's name of a primitive target type (`int`, `long`, `timestamp`, …), if it is one.
-    #[must_use]
-    pub fn iceberg_primitive(&self) -> Option<String> {
-        Some(match self {
-            Self::Boolean => "boolean".to_owned(),
-            Self::Int => "int".to_owned(),
-            Self::BigInt => "long".to_owned(),
-            Self::Float => "float".to_owned(),
-            Self::Double => "double".to_owned(),
-            Self::Decimal { precision, scale } => format!("decimal({precision}, {scale})"),
-            Self::String => "string".to_owned(),
-            Self::Binary => "binary".to_owned(),
-            Self::Date => "date".to_owned(),
-            Self::Timestamp => "timestamp".to_owned(),
-            Self::TimestampTz => "timestamptz".to_owned(),
-            Self::Time | Self::Uuid => self.to_string(),
-            _ => return None,
-        })
+fn field_text(StructField { name, data_type }: &StructField) -> String {
+    if needs_quotes(name) {
+        format!("`{}`:{data_type}", name.replace('`', "``"))
+    } else {
+        format!("{name}:{data_type}")
     }
 }
 
@@ -188,44 +195,6 @@ impl DataType {
 /// as they were before names could be quoted.
 fn needs_quotes(name: &str) -> bool {
     name.contains([':', ',', '<', '>']) || name.trim() != name
-}
-
-impl fmt::Display for DataType {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Boolean => f.write_str("boolean"),
-            Self::TinyInt => f.write_str("tinyint"),
-            Self::SmallInt => f.write_str("smallint"),
-            Self::Int => f.write_str("int"),
-            Self::BigInt => f.write_str("bigint"),
-            Self::Float => f.write_str("float"),
-            Self::Double => f.write_str("double"),
-            Self::Decimal { precision, scale } => write!(f, "decimal({precision},{scale})"),
-            Self::String => f.write_str("string"),
-            Self::Char { length } => write!(f, "char({length})"),
-            Self::Varchar { length } => write!(f, "varchar({length})"),
-            Self::Binary => f.write_str("binary"),
-            Self::Date => f.write_str("date"),
-            Self::Timestamp => f.write_str("timestamp"),
-            Self::TimestampTz => f.write_str("timestamptz"),
-            Self::Time => f.write_str("time"),
-            Self::Uuid => f.write_str("uuid"),
-            Self::Array(element) => write!(f, "array<{element}>"),
-            Self::Map(key, value) => write!(f, "map<{key},{value}>"),
-            Self::Struct(fields) => {
-                f.write_str("struct<")?;
-                for (index, field) in fields.iter().enumerate() {
-                    let comma = if index == 0 { "" } else { "," };
-                    if needs_quotes(&field.name) {
-                        write!(f, "{comma}`{}`:{}", field.name.replace('`', "``"), field.data_type)?;
-                    } else {
-                        write!(f, "{comma}{}:{}", field.name, field.data_type)?;
-                    }
-                }
-                f.write_str(">")
-            }
-        }
-    }
 }
 
 /// A text that is not a type.
@@ -412,6 +381,16 @@ crate::as_text!(DataType, {
     "description": "A column type as Hive writes it: boolean, tinyint, smallint, int, bigint, float, double, decimal(p,s), string, char(n), varchar(n), binary, date, timestamp, timestamptz, array<t>, map<k,v>, struct<name:t,...>",
     "examples": ["string", "decimal(18,4)", "map<string,bigint>"]
 });
+
+/// A decimal in plain notation, with all `scale` digits of its fraction.
+pub fn decimal_text(unscaled: impl ToString, scale: u32) -> String {
+    let unscaled = unscaled.to_string();
+    let sign = if unscaled.starts_with('-') { "-" } else { "" };
+    let scale = scale as usize;
+    let digits = format!("{:0>width$}", unscaled.trim_start_matches('-'), width = scale + 1);
+    let (whole, fraction) = digits.split_at(digits.len() - scale);
+    if fraction.is_empty() { format!("{sign}{whole}") } else { format!("{sign}{whole}.{fraction}") }
+}
 
 #[cfg(test)]
 mod tests {

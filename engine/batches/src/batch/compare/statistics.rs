@@ -9,6 +9,7 @@ use arrow::datatypes::{DataType as ArrowType, Decimal128Type, Float64Type, Int64
 use arrow::error::ArrowError;
 use iceberg::spec::{DataFile, Datum, PrimitiveLiteral, PrimitiveType, SchemaRef};
 use skein_engine_catalogs::iceberg::table::{current_data_files, metadata_for_reading};
+use skein_engine_catalogs::iceberg::value::signed_integer;
 use skein_engine_rows::dictionaries;
 use skein_engine_storage::files::Files;
 use skein_model::data_plane::Failure;
@@ -121,7 +122,7 @@ fn exceeds(
         // Bounds of four bytes are those of a date, from which a timestamp was promoted.
         T::Timestamp | T::Timestamptz if lower.or(upper).is_some_and(|bound| bound.len() != 8) => false,
         T::Boolean | T::Int | T::Long | T::Date | T::Time | T::Timestamp | T::Timestamptz => {
-            let bound = |bytes: &[u8]| i64::try_from(integer(bytes.iter().rev())?).ok();
+            let bound = |bytes: &[u8]| i64::try_from(signed_integer(bytes.iter().rev())?).ok();
             let values = cast(column, &ArrowType::Int64)?;
             is_outside(values.as_primitive::<Int64Type>().iter(), lower.and_then(bound), upper.and_then(bound))
         }
@@ -134,7 +135,7 @@ fn exceeds(
             is_outside(values.as_primitive::<Float64Type>().iter(), lower.and_then(bound), upper.and_then(bound))
         }
         T::Decimal { .. } => column.as_primitive_opt::<Decimal128Type>().is_some_and(|values| {
-            let bound = |bytes: &[u8]| integer(bytes.iter());
+            let bound = |bytes: &[u8]| signed_integer(bytes.iter());
             is_outside(values.iter(), lower.and_then(bound), upper.and_then(bound))
         }),
         T::String | T::Binary | T::Fixed(_) => {
@@ -143,12 +144,6 @@ fn exceeds(
         // Writers disagree on the order of UUIDs, and nanoseconds are not read as they are stored.
         T::Uuid | T::TimestampNs | T::TimestamptzNs => false,
     })
-}
-
-/// A number in two's complement, from its most significant byte on.
-fn integer<'a>(mut bytes: impl Iterator<Item = &'a u8>) -> Option<i128> {
-    let first = i128::from(bytes.next()?.cast_signed());
-    bytes.try_fold(first, |number, byte| Some(number.checked_mul(256)? + i128::from(*byte)))
 }
 
 /// NaN is neither less nor greater than a bound, and bounds need not cover it.

@@ -8,7 +8,7 @@ use skein_engine_rows::encode::{Codec, FileFormat, JoinedFile, footer_to_copy};
 use skein_engine_storage::failure::{OrFailure, OrInternal, of_error};
 use skein_engine_storage::files::{Unsynced, WantedFile};
 use skein_model::data_plane::{Failure, StagedFile};
-use skein_model::plan::pack::Pack;
+use skein_model::plan::pack::{Pack, equal_bins};
 use skein_model::problem::Code;
 
 use crate::batch::failures::changed;
@@ -63,19 +63,7 @@ fn pieces_by_file<'a>(staged: &[&'a StagedFile], file_bytes: u64) -> Vec<Vec<&'a
     for file in staged {
         partitions.entry(Value::from(file.partition.clone()).to_string()).or_default().push(file);
     }
-    let mut all = Vec::new();
-    for pieces in partitions.into_values() {
-        let bytes: u64 = pieces.iter().map(|piece| piece.bytes).sum();
-        let count = ((bytes + file_bytes / 4) / file_bytes.max(1)).max(1);
-        let mut files: BTreeMap<u64, Vec<&StagedFile>> = BTreeMap::new();
-        let mut before = 0;
-        for piece in pieces {
-            files.entry((before + piece.bytes / 2) / bytes.div_ceil(count).max(1)).or_default().push(piece);
-            before += piece.bytes;
-        }
-        all.extend(files.into_values());
-    }
-    all
+    partitions.into_values().flat_map(|pieces| equal_bins(pieces, |piece| piece.bytes, file_bytes)).collect()
 }
 
 fn join(

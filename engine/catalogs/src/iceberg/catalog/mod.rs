@@ -40,32 +40,13 @@ mod located;
 mod postgres;
 mod rest;
 pub mod selection;
+mod sql;
 mod sqlite;
 pub mod trial;
 
 /// Table properties that name further folders with files of the table.
 pub const LOCATION_PROPERTIES: [&str; 4] =
     ["write.data.path", "write.metadata.path", "write.object-storage.path", "write.folder-storage.path"];
-/// The value of `iceberg_type` for tables in SQL catalogs.
-const TABLE_TYPE: &str = "TABLE";
-/// The tables of SQL catalogs, as pyiceberg defines them.
-const SQL_TABLES: &str = "
-CREATE TABLE IF NOT EXISTS iceberg_tables (
-    catalog_name VARCHAR(255) NOT NULL,
-    table_namespace VARCHAR(255) NOT NULL,
-    table_name VARCHAR(255) NOT NULL,
-    metadata_location VARCHAR(1000),
-    previous_metadata_location VARCHAR(1000),
-    iceberg_type VARCHAR(5),
-    PRIMARY KEY (catalog_name, table_namespace, table_name)
-);
-CREATE TABLE IF NOT EXISTS iceberg_namespace_properties (
-    catalog_name VARCHAR(255) NOT NULL,
-    namespace VARCHAR(255) NOT NULL,
-    property_key VARCHAR(255) NOT NULL,
-    property_value VARCHAR(1000) NOT NULL,
-    PRIMARY KEY (catalog_name, namespace, property_key)
-);";
 
 /// A catalog of Iceberg tables. What its steps promise is in `docs/reference/limits.md`, and what each kind cannot promise.
 pub trait Catalog: Send + Sync + std::fmt::Debug {

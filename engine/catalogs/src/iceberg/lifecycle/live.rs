@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
-use std::iter::successors;
 
 use iceberg::spec::{ManifestContentType, ManifestEntry, PrimitiveType, TableMetadata};
 use skein_engine_storage::files::{Files, MetadataSource};
@@ -11,6 +10,7 @@ use skein_model::ids::{TableName, TableUuid};
 use skein_model::lifecycle::{HANDOVER_SNAPSHOT_PROPERTY, HANDOVER_TAG, LiveTable, LocationKey, LocationUse};
 use skein_model::plan::PlanTarget;
 
+use super::retention::ancestors;
 use super::survey::{damaged, target_file};
 use crate::iceberg::catalog::Catalog;
 use crate::iceberg::placed::{STAGED, known_uuid};
@@ -81,8 +81,7 @@ fn read_snapshot(files: &Files, location: &str, target: &PlanTarget, table: &mut
 fn is_rolled_back(metadata: &TableMetadata) -> bool {
     let recorded = || metadata.snapshot_by_id(metadata.properties().get(HANDOVER_SNAPSHOT_PROPERTY)?.parse().ok()?);
     let Some(handed_over) = metadata.snapshot_for_ref(HANDOVER_TAG).or_else(recorded) else { return false };
-    successors(metadata.current_snapshot(), |snapshot| metadata.snapshot_by_id(snapshot.parent_snapshot_id()?))
-        .take(metadata.snapshots().len())
+    ancestors(metadata, metadata.current_snapshot_id())
         .find(|ancestor| ancestor.sequence_number() <= handed_over.sequence_number())
         .is_some_and(|ancestor| ancestor.snapshot_id() != handed_over.snapshot_id())
 }

@@ -186,11 +186,7 @@ impl WriterZone {
 /// The instant at which clocks in `zone` show `clock`, both in microseconds. As in Java, the offset before a change of the
 /// clocks holds for a time that they show twice or never.
 pub fn instant_of(clock: i64, zone: &Zone) -> i64 {
-    const DAY: i64 = 86_400;
-    let seconds = clock.div_euclid(1_000_000);
-    let offsets = [seconds - DAY, seconds + DAY].map(|near| zone.ahead(near, Classes::New));
-    let fitting = offsets.into_iter().find(|offset| zone.ahead(seconds - offset, Classes::New) == *offset);
-    clock.saturating_sub(fitting.unwrap_or(offsets[0]) * 1_000_000)
+    clock.saturating_sub(zone.ahead_at_local(clock.div_euclid(1_000_000)) * 1_000_000)
 }
 
 /// The major and minor number of a version.

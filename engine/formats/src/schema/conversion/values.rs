@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use skein_engine_rows::types::{self, integer_range};
 use skein_model::connection::HiveVersion;
-use skein_model::time::civil::date_parts;
+use skein_model::time::civil::{date_text, timestamp_text};
 use skein_model::types::DataType;
 
 use super::table::{Behaviour, StringParser};
@@ -194,23 +194,12 @@ pub(super) fn text<'a>(value: &Scalar<'a>, how: Behaviour) -> Option<Cow<'a, str
             bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().join(" ").into()
         }
         Scalar::Bytes(bytes) => stray_bytes::decoded(bytes).into_owned().into(),
-        Scalar::Date(day) => date_text((*day).into()).into(),
-        Scalar::Timestamp(micros) => {
-            let (day, clock) = (date_text(micros.div_euclid(DAY_MICROS)), micros.rem_euclid(DAY_MICROS));
-            let (seconds, fraction) = (clock / MICROS, format!(".{:06}", clock % MICROS));
-            let fraction = match fraction.trim_end_matches('0') {
-                "." if how.always_fraction => ".0",
-                "." => "",
-                digits => digits,
-            };
-            format!("{day} {:02}:{:02}:{:02}{fraction}", seconds / 3_600, seconds / 60 % 60, seconds % 60).into()
+        Scalar::Date(day) => date_text(*day).into(),
+        Scalar::Timestamp(micros) if how.always_fraction && micros % MICROS == 0 => {
+            (timestamp_text(*micros) + ".0").into()
         }
+        Scalar::Timestamp(micros) => timestamp_text(*micros).into(),
     })
-}
-
-fn date_text(days: i64) -> String {
-    let (year, month, day) = date_parts(days);
-    format!("{year:04}-{month:02}-{day:02}")
 }
 
 fn decimal_text(digits: i128, scale: u8, padded: bool) -> String {

@@ -41,7 +41,7 @@ pub(crate) fn is_other_decimal(one: &[u8], other: &[u8], version: HiveVersion) -
 fn unscaled(text: &[u8], version: HiveVersion) -> Option<(bool, Number)> {
     let newer = matches!(version, HiveVersion::V4 | HiveVersion::Any);
     let ends_in_blank = newer && text.last().is_some_and(is_blank);
-    let text = if newer { without_blanks(text) } else { text };
+    let text = if newer { super::trimmed_by(text, is_blank) } else { text };
     let (negative, rest) = split_sign(text);
     let digits = |text: &[u8]| text.iter().take_while(|byte| byte.is_ascii_digit()).count();
     let (whole, rest) = rest.split_at(digits(rest));
@@ -71,13 +71,6 @@ fn unscaled(text: &[u8], version: HiveVersion) -> Option<(bool, Number)> {
 /// Hive 4 trims these, and no others.
 fn is_blank(byte: &u8) -> bool {
     matches!(byte, b'\t' | 0x0b | 0x0c | b' ')
-}
-
-fn without_blanks(text: &[u8]) -> &[u8] {
-    let plain = |byte: &u8| !is_blank(byte);
-    let start = text.iter().position(plain).unwrap_or(text.len());
-    let end = text.iter().rposition(plain).map_or(start, |last| last + 1);
-    &text[start..end]
 }
 
 fn exponent(text: &[u8]) -> Option<i64> {

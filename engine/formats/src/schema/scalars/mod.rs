@@ -41,8 +41,12 @@ impl<T> Read<T> {
 
 /// The text between Java's blanks: all characters up to the space.
 fn trimmed(text: &[u8]) -> &[u8] {
-    let start = text.iter().position(|byte| *byte > b' ').unwrap_or(text.len());
-    let end = text.iter().rposition(|byte| *byte > b' ').map_or(start, |last| last + 1);
+    trimmed_by(text, |byte| *byte <= b' ')
+}
+
+fn trimmed_by(text: &[u8], is_blank: impl Fn(&u8) -> bool) -> &[u8] {
+    let start = text.iter().position(|byte| !is_blank(byte)).unwrap_or(text.len());
+    let end = text.iter().rposition(|byte| !is_blank(byte)).map_or(start, |last| last + 1);
     &text[start..end]
 }
 

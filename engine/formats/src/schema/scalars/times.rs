@@ -4,7 +4,7 @@
 //! Where nobody said which version it was, a value counts if 4 shows one, or if 2 and 3 show the same.
 
 use skein_model::connection::HiveVersion;
-use skein_model::time::civil::{date_parts, days_of};
+use skein_model::time::civil::{date_parts, days_of, is_date, month_length};
 
 use super::{DAY_MICROS, Read, all_digits, trimmed};
 use crate::schema::calendar::{days_from_civil, hybrid_day, hybrid_days_after, is_julian_leap_day};
@@ -36,8 +36,7 @@ pub(crate) fn plain_date(text: &[u8]) -> Option<i32> {
     }
     let pair = |tens: u8, ones: u8| i64::from(tens & 0xF) * 10 + i64::from(ones & 0xF);
     let (year, month, day) = (pair(y0, y1) * 100 + pair(y2, y3), pair(m0, m1), pair(d0, d1));
-    let exists = (1..=12).contains(&month) && (1..=length_of(year, month).into()).contains(&day);
-    if exists && year > 1582 { i32::try_from(days_of(year, month, day)).ok() } else { None }
+    if is_date(year, month, day) && year > 1582 { i32::try_from(days_of(year, month, day)).ok() } else { None }
 }
 
 fn any_date(text: &[u8], version: HiveVersion) -> Option<Read<i32>> {
@@ -125,21 +124,13 @@ enum Days {
 
 /// Days since 1970 of a date of the proleptic calendar. Months and days may be any numbers, if they may run over.
 fn days(year: i64, month: i64, day: i64, rule: Days) -> Option<Read<i64>> {
-    let exists = (1..=12).contains(&month) && (1..=length_of(year, month).into()).contains(&day);
+    let exists = is_date(year, month, day);
     if !exists && rule == Days::Exist {
         return None;
     }
     let months = year * 12 + month - 1;
     let first = days_of(months.div_euclid(12), months.rem_euclid(12) + 1, 1);
     Some(Read { value: first + day - 1, shortened: !exists })
-}
-
-fn length_of(year: i64, month: i64) -> i32 {
-    match month {
-        2 => 28 + i32::from(year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)),
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    }
 }
 
 /// Whether the rest of a text behind its date is more than a midnight.
@@ -327,7 +318,8 @@ mod old {
 
     fn label(year: i32, month: i32, day: i32) -> Read<i64> {
         let julian = year < 1582 && month == 2;
-        let length = if julian { 28 + i32::from(year % 4 == 0) } else { length_of(year.into(), month.into()) };
+        let length =
+            if julian { 28 + i32::from(year % 4 == 0) } else { month_length(year.into(), month.into()) as i32 };
         let (month, kept) = if day > length { (month + 1, day - length) } else { (month, day) };
         // The days that the reform left out are counted on from it.
         let left_out = (year, month) == (1582, 10) && (5..15).contains(&kept);

@@ -158,20 +158,9 @@ pub(in crate::text) fn distinct<'a, 'b>(members: &'b Members<'a>) -> Vec<(&'b st
 }
 
 fn quoted(text: &str) -> String {
-    let mut quoted = String::from('"');
-    for character in text.chars() {
-        match character {
-            '"' | '\\' => quoted.extend(['\\', character]),
-            '\u{8}' => quoted.push_str("\\b"),
-            '\u{c}' => quoted.push_str("\\f"),
-            '\n' => quoted.push_str("\\n"),
-            '\r' => quoted.push_str("\\r"),
-            '\t' => quoted.push_str("\\t"),
-            '\0'..='\x1f' => quoted.push_str(&format!("\\u{:04X}", u32::from(character))),
-            _ => quoted.push(character),
-        }
-    }
-    quoted + "\""
+    let mut quoted = String::new();
+    skein_model::text::push_json_string(text, &mut quoted);
+    quoted
 }
 
 /// The tree of `raw`, whose syntax `serde_json` has checked.

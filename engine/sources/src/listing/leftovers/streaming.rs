@@ -59,9 +59,3 @@ impl Walk<'_> {
 pub(in crate::listing) fn is_in_log(listed: &HashSet<String>, path: &str) -> bool {
     path.rsplit('/').next().is_some_and(|name| listed.contains(name))
 }
-
-/// The log has batches such as `0` and `9.compact`, and hidden checksum and temporary files.
-pub(in crate::listing) fn is_log_file(name: &str) -> bool {
-    let batch = name.strip_suffix(".compact").unwrap_or(name);
-    batch.parse::<u64>().is_ok() || name.starts_with('.') && (name.ends_with(".crc") || name.ends_with(".tmp"))
-}

@@ -3,7 +3,6 @@
 //!
 //! Sessions are never resumed: a resumed one would skip the check of the certificate, and with it its expiry.
 
-use std::fmt;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -75,17 +74,13 @@ fn certified(credentials: &Credentials, provider: &CryptoProvider) -> Result<Cer
 }
 
 /// Presents the credentials of the moment.
+#[derive(derive_more::Debug)]
+#[debug("Presenter({identity:?})")]
 struct Presenter {
     identity: Arc<Identity>,
     provider: Arc<CryptoProvider>,
     /// What was presented last: reading a key takes longer than looking whether it is still the one.
     prepared: Mutex<Option<(Arc<Credentials>, Arc<CertifiedKey>)>>,
-}
-
-impl fmt::Debug for Presenter {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Presenter").field("identity", &self.identity).finish_non_exhaustive()
-    }
 }
 
 impl Presenter {

@@ -28,6 +28,7 @@ const RECENT_ENTRIES: usize = 256;
 const RECENT_BYTES: usize = 16 << 20;
 
 /// The log of one ledger. Clones are the same log.
+#[derive(Clone)]
 pub(crate) struct LogStore<F: Fold> {
     store: Store,
     head: Arc<Mutex<Head<F>>>,
@@ -49,17 +50,6 @@ struct Head<F: Fold> {
 struct Recent<F: Fold> {
     entry: Entry<F>,
     bytes: usize,
-}
-
-impl<F: Fold> Clone for LogStore<F> {
-    fn clone(&self) -> Self {
-        Self {
-            store: self.store.clone(),
-            head: self.head.clone(),
-            format: self.format.clone(),
-            coverage: self.coverage.clone(),
-        }
-    }
 }
 
 impl<F: Fold> LogStore<F> {

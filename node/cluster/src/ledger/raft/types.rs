@@ -4,7 +4,6 @@
 //! before the next, so many proposals share one sync only if they share an entry.
 
 use std::cmp::Ordering;
-use std::fmt;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
@@ -46,6 +45,8 @@ pub(crate) struct Group<E> {
 }
 
 /// openraft's type parameters for the ledger of `F`.
+#[derive(derive_more::Debug)]
+#[debug("Types")]
 pub(crate) struct Types<F>(PhantomData<fn() -> F>);
 
 pub(crate) type Entry<F> = openraft::Entry<Types<F>>;
@@ -64,12 +65,6 @@ impl<F: Fold> RaftTypeConfig for Types<F> {
 }
 
 // What openraft wants of its type parameters; derived, these would ask the same of `F`.
-
-impl<F> fmt::Debug for Types<F> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Types")
-    }
-}
 
 impl<F> Clone for Types<F> {
     fn clone(&self) -> Self {

@@ -60,8 +60,10 @@ pub struct AccessTokenRequest {
 }
 
 /// An access token that was made.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, derive_more::Debug)]
 #[serde(rename_all = "camelCase")]
+// Without the secret.
+#[debug("IssuedAccessToken({name}, {roles:?})")]
 pub struct IssuedAccessToken {
     /// The token: shown once and kept nowhere.
     pub token: String,
@@ -75,16 +77,6 @@ pub struct IssuedAccessToken {
     pub teams: Option<BTreeSet<String>>,
     /// Valid until then, milliseconds since 1970; absent: until it is revoked.
     pub expires_at: Option<u64>,
-}
-
-impl std::fmt::Debug for IssuedAccessToken {
-    /// Without the secret.
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("IssuedAccessToken")
-            .field("name", &self.name)
-            .field("roles", &self.roles)
-            .finish_non_exhaustive()
-    }
 }
 
 /// Whether a token opens anything.

@@ -198,20 +198,15 @@ pub struct TokenRequest {
 }
 
 /// A token with which one node may join, once.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema, derive_more::Debug)]
 #[serde(rename_all = "camelCase")]
+// Without the secret.
+#[debug("JoinToken(expires at {expires_at})")]
 pub struct JoinToken {
     /// The token: shown once and kept nowhere.
     pub token: String,
     /// Valid until then, milliseconds since 1970.
     pub expires_at: u64,
-}
-
-impl std::fmt::Debug for JoinToken {
-    /// Without the secret.
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("JoinToken").field("expires_at", &self.expires_at).finish_non_exhaustive()
-    }
 }
 
 /// A join token as the fleet knows it.

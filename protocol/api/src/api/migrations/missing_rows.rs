@@ -88,11 +88,8 @@ fn described(files: &LateFiles) -> String {
 
 fn named(names: &[String], count: u64) -> String {
     let first = &names[..names.len().min(NAMED)];
-    match count.saturating_sub(first.len() as u64) {
-        _ if first.is_empty() => String::new(),
-        0 => format!(" ({})", first.join(", ")),
-        more => format!(" ({} and {} more)", first.join(", "), shown::number(more)),
-    }
+    let listed = shown::and_more(first.join(", "), count.saturating_sub(first.len() as u64));
+    if first.is_empty() { String::new() } else { format!(" ({listed})") }
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::lifecycle::{FileBin, FileGroup, GroupKind, Partition, TargetFile};
+use skein_model::plan::pack::equal_bins;
 use skein_policy::Policy;
 
 use super::{Occasion, bytes_of};
@@ -153,15 +154,7 @@ fn clusters(index: &TableIndex, groups: &[&FileGroup], piles: &[Pile<'_>]) -> Ve
 }
 
 fn in_equal_bins(files: &[&TargetFile], file_bytes: u64) -> Vec<FileBin> {
-    let bytes = bytes_of(files.iter().copied());
-    let count = ((bytes + file_bytes / 4) / file_bytes.max(1)).max(1);
-    let mut bins: BTreeMap<u64, FileBin> = BTreeMap::new();
-    let mut before = 0;
-    for file in files {
-        bins.entry((before + file.bytes / 2) / bytes.div_ceil(count).max(1)).or_default().push((*file).clone());
-        before += file.bytes;
-    }
-    bins.into_values().collect()
+    equal_bins(files.iter().copied().cloned().collect(), |file| file.bytes, file_bytes)
 }
 
 /// Keeps the bytes that are written again and again in proportion to those that rounds add.

@@ -7,7 +7,7 @@ use skein_model::lifecycle::{
     FileId, LiveTable, LocationKey, Output, SourceContents, SourceEntry, SourceFolder, SourceListing, StoredFile,
     TargetFile,
 };
-use skein_model::omission::is_known_marker;
+use skein_model::omission::{is_known_marker, is_streaming_log_file};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::{DescribedBy, SourceFile};
 use skein_model::transactional::Folder;
@@ -254,12 +254,6 @@ impl HandoverFacts {
 fn is_marker(file: &StoredFile) -> bool {
     let name = file.key.name();
     is_known_marker(name) || file.path.strip_prefix(STREAMING_LOG) == Some(name) && is_streaming_log_file(name)
-}
-
-/// Spark's streaming log has batches such as `0` and `9.compact`, and hidden checksum and temporary files.
-fn is_streaming_log_file(name: &str) -> bool {
-    let batch = name.strip_suffix(".compact").unwrap_or(name);
-    batch.parse::<u64>().is_ok() || name.starts_with('.') && (name.ends_with(".crc") || name.ends_with(".tmp"))
 }
 
 /// The table that was handed over is gone or damaged.

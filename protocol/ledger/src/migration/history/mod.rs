@@ -16,7 +16,7 @@ use skein_model::problem::{Code, Problem};
 use super::tasks::Task;
 use super::{HistoryItem, Phase};
 use crate::cutover::CutoverStep;
-pub(crate) use sentence::with_reason;
+pub use sentence::with_reason;
 
 /// Something that happened to a migration. A `reason` is the one that a person gave, and may be empty.
 // Events are stored by their position: new ones go to the end.

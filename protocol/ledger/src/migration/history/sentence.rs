@@ -114,7 +114,8 @@ impl HistoryEvent {
 }
 
 /// A sentence, followed by a person's reason if there is one.
-pub(crate) fn with_reason(said: &str, reason: &str) -> String {
+#[must_use]
+pub fn with_reason(said: &str, reason: &str) -> String {
     if reason.is_empty() { said.to_owned() } else { format!("{said}: {reason}") }
 }
 

@@ -4,13 +4,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::facts::{ColumnFacts, Facts};
-use super::value::decimal;
 use crate::connection::LegacyEngine;
 use crate::evidence::{Difference, DifferenceKind};
 use crate::ids::ConnectionName;
 use crate::plan::witness_scope::{Rows, Scope};
 use crate::problem::Problem;
 use crate::sums::SignedSum;
+use crate::types::decimal_text;
 
 /// What every comparison with the legacy engine is called by.
 const COMPARED: &str = "what the legacy engine computes, against";
@@ -102,7 +102,7 @@ pub struct Pair {
 /// What is compared of one column: everything that both sides know.
 #[must_use]
 pub fn pairs(expected: &ColumnFacts, found: &ColumnFacts) -> Vec<Pair> {
-    let sum = |sum: Option<SignedSum>| sum.map(|sum| decimal(sum.0, found.scale));
+    let sum = |sum: Option<SignedSum>| sum.map(|sum| decimal_text(sum.0, found.scale.into()));
     let checksum = |sum: Option<SignedSum>| sum.map(|sum| sum.to_string());
     let bound = |text: &Option<String>| Some(text.clone().unwrap_or_else(|| "none".to_owned()));
     let bounded = expected.least.is_some() || found.least.is_some();

@@ -5,14 +5,13 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-use crate::time::civil::{date_parts, days_of};
-use crate::types::DataType;
+use crate::time::civil::{DAY_MICROS, date_text, parse_clock, parse_date, timestamp_text};
+use crate::types::{DataType, decimal_text};
 
 /// Characters of a text that are compared and shown; what is cut is cut on both sides.
 pub const MAX_SHOWN: usize = 256;
 /// Most digits of decimals that are added up: ten thousand million of them fit into 38.
 const MAX_SUMMED_DIGITS: u8 = 28;
-const MICROS_A_DAY: i64 = 86_400_000_000;
 
 /// A value that has an order.
 #[derive(Debug, Clone, PartialEq)]
@@ -97,10 +96,10 @@ impl Value {
             }
             DataType::Float => Self::Single(text.parse().ok()?),
             DataType::Double => Self::Double(text.parse().ok()?),
-            DataType::Date => Self::Date(date(text)?),
+            DataType::Date => Self::Date(parse_date(text)?),
             DataType::Timestamp | DataType::TimestampTz => {
                 let (day, time) = text.split_once([' ', 'T']).unwrap_or((text, "00:00:00"));
-                Self::Time(date(day)?.checked_mul(MICROS_A_DAY)?.checked_add(micros(time)?)?)
+                Self::Time(parse_date(day)?.checked_mul(DAY_MICROS)?.checked_add(parse_clock(time)?)?)
             }
             DataType::String | DataType::Char { .. } | DataType::Varchar { .. } => Self::text(text),
             DataType::Boolean
@@ -157,60 +156,15 @@ pub fn unscaled(text: &str, scale: u8) -> Option<i128> {
     number.parse::<i128>().ok().map(|number| sign * number)
 }
 
-/// A number with its point in its place.
-pub(crate) fn decimal(unscaled: i128, scale: u8) -> String {
-    let (sign, digits) = (if unscaled < 0 { "-" } else { "" }, unscaled.unsigned_abs().to_string());
-    if scale == 0 {
-        return format!("{sign}{digits}");
-    }
-    let scale = usize::from(scale);
-    let digits = format!("{digits:0>width$}", width = scale + 1);
-    let (whole, fraction) = digits.split_at(digits.len() - scale);
-    format!("{sign}{whole}.{fraction}")
-}
-
-/// Days since 1970 of `yyyy-MM-dd`; years beyond 9999 and before 0 have a sign.
-fn date(text: &str) -> Option<i64> {
-    let (sign, rest) = match text.strip_prefix('-') {
-        Some(rest) => (-1, rest),
-        None => (1, text.strip_prefix('+').unwrap_or(text)),
-    };
-    let mut parts = rest.splitn(3, '-').map(|part| part.parse::<i64>().ok());
-    let (year, month, day) = (sign * parts.next()??, parts.next()??, parts.next()??);
-    ((1..=12).contains(&month) && (1..=31).contains(&day) && year.abs() < 1_000_000).then(|| days_of(year, month, day))
-}
-
-/// Microseconds of `HH:mm:ss` with up to nine digits of a fraction, of which those beyond the sixth are cut off.
-fn micros(text: &str) -> Option<i64> {
-    let (clock, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let mut parts = clock.splitn(3, ':').map(|part| part.parse::<i64>().ok());
-    let (hour, minute, second) = (parts.next()??, parts.next()??, parts.next()??);
-    let cut = &fraction[..fraction.len().min(6)];
-    let fraction = if cut.is_empty() { 0 } else { format!("{cut:0<6}").parse::<i64>().ok()? };
-    Some(((hour * 60 + minute) * 60 + second) * 1_000_000 + fraction)
-}
-
 impl fmt::Display for Value {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let day = |days: i64| {
-            let (year, month, day) = date_parts(days);
-            format!("{year:04}-{month:02}-{day:02}")
-        };
         match self {
-            Self::Number { unscaled, scale } => f.write_str(&decimal(*unscaled, *scale)),
+            Self::Number { unscaled, scale } => f.write_str(&decimal_text(unscaled, (*scale).into())),
             // Both zeros are one value.
             Self::Single(value) => write!(f, "{}", value + 0.0),
             Self::Double(value) => write!(f, "{}", value + 0.0),
-            Self::Date(days) => f.write_str(&day(*days)),
-            Self::Time(time) => {
-                let (days, micros) = (time.div_euclid(MICROS_A_DAY), time.rem_euclid(MICROS_A_DAY));
-                let seconds = micros / 1_000_000;
-                write!(f, "{} {:02}:{:02}:{:02}", day(days), seconds / 3_600, seconds / 60 % 60, seconds % 60)?;
-                match format!("{:06}", micros % 1_000_000).trim_end_matches('0') {
-                    "" => Ok(()),
-                    fraction => write!(f, ".{fraction}"),
-                }
-            }
+            Self::Date(days) => f.write_str(&date_text(*days)),
+            Self::Time(micros) => f.write_str(&timestamp_text(*micros)),
             Self::Text(text) => f.write_str(text),
         }
     }
@@ -261,9 +215,9 @@ mod tests {
     #[test]
     fn days_and_dates_are_inverse() {
         for day in (-1_000_000..3_000_000).step_by(367) {
-            assert_eq!(date(&Value::Date(day).to_string()), Some(day));
+            assert_eq!(parse_date(&Value::Date(day).to_string()), Some(day));
         }
-        assert_eq!((date("1970-01-01"), date("2000-03-01")), (Some(0), Some(11_017)));
+        assert_eq!((parse_date("1970-01-01"), parse_date("2000-03-01")), (Some(0), Some(11_017)));
     }
 
     #[test]

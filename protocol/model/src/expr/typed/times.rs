@@ -3,10 +3,8 @@
 //! What all versions of Hive and Spark read in the same way has a value; what none of them reads has none; the rest is in
 //! doubt: `2024-02-30` is the first of March for Hive 2 and 3, and null for Hive 4 and Spark.
 
-use crate::time::civil::{date_parts, days_of};
-
-/// Microseconds of a day.
-pub const DAY_MICROS: i64 = 86_400_000_000;
+pub use crate::time::civil::{DAY_MICROS, date_text, timestamp_text};
+use crate::time::civil::{days_of, is_date};
 
 /// A text that is a date or timestamp for some versions of Hive or Spark, and another or none for others.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -16,40 +14,10 @@ pub struct Doubt(pub String);
 /// Days since 1970-01-01 of a date in the Gregorian calendar, if there is such a day.
 #[must_use]
 pub fn days(year: i64, month: i64, day: i64) -> Option<i32> {
-    if !(1..=12).contains(&month) || day < 1 || day > days_of_month(year, month) {
+    if !is_date(year, month, day) {
         return None;
     }
     i32::try_from(days_of(year, month, day)).ok()
-}
-
-fn days_of_month(year: i64, month: i64) -> i64 {
-    match month {
-        2 if year % 4 == 0 && (year % 100 != 0 || year % 400 == 0) => 29,
-        2 => 28,
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    }
-}
-
-/// A date as text.
-#[must_use]
-pub fn date_text(days: i32) -> String {
-    let (year, month, day) = date_parts(i64::from(days));
-    format!("{year:04}-{month:02}-{day:02}")
-}
-
-/// A timestamp as text, without zeros at its end.
-#[must_use]
-pub fn timestamp_text(micros: i64) -> String {
-    let (year, month, day) = date_parts(micros.div_euclid(DAY_MICROS));
-    let of_day = micros.rem_euclid(DAY_MICROS);
-    let (seconds, fraction) = (of_day / 1_000_000, of_day % 1_000_000);
-    let (hour, minute, second) = (seconds / 3600, seconds / 60 % 60, seconds % 60);
-    let text = format!("{year:04}-{month:02}-{day:02} {hour:02}:{minute:02}:{second:02}");
-    match fraction {
-        0 => text,
-        _ => format!("{text}.{}", format!("{fraction:06}").trim_end_matches('0')),
-    }
 }
 
 /// Reads digits at the start: how many of them, and what follows.

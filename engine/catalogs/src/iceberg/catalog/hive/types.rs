@@ -2,8 +2,10 @@
 //!
 //! In: fields of a schema. Out: columns. Source: the table "Hive Integration" of Iceberg's documentation.
 
-use iceberg::spec::{NestedField, PrimitiveType, Type};
+use iceberg::spec::PrimitiveType::{Time, TimestampNs, Timestamptz, TimestamptzNs, Uuid};
+use iceberg::spec::{NestedField, Type};
 
+use crate::iceberg::schema::plan_type;
 use crate::metastore::Column;
 
 /// A column, for a catalog that has a type for timestamps with `zones` or one that has none.
@@ -13,9 +15,11 @@ pub(crate) fn column(field: &NestedField, zones: bool) -> Column {
 
 fn text(of: &Type, zones: bool) -> String {
     match of {
-        Type::Primitive(primitive) => self::primitive(primitive, zones),
-        // Skein writes no such column.
-        Type::Variant(_) => "unknown".to_owned(),
+        Type::Primitive(Timestamptz | TimestamptzNs) if zones => "timestamp with local time zone".to_owned(),
+        Type::Primitive(Timestamptz | TimestamptzNs | TimestampNs) => "timestamp".to_owned(),
+        Type::Primitive(Time | Uuid) => "string".to_owned(),
+        // Skein writes no column whose type is unknown.
+        Type::Primitive(_) | Type::Variant(_) => plan_type(of).map_or("unknown".to_owned(), |known| known.to_string()),
         Type::List(list) => format!("array<{}>", text(&list.element_field.field_type, zones)),
         Type::Map(map) => {
             format!("map<{},{}>", text(&map.key_field.field_type, zones), text(&map.value_field.field_type, zones))
@@ -26,24 +30,6 @@ fn text(of: &Type, zones: bool) -> String {
             format!("struct<{}>", fields.collect::<Vec<_>>().join(","))
         }
     }
-}
-
-fn primitive(of: &PrimitiveType, zones: bool) -> String {
-    match of {
-        PrimitiveType::Boolean => "boolean",
-        PrimitiveType::Int => "int",
-        PrimitiveType::Long => "bigint",
-        PrimitiveType::Float => "float",
-        PrimitiveType::Double => "double",
-        PrimitiveType::Date => "date",
-        PrimitiveType::Timestamptz | PrimitiveType::TimestamptzNs if zones => "timestamp with local time zone",
-        PrimitiveType::Timestamp | PrimitiveType::TimestampNs => "timestamp",
-        PrimitiveType::Timestamptz | PrimitiveType::TimestamptzNs => "timestamp",
-        PrimitiveType::Time | PrimitiveType::String | PrimitiveType::Uuid => "string",
-        PrimitiveType::Fixed(_) | PrimitiveType::Binary => "binary",
-        PrimitiveType::Decimal { precision, scale } => return format!("decimal({precision},{scale})"),
-    }
-    .to_owned()
 }
 
 #[cfg(test)]

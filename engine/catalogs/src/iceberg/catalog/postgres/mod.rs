@@ -18,7 +18,8 @@ use skein_model::problem::{Code, Problem};
 use tokio_postgres::error::SqlState;
 use tokio_postgres::{Error, Transaction};
 
-use super::{Catalog, Listed, TABLE_TYPE, of_row};
+use super::sql::{DELETE, LOCATION, UPDATE, insert_table, select_tables};
+use super::{Catalog, Listed, of_row};
 use crate::iceberg::head;
 
 mod connection;
@@ -28,12 +29,6 @@ use connection::Open;
 /// How long a whole step may take: far below the life of a tombstone, which outlives every step.
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
 
-const LOCATION: &str = "SELECT coalesce(metadata_location, '') FROM iceberg_tables \
-    WHERE catalog_name = $1 AND table_namespace = $2 AND table_name = $3";
-const UPDATE: &str = "UPDATE iceberg_tables SET metadata_location = $5, previous_metadata_location = $4 \
-    WHERE catalog_name = $1 AND table_namespace = $2 AND table_name = $3 AND metadata_location = $4";
-const DELETE: &str = "DELETE FROM iceberg_tables \
-    WHERE catalog_name = $1 AND table_namespace = $2 AND table_name = $3 AND metadata_location = $4";
 const NAMESPACE: &str = "INSERT INTO iceberg_namespace_properties (catalog_name, namespace, property_key, property_value) \
     VALUES ($1, $2, 'exists', 'true') ON CONFLICT DO NOTHING";
 
@@ -138,10 +133,8 @@ impl Catalog for PostgresCatalog {
     }
 
     fn tables(&self) -> Result<Vec<Listed>, Failure> {
-        let all = "SELECT table_namespace, table_name, coalesce(metadata_location, '') FROM iceberg_tables WHERE catalog_name = $1";
-        let tables = format!("{all} AND coalesce(iceberg_type, '{TABLE_TYPE}') = '{TABLE_TYPE}'");
         self.change(async |transaction, has_type| {
-            let rows = transaction.query(if has_type { tables.as_str() } else { all }, &[&self.name]).await?;
+            let rows = transaction.query(&select_tables(has_type), &[&self.name]).await?;
             rows.iter().map(|row| Ok(of_row(row.try_get(0)?, row.try_get(1)?, row.try_get(2)?))).collect()
         })
     }
@@ -150,19 +143,16 @@ impl Catalog for PostgresCatalog {
         let (name, location) = (&request.name, &request.metadata_location);
         self.change(async |transaction, has_type| {
             if let Some(tombstone) = &request.replacing {
-                let of = [&self.name, &name.database, &name.table, tombstone, location];
+                let of = [location, tombstone, &self.name, &name.database, &name.table];
                 if transaction.execute_raw(UPDATE, of).await? == 1 {
                     return Ok(Registered::Now);
                 }
             }
             transaction.execute_raw(NAMESPACE, [&self.name, &name.database]).await?;
-            let (column, value) =
-                if has_type { (", iceberg_type", format!(", '{TABLE_TYPE}'")) } else { Default::default() };
-            let insert = format!(
-                "INSERT INTO iceberg_tables (catalog_name, table_namespace, table_name, metadata_location{column}) \
-                 VALUES ($1, $2, $3, $4{value}) ON CONFLICT DO NOTHING"
-            );
-            let added = transaction.execute_raw(&insert, [&self.name, &name.database, &name.table, location]).await?;
+
+            let added = transaction
+                .execute_raw(&insert_table(has_type), [&self.name, &name.database, &name.table, location])
+                .await?;
             Ok(if added == 1 { Registered::Now } else { Registered::NameTaken })
         })
     }
@@ -182,7 +172,7 @@ impl Catalog for PostgresCatalog {
     /// An update that matches no row still needs the right to update.
     fn probe_commit(&self, name: &TableName) -> Result<(), Failure> {
         const NO_LOCATION: &str = "skein_check";
-        let of = [self.name.as_str(), &name.database, &name.table, NO_LOCATION, NO_LOCATION];
+        let of = [NO_LOCATION, NO_LOCATION, &self.name, &name.database, &name.table];
         self.change(async |transaction, _| transaction.execute_raw(UPDATE, of).await).map(drop)
     }
 
@@ -195,7 +185,7 @@ impl Catalog for PostgresCatalog {
         self.change(async |transaction, _| {
             let done = match &request.replacement {
                 Some(replacement) => {
-                    let of = [&self.name, &name.database, &name.table, expected, replacement];
+                    let of = [replacement, expected, &self.name, &name.database, &name.table];
                     transaction.execute_raw(UPDATE, of).await?
                 }
                 None => transaction.execute_raw(DELETE, [&self.name, &name.database, &name.table, expected]).await?,

@@ -13,7 +13,7 @@ use skein_engine_storage::files::Files;
 use skein_model::data_plane::{Failure, Service};
 use skein_model::problem::{Code, Problem};
 
-use super::super::SQL_TABLES;
+use super::super::sql::SQL_TABLES;
 
 /// How long a statement waits for other writers of the catalog. Their transactions are short; a longer lock is a
 /// program that hangs, and the caller tries again later anyway.

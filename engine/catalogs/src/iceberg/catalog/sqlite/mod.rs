@@ -17,7 +17,8 @@ use skein_engine_storage::threads::lock;
 use skein_model::data_plane::{Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced};
 use skein_model::ids::TableName;
 
-use super::{Catalog, Listed, TABLE_TYPE, of_row};
+use super::sql::{DELETE, LOCATION, UPDATE, insert_table, select_tables};
+use super::{Catalog, Listed, of_row};
 use crate::iceberg::head;
 
 mod connection;
@@ -77,10 +78,8 @@ impl SqliteCatalog {
     }
 
     fn location_in(&self, connection: &rusqlite::Connection, name: &TableName) -> rusqlite::Result<Option<String>> {
-        let sql = "SELECT coalesce(metadata_location, '') FROM iceberg_tables \
-                   WHERE catalog_name = ?1 AND table_namespace = ?2 AND table_name = ?3";
         connection
-            .prepare_cached(sql)?
+            .prepare_cached(LOCATION)?
             .query_row(params![self.name, name.database, name.table], |row| row.get(0))
             .optional()
     }
@@ -138,8 +137,9 @@ impl SqliteCatalog {
             return Ok(Registered::Now);
         }
         self.ensure_namespace(transaction, &request.name.database)?;
-        let added = self.insert(transaction, has_type, &request.name, &request.metadata_location)?;
-        Ok(if added { Registered::Now } else { Registered::NameTaken })
+        let values = params![self.name, request.name.database, request.name.table, request.metadata_location];
+        let added = transaction.prepare_cached(&insert_table(has_type))?.execute(values)?;
+        Ok(if added == 1 { Registered::Now } else { Registered::NameTaken })
     }
 
     fn update(
@@ -149,29 +149,8 @@ impl SqliteCatalog {
         expected: &str,
         replacement: &str,
     ) -> rusqlite::Result<bool> {
-        let sql = "UPDATE iceberg_tables SET metadata_location = ?5, previous_metadata_location = ?4 \
-                   WHERE catalog_name = ?1 AND table_namespace = ?2 AND table_name = ?3 AND metadata_location = ?4";
-        let mut statement = transaction.prepare_cached(sql)?;
-        Ok(statement.execute(params![self.name, name.database, name.table, expected, replacement])? == 1)
-    }
-
-    fn insert(
-        &self,
-        transaction: &Transaction<'_>,
-        has_type: bool,
-        name: &TableName,
-        location: &str,
-    ) -> rusqlite::Result<bool> {
-        let columns = "INSERT INTO iceberg_tables (catalog_name, table_namespace, table_name, metadata_location, previous_metadata_location";
-        let sql = match has_type {
-            true => {
-                format!("{columns}, iceberg_type) VALUES (?1, ?2, ?3, ?4, NULL, '{TABLE_TYPE}') ON CONFLICT DO NOTHING")
-            }
-            // Catalogs of older writers have no views, and no column that tells them apart.
-            false => format!("{columns}) VALUES (?1, ?2, ?3, ?4, NULL) ON CONFLICT DO NOTHING"),
-        };
-        let mut statement = transaction.prepare_cached(&sql)?;
-        Ok(statement.execute(params![self.name, name.database, name.table, location])? == 1)
+        let values = params![replacement, expected, self.name, name.database, name.table];
+        Ok(transaction.prepare_cached(UPDATE)?.execute(values)? == 1)
     }
 
     /// A namespace exists when it has a property; `exists` is the one that other writers give it.
@@ -192,10 +171,7 @@ impl Catalog for SqliteCatalog {
     fn tables(&self) -> Result<Vec<Listed>, Failure> {
         let mut slot = self.slot();
         let Some(open) = Open::existing(&mut slot, &self.path)? else { return Ok(Vec::new()) };
-        let all = "SELECT table_namespace, table_name, coalesce(metadata_location, '') FROM iceberg_tables WHERE catalog_name = ?1";
-        let tables = format!("{all} AND coalesce(iceberg_type, '{TABLE_TYPE}') = '{TABLE_TYPE}'");
-        let sql = if open.has_type { &tables } else { all };
-        let found = open.connection.prepare_cached(sql).and_then(|mut statement| {
+        let found = open.connection.prepare_cached(&select_tables(open.has_type)).and_then(|mut statement| {
             statement.query_map(params![self.name], |row| Ok(of_row(row.get(0)?, row.get(1)?, row.get(2)?)))?.collect()
         });
         found.map_err(|error| self.given_up(&mut slot, failed(&self.path, &error)))
@@ -229,8 +205,7 @@ impl Catalog for SqliteCatalog {
             let done = match &request.replacement {
                 Some(replacement) => self.update(transaction, name, &request.expected, replacement)?,
                 None => {
-                    let sql = "DELETE FROM iceberg_tables WHERE catalog_name = ?1 AND table_namespace = ?2 AND table_name = ?3 AND metadata_location = ?4";
-                    transaction.execute(sql, params![self.name, name.database, name.table, request.expected])? == 1
+                    transaction.execute(DELETE, params![self.name, name.database, name.table, request.expected])? == 1
                 }
             };
             if done {

@@ -87,11 +87,11 @@ impl DiffGroup {
     #[must_use]
     pub fn title(&self, most: usize) -> String {
         let names = &self.names[..self.names.len().min(most)];
-        let listed = names.join(", ");
-        match self.tables.saturating_sub(names.len() as u64) {
-            0 if self.tables == 1 => listed,
-            0 => format!("{} tables: {listed}", shown::number(self.tables)),
-            more => format!("{} tables: {listed} and {} more", shown::number(self.tables), shown::number(more)),
+        let listed = shown::and_more(names.join(", "), self.tables.saturating_sub(names.len() as u64));
+        if self.tables == 1 && !names.is_empty() {
+            listed
+        } else {
+            format!("{} tables: {listed}", shown::number(self.tables))
         }
     }
 
