@@ -182,7 +182,9 @@ impl SeenValues {
                 self.kinds |= STRING;
                 self.counts.add_string(text);
                 let (other, bit) = if mark == b',' { (b'.', POINT) } else { (b',', COMMA) };
-                if Numeral::parse(text.trim(), other).is_some_and(|numeral| numeral.may_be_grouped()) {
+                if Numeral::parse(text.trim().trim_start_matches('+'), other)
+                    .is_some_and(|numeral| numeral.may_be_grouped())
+                {
                     self.foreign_marks |= bit;
                 }
             }
