@@ -45,14 +45,15 @@ pub(super) fn change_by_batches(
         Some(follow) => follow.contexts.iter().cloned().collect(),
         None => plan.partitions().into_iter().map(|(partition, files)| (partition, files.context)).collect(),
     };
-    let sums = FileSums::of(results);
+    let sums = FileSums::of(plan, results);
     let mut added = Vec::new();
     for (batch, result) in crate::packing::units(plan).zip(results) {
         if result.replaced.is_some() {
             let carried = |file| FileGroup::new(GroupId(run, 0), GroupKind::Carried, vec![TargetFile::of(file)]);
             added.extend(result.files.iter().map(carried));
         } else {
-            added.extend(groups_of_batch(plan, sources_of(plan, batch, &contexts, &sums), result));
+            let sums = FileSums::are_in(result).then_some(&sums);
+            added.extend(groups_of_batch(plan, sources_of(plan, batch, &contexts, sums), result));
         }
     }
     for (number, group) in (0..).zip(&mut added) {
@@ -92,7 +93,12 @@ fn displace(
     }
 }
 
-fn sources_of(plan: &Plan, batch: &Batch, contexts: &BTreeMap<Partition, u64>, sums: &FileSums) -> Vec<GroupSource> {
+fn sources_of(
+    plan: &Plan,
+    batch: &Batch,
+    contexts: &BTreeMap<Partition, u64>,
+    sums: Option<&FileSums>,
+) -> Vec<GroupSource> {
     let mut read: BTreeMap<&Partition, BTreeMap<FileId, u32>> = BTreeMap::new();
     let files = &plan.source.files;
     for input in batch.inputs.iter().filter(|input| (input.file as usize) < files.len()) {
@@ -102,7 +108,7 @@ fn sources_of(plan: &Plan, batch: &Batch, contexts: &BTreeMap<Partition, u64>, s
     let source = |(partition, files): (&Partition, BTreeMap<FileId, u32>)| GroupSource {
         context: contexts.get(partition).copied().unwrap_or(0),
         partition: partition.clone(),
-        digests: files.values().filter_map(|position| sums.digest(plan, *position)).collect(),
+        digests: files.values().filter_map(|position| sums?.digest(plan, *position)).collect(),
         files: files.into_keys().collect(),
         counts: None,
     };

@@ -27,7 +27,7 @@ use crate::evidence::{BatchEvidence, RuleCheck};
 use crate::glob::DatabaseScope;
 use crate::hash::Hash256;
 use crate::ids::{Attempt, BatchId, ConnectionName, Epoch, MigrationId, Run, TableName, TableUuid};
-use crate::lifecycle::{FileShare, Partition, PartitionScope};
+use crate::lifecycle::{FileId, FileShare, Partition, PartitionScope};
 use crate::plan::Plan;
 use crate::problem::{Code, Problem};
 use crate::sums::{RowCounts, RowSum, Sum128};
@@ -266,9 +266,10 @@ pub struct BatchResult {
     pub profiles: Option<Vec<crate::anomaly::PartitionProfile>>,
     /// Present if the batch infers types.
     pub inference: Option<Box<crate::source::BatchSurvey>>,
-    /// The rows that it has read of each source file, by the file's position in the plan. Empty in a plan of very many files.
+    /// The rows that it has read of each source file. Empty in a plan of very many files. A later plan may keep this result and
+    /// number its files differently, so they are named by id.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub file_sums: Vec<(u32, RowSum)>,
+    pub file_sums: Vec<(FileId, RowSum)>,
 }
 
 /// Asks for manifests and a metadata file over staged data files.

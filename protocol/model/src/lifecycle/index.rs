@@ -161,6 +161,8 @@ pub struct FileDigest {
     pub rows: u64,
     /// A short hash of its table's name.
     pub table: u64,
+    /// A short hash of the columns that it was read and written with. Other columns give the same rows another checksum.
+    pub columns: u64,
 }
 
 /// A data file of the published table.

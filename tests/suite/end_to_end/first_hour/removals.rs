@@ -150,3 +150,31 @@ fn an_append_that_created_its_table_refuses_a_copied_file_and_takes_back_a_resto
     shell(folder, "cp t/week1.csv 't/week1 (1).csv'").ended_with(0);
     assert!(copy(folder, append, 3).contains("same row count and checksum"));
 }
+
+#[test]
+fn an_append_refuses_a_copied_file_after_a_kept_batch_and_after_a_new_column() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let write = |name: &str, columns: &str| {
+        let table = format!("pa.table(dict({columns}, at=pa.array([1], pa.timestamp(\"ns\"))))");
+        let program = format!("import pyarrow as pa, pyarrow.parquet as pq; pq.write_table({table}, \"t/{name}\")");
+        shell(folder, &format!("mkdir -p t; \"$PYTHON\" -c '{program}'")).ended_with(0);
+    };
+    let append = "{target: {ifExists: append}, accept: [shortenedValues]}";
+    let refuses_a_copy = || {
+        shell(folder, "cp t/mm.parquet t/zz.parquet").ended_with(0);
+        assert!(copy(folder, append, 3).contains("same row count and checksum"));
+        shell(folder, "rm t/zz.parquet").ended_with(0);
+    };
+    write("mm.parquet", "k=[1]");
+    assert!(copy(folder, "{target: {ifExists: append}}", 3).contains("LOSS_NOT_ACCEPTED"));
+    // The new file takes the position of the one whose batch is kept.
+    write("aa.parquet", "k=[2]");
+    copy(folder, append, 0);
+    refuses_a_copy();
+
+    write("wider.parquet", "k=[3], more=[4]");
+    paste(folder, &copy(folder, append, 3), "approve");
+    refuses_a_copy();
+    assert!(copy(folder, append, 0).contains("3 rows"));
+}

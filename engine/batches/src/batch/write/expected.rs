@@ -7,6 +7,7 @@ use skein_engine_rows::extremes::Columns;
 use skein_engine_rows::types::source_schema;
 use skein_engine_storage::failure::OrInternal;
 use skein_model::data_plane::Failure;
+use skein_model::lifecycle::FileId;
 use skein_model::plan::{Origin, Plan};
 use skein_model::sums::RowSum;
 
@@ -30,13 +31,13 @@ pub(crate) struct Expected {
 impl Expected {
     /// The sums by which a copy of a source file is recognised. Their digests become table properties, with which a reader could
     /// confirm a guess of a hidden value. A plan that hides values therefore gets the sums of the rows as written.
-    pub(crate) fn file_sums(&self, plan: &Plan, passed: &RowPassTotals<'_>) -> Vec<(u32, RowSum)> {
+    pub(crate) fn file_sums(&self, plan: &Plan, passed: &RowPassTotals<'_>) -> Vec<(FileId, RowSum)> {
         let is_plain_copy = plan.change.is_none() && plan.merged.is_empty() && !plan.kind().is_round();
         if is_plain_copy && plan.source.files.len() > MAX_SUMMED_FILES {
             return Vec::new();
         }
         let sums = if plan.withholds_values() { &self.by_file } else { &passed.file_sums };
-        sums.clone().into_iter().collect()
+        sums.iter().filter_map(|(file, rows)| Some((plan.source.files.get(*file as usize)?.id(), *rows))).collect()
     }
 }
 

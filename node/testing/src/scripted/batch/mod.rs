@@ -182,7 +182,8 @@ fn apply_rules(
         Made::Data { moved, rejected, evidence } => {
             running.result.evidence = *evidence;
             for file in rows.chunk_by(|one, other| one.file == other.file) {
-                running.result.file_sums.push((file[0].file, rows::sum_of(file)));
+                let source = plan.source.files.get(file[0].file as usize);
+                running.result.file_sums.extend(source.map(|source| (source.id(), rows::sum_of(file))));
             }
             (moved, rejected)
         }

@@ -35,7 +35,7 @@ pub use earlier::{EarlierLoad, earlier_loads, rival};
 pub use merged::MergedOrigins;
 pub use repeats::check_repeats;
 pub use rows::LoadedRows;
-pub(super) use rows::{FileSums, compares_files};
+pub(super) use rows::{FileSums, columns_tag, compares_files};
 
 /// The value by which a person says that a load has no rows in common with any other.
 const NONE: &str = "none";

@@ -4,7 +4,8 @@
 //! refused, unless it also takes the rows of `jan.csv` out, as after a rename. A merge compares only the files of different tables,
 //! because equal files within one table are that table's content. For the same reason, a plain copy compares nothing.
 //!
-//! The index has the digests of the published files. If a new file has the size of one without a digest, the round reads both.
+//! The index has the digests of the published files. If a new file has the size of one that lacks a digest for today's
+//! columns, the round reads both.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -85,7 +86,7 @@ fn refusal(plan: &Plan, part: &LoadedPart, twin: Option<&LoadedPart>, statement:
     let place = if exists { "on the table" } else { "in the policy's target.tableProperties" };
     let next = format!(
         "remove a copied file from the source, or leave a copied table out with the policy's source.exclude. If all equal files \
-         of these sources belong in the table, set the property {statement} to \"true\" {place}. Then retry"
+         of these sources belong in the table, also future ones, set the property {statement} to \"true\" {place}. Then retry"
     );
     collision(plan, why, next)
 }

@@ -38,32 +38,42 @@ pub(in crate::lifecycle) fn compares_files(plan: &Plan, mode: Option<ChangeMode>
     mode == Some(ChangeMode::Append) || !plan.merged.is_empty()
 }
 
-/// The sums of the source files that a run has read, by position in its plan. Empty if the batches have not summed them.
-pub(in crate::lifecycle) struct FileSums(BTreeMap<u32, RowSum>);
+/// The [`FileDigest::columns`] of the files that `plan` reads.
+pub(in crate::lifecycle) fn columns_tag(plan: &Plan) -> u64 {
+    let source = plan.source.columns.iter().map(|column| (&column.name, &column.data_type));
+    let target = plan.target.columns.iter().map(|column| (&column.name, &column.data_type));
+    let columns: String = source.chain(target).map(|(name, data_type)| format!("{name}\0{data_type}\0")).collect();
+    Hash256::of(columns.as_bytes()).first_word() >> 32
+}
+
+/// The sums of the source files that a run has read.
+pub(in crate::lifecycle) struct FileSums {
+    sums: BTreeMap<FileId, RowSum>,
+    columns: u64,
+}
 
 impl FileSums {
-    pub(in crate::lifecycle) fn of(results: &[BatchResult]) -> Self {
-        let mut files: BTreeMap<u32, RowSum> = BTreeMap::new();
+    pub(in crate::lifecycle) fn of(plan: &Plan, results: &[BatchResult]) -> Self {
+        let mut sums: BTreeMap<FileId, RowSum> = BTreeMap::new();
         for result in results.iter().filter(|result| result.replaced.is_none()) {
-            if !result.evidence.summed {
-                return Self(BTreeMap::new());
-            }
             for (file, rows) in &result.file_sums {
-                files.entry(*file).or_default().merge(rows);
+                sums.entry(*file).or_default().merge(rows);
             }
         }
-        Self(files)
+        Self { sums, columns: columns_tag(plan) }
     }
 
+    /// Whether a batch has summed its files. One that sums may report none, but only if it has kept no row.
+    pub(in crate::lifecycle) fn are_in(result: &BatchResult) -> bool {
+        result.evidence.summed && (!result.file_sums.is_empty() || result.evidence.kept.rows == 0)
+    }
+
+    /// The digest of the file at `position`, whose batch has [summed it](Self::are_in).
     pub(in crate::lifecycle) fn digest(&self, plan: &Plan, position: u32) -> Option<FileDigest> {
-        if self.0.is_empty() {
-            return None;
-        }
-        Some(FileDigest {
-            table: table_tag(&plan.table_of(position)?.0.dataset),
-            file: plan.source.files.at(position as usize).id(),
-            rows: digest(self.0.get(&position).copied().unwrap_or_default()),
-        })
+        let table = table_tag(&plan.table_of(position)?.0.dataset);
+        let file = plan.source.files.at(position as usize).id();
+        let rows = digest(self.sums.get(&file).copied().unwrap_or_default());
+        Some(FileDigest { file, rows, table, columns: self.columns })
     }
 }
 
@@ -143,7 +153,7 @@ impl LoadedRows {
         if !is_load || !copies().all(|result| result.evidence.summed) {
             return Self::default();
         }
-        let files = FileSums::of(results);
+        let files = FileSums::of(plan, results);
         let mut tables: BTreeMap<&TableName, RowSum> = BTreeMap::new();
         for result in copies() {
             for share in result.evidence.sources.iter().filter(|share| share.kept.rows > 0) {
@@ -154,15 +164,18 @@ impl LoadedRows {
         // The batches sum each file in the same way.
         let total = if plan.withholds_values() { written } else { copies().map(|one| one.evidence.source).sum() };
         let mut loaded = Self { is_append: mode == Some(ChangeMode::Append), ..Self::default() };
-        if files.0.values().map(|file| file.rows).sum::<u64>() == total.rows {
+        if files.sums.values().map(|file| file.rows).sum::<u64>() == total.rows {
             loaded.extent = DigestExtent::Complete;
         }
         let is_traced = compares_files(plan, mode);
-        for (position, rows) in files.0.iter().filter(|(_, rows)| rows.rows > 0) {
-            match files.digest(plan, *position) {
-                Some(file) if is_traced => loaded.parts.push(LoadedPart::of_file(file)),
-                _ => loaded.add(*rows, None),
+        if is_traced {
+            for (position, file) in (0..).zip(&plan.source.files) {
+                if files.sums.get(&file.id()).is_some_and(|rows| rows.rows > 0) {
+                    loaded.parts.extend(files.digest(plan, position).map(LoadedPart::of_file));
+                }
             }
+        } else {
+            files.sums.values().for_each(|rows| loaded.add(*rows, None));
         }
         let of_all_tables: RowSum = tables.values().copied().sum();
         if is_traced && let Some(round) = plan.round() {

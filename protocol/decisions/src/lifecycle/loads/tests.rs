@@ -121,13 +121,15 @@ fn loaded_on(index: &TableIndex, plan: &Plan, files: &[u128]) -> LoadedRows {
 }
 
 fn result_of(plan: &Plan, files: &[u128]) -> BatchResult {
+    // Some tests name more checksums than their plan has files.
+    let ids = plan.source.files.iter().map(|file| file.id()).chain(0..);
     let mut result =
-        BatchResult { file_sums: (0..).zip(files.iter().copied().map(rows)).collect(), ..BatchResult::default() };
+        BatchResult { file_sums: ids.zip(files.iter().copied().map(rows)).collect(), ..BatchResult::default() };
     result.evidence.summed = true;
     result.evidence.source = files.iter().copied().map(rows).sum();
     result.evidence.found = result.evidence.source;
     if !plan.merged.is_empty() {
-        for (file, read) in result.file_sums.clone() {
+        for (file, (_, read)) in (0..).zip(result.file_sums.clone()) {
             let dataset = plan.table_of(file).unwrap().0.dataset.clone();
             result.evidence.sources.push(SourceEvidence { dataset, read, kept: read });
         }
@@ -397,10 +399,11 @@ fn index_of_known_load(loaded: &Plan) -> TableIndex {
 
 /// The same, where the files have these checksums.
 fn index_with_sums(loaded: &Plan, sums: &[u128]) -> TableIndex {
-    let sums = FileSums::of(&[result_of(loaded, sums)]);
+    let has_sums = !sums.is_empty();
+    let sums = FileSums::of(loaded, &[result_of(loaded, sums)]);
     let mut group = FileGroup::new(GroupId(Run(1), 0), GroupKind::Copied, Vec::new());
     for (position, file) in (0..).zip(&loaded.source.files) {
-        let digests = Vec::from_iter(sums.digest(loaded, position));
+        let digests = if has_sums { Vec::from_iter(sums.digest(loaded, position)) } else { Vec::new() };
         let files = vec![file.id()];
         group.sources.push(GroupSource { files, partition: file.partition, digests, ..GroupSource::default() });
     }

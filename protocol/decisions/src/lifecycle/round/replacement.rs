@@ -49,7 +49,7 @@ impl RoundPlanner {
             (Outdated::FilesWith(columns), Some(inspection)) => files_without(inspection, columns),
             _ => BTreeSet::new(),
         };
-        let originals = inspection.map(|inspection| self.possible_originals(&inspection.files)).unwrap_or_default();
+        let originals = inspection.map(|inspection| self.possible_originals(inspection, change)).unwrap_or_default();
         let mut stale = Vec::new();
         let mut current = Vec::new();
         let mut outdated = BTreeSet::new();
@@ -78,21 +78,25 @@ impl RoundPlanner {
         Replacement { replaced: reread.spread(stale, current), outdated }
     }
 
-    /// The published files without a digest of which a new file may be a copy, because it has their size. Reading them again gives
-    /// them a digest, so that the commit can [compare](loads::check_repeats) their rows.
-    fn possible_originals(&self, files: &SourceFiles) -> BTreeSet<FileId> {
+    /// The published files of which a new file may be a copy, because it has their size, and which lack a digest for today's columns.
+    /// Reading them again gives them one, so that the commit can [compare](loads::check_repeats) their rows.
+    fn possible_originals(&self, inspection: &Inspection, change: &RulesChange) -> BTreeSet<FileId> {
         let rules = &self.index.rules;
         let mode = rules.change_mode().or(self.policy.spec.target.change_mode());
         if self.is_late || !rules.checks.batch_checksum || !loads::compares_files(rules, mode) {
             return BTreeSet::new();
         }
+        let keeps_columns =
+            change.outdated == Outdated::Nothing && inspection.columns.len() == rules.source.columns.len();
+        let columns = keeps_columns.then(|| loads::columns_tag(rules));
         let mut published = BTreeSet::new();
         let mut with_digest = BTreeSet::new();
         for source in self.index.groups.loaded().iter().flat_map(|group| &group.sources) {
             published.extend(source.files.iter().copied());
-            with_digest.extend(source.digests.iter().map(|digest| digest.file));
+            let current = source.digests.iter().filter(|digest| Some(digest.columns) == columns);
+            with_digest.extend(current.map(|digest| digest.file));
         }
-        let (old, new): (Vec<_>, Vec<_>) = files.iter().partition(|file| published.contains(&file.id()));
+        let (old, new): (Vec<_>, Vec<_>) = inspection.files.iter().partition(|file| published.contains(&file.id()));
         let sizes: BTreeSet<_> = new.iter().map(|file| (&file.partition, file.bytes)).collect();
         let originals = old.iter().filter(|file| sizes.contains(&(&file.partition, file.bytes)));
         originals.map(SourceFile::id).filter(|file| !with_digest.contains(file)).collect()

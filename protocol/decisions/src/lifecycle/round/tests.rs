@@ -11,7 +11,7 @@ use skein_model::source::AcidSnapshot;
 use super::RoundPlanner;
 use crate::lifecycle::fixture::{head, index, plan};
 use crate::lifecycle::rules_change::RulesChange;
-use crate::lifecycle::{groups, late, rules};
+use crate::lifecycle::{groups, late, loads, rules};
 
 /// An upsert whose source is unchanged. Its rows are in one group, and its rejects in another.
 fn upsert_with_rejects() -> (RoundPlanner, SourceListing) {
@@ -91,11 +91,13 @@ fn add_late_file(listing: &mut SourceListing, beside: usize) {
 
 #[test]
 fn an_append_reads_a_file_without_a_digest_again_if_a_new_file_has_its_size() {
-    let replaced = |mode, extra_bytes: u64, has_digests: bool| {
+    let today = loads::columns_tag(&plan(None));
+    let replaced = |mode, extra_bytes: u64, digested_with: Option<u64>| {
         let (mut planner, mut listing) = copied_from_atomic_source();
         *planner.index.rules = plan(mode);
-        for source in planner.index.groups[0].sources.iter_mut().filter(|_| has_digests) {
-            source.digests = source.files.iter().map(|file| FileDigest { file: *file, rows: 1, table: 1 }).collect();
+        for source in &mut planner.index.groups[0].sources {
+            let digest = |file: &u64| Some(FileDigest { file: *file, rows: 1, table: 1, columns: digested_with? });
+            source.digests = source.files.iter().filter_map(digest).collect();
         }
         let mut copy = listing.files.at(0);
         copy.path.push_str(" (1)");
@@ -105,10 +107,11 @@ fn an_append_reads_a_file_without_a_digest_again_if_a_new_file_has_its_size() {
         let choice = planner.choose(&listing, &planner.index.partitions(), &BTreeSet::new());
         planner.replacement(&choice, &listing.partitions(), &RulesChange::default(), Some(&inspection)).replaced.len()
     };
-    assert_eq!(replaced(Some(ChangeMode::Append), 0, false), 1);
-    assert_eq!(replaced(Some(ChangeMode::Append), 1, false), 0);
-    assert_eq!(replaced(Some(ChangeMode::Append), 0, true), 0);
-    assert_eq!(replaced(None, 0, false), 0);
+    assert_eq!(replaced(Some(ChangeMode::Append), 0, None), 1);
+    assert_eq!(replaced(Some(ChangeMode::Append), 0, Some(today + 1)), 1);
+    assert_eq!(replaced(Some(ChangeMode::Append), 1, None), 0);
+    assert_eq!(replaced(Some(ChangeMode::Append), 0, Some(today)), 0);
+    assert_eq!(replaced(None, 0, None), 0);
 }
 
 #[test]
