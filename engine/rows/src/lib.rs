@@ -8,5 +8,6 @@ pub mod dictionaries;
 pub mod encode;
 pub mod expression;
 pub mod extremes;
+pub mod spelled;
 pub mod transform;
 pub mod types;

@@ -175,3 +175,25 @@ fn a_strict_expression_does_not_fail_on_a_row_that_it_guards() {
         assert!(value.as_boolean().value(0), "{sql}");
     }
 }
+
+#[test]
+fn strings_that_spell_values_of_another_order_fail_a_comparison() {
+    let fails = |sql: &str, a: &str, b: &str| {
+        let columns = [a, b].map(|value| Arc::new(StringArray::from(vec![value])) as ArrayRef);
+        let fields = fields(&[("a", ArrowType::Utf8), ("b", ArrowType::Utf8)]);
+        let evaluator = Evaluator::of(&Expression::parse(sql, Kind::Row).unwrap(), &fields).unwrap().strict(true);
+        evaluator.values(&columns, 1, Some(true)).is_err()
+    };
+    assert!(fails("a > '50'", "9", ""));
+    assert!(fails("a between '10' and '50'", "100", ""));
+    assert!(fails("a >= '01.02.2026'", "15.12.2025", ""));
+    assert!(fails("a < b", "950.00", "1,200.00"));
+    assert!(fails("a < b", "31.01.2026", "01.02.2026"));
+
+    assert!(!fails("a > '50'", "60", ""));
+    assert!(!fails("concat(a, '') > '50'", "9", ""));
+    assert!(!fails("a >= '2024-01-01'", "2024-01-01T00:30:00+02:00", ""));
+    assert!(!fails("a >= '20240101'", "20231231", ""));
+    assert!(!fails("a < 'M'", "123", ""));
+    assert!(!fails("a < b", "Main Street 9", "Main Street 10"));
+}

@@ -73,7 +73,9 @@ impl Failed<'_> {
         let to = &self.term.data_type;
         let why = match (self.fault, operation) {
             (Fault::Doubt, _) => format!("versions of Hive read a value{of} as different days; try_cast gives null"),
-            (Fault::Misordered, _) => format!("the strings{of} have another order than their numbers; cast them"),
+            (Fault::Misordered, _) => {
+                format!("the strings{of} have another order than their numbers or times; cast them")
+            }
             (_, Operation::ReadTime(_) | Operation::ParseTime(_)) => format!("a value{of} does not match the format"),
             (_, Operation::Cast | Operation::MakeDate) => format!("a value{of} cannot be converted to {to}"),
             _ => format!("the result for a value{of} overflows {to}"),
@@ -132,13 +134,16 @@ impl<'t> Step<'_, 't> {
         Failures(all)
     }
 
-    /// The strings from columns that it orders. A quoted constant says that the order of strings is meant.
+    /// The strings that it orders. `v > '50'` compares numbers until one word makes `v` a string, so a constant counts beside a
+    /// plain column. Beside the result of a function, it says that the order of strings is meant.
     fn ordered_strings(&self) -> Vec<&Value> {
         use Operation::{Greatest, Least, Less, LessOrEqual};
         let mut strings = Vec::new();
         if matches!(self.operation, Less | LessOrEqual | Greatest | Least) {
+            let has_plain_column = self.terms.iter().any(|term| matches!(term.form, Form::Column(_)));
             for (term, value) in self.terms.iter().zip(self.call.arguments) {
-                if term.data_type.is_text() && !columns(term).is_empty() {
+                let counts = || has_plain_column && value.text(0).is_some_and(results::may_be_misordered);
+                if term.data_type.is_text() && (!columns(term).is_empty() || self.call.rows > 0 && counts()) {
                     strings.push(value);
                 }
             }

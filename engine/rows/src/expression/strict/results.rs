@@ -1,11 +1,14 @@
 //! Tells whether the result that Hive gives for one operation has lost its input.
 
-use skein_model::expr::typed::{Operation, numbers};
+use std::cmp::Ordering;
+
+use skein_model::expr::typed::Operation;
 use skein_model::types::DataType;
 
 use crate::expression::casts::parsed_time;
 use crate::expression::evaluate::Call;
 use crate::expression::values::{Column, Value};
+use crate::spelled::rank_of_values;
 
 /// Hive casts all but a few strings to true, even `n` and `f`. These are the ones that mean it.
 const TRUE_WORDS: [&str; 6] = ["true", "t", "yes", "y", "on", "1"];
@@ -50,11 +53,17 @@ pub(super) fn fault(call: &Call<'_>, operation: &Operation, result: &Value, row:
     Some(if is_in_doubt { Fault::Doubt } else { Fault::Null })
 }
 
-/// Whether two of the `strings` spell numbers that have another order.
+/// Whether a string may spell a value of another order. An ISO date is meant to be compared as it is written.
+pub(super) fn may_be_misordered(text: &str) -> bool {
+    let is_iso = matches!(text.as_bytes(), [b'0'..=b'9', _, _, _, b'-', _, _, b'-', _, b'0'..=b'9', ..]);
+    !is_iso && text.bytes().any(|byte| byte.is_ascii_digit())
+}
+
+/// Whether two of the `strings` spell numbers or times that have another order.
 pub(super) fn is_misordered(strings: &[&Value], row: usize) -> bool {
-    let texts = strings.iter().filter_map(|value| value.text(row));
-    let numerals: Vec<(&str, f64)> = texts.filter_map(|text| Some((text, numbers::real(text)?))).collect();
-    numerals.iter().any(|one| numerals.iter().any(|other| one.0 < other.0 && one.1 > other.1))
+    let texts = || strings.iter().filter_map(|value| value.text(row)).filter(|text| may_be_misordered(text));
+    let is_later = |one: &str, other: &str| rank_of_values(one, other, true) == Some(Ordering::Less);
+    texts().any(|one| texts().any(|other| one < other && is_later(one, other)))
 }
 
 fn is_changed(call: &Call<'_>, operation: &Operation, result: &Value, row: usize) -> bool {

@@ -22,7 +22,6 @@ use string_order::StringOrder;
 mod contest;
 mod files;
 mod heavy;
-mod spelled;
 mod string_order;
 
 /// Most parts of a range that are looked at one after the other. Whatever does not fit then has few keys with many rows.

@@ -2,13 +2,13 @@
 
 use std::cmp::Ordering;
 
+use skein_engine_rows::spelled;
 use skein_engine_storage::failure::{OrInternal, internal};
 use skein_model::data_plane::Failure;
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::shown::{FORM_LEGEND, form};
 
-use super::spelled;
 use crate::batch::dedup::identity::KeyColumns;
 use crate::batch::dedup::order::CodePart;
 use crate::batch::work::Work;
@@ -73,7 +73,7 @@ impl<'a> StringOrder<'a> {
             form(removed)
         );
         let next = "Cast the column to a number or a time in the policy, or to a string if that order is right. If a word such \
-                    as NA means null, compute the column with nullif";
+                    as NA means null, compute the column with nullif and give it a type";
         let problem =
             Problem::new(Code::RuleInapplicable, format!("Ordering duplicates by column {column}"), why, next);
         let problem = problem.with_kind(ProblemKind::ColumnFails { column: column.to_owned() });

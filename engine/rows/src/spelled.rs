@@ -13,46 +13,55 @@ const ZONES_SPAN_MINUTES: i64 = 26 * 60;
 
 /// The rank of `removed` against `kept` under the reading that favours it most: less if it comes first. `None` if they spell
 /// nothing but strings.
-pub(super) fn best_rank(removed: &str, kept: &str, descending: bool) -> Option<Ordering> {
-    let directed = |order: Ordering| if descending { order.reverse() } else { order };
+#[must_use]
+pub fn best_rank(removed: &str, kept: &str, descending: bool) -> Option<Ordering> {
+    let rank = rank_of_values(removed, kept, descending);
+    if rank.is_some() || are_codes(removed, kept) {
+        return rank;
+    }
+    // Among numbers or times, a word such as NA stands for null.
+    let is_value =
+        number(removed, has_decimal_comma(removed)).is_some() || instants(removed).iter().any(Option::is_some);
+    if is_value && !kept.contains(is_digit) {
+        return Some(Ordering::Less);
+    }
+    by_first_numbers(removed, kept).map(|order| if descending { order.reverse() } else { order })
+}
+
+/// The same, but only if both are numbers or both are times.
+pub(crate) fn rank_of_values(removed: &str, kept: &str, descending: bool) -> Option<Ordering> {
     if let (Some(removed), Some(kept)) = (with_slashes(removed), with_slashes(kept)) {
-        return best_rank(&removed, &kept, descending);
+        return rank_of_values(&removed, &kept, descending);
     }
     if are_codes(removed, kept) {
         return None;
     }
+    let directed = |order: Ordering| if descending { order.reverse() } else { order };
     // Beside `10,5`, the comma of `9,125` groups no thousands.
     let has_comma = has_decimal_comma(removed) || has_decimal_comma(kept);
-    let removed_number = number(removed, has_comma);
-    if let (Some(removed), Some(kept)) = (removed_number, number(kept, has_comma)) {
+    if let (Some(removed), Some(kept)) = (number(removed, has_comma), number(kept, has_comma)) {
         return Some(directed(removed.cmp(&kept)));
     }
-    let removed_times = instants(removed);
     let has_two_zones = zone_name(removed) != zone_name(kept);
-    let by_time = removed_times.iter().zip(instants(kept)).filter_map(|(removed, kept)| {
-        let (removed, kept) = ((*removed)?, kept?);
+    let by_time = instants(removed).into_iter().zip(instants(kept)).filter_map(|(removed, kept)| {
+        let (removed, kept) = (removed?, kept?);
         // A name such as CST has no certain offset, so either of two close times may be the later one.
         if has_two_zones && (removed.0 - kept.0).abs() <= ZONES_SPAN_MINUTES {
             return Some(Ordering::Less);
         }
         removed.partial_cmp(&kept).map(directed)
     });
-    if let Some(rank) = by_time.min() {
-        return Some(rank);
-    }
-    // Among numbers or times, a word such as NA stands for null.
-    let is_value = removed_number.is_some() || removed_times.iter().any(Option::is_some);
-    if is_value && !kept.contains(is_digit) {
-        return Some(Ordering::Less);
-    }
-    by_first_numbers(removed, kept).map(directed)
+    by_time.min()
 }
 
 /// `31/12/2023` for `31122023`, if that is a date with its year at the end.
 fn with_slashes(text: &str) -> Option<String> {
     let digits = digit_runs(text).next().filter(|run| run.len() == 8 && text.starts_with(run))?;
+    if !matches!(&digits[4..6], "19" | "20") {
+        return None;
+    }
     let date = format!("{}/{}/{}", &digits[..2], &digits[2..4], &text[4..]);
-    (matches!(&digits[4..6], "19" | "20") && instants(&date).iter().any(Option::is_some)).then_some(date)
+    instants(&date).iter().any(Option::is_some).then_some(date)
 }
 
 /// The name of the zone after a time of day, unless it is UTC, or the offset is given too.
