@@ -96,10 +96,13 @@ pub(crate) fn stem_and_ending(name: &str) -> (&str, &str) {
 
 /// The `text` in lower case, with the name of each month replaced by a word that is made from its number.
 fn with_months_as(text: &str, word: impl Fn(usize) -> String) -> String {
-    let characters: Vec<char> = text.to_lowercase().chars().collect();
+    let characters: Vec<char> = text.chars().collect();
+    let is_same_word = |one: &char, next: &char| {
+        one.is_alphabetic() == next.is_alphabetic() && !(one.is_lowercase() && next.is_uppercase())
+    };
     let mut replaced = String::new();
-    for run in characters.chunk_by(|one, next| one.is_alphabetic() == next.is_alphabetic()) {
-        let run: String = run.iter().collect();
+    for run in characters.chunk_by(is_same_word) {
+        let run = String::from_iter(run).to_lowercase();
         match MONTHS.split(' ').position(|month| month == run || month[..3] == run) {
             Some(index) => replaced += &word(index + 1),
             None => replaced += &run,
@@ -153,9 +156,8 @@ pub(crate) fn date(name: &str) -> Option<String> {
     };
     let numbers: Vec<&str> = stem.split(|c: char| !c.is_ascii_digit()).filter(|digits| !digits.is_empty()).collect();
     let Some(year) = numbers.iter().position(is_date) else {
-        return written
-            .split(|c: char| !c.is_alphabetic())
-            .find_map(|word| Some(with_month_numbers(word).strip_prefix('-')?.replace('-', "")));
+        let words = with_month_numbers(&written.replace(|c: char| !c.is_alphabetic(), " "));
+        return words.split('-').nth(1).map(str::to_owned);
     };
     if numbers[year].len() > 4 {
         return Some(numbers[year].to_owned());
@@ -187,6 +189,12 @@ mod tests {
         ] {
             assert_eq!(is_excluded(&[pattern.to_owned()], path), expected, "{pattern} {path}");
         }
+    }
+
+    #[test]
+    fn a_capital_letter_may_begin_the_name_of_a_month() {
+        let dates = ["SalesJan2024.csv", "SalesFeb.csv", "SalesMarket.csv"].map(date);
+        assert_eq!(dates, [Some("01-2024".to_owned()), Some("02".to_owned()), None]);
     }
 
     #[test]

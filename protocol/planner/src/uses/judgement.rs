@@ -226,7 +226,8 @@ impl ColumnCase<'_> {
                 Code::SettingNeeded,
                 format!("Column {:?} is needed as numbers", self.name),
                 "a mark as in 1.234 may begin a fraction or group thousands",
-                "If it begins a fraction, set `decimal_comma` in a description. Otherwise remove it with replace() in schema.compute",
+                "If it begins a fraction, set `decimal_comma` in a description: false for 1.234, or true for 1,234. If it groups \
+                 thousands, remove it with replace() wherever a rule uses the column",
             ));
         }
         let numerals = Numerals { data_type: DataType::String, has_commas, stay_strings: true };

@@ -158,7 +158,7 @@ fn an_append_refuses_a_copied_file_after_a_kept_batch_and_after_a_new_column() {
     let write = |name: &str, columns: &str| {
         let table = format!("pa.table(dict({columns}, at=pa.array([1], pa.timestamp(\"ns\"))))");
         let program = format!("import pyarrow as pa, pyarrow.parquet as pq; pq.write_table({table}, \"t/{name}\")");
-        shell(folder, &format!("mkdir -p t; \"$PYTHON\" -c '{program}'")).ended_with(0);
+        shell(folder, &format!("mkdir -p t; '{}' -c '{program}'", skein_tests::python().display())).ended_with(0);
     };
     let append = "{target: {ifExists: append}, accept: [shortenedValues]}";
     let refuses_a_copy = || {
