@@ -36,7 +36,7 @@ fn saved_description(found: &Inspection) -> String {
 #[test]
 fn random_comments_are_read_past_and_no_header_or_row_with_a_hash_is() {
     const COMMENTS: [&str; 6] =
-        ["# station 7", "#", "#Version: 1.0", "# Made on Jan 5, 2025, 9:00", "## a; b, c, d", "# 5\" disk"];
+        ["# station 7", "#", "#Version: 1.0", "# Made on Jan 5, 2025, 9:00", "## a; b; c, d, e", "# 5\" disk"];
     for seed in 0..300 {
         let mut random = Random(seed);
         let separator = random.pick(&[",", ";", "\t"]);
@@ -76,6 +76,7 @@ fn a_line_that_may_be_a_comment_or_a_part_of_the_table_needs_an_answer() {
         (NO_HEADER, "#bug: login fails\nother\n"),
         (NO_HEADER, "# 1 hit, at last\nother,song\n"),
         (HEADER, "# of items, owner\nfew,Al\nmany,Bo\n"),
+        (NO_HEADER, "## a; b, c, d\nx;1\ny;2\n"),
         (HEADER, "# of items\nfew\nmany\n"),
         (HEADER, "#id,name\n# exported today\nann,bob\ncy,di\n"),
     ] {
@@ -94,33 +95,34 @@ fn a_sentence_of_the_tables_width_is_a_comment_above_an_evident_header() {
 #[test]
 fn a_spelling_has_the_same_column_in_every_file() {
     let [both, swapped, alone] = ["n,id,Id\n1,10,a\n", "n,Id,id\n2,b,20\n", "n,Id\n3,c\n"];
-    let found = as_new(&table(None, "csv", &[both, swapped, alone]));
-    assert_eq!(columns(&found), ["n bigint", "id bigint", "Id_2 string"]);
-    assert_eq!(rows(&found), ["1|10|a", "2|20|b", "3|null|c"]);
-    assert_eq!(rows(&as_new(&table(Some(&saved_description(&found)), "csv", &[alone]))), ["3|null|c"]);
-
-    let found = as_new(&table(None, "csv", &[alone, both]));
-    assert_eq!(columns(&found), ["n bigint", "Id string", "id_2 bigint"]);
-    assert_eq!(rows(&found), ["3|c|null", "1|a|10"]);
-
-    let found = as_new(&table(None, "csv", &["n,id\n0,5\n", alone, both]));
-    assert_eq!(rows(&found), ["0|5|null", "3|null|c", "1|10|a"]);
-
-    let found = as_new(&table(None, "csv", &["n,Name,name_2\n1,a,b\n", "n,name\n2,c\n"]));
-    assert_eq!(rows(&found), ["1|a|b", "2|c|null"]);
+    let check = |description: Option<&str>, files: &[&str], names: &str, expected: &[&str]| {
+        let warehouse = table(description, "csv", files);
+        let found = as_new(&warehouse);
+        assert_eq!(columns(&found).join(", "), names);
+        assert_eq!(rows(&found), expected);
+        saved_description(&found)
+    };
+    let names = "n bigint, id bigint, Id_2 string";
+    let saved = check(None, &[both, swapped, alone], names, &["1|10|a", "2|20|b", "3|null|c"]);
+    check(Some(&saved), &[alone], names, &["3|null|c"]);
+    check(None, &[alone, both], "n bigint, Id string, id_2 bigint", &["3|c|null", "1|a|10"]);
+    check(None, &["n,id\n0,5\n", alone, both], names, &["0|5|null", "3|null|c", "1|10|a"]);
+    let written = ["n,Name,name_2\n1,a,b\n", "n,name\n2,c\n"];
+    check(None, &written, "n bigint, Name string, name_2 string", &["1|a|b", "2|c|null"]);
 }
 
 #[test]
-fn a_mark_that_may_group_thousands_is_a_fact_of_its_column() {
+fn a_rule_gets_no_number_whose_mark_may_group_thousands() {
     for (files, expected) in [
-        (["n;v\n1;1.000\n", "n,v\n2,12.5\n"], Some('.')),
-        (["n;v\n1;9,125\n", "n;v\n2;10,5\n"], Some(',')),
-        (["n;v\n1;1.000\n2;10,5\n", "n;v\n3;7\n"], Some('.')),
+        (["n;v\n1;1.000\n", "n,v\n2,12.5\n"], Some(Code::SettingNeeded)),
+        (["n;v\n1;9,125\n", "n;v\n2;10,5\n"], Some(Code::SettingNeeded)),
+        (["n;v\n1;1.000\n2;10,5\n", "n;v\n3;7\n"], Some(Code::SettingNeeded)),
         (["n;v\n1;9,125\n2;10,5\n", "n;v\n3;NA\n"], None),
     ] {
-        let found = as_new(&table(None, "csv", &files));
-        assert_eq!(columns(&found), ["n bigint", "v string"], "{files:?}");
-        assert_eq!(found.facts["v"].digits.doubtful_mark, expected, "{files:?}");
+        let warehouse = table(None, "csv", &files);
+        assert_eq!(columns(&as_new(&warehouse)), ["n bigint", "v string"], "{files:?}");
+        let found = warehouse.inspect_under("t", "  filter: try_cast(v as double) > 1\n");
+        assert_eq!(found.problems.first().map(|problem| problem.code), expected, "{files:?}");
     }
     let described = r#""t": {"csv": {}, "columns": [{"name": "n", "type": "int"}, {"name": "v", "type": "int"}]}"#;
     assert_eq!(as_new(&table(Some(described), "csv", &["n;v\n1;1.000\n"])).problems.len(), 1);

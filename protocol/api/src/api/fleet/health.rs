@@ -225,7 +225,7 @@ mod tests {
             let json = serde_json::json!({
                 "node": node, "name": format!("host{node}"), "address": "", "api": "", "zone": "", "version": "", "slots": 2,
                 "standing": standing, "draining": false, "role": "voter", "session": 1, "lastHeardMillis": 0, "owned": 0,
-                "unstarted": 0, "note": "",
+                "unstarted": 0, "note": "", "format": 11,
             });
             serde_json::from_value(json).unwrap()
         };
