@@ -300,7 +300,9 @@ mod tests {
         for seed in 0..20_000 {
             let mut random = Random(seed);
             let mut draw = || (0..random.below(9)).map(|_| random.pick(&pieces)).collect::<String>();
-            best_rank(&draw(), &draw(), true);
+            let (one, other) = (draw(), draw());
+            let _ = best_rank(&one, &other, true);
+            assert_ne!(best_rank(&one, &one, true), Some(Ordering::Greater), "{one:?}");
         }
     }
 }

@@ -186,10 +186,12 @@ impl<'m> Walker<'_, 'm> {
                 let finish = format!("){}", if found.lacks_alias { &alias } else { "" });
                 self.rewrite.insert(found.range.start, Nesting::BeginsValue, begin);
                 self.rewrite.insert(end, Nesting::EndsTable, finish);
-            } else if found.lacks_alias && self.qualifying.contains(&position) && table.old.table != table.new.table {
-                if !self.site.tables.keeps_name(table) {
-                    self.rewrite.insert(end, Nesting::EndsTable, alias);
-                }
+            } else if found.lacks_alias
+                && self.qualifying.contains(&position)
+                && table.old.table != table.new.table
+                && !self.site.tables.keeps_name(table)
+            {
+                self.rewrite.insert(end, Nesting::EndsTable, alias);
             }
             self.site.rename(found, !found.changes.is_empty(), &mut self.rewrite);
         }
