@@ -174,7 +174,9 @@ fn check_round(first: (&Plan, &[u128]), later: (&Plan, &[u128]), replaces: bool)
 
 /// A table into which another ledger has appended files with these checksums.
 fn table_with(files: &[u128]) -> Ownership {
+    let paths: Vec<String> = (0..files.len()).map(|number| format!("{number:04}")).collect();
     let first = Plan { migration: other(), ..plan(ChangeMode::Append, "/inbox") };
+    let first = with_files(first, &Vec::from_iter(paths.iter().map(String::as_str)));
     let mut table = table(&[(marker_property(other()), "1"), (loaded_from::property(other()), "/inbox")]);
     table.properties.extend(loaded(&first, files).record(&first, &table));
     table
