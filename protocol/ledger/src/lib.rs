@@ -30,6 +30,7 @@ pub mod protection;
 pub mod scenario;
 pub mod state;
 pub mod usage;
+pub mod versions;
 pub mod views;
 
 mod apply;

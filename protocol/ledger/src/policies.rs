@@ -13,6 +13,7 @@ use super::access::Approval as GivenApproval;
 use super::definitions::Shared;
 use super::migration::Migration;
 use super::parts::AppliedPolicy;
+use super::versions::PolicyVersion;
 
 /// Those parts of a policy's document that the ledger looks at.
 #[derive(Deserialize)]
@@ -55,6 +56,8 @@ pub struct PolicyRecord {
     pub approvals: Vec<GivenApproval>,
     /// The newest generation, unless that is in force.
     pub proposed: Option<Box<ProposedVersion>>,
+    /// Every version, the oldest first.
+    pub versions: Vec<PolicyVersion>,
     #[serde(skip)]
     pub(crate) needs: CachedNeeds,
 }

@@ -90,6 +90,8 @@ impl Format {
     pub const NEW_PROBATIONS: Self = Self(10);
     /// A new version of a policy leaves a rolled-back table so. Entries of earlier formats migrated it again.
     pub const LASTING_ROLLBACKS: Self = Self(11);
+    /// Policies keep the history of their versions, and a pending version leaves all tables alone.
+    pub const DEFERRED_VERSIONS: Self = Self(11);
 }
 
 impl Format {

@@ -189,6 +189,7 @@ impl<'a> Model<'a> {
                 key: None,
                 reason: String::new(),
                 accepts: None,
+                base: None,
             };
             self.agenda.at(u64::from(number) * self.setting.wave_seconds * 1_000_000, Event::Submit(Box::new(entry)));
         }

@@ -75,7 +75,7 @@ pub async fn apply_for(
     may_apply(core, caller, policy)?;
     let applied = select(core, caller, policy).await?;
     let unused_masks = masks::unused(core, policy, &applied.datasets).await?;
-    let entry = Entry::PolicyApplied { policy: applied, owner: core.node, key, reason, accepts: None };
+    let entry = Entry::PolicyApplied { policy: applied, owner: core.node, key, reason, accepts: None, base: None };
     if defects::is(Defect::AckBeforeLedger) {
         let (later, name_of_caller) = (api.clone(), caller.name.clone());
         tokio::spawn(async move { later.core.ledger.propose(entry, &name_of_caller).await });

@@ -134,6 +134,6 @@ pub async fn accept(
         return Err(Problem::new(Code::PlanChanged, format!("proposal {number}"), why, "read its diff again"));
     }
     let accepts = Some(Acceptance { proposal: number, generation: present.generation, is_unattended });
-    let entry = Entry::PolicyApplied { policy, owner: core.node, key: None, reason, accepts };
+    let entry = Entry::PolicyApplied { policy, owner: core.node, key: None, reason, accepts, base: None };
     policies::record(core, made.policy.clone(), entry, actor).await
 }

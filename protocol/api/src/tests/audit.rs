@@ -100,7 +100,7 @@ fn every_change_leaves_a_record_with_its_actor_and_its_reason() {
     let entries = [
         (
             Action::PolicyApplied,
-            Entry::PolicyApplied { policy, owner: NODE, key: None, reason: because(), accepts: None },
+            Entry::PolicyApplied { policy, owner: NODE, key: None, reason: because(), accepts: None, base: None },
         ),
         (Action::PlansApproved, Entry::Approved { items, reason: because() }),
         (Action::PlansRejected, Entry::Rejected { items: rejected, reason: because() }),

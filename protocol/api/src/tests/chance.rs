@@ -98,7 +98,14 @@ fn policy(chance: &mut Random) -> Entry {
         key: format!("key-{}", chance.below(5)),
         document: Hash256::of(format!("{name} {tables} {document} {targets}").as_bytes()),
     });
-    Entry::PolicyApplied { policy, owner: any_node(chance), key, reason: "chance".to_owned(), accepts: None }
+    Entry::PolicyApplied {
+        policy,
+        owner: any_node(chance),
+        key,
+        reason: "chance".to_owned(),
+        accepts: None,
+        base: None,
+    }
 }
 
 fn of_nodes(chance: &mut Random, state: &State) -> Entry {
@@ -406,7 +413,7 @@ fn of_proposals(chance: &mut Random, state: &State) -> Option<Entry> {
     let datasets = current.map(|one| (one.dataset.clone(), one.target.clone())).collect();
     let policy = AppliedPolicy { hash: Hash256::of(&proposal.to_le_bytes()), datasets, ..record.policy.clone() };
     let accepts = Some(Acceptance { proposal, generation: record.generation, is_unattended: chance.one_in(2) });
-    Some(Entry::PolicyApplied { policy, owner: any_node(chance), key: None, reason, accepts })
+    Some(Entry::PolicyApplied { policy, owner: any_node(chance), key: None, reason, accepts, base: None })
 }
 
 /// A mark on an anomaly, a scan, an import of usage, or a report on a data catalog's outbox, which may come too late.
@@ -530,7 +537,14 @@ fn of_versions(chance: &mut Random, state: &State) -> Entry {
         );
         let tables = ["a", "b", "c"].map(|name| (TableName::new("d", name), TableName::new("d", name)));
         let policy = AppliedPolicy::of(&skein_policy::parse(&format!("---\n{document}")).unwrap(), 1, tables.to_vec());
-        return Entry::PolicyApplied { policy: policy.unwrap(), owner: NodeId(1), key: None, reason, accepts: None };
+        return Entry::PolicyApplied {
+            policy: policy.unwrap(),
+            owner: NodeId(1),
+            key: None,
+            reason,
+            accepts: None,
+            base: None,
+        };
     };
     let tables: Vec<&Migration> = state.migrations().values().filter(|one| !state.is_superseded(one)).collect();
     let table = chance.pick(&tables);

@@ -134,6 +134,7 @@ mod tests {
             key: None,
             reason: String::new(),
             accepts: None,
+            base: None,
         });
         let Answer::Refused(problem) = answer else { panic!("{answer:?}") };
         assert!(problem.to_string().contains("c → a → b → c"), "{problem}");

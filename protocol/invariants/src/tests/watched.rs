@@ -199,6 +199,7 @@ fn the_watch_remembers_the_answers_to_keys() {
         key: key(document),
         reason: String::new(),
         accepts: None,
+        base: None,
     };
     let first = watched.at(2_000, entry(b"document"));
     assert_eq!(watched.at(3_000, entry(b"document")), first);

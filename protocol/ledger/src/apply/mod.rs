@@ -133,6 +133,9 @@ pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -
         if state.format() >= Format::POLICY_VERSIONS {
             state.access.remember_accounts();
         }
+        if stamp.format < Format::DEFERRED_VERSIONS && state.format() >= Format::DEFERRED_VERSIONS {
+            versions::history::recover(state);
+        }
     }
     if !repeated {
         audit::leave(state, stamp, proposal, &answer);
@@ -177,8 +180,12 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::AccessTokensUsed(tokens) => Ok(access::used(state, stamp, tokens)),
         Entry::Transferred { items, to, reason } => ownership::transferred(state, stamp, items, *to, *reason),
         Entry::AlertDelivered { incident, resolved } => Ok(alert_delivered(state, *incident, *resolved)),
-        Entry::PolicyApplied { policy, owner, accepts: Some(acceptance), .. } => {
-            policy::accepted(state, stamp, policy, *owner, *acceptance)
+        Entry::PolicyApplied { policy, owner, key, reason, accepts, base } => {
+            let submission = policy::Submission { policy, owner: *owner, reason, base: *base };
+            match accepts {
+                Some(acceptance) => policy::accepted(state, stamp, submission, *acceptance),
+                None => policy::applied(state, stamp, submission, key.as_ref()),
+            }
         }
         Entry::ProposalMade { proposal, replaces } => proposals::made(state, stamp, proposal, *replaces),
         Entry::AnomaliesMarked { migration, patterns, expected, reason: _ } => {
@@ -193,7 +200,6 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         }
         Entry::Exported { catalog, step } => Ok(exports::stepped(state, (stamp.index, stamp.at_millis), catalog, step)),
         Entry::ProposalDismissed { proposal, reason: _ } => proposals::dismissed(state, stamp, *proposal),
-        Entry::PolicyApplied { policy, owner, key, .. } => policy::applied(state, stamp, policy, *owner, key.as_ref()),
         Entry::PreparationStarted(fences) => Ok(progress::preparation_started(state, stamp, fences)),
         Entry::Planned { fence, plan, kept } => progress::planned(state, stamp, *fence, plan, kept),
         Entry::Refused { fence, refusal, problem } => progress::refused(state, stamp, *fence, *refusal, problem),

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_wire::Format;
 
-use super::versions::losses;
+use super::versions::{history, losses};
 use super::{Joining, Kept, Stamp, end_unpublished, joins, ownership, remember, rounds, versions};
 use crate::due::Place;
 use crate::entry::{Answer, AppliedPolicy, RequestKey};
@@ -21,14 +21,22 @@ use crate::state::{Claim, State, cycle_with};
 /// Answers to requests with a key that are remembered: those of the last hours of a busy team.
 const REQUESTS_KEPT: usize = 1000;
 
+/// A version of a policy, as somebody applies it.
+#[derive(Clone, Copy)]
+pub(super) struct Submission<'a> {
+    pub(super) policy: &'a AppliedPolicy,
+    pub(super) owner: NodeId,
+    pub(super) reason: &'a str,
+    pub(super) base: Option<Generation>,
+}
+
 pub(super) fn applied(
     state: &mut State,
     stamp: Stamp<'_>,
-    policy: &AppliedPolicy,
-    owner: NodeId,
+    submission: Submission<'_>,
     key: Option<&RequestKey>,
 ) -> Result<Answer, Problem> {
-    let Some(key) = key else { return Ok(apply(state, stamp, policy, owner, false)) };
+    let Some(key) = key else { return Ok(apply(state, stamp, submission, false)) };
     if let Some((document, answer)) = state.request(&key.key).filter(|_| !defects::is(Defect::KeyForgotten)) {
         if document == key.document {
             return Ok(answer.clone());
@@ -36,7 +44,7 @@ pub(super) fn applied(
         let why = "it was used for another document";
         return Err(Problem::new(Code::RequestInvalid, "Idempotency-Key", why, "send a new key"));
     }
-    let answer = apply(state, stamp, policy, owner, false);
+    let answer = apply(state, stamp, submission, false);
     if matches!(answer, Answer::Refused(_)) {
         return Ok(answer);
     }
@@ -51,13 +59,13 @@ pub(super) fn applied(
 pub(super) fn accepted(
     state: &mut State,
     stamp: Stamp<'_>,
-    policy: &AppliedPolicy,
-    owner: NodeId,
+    submission: Submission<'_>,
     acceptance: Acceptance,
 ) -> Result<Answer, Problem> {
+    let policy = submission.policy;
     super::proposals::may_accept(state, &policy.name, acceptance)?;
     let submitter = state.policies.get(&policy.name).map(|record| record.applied_by.clone());
-    let answer = apply(state, stamp, policy, owner, true);
+    let answer = apply(state, stamp, submission, true);
     if let Answer::PolicyApplied { generation, .. } = answer {
         let decided = (Some(stamp.actor.to_owned()), Some(generation));
         state
@@ -77,11 +85,15 @@ pub(super) fn accepted(
     Ok(answer)
 }
 
-fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: NodeId, is_proposal: bool) -> Answer {
+fn apply(state: &mut State, stamp: Stamp<'_>, submission: Submission<'_>, is_proposal: bool) -> Answer {
+    let Submission { policy, owner, reason, base } = submission;
     let known = state.policies.get(&policy.name);
     let generation = state.generation_of(&policy.name, policy.hash, &policy.datasets);
     if known.is_some_and(|record| record.generation == generation) {
         return Answer::Unchanged;
+    }
+    if let Some(base) = base.filter(|base| *base != known.map(PolicyRecord::base).unwrap_or_default()) {
+        return Answer::Refused(stale_base(policy, base, known));
     }
     if known.is_some_and(|record| record.policy.compares != policy.compares) {
         return Answer::Refused(super::comparison::changes_kind(policy));
@@ -94,6 +106,7 @@ fn apply(state: &mut State, stamp: Stamp<'_>, policy: &AppliedPolicy, owner: Nod
     }
     let is_narrow = is_proposal || known.is_some_and(|record| losses::only_answers(record.newest(), policy));
     let mut record = versions::next_record(state, stamp, policy, generation);
+    history::add(&mut record, known, stamp, reason);
     record.migrations.iter().for_each(|id| state.migrations.mark_changed(*id));
     let (superseded, kept) = supersede(state, stamp, &record, policy, is_narrow);
     let kept_datasets: BTreeSet<TableName> =
@@ -205,6 +218,20 @@ fn is_postponed(migration: &Migration, stamp: Stamp<'_>) -> bool {
         && migration.work.not_before > stamp.at_millis
         && migration.work.failures == 0
         && migration.outage.is_none()
+}
+
+fn stale_base(policy: &AppliedPolicy, base: Generation, known: Option<&PolicyRecord>) -> Problem {
+    let newest = known.map(PolicyRecord::base).unwrap_or_default().0;
+    let (why, next) = match (base.0, newest) {
+        (0, _) => ("a policy of this name exists".to_owned(), "choose another name, or change that policy"),
+        (_, 0) => (format!("it is based on version {base}, but the policy does not exist"), "apply it as a new policy"),
+        _ => (
+            format!("it is based on version {base}, but the policy is now at version {newest}"),
+            "make your change again in that version",
+        ),
+    };
+    Problem::new(Code::PlanChanged, format!("policy {}", policy.name), why, next)
+        .with_kind(ProblemKind::StaleBase { newest })
 }
 
 fn in_a_circle(policy: &AppliedPolicy, circle: &[PolicyName]) -> Problem {

@@ -53,6 +53,8 @@ pub enum Entry {
         reason: String,
         /// The proposal that it accepts.
         accepts: Option<super::proposals::Acceptance>,
+        /// The version that the edit began from, or 0 if the policy must not exist yet. Without it, any version is replaced.
+        base: Option<Generation>,
     },
     /// Preparation begins, for many at once.
     PreparationStarted(Vec<Fence>),

@@ -108,7 +108,14 @@ impl Scenario {
         let hash = policy.hash;
         let datasets: Vec<TableName> = policy.datasets.iter().map(|(dataset, _)| dataset.clone()).collect();
         let generation = self.state.generation_of(&policy.name, hash, &policy.datasets);
-        self.fact(Entry::PolicyApplied { policy, owner: NODE, key: None, reason: String::new(), accepts: None });
+        self.fact(Entry::PolicyApplied {
+            policy,
+            owner: NODE,
+            key: None,
+            reason: String::new(),
+            accepts: None,
+            base: None,
+        });
         datasets.iter().map(|dataset| self.state.migration_id(&name.into(), generation, dataset)).collect()
     }
 

@@ -70,6 +70,8 @@ pub enum ProblemKind {
     Losses { questions: Vec<LossQuestion> },
     /// `keepOne` or an upsert would remove a row whose key has a null.
     NullKeys,
+    /// A policy was changed or created after the version that an edit began from. `newest` is its version now.
+    StaleBase { newest: u32 },
 }
 
 impl ProblemKind {
@@ -102,6 +104,7 @@ impl ProblemKind {
             | Self::TokenUnusable
             | Self::PoolFull
             | Self::NullKeys
+            | Self::StaleBase { .. }
             | Self::Losses { .. } => None,
         }
     }

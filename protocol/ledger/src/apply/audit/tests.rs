@@ -71,7 +71,7 @@ fn a_request_that_is_repeated_under_its_key_leaves_one_record() {
     let mut policy = scenario.state.policies()[&"p".into()].policy.clone();
     policy.name = "q".into();
     let key = Some(RequestKey { key: "k".to_owned(), document: token("q") });
-    let entry = Entry::PolicyApplied { policy, owner: NODE, key, reason: String::new(), accepts: None };
+    let entry = Entry::PolicyApplied { policy, owner: NODE, key, reason: String::new(), accepts: None, base: None };
     assert_eq!(left(&mut scenario, entry.clone()).len(), 1);
     assert_eq!(left(&mut scenario, entry).len(), 0);
 }

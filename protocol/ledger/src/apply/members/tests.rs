@@ -233,6 +233,7 @@ fn the_same_request_under_the_same_key_is_done_once() {
         key: Some(RequestKey { key: "k".to_owned(), document: token(document) }),
         reason: String::new(),
         accepts: None,
+        base: None,
     };
     let first = scenario.apply(apply("one"));
     assert!(matches!(first, Answer::PolicyApplied { .. }), "{first:?}");

@@ -4,6 +4,7 @@
 //! mask. A sync first catches up under generation 1, and then makes a *proposed* plan under generation 2, which cannot run. The
 //! approval of that plan also approves generation 2, which the policy's other tables then take without a further question.
 
+pub(super) mod history;
 pub(super) mod losses;
 
 use std::collections::BTreeSet;
@@ -39,6 +40,7 @@ pub(super) fn next_record(
         authors: Vec::new(),
         approvals: Vec::new(),
         proposed: None,
+        versions: known.map(|known| known.versions.clone()).unwrap_or_default(),
         needs: Default::default(),
     };
     if stamp.format < Format::POLICY_VERSIONS {
@@ -240,12 +242,16 @@ pub(super) fn count_approval(state: &mut State, stamp: Stamp<'_>, name: &PolicyN
     let is_counted = pending.is_some_and(|pending| state.has_approved(&pending.approvals, stamp.actor));
     let Some(pending) = pending_mut(state, name) else { return };
     let plan = pending.policy.hash;
+    let given = Approval { plan, actor: stamp.actor.to_owned(), at_millis: stamp.at_millis };
     if !is_counted {
-        pending.approvals.push(Approval { plan, actor: stamp.actor.to_owned(), at_millis: stamp.at_millis });
+        pending.approvals.push(given.clone());
     }
     // Two people can both resemble a third name. An approved plan must still imply an approved version.
     if of_plan.len() > pending.approvals.len() {
         pending.approvals = of_plan.iter().map(|given| Approval { plan, ..given.clone() }).collect();
+    }
+    if let Some(record) = state.policies.get_mut(name).filter(|_| !is_counted) {
+        history::approved(record, record.generation, &[given]);
     }
 }
 
@@ -257,6 +263,7 @@ pub(super) fn plan_approved(state: &mut State, stamp: Stamp<'_>, name: &PolicyNa
         && record.approvals.is_empty()
     {
         record.approvals = given.iter().map(|given| Approval { plan: record.policy.hash, ..given.clone() }).collect();
+        history::approved(record, record.generation_in_force(), &record.approvals.clone());
     }
 }
 
@@ -276,6 +283,7 @@ pub(super) fn enact_if_approved(state: &mut State, stamp: Stamp<'_>, name: &Poli
     record.authors = authors;
     record.approvals = approvals;
     record.needs = Default::default();
+    history::decided(record);
     let current = current_migrations(state, name);
     for id in &current {
         let has_same_rules = !tables.contains(id);
@@ -345,7 +353,10 @@ pub(super) fn reject(state: &mut State, stamp: Stamp<'_>, name: &PolicyName, rea
     let by = stamp.actor.to_owned();
     pending.rejection = Some(VersionRejection { by, at_millis: stamp.at_millis, reason: reason.to_owned() });
     let document = pending.policy.hash;
-    state.policies.entry(name.clone()).and_modify(|record| record.needs = Default::default());
+    state.policies.entry(name.clone()).and_modify(|record| {
+        record.needs = Default::default();
+        history::decided(record);
+    });
     for id in current_migrations(state, name) {
         state.migrations.mark_changed(id);
         if !state.migrations.get(&id).is_some_and(is_open_proposal) {

@@ -1,5 +1,6 @@
 use serde_json::{Value, json};
 use skein_model::hash::Hash256;
+use skein_model::problem::ProblemKind;
 use skein_policy::EXEMPT_KEYS;
 
 use super::*;
@@ -13,6 +14,7 @@ struct Team {
     scenario: Scenario,
     spec: Value,
     tables: Vec<&'static str>,
+    base: Option<Generation>,
 }
 
 fn masks(column: &str) -> Value {
@@ -38,7 +40,7 @@ impl Team {
             "approval": { "notBySubmitter": true },
             "follow": {},
         });
-        Self { scenario, spec, tables: vec!["a", "b"] }
+        Self { scenario, spec, tables: vec!["a", "b"], base: None }
     }
 
     /// Olga has applied the policy, and Ann has approved both tables.
@@ -66,7 +68,14 @@ impl Team {
             json!({ "apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": metadata, "spec": self.spec });
         let tables = self.tables.iter().map(|name| (TableName::new("d", *name), TableName::new("d", *name))).collect();
         let policy = AppliedPolicy::of(&skein_policy::parse(&document.to_string()).unwrap(), 1, tables).unwrap();
-        let entry = Entry::PolicyApplied { policy, owner: NODE, key: None, reason: String::new(), accepts: None };
+        let entry = Entry::PolicyApplied {
+            policy,
+            owner: NODE,
+            key: None,
+            reason: format!("{actor} wants it"),
+            accepts: None,
+            base: self.base,
+        };
         self.scenario.apply_as(actor, entry)
     }
 
@@ -421,4 +430,18 @@ fn an_upgrade_makes_nothing_wait_and_protects_what_was_approved() {
     team.sync("a");
     team.plan("a", true, None);
     assert_eq!(team.table("a").phase, Phase::Approval, "no approver has seen what generation 2 changed");
+}
+
+#[test]
+fn an_edit_of_another_version_than_the_newest_is_refused() {
+    let mut team = Team::published();
+    team.apply("olga", masks("phone"));
+    for stale in [0, 1, 3] {
+        team.base = Some(Generation(stale));
+        let Answer::Refused(problem) = team.apply("max", drops(50)) else { panic!("base {stale} was taken") };
+        assert_eq!(problem.kind(), Some(ProblemKind::StaleBase { newest: 2 }));
+    }
+    team.decide("ann", 2, false);
+    team.base = Some(Generation(1));
+    assert!(matches!(team.apply("max", drops(50)), Answer::PolicyApplied { .. }));
 }
