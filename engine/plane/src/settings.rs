@@ -21,8 +21,6 @@ pub struct EngineSettings {
     pub shared_folder: Option<PathBuf>,
     /// The keys of keyed hashes, by name.
     pub masking_keys: MaskingKeys,
-    /// Whether errors and evidence may quote values of rows. Otherwise they show only their form.
-    pub quotes_values: bool,
     /// The bytes a second that one batch may read from a source.
     pub batch_read_rates: BTreeMap<ConnectionName, u64>,
 }
@@ -35,7 +33,6 @@ impl Default for EngineSettings {
             batch_memory_bytes: 256 << 20,
             shared_folder: None,
             masking_keys: MaskingKeys::new(),
-            quotes_values: true,
             batch_read_rates: BTreeMap::new(),
         }
     }

@@ -18,7 +18,6 @@ fn engine(config: &Config) -> anyhow::Result<Engine> {
     let settings = EngineSettings {
         shared_folder: Some(config.data_dir.clone().into()),
         masking_keys,
-        quotes_values: config.row_samples,
         slots: config.slots,
         batch_memory_bytes: config.batch_memory_bytes,
         batch_read_rates: config.batch_read_rates.clone(),

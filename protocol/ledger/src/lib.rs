@@ -26,6 +26,7 @@ pub mod placement;
 pub mod policies;
 pub mod proposals;
 pub mod protection;
+pub mod quoted;
 #[doc(hidden)]
 pub mod scenario;
 pub mod state;

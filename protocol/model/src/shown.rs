@@ -139,8 +139,8 @@ pub fn rows_but(rows: u64, uncounted: u32) -> String {
     }
 }
 
-/// A value with its digits and letters masked, and cut short. Readers do not know the policy, which may drop a column so that nobody
-/// sees its values; so their notes and errors show only this.
+/// A value with its digits and letters masked, and cut short. Any column may be masked later, so messages and evidence have only this
+/// of a table's values. The values themselves leave only as sample rows and rejects.
 #[must_use]
 pub fn form(value: &str) -> String {
     let masked = |character: char| match character {
@@ -152,10 +152,26 @@ pub fn form(value: &str) -> String {
     shortened(&value.chars().map(masked).collect::<String>(), 60)
 }
 
-/// Names a value by its [`form`], and explains the notation.
+/// A value in a message: its [`form`], with an explanation of the notation. An error that holds this type cannot quote the value.
+#[derive(Debug, Clone, derive_more::Display)]
+#[display("a value like {_0:?} {FORM_LEGEND}")]
+pub struct ValueForm(String);
+
+/// Names a value by its [`form`].
 #[must_use]
-pub fn value_like(value: &str) -> String {
-    format!("a value like {:?} {FORM_LEGEND}", form(value))
+pub fn value_like(value: &str) -> ValueForm {
+    ValueForm(form(value))
+}
+
+/// Replaces two values that are compared with their forms. If they differ, they still do afterwards.
+pub fn keep_forms(expected: &mut Option<String>, found: &mut Option<String>) {
+    const MARK: &str = " (another value)";
+    let differ = expected != found;
+    *expected = expected.as_deref().map(form);
+    *found = found.as_deref().map(|value| form(value.trim_end_matches(MARK)));
+    if differ && expected == found {
+        found.get_or_insert_default().push_str(MARK);
+    }
 }
 
 /// Follows a [`form`] in a message, so that nobody searches the data for it.
@@ -177,12 +193,14 @@ pub fn partitions(count: u64) -> String {
     counted(count, "partition")
 }
 
-/// The message of a panic that was caught.
+/// The message of a panic that was caught. A panic can quote a string, so only the form of the rest follows the first quote.
 #[must_use]
 pub fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
     let formatted = panic.downcast_ref::<String>().map(String::as_str);
     let literal = panic.downcast_ref::<&str>().copied();
-    formatted.or(literal).unwrap_or("without a message").to_owned()
+    let Some(text) = formatted else { return literal.unwrap_or("without a message").to_owned() };
+    let (start, quoted) = text.split_at(text.find(['"', '`', '\'']).unwrap_or(text.len()));
+    start.to_owned() + &form(quoted)
 }
 
 /// A list that was cut: `listed`, and the number of the items that it leaves out.
@@ -212,6 +230,24 @@ mod tests {
         ] {
             assert_eq!(visible(value), expected);
         }
+    }
+
+    #[test]
+    fn the_forms_of_compared_values_differ_exactly_if_the_values_do() {
+        for (found, shown) in [("Ann1", "Aaa9"), ("Bob2", "Aaa9 (another value)"), ("x", "a")] {
+            let mut pair = (Some("Ann1".to_owned()), Some(found.to_owned()));
+            // Stored forms pass through it again when they are served.
+            for _ in 0..2 {
+                keep_forms(&mut pair.0, &mut pair.1);
+                assert_eq!((pair.0.as_deref(), pair.1.as_deref()), (Some("Aaa9"), Some(shown)));
+            }
+        }
+    }
+
+    #[test]
+    fn a_panic_keeps_only_the_form_of_what_it_quotes() {
+        let panic = "byte index 9 is out of bounds of `Ann1`".to_owned();
+        assert_eq!(panic_text(&panic), "byte index 9 is out of bounds of `Aaa9`");
     }
 
     #[test]

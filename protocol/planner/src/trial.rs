@@ -72,7 +72,7 @@ pub fn conclude(
     for (trial, answer) in answers {
         match (trial, answer) {
             (Trial::Measure | Trial::Partitions | Trial::Scan(_), _) => {}
-            (Trial::Sample { .. }, Ok(TrialResult { problem: Some(problem), problem_form, read, broken, .. })) => {
+            (Trial::Sample { .. }, Ok(TrialResult { problem: Some(problem), read, broken, .. })) => {
                 let removes = plan.rules.iter().any(|planned| matches!(planned.rule, Rule::KeepOne { .. }));
                 let are_rejected = match (&plan.rejects, removes) {
                     (Some(_), _) => true,
@@ -86,7 +86,7 @@ pub fn conclude(
                     broken_rows: broken,
                     sampled_rows: read,
                     are_rejected,
-                    first_problem: problem_form,
+                    first_problem: problem.why,
                 });
             }
             (Trial::Sample { .. }, Ok(_)) => {}

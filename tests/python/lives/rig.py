@@ -62,6 +62,8 @@ class Node:
         self.process: subprocess.Popen[bytes] | None = None
         self.address = ""
         self.source_settings: dict[str, str] = {}
+        self.node_settings: dict[str, Any] = {}
+        self.sections: dict[str, Any] = {}
 
     def connections(self) -> dict[str, Any]:
         return {
@@ -75,7 +77,8 @@ class Node:
             self.address = f"127.0.0.1:{probe.getsockname()[1]}"
         connections = self.connections()
         config = self.folder / "node.yaml"
-        config.write_text(json.dumps({"node": {"listen": self.address, "dataDir": str(self.folder / "data")}, "connections": connections}))
+        node = {"listen": self.address, "dataDir": str(self.folder / "data"), **self.node_settings}
+        config.write_text(json.dumps({"node": node, "connections": connections, **self.sections}))
         environment = os.environ | {"SKEIN_TEST_GRANULARITY": self.granularity}
         with (self.folder / "node.log").open("ab") as log:
             process = subprocess.Popen([NO_CLOUDS, self.programs / "skein-node", "--config", config], stdout=log, stderr=log, env=environment)

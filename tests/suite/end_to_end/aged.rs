@@ -144,8 +144,8 @@ fn a_column_of_which_no_value_fits_pauses_its_table_until_somebody_says_that_it_
     node.cli.migrate(&policy("all", "music.*", &format!("{accept}\nvalidate: {{ tolerances: {{ {key} }} }}")));
     node.cli.expect("music.plays", "committed", "");
     let report = node.cli.document(&["report", "music.plays"]);
-    let reading = json!([{ "fitting": 2, "nulled": 1, "example": "three" }, { "nulled": 2, "example": "1 EUR" }]);
+    let reading = json!([{ "fitting": 2, "nulled": 1, "form": "aaaaa" }, { "nulled": 2, "form": "9 AAA" }]);
     assert_eq!(json!([report["table"]["columns"][0]["reading"], report["table"]["columns"][1]["reading"]]), reading);
     let shown = node.cli.run(&["report", "music.plays"]).ended_with(0).stdout;
-    assert!(shown.contains("read as null: 2 of 2, for instance \"1 EUR\""), "{shown}");
+    assert!(shown.contains("read as null: 2 of 2, for instance of the form \"9 AAA\""), "{shown}");
 }

@@ -279,10 +279,19 @@ fn no_secret_comes_out_anywhere() {
     found.assert_free_of(&secrets);
 }
 
-#[test]
-fn no_route_or_page_shows_a_value_of_a_masked_or_dropped_column() {
+fn passes(script: &str) {
     let node = Program::Node.path();
     let programs = node.parent().expect("a program is in a folder").display().to_string();
-    let (code, report) = World::empty().readers.run("checks/withheld_values.py", &["--programs", &programs], "");
+    let (code, report) = World::empty().readers.run(script, &["--programs", &programs], "");
     assert_eq!(code, 0, "{report}");
+}
+
+#[test]
+fn no_route_or_page_shows_a_value_of_a_masked_or_dropped_column() {
+    passes("checks/withheld_values.py");
+}
+
+#[test]
+fn a_marker_value_leaves_only_through_the_exits_for_rows() {
+    passes("checks/marker.py");
 }

@@ -7,6 +7,7 @@ pub(super) const ANEW: &str =
 
 /// The problem with advice that a user of `copy` can follow.
 pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
+    problem.next = problem.next.replace(Problem::SEE_ROW, "");
     let given = &problem.next;
     let is_about_rows = matches!(problem.kind(), Some(ProblemKind::NullKeys | ProblemKind::ColumnFails { .. }));
     problem.next = match problem.code {

@@ -23,11 +23,12 @@ pub(crate) fn placed(work: &Work<'_>, error: TransformError, place: Place, keep:
         first -= place.uncounted_bytes;
         path = format!("{path}, counted from byte {}", place.uncounted_bytes);
     }
+    // `Scan::of_problem` reads these words.
     let text = match row {
         Some(row) => format!("row {} of {path}", first + row as u64),
         None => format!("in {path}, rows from {first}"),
     };
-    work.shown(error).into_failure(work.plan(), Some(&text))
+    error.into_failure(work.plan(), Some(&text))
 }
 
 /// The failure of a checksum that cannot be computed.

@@ -210,7 +210,6 @@ impl Warehouse {
             legacy_engine: None,
             staging: None,
             keys: &Default::default(),
-            quotes_values: true,
         })
     }
 }

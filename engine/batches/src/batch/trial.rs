@@ -151,7 +151,6 @@ fn sample(work: &Work<'_>, transform: &mut Transform, scan: &Scan) -> Result<Tri
                 }
             }
             if let Some((_, error)) = tried.broken.pop_first().filter(|_| result.problem.is_none()) {
-                result.problem_form = placed(work, error.clone().with_form(), place, None).problem.why;
                 result.problem = Some(placed(work, error, place, None).problem);
             }
             let has_room = result.broken < MAX_BROKEN && (result.read < scan.rows || scan.whole.as_ref() == Some(path));
@@ -196,7 +195,7 @@ fn sample_row(
         (None, None) => RowFate::Filtered,
     };
     let (file, after) = (plan.source.files.at(file).path, after.collect());
-    let reason = error.map(|error| error.message(plan));
+    let reason = error.map(ToString::to_string);
     let failing_column = error.and_then(TransformError::column).map(str::to_owned);
     Ok(TrialRow { file, row: row + 1, before, after, fate, reason, failing_column })
 }

@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use skein_engine_catalogs::iceberg::collect::remove_abandoned;
 use skein_engine_catalogs::iceberg::names::{Handout, staged_path};
+use skein_engine_rows::transform::MaskingKeys;
 use skein_engine_rows::transform::Transform;
-use skein_engine_rows::transform::{MaskingKeys, TransformError};
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::{Files, Throttle};
@@ -139,8 +139,6 @@ pub struct Work<'a> {
     pub legacy_engine: Option<LegacyEngine>,
     /// The keys of keyed hashes.
     pub keys: &'a MaskingKeys,
-    /// Whether the node lets errors and evidence quote values of rows.
-    pub quotes_values: bool,
     /// The rate at which the source is read.
     pub throttle: Option<&'a Arc<Throttle>>,
     /// The staging folder of the plan's Spark, in a batch.
@@ -152,11 +150,6 @@ impl<'a> Work<'a> {
     #[must_use]
     pub fn plan(&self) -> &'a Plan {
         &self.request.plan
-    }
-
-    /// The error with only the form of its value, unless values may be quoted.
-    pub(crate) fn shown(&self, error: TransformError) -> TransformError {
-        if self.quotes_values { error } else { error.with_form() }
     }
 
     /// The batch's kind.

@@ -8,6 +8,10 @@ use skein_model::problem::{Code, Problem};
 /// What to do in either case.
 const OTHERWISE: &str = "then resume the migration, which repeats only the validation; or allow publishing without a witness (ifUnavailable: publish)";
 
+/// Signs of the errors that a server raises before it reads a row.
+const BEFORE_ROWS: [&str; 4] =
+    ["AnalysisException", "Error while compiling", "AccessControlException", "ClassNotFoundException"];
+
 /// An error of a session.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ServerError {
@@ -27,6 +31,14 @@ pub(crate) enum ServerError {
         /// What.
         what: String,
         /// Its own words.
+        why: String,
+    },
+    /// A query failed after the server had accepted it.
+    #[error("{address} refuses a query: {}", without_values(.why))]
+    Failed {
+        /// Whom we asked.
+        address: String,
+        /// Its own words, which can quote a row.
         why: String,
     },
     /// The answer did not come in the time that the policy gives.
@@ -54,7 +66,7 @@ impl ServerError {
                 "The witness (the legacy engine) cannot be reached",
                 "Check that HiveServer2 listens there, and the connection's transport, authentication and tls",
             )),
-            Self::Refused { .. } => Failure::permanent(problem(
+            Self::Refused { .. } | Self::Failed { .. } => Failure::permanent(problem(
                 "The witness (the legacy engine) refused the query",
                 "Check that the connection's user may read the table, and that the engine can read it",
             )),
@@ -69,5 +81,30 @@ impl ServerError {
                 "It is asked again if that is still needed",
             )),
         }
+    }
+}
+
+/// Servers quote values and whole rows in many ways, so only the classes of the exceptions remain of other messages.
+fn without_values(message: &str) -> String {
+    if BEFORE_ROWS.iter().any(|sign| message.contains(sign)) {
+        return message.to_owned();
+    }
+    let words = message.split(|c: char| !c.is_ascii_alphanumeric());
+    let mut names: Vec<&str> = words.filter(|word| word.ends_with("Exception")).collect();
+    names.dedup();
+    names.push("see the server's log for the message, which may quote a value");
+    names.join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_values;
+
+    #[test]
+    fn an_error_on_a_row_keeps_only_its_exceptions() {
+        let message = "org.apache.spark.SparkException: java.lang.NumberFormatException: For input string: \"secret\"";
+        let shown =
+            "SparkException; NumberFormatException; see the server's log for the message, which may quote a value";
+        assert_eq!(without_values(message), shown);
     }
 }

@@ -173,7 +173,9 @@ impl LegacyServer {
             Ok((queries, facts))
         };
         let (queries, facts) = match ask(queries(plan, &scope, engine, request.partitions_at_a_time)) {
-            Err(ServerError::Refused { why, .. }) if STRICT_MODE.iter().any(|words| why.contains(words)) => {
+            Err(ServerError::Refused { why, .. } | ServerError::Failed { why, .. })
+                if STRICT_MODE.iter().any(|words| why.contains(words)) =>
+            {
                 ask(strict_queries(plan, &scope, engine, request.partitions_at_a_time))?
             }
             outcome => outcome?,

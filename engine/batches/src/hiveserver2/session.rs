@@ -142,7 +142,7 @@ impl Session {
                 Some(FINISHED) => return Ok(()),
                 Some(FAILED | CANCELED | CLOSED) => {
                     let why = answer.text(5).unwrap_or_else(|| "the query was ended".to_owned());
-                    return Err(self.refused("a query", &why));
+                    return Err(self.failed(&why));
                 }
                 Some(TIMED_OUT) => return Err(self.late(patience)),
                 Some(_) => {}
@@ -191,7 +191,10 @@ impl Session {
         if status.int(1).is_none_or(|code| SUCCESS.contains(&code)) {
             return Ok(answer);
         }
-        Err(self.refused(name, &status.text(5).unwrap_or_else(|| "it gives no reason".to_owned())))
+        let why = status.text(5).unwrap_or_else(|| "it gives no reason".to_owned());
+        // Statements run asynchronously, so only these calls can fail on a row.
+        let reads_rows = matches!(name, "GetOperationStatus" | "FetchResults");
+        Err(if reads_rows { self.failed(&why) } else { self.refused(name, &why) })
     }
 
     /// A call whose answer changes nothing: the server forgets by itself what it is not told to.
@@ -203,6 +206,10 @@ impl Session {
 
     fn refused(&self, what: &str, why: &str) -> ServerError {
         ServerError::Refused { address: self.address.clone(), what: what.to_owned(), why: first_lines(why) }
+    }
+
+    fn failed(&self, why: &str) -> ServerError {
+        ServerError::Failed { address: self.address.clone(), why: first_lines(why) }
     }
 
     fn malformed(&self, name: &str, why: &str) -> ServerError {

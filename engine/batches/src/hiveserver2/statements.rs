@@ -31,7 +31,7 @@ impl SqlSession {
         let (cancel, until) = (Cancel::default(), Instant::now() + limit);
         match self.0.execute(sql, wants_rows, QueryDeadline { until, seconds: limit.as_secs(), cancel: &cancel }) {
             Ok(rows) => Ok(Ok(rows)),
-            Err(ServerError::Refused { why, .. }) => Ok(Err(why)),
+            Err(ServerError::Refused { why, .. } | ServerError::Failed { why, .. }) => Ok(Err(why)),
             Err(late @ ServerError::Late { .. }) => Ok(Err(late.to_string())),
             Err(error) => Err(error.to_string()),
         }

@@ -172,11 +172,20 @@ fn a_question_is_asked_in_one_session_with_and_without_sasl() {
 
 #[test]
 fn what_the_engine_refuses_is_said_in_its_words_and_not_asked_again() {
-    let (address, calls) = serve(true, Query::Fails("Table not found: d.t\n\tat org.apache.X.y(X.java:1)"));
+    let (address, calls) =
+        serve(true, Query::Fails("AnalysisException: Table not found: d.t\n\tat org.apache.X.y(X.java:1)"));
     let failure = ask(config(address, true), 3_600).unwrap_err();
     assert_eq!(failure.code(), Code::CatalogUnavailable);
-    assert!(failure.problem.why.ends_with("refuses a query: Table not found: d.t"), "{}", failure.problem.why);
+    assert!(
+        failure.problem.why.ends_with("refuses a query: AnalysisException: Table not found: d.t"),
+        "{}",
+        failure.problem.why
+    );
     assert_eq!(names(&calls).iter().filter(|call| *call == "ExecuteStatement").count(), 1);
+
+    let (failing, _) = serve(true, Query::Fails("HiveException: Error while processing row {\"ssn\":\"078\"}"));
+    let why = ask(config(failing, true), 3_600).unwrap_err().problem.why;
+    assert!(why.ends_with("HiveException; see the server's log for the message, which may quote a value"), "{why}");
 
     let mut wrong = config(address, true);
     wrong.password = Some(Secret::new("something else"));

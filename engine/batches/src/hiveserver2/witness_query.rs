@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::connection::LegacyEngine;
 use skein_model::expr::{legacy_text, quote_identifier};
 use skein_model::plan::Plan;
+use skein_model::shown::value_like;
 use skein_model::source::HIVE_NULL_PARTITION;
 use skein_model::types::DataType;
 use skein_model::witness::{Column, ColumnFacts, Facts, Scope, Value};
@@ -236,8 +237,8 @@ impl Query {
             for cell in dialect::cells(engine, kind) {
                 let text = next(name)?;
                 cell.read(engine, kind, text.as_deref(), rows, facts).ok_or_else(|| {
-                    let shown = text.as_deref().unwrap_or("null");
-                    format!("{shown:?} is not a valid {} of column {name} {kind}", cell.name())
+                    let shown = value_like(text.as_deref().unwrap_or_default());
+                    format!("{shown} is not a valid {} of column {name} {kind}", cell.name())
                 })?;
             }
         }

@@ -213,7 +213,7 @@ fn the_first_difference_names_the_column_and_both_values() {
     let (difference, next) = judged(other).expect("they differ");
     assert_eq!(
         difference,
-        "the table, column ts: what the legacy engine computes, against the new table: least value: expected 1970-01-01 00:00:00, found 1970-01-01 01:00:00"
+        "the table, column ts: what the legacy engine computes, against the new table: least value: expected 9999-99-99 99:99:99, found 9999-99-99 99:99:99 (another value)"
     );
     assert!(next.contains("time zone"), "{next}");
     let (difference, _) = judged(Facts { rows: 3, ..facts }).expect("they differ");

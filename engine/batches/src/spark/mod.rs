@@ -23,7 +23,6 @@ pub fn run(
     server: Option<&LegacyServer>,
     files: &Files,
     request: &SparkRequest,
-    quotes_values: bool,
     cancel: &Cancel,
 ) -> Result<(), Failure> {
     let plan = &request.batch.plan;
@@ -33,7 +32,7 @@ pub fn run(
     let folder = StagingFolder::new(files, root, plan.migration);
     let seconds = planned.seconds;
     let deadline = QueryDeadline { until: Instant::now() + Duration::from_secs(seconds), seconds, cancel };
-    let failed = |error| failure(plan, &error, quotes_values);
+    let failed = |error| failure(plan, &error);
     let mut session = server.session(deadline).map_err(failed)?;
     let (engine, _) = session.engine().map_err(failed)?;
     if server.config().engine.unwrap_or(engine) != LegacyEngine::Spark {
@@ -87,39 +86,17 @@ pub(crate) fn unusable(why: String) -> Failure {
 }
 
 /// Every failure is retried: a lost executor and a wrong statement look alike.
-fn failure(plan: &Plan, error: &ServerError, quotes_values: bool) -> Failure {
-    let why = match error {
-        ServerError::Refused { address, what, why } if plan.withholds_values() || !quotes_values => format!(
-            "{address} refuses {what} with {}; its message is withheld, since it may quote a hidden value",
-            error_names(why)
-        ),
-        _ => error.to_string(),
-    };
+fn failure(plan: &Plan, error: &ServerError) -> Failure {
     let next = match error {
         ServerError::Late { .. } => "Raise spec.spark.timeLimit, or lower rangeSize",
         ServerError::Silent { .. } | ServerError::Stopped => {
             "Check that the Thrift server runs; Skein retries the range"
         }
-        ServerError::Refused { .. } => {
+        ServerError::Refused { .. } | ServerError::Failed { .. } => {
             "Skein retries the range; read Spark's log, and `skein docs spark` for what it needs"
         }
     };
-    Failure::unknown(Problem::new(Code::SparkFailed, "A statement in Spark", why, next).of(&plan.source.dataset))
-}
-
-/// The classes of the exceptions in a message.
-fn error_names(message: &str) -> String {
-    let words = message.split(|c: char| !c.is_ascii_alphanumeric());
-    let mut names: Vec<&str> = words.filter(|word| word.ends_with("Exception")).collect();
-    names.dedup();
-    if names.is_empty() { "an error".to_owned() } else { names.join(", ") }
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_withheld_message_keeps_only_its_exceptions() {
-        let message = "org.apache.spark.SparkException: java.lang.NumberFormatException: For input string: \"secret\"";
-        assert_eq!(super::error_names(message), "SparkException, NumberFormatException");
-    }
+    Failure::unknown(
+        Problem::new(Code::SparkFailed, "A statement in Spark", error.to_string(), next).of(&plan.source.dataset),
+    )
 }

@@ -191,10 +191,9 @@ pub fn values(array: &ArrayRef) -> u64 {
 /// An Arrow error's text without its kind.
 pub fn plain(error: ArrowError) -> String {
     match error {
-        ArrowError::CastError(why)
-        | ArrowError::ComputeError(why)
-        | ArrowError::InvalidArgumentError(why)
-        | ArrowError::ArithmeticOverflow(why) => why,
+        ArrowError::CastError(why) | ArrowError::ComputeError(why) | ArrowError::InvalidArgumentError(why) => why,
+        // Its text has the operands.
+        ArrowError::ArithmeticOverflow(_) => "a value overflows its type".to_owned(),
         other => other.to_string(),
     }
 }

@@ -56,7 +56,7 @@ fn nulls_empty_strings_missing_and_extra_fields_are_told_apart() {
         &["2", "null", "null", "1", "null", "-1"],
     ];
     assert_eq!(shown(&batch), expected);
-    let first = ColumnReading { fitting: 2, nulled: 1, example: Some("x".to_owned()), ..ColumnReading::default() };
+    let first = ColumnReading { fitting: 2, nulled: 1, form: Some("a".to_owned()), ..ColumnReading::default() };
     assert_eq!(tallies[0], first);
     assert_eq!(batch.column(1).null_count(), 2);
 }

@@ -52,9 +52,8 @@ impl BatchRunner for Engine {
     async fn run_spark(&self, request: SparkRequest) -> Result<(), Failure> {
         let server = self.spark_of(&request.batch.plan);
         let files = self.files.clone();
-        let quotes_values = self.settings.quotes_values;
         let outcome = blocking_on(Activity::Engine, "running Spark", move |cancel| {
-            spark::run(server.as_deref(), &files, &request, quotes_values, cancel)
+            spark::run(server.as_deref(), &files, &request, cancel)
         })
         .await;
         outcome.map_err(|failure| failure.within(Service::Staging))
@@ -86,7 +85,6 @@ impl BatchRunner for Engine {
         }
         self.locate_data(&mut request.plan).await?;
         let keys = self.settings.masking_keys.clone();
-        let quotes_values = self.settings.quotes_values;
         let counted = Arc::new(Counters::default());
         let mut files = self.files_of(&request).noting_created();
         // The final checksum compares each object in the store with the hash of the bytes that were sent.
@@ -119,7 +117,6 @@ impl BatchRunner for Engine {
                 codecs: &codecs,
                 legacy_engine,
                 keys: &keys,
-                quotes_values,
                 throttle: throttle.as_ref(),
                 staging: staging.as_deref(),
             };
@@ -204,7 +201,6 @@ impl BatchRunner for Engine {
                     codecs: &IdleCodecs::default(),
                     legacy_engine: None,
                     keys,
-                    quotes_values: settings.quotes_values,
                     throttle: throttle.as_ref(),
                     staging: None,
                 },

@@ -7,6 +7,7 @@ use arrow::array::ArrayRef;
 use arrow::datatypes::FieldRef;
 use skein_model::expr::Expression;
 use skein_model::expr::typed::{Form, Operation, Term};
+use skein_model::shown::value_like;
 use skein_model::types::DataType;
 
 use crate::types::data_type;
@@ -41,7 +42,9 @@ impl Patterns {
         if let Some(matcher) = known.get(pattern) {
             return Ok(Arc::clone(matcher));
         }
-        let matcher = Arc::new(Matcher::new(pattern)?);
+        // The planner has explained the faults of a constant, so this one may come from a column.
+        let refused = |_| format!("{} is not a usable pattern", value_like(pattern));
+        let matcher = Arc::new(Matcher::new(pattern).map_err(refused)?);
         if known.len() == KEPT_PATTERNS {
             known.clear();
         }
@@ -92,7 +95,7 @@ impl Evaluator {
     /// A value means different things to versions of Hive and Spark.
     pub fn evaluate(&self, columns: &[ArrayRef], rows: usize) -> Result<ArrayRef, Why> {
         self.values(columns, rows, None).map_err(|EvaluationError { why, value, .. }| match value {
-            Some(value) => format!("{why}: {value:?}"),
+            Some(value) => format!("{why}: {value}"),
             None => why,
         })
     }

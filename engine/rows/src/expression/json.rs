@@ -71,7 +71,7 @@ fn strict(text: &str) -> String {
 }
 
 fn parsed<'a, T: Deserialize<'a>>(value: &'a RawValue) -> Result<T, Why> {
-    serde_json::from_str(value.get()).map_err(|error| format!("a JSON value cannot be read: {error}"))
+    serde_json::from_str(value.get()).map_err(|_| "a JSON value cannot be read".to_owned())
 }
 
 fn elements(value: &RawValue) -> Option<Vec<&RawValue>> {

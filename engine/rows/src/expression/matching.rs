@@ -2,6 +2,7 @@
 
 use regex::{Captures, Regex, RegexBuilder};
 use skein_model::expr::typed::pattern::{Pattern, Replacement};
+use skein_model::shown::value_like;
 
 use super::values::Why;
 
@@ -24,10 +25,9 @@ fn without_line_end(text: &str) -> Option<&str> {
 
 impl Matcher {
     pub(super) fn new(text: &str) -> Result<Self, Why> {
-        let refused = |why: String| format!("the pattern {text:?} cannot be used: {why}");
-        let pattern = Pattern::new(text).map_err(refused)?;
+        let pattern = Pattern::new(text)?;
         let regex = RegexBuilder::new(&pattern.rust).size_limit(MOST_BYTES).build();
-        let regex = regex.map_err(|error| refused(error.to_string()))?;
+        let regex = regex.map_err(|error| error.to_string())?;
         Ok(Self { pattern, regex, is_empty: text.is_empty() })
     }
 
@@ -88,7 +88,8 @@ impl Matcher {
     }
 
     pub(super) fn replacement(&self, text: &str) -> Result<Vec<Replacement>, Why> {
-        self.pattern.replacement(text).map_err(|why| format!("the replacement {text:?} cannot be used: {why}"))
+        // The planner has explained the faults of a constant, so this one comes from a column.
+        self.pattern.replacement(text).map_err(|_| format!("{} is not a valid replacement", value_like(text)))
     }
 
     pub(super) fn replace(&self, text: &str, by: &[Replacement]) -> String {

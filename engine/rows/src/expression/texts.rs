@@ -109,7 +109,7 @@ fn filled(call: &Call<'_>, operation: &Operation) -> Result<Column, Why> {
         let (count, chars) = (usize::try_from(length).unwrap_or(0), text.encode_utf16().count());
         let total = if *operation == Operation::Repeat { count.saturating_mul(chars) } else { count };
         if total > MOST_CHARS {
-            return Err(format!("a string of {total} characters is asked for; the limit is {MOST_CHARS}"));
+            return Err(format!("a string of more than {MOST_CHARS} characters is asked for"));
         }
         let Operation::Pad { start } = operation else { return Ok(Some(text.repeat(count))) };
         let Some(fill) = call.at(2)?.text(row).filter(|fill| length >= 0 && !fill.is_empty()) else { return Ok(None) };

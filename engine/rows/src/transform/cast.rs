@@ -1,4 +1,4 @@
-//! Casts that do what the plan says of them, or fail and say which value they cannot cast.
+//! Casts that do what the plan says of them, or fail and give the form of the value that they cannot cast.
 //!
 //! In: arrays. Out: arrays of the target's type. What a cast may round or cut off is in the plan that people approve
 //! (`protocol::planner`); a value that does not fit stops the batch and never becomes null. Of texts a plan says no more
@@ -9,9 +9,10 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, AsArray, StringArray};
 use arrow::compute::{CastOptions, cast_with_options};
 use arrow::datatypes::{DataType as ArrowType, Field, Float32Type, Float64Type, TimeUnit};
-use arrow::util::display::{ArrayFormatter, FormatOptions};
+use arrow::util::display::{FormatOptions, array_value_to_string};
+use skein_model::shown::value_like;
 
-use super::error::{TransformError, shown};
+use super::error::TransformError;
 
 /// Digits behind the point that a timestamp of microseconds holds.
 const MICROS_DIGITS: usize = 6;
@@ -23,7 +24,8 @@ fn options(safe: bool) -> CastOptions<'static> {
 /// `values` in a type that holds all of them.
 pub(super) fn widen(field: &Field, values: &ArrayRef) -> Result<ArrayRef, TransformError> {
     cast_with_options(values, field.data_type(), &options(false))
-        .map_err(|error| refused(field, values, &error.to_string()))
+        // Arrow's error quotes the value.
+        .map_err(|_| refused(field, values, first_misfit(field, values), false))
 }
 
 /// `values` in the field's type, with no more loss than plans announce.
@@ -32,13 +34,7 @@ pub fn cast(field: &Field, values: &ArrayRef) -> Result<ArrayRef, TransformError
     let Some(texts) = values.as_string_opt::<i32>() else { return Ok(cast) };
     match lost(texts, field.data_type(), &cast) {
         None => Ok(cast),
-        Some(row) => Err(TransformError::Cast {
-            column: field.name().clone(),
-            value: show(values, row),
-            to: field.data_type().clone(),
-            why: Some(format!("it would become {}", show(&cast, row))),
-            row: Some(row),
-        }),
+        Some(row) => Err(refused(field, values, Some(row), true)),
     }
 }
 
@@ -53,19 +49,15 @@ pub(super) fn trim(field: &Field, values: &ArrayRef) -> Result<ArrayRef, Transfo
     Ok(Arc::new(texts.iter().map(|text| text.map(|text| text.trim_end_matches(' '))).collect::<StringArray>()))
 }
 
-/// The error of a cast that Arrow refused: looks for the first value that has no form in the target's type.
-fn refused(field: &Field, values: &ArrayRef, why: &str) -> TransformError {
-    let row = cast_with_options(values, field.data_type(), &options(true))
-        .ok()
-        .and_then(|cast| (0..values.len()).find(|row| values.is_valid(*row) && cast.is_null(*row)));
-    TransformError::Cast {
-        column: field.name().clone(),
-        value: row.map_or_else(|| "a value".to_owned(), |row| show(values, row)),
-        to: field.data_type().clone(),
-        // For a known row, Arrow's error only repeats the value, with its own name for the type.
-        why: row.is_none().then(|| why.to_owned()),
-        row,
-    }
+/// The first row whose value the field's type cannot hold.
+fn first_misfit(field: &Field, values: &ArrayRef) -> Option<usize> {
+    let cast = cast_with_options(values, field.data_type(), &options(true)).ok()?;
+    (0..values.len()).find(|row| values.is_valid(*row) && cast.is_null(*row))
+}
+
+fn refused(field: &Field, values: &ArrayRef, row: Option<usize>, is_lossy: bool) -> TransformError {
+    let value = row.and_then(|row| array_value_to_string(values, row).ok()).as_deref().map(value_like);
+    TransformError::Cast { column: field.name().clone(), value, to: field.data_type().clone(), is_lossy, row }
 }
 
 /// The first string that its value does not stand for.
@@ -131,13 +123,5 @@ fn is_infinite(values: &ArrayRef, row: usize) -> bool {
         ArrowType::Float32 => values.as_primitive::<Float32Type>().value(row).is_infinite(),
         ArrowType::Float64 => values.as_primitive::<Float64Type>().value(row).is_infinite(),
         _ => false,
-    }
-}
-
-fn show(values: &ArrayRef, row: usize) -> String {
-    let options = FormatOptions::default().with_null("null");
-    match ArrayFormatter::try_new(values, &options) {
-        Ok(formatter) => shown(&formatter.value(row).to_string()),
-        Err(_) => "a value".to_owned(),
     }
 }

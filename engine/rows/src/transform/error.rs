@@ -3,44 +3,40 @@
 use arrow::datatypes::DataType as ArrowType;
 use skein_model::data_plane::Failure;
 use skein_model::plan::Plan;
-use skein_model::plan::trial::MASKED;
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::shown::{FORM_LEGEND, form};
+use skein_model::shown::ValueForm;
 
 use crate::expression::EvaluationError;
 use crate::types::sql_name;
-
-/// Characters of a value that an error shows; values can be whole documents.
-const MAX_SHOWN: usize = 120;
 
 /// Rows could not be transformed. Rows are indexes in the batch that was given.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum TransformError {
     /// A value does not fit the target's type.
-    #[error("column {column}: {value} cannot be cast to {}{}", sql_name(.to), after_colon(.why.as_deref()))]
+    #[error("column {column}: {} cannot be cast to {}{}", named(.value.as_ref()), sql_name(.to), if *.is_lossy { " without a loss" } else { "" })]
     Cast {
         /// The target column.
         column: String,
-        /// The value, shortened.
-        value: String,
+        /// The value, unless no single one is at fault.
+        value: Option<ValueForm>,
         /// The target's type.
         to: ArrowType,
-        /// The loss that the cast would cause, or Arrow's error if no single value is at fault.
-        why: Option<String>,
+        /// Whether Arrow would have cast it, and changed it.
+        is_lossy: bool,
         /// The row, where it is known.
         row: Option<usize>,
     },
     /// An expression failed.
-    #[error("{rule}: {why}{}", after_colon(.value.as_deref()))]
+    #[error("{rule}: {why}{}", .value.as_ref().map(|value| format!(": {value}")).unwrap_or_default())]
     Expression {
         /// The rule or check.
         rule: String,
         /// The target column, if the expression computes one.
         column: Option<String>,
-        /// Why it failed.
+        /// Why it failed, without any value.
         why: String,
-        /// The value on which it failed, shortened. If it is known, `why` quotes no value.
-        value: Option<String>,
+        /// The value on which it failed, if that is known.
+        value: Option<ValueForm>,
         /// Whether Hive would have given null or another value.
         is_strict: bool,
         /// The row, where it is known.
@@ -91,7 +87,7 @@ pub enum TransformError {
 impl TransformError {
     pub(super) fn of_expression(rule: String, column: Option<String>, error: EvaluationError) -> Self {
         let EvaluationError { why, value, is_strict } = error;
-        Self::Expression { rule, column, why, value: value.as_deref().map(shown), is_strict, row: None }
+        Self::Expression { rule, column, why, value, is_strict, row: None }
     }
 
     /// Whether its row goes to the rejects of `plan`. Otherwise it stops the table. A table from before format 11 is verified
@@ -130,42 +126,6 @@ impl TransformError {
             Self::NoCast { .. } | Self::Plan { .. } | Self::Key { .. } => {}
         }
         self
-    }
-
-    /// The same error without any value, for a rule that reads a masked column.
-    pub(super) fn hidden(mut self) -> Self {
-        let reason = "the details would show a masked value".to_owned();
-        match &mut self {
-            Self::Cast { value, why, .. } => {
-                MASKED.clone_into(value);
-                *why = Some(reason);
-            }
-            Self::Expression { value: Some(value), .. } => MASKED.clone_into(value),
-            Self::Expression { why, .. } => *why = reason,
-            _ => {}
-        }
-        self
-    }
-
-    /// The same error with only the form of its value. The reason goes too: Arrow and functions quote values in theirs.
-    pub fn with_form(mut self) -> Self {
-        match &mut self {
-            Self::Cast { value, why, .. } if value != MASKED => {
-                *value = form_of(std::mem::take(value));
-                *why = None;
-            }
-            Self::Expression { value: Some(value), .. } => *value = form_of(std::mem::take(value)),
-            Self::Expression { why, row: Some(_), .. } => {
-                "it fails on a value of the row, which is not shown".clone_into(why);
-            }
-            _ => {}
-        }
-        self
-    }
-
-    /// Its message, without a value that `plan` may withhold.
-    pub fn message(&self, plan: &Plan) -> String {
-        if plan.withholds_values() { self.clone().with_form().to_string() } else { self.to_string() }
     }
 
     /// The failure of a call, said of the plan's dataset; `place` names the row (file and row number) if it is known.
@@ -218,11 +178,11 @@ impl TransformError {
                 (Code::Internal, "Preparing a batch", "This is a bug in Skein: please report it with this message")
             }
         };
-        let why = match place {
-            Some(place) => format!("{} ({place})", self.message(plan)),
-            None => self.message(plan),
+        let problem = match place {
+            Some(place) => Problem::new(code, what, format!("{self} ({place})"), next.to_owned() + Problem::SEE_ROW),
+            None => Problem::new(code, what, self.to_string(), next),
         };
-        let problem = Problem::new(code, what, why, next).of(&plan.source.dataset);
+        let problem = problem.of(&plan.source.dataset);
         Failure::permanent(match self.column() {
             Some(column) => problem.with_kind(ProblemKind::ColumnFails { column: column.to_owned() }),
             None if matches!(self, Self::NullKey { .. }) => problem.with_kind(ProblemKind::NullKeys),
@@ -231,20 +191,6 @@ impl TransformError {
     }
 }
 
-/// The form of a value that is [`shown`]. Anything else stands in for a value already.
-fn form_of(value: String) -> String {
-    if value.starts_with('"') { format!("a value like {} {FORM_LEGEND}", form(&value)) } else { value }
-}
-
-fn after_colon(why: Option<&str>) -> String {
-    why.map(|why| format!(": {why}")).unwrap_or_default()
-}
-
-/// A value as errors show it.
-pub(super) fn shown(text: &str) -> String {
-    if text.chars().count() <= MAX_SHOWN {
-        return format!("{text:?}");
-    }
-    let start: String = text.chars().take(MAX_SHOWN).collect();
-    format!("{start:?}…")
+fn named(value: Option<&ValueForm>) -> String {
+    value.map_or_else(|| "a value".to_owned(), ValueForm::to_string)
 }

@@ -17,8 +17,6 @@ use crate::expression::Evaluator;
 pub struct RowFilter {
     rule: String,
     condition: Arc<Evaluator>,
-    /// Whether errors must show no value.
-    pub(super) is_hidden: bool,
 }
 
 impl RowFilter {
@@ -35,7 +33,7 @@ impl RowFilter {
         let expression = Expression::of_plan(sql, Kind::Row).map_err(|errors| refused(errors.to_string()))?;
         let condition = Evaluator::of(&expression, schema.fields()).map_err(refused)?.strict(is_strict);
         match condition.data_type() {
-            DataType::Boolean => Ok(Self { rule: rule.to_owned(), condition: Arc::new(condition), is_hidden: false }),
+            DataType::Boolean => Ok(Self { rule: rule.to_owned(), condition: Arc::new(condition) }),
             other => Err(refused(format!("its value is {other}, not true or false"))),
         }
     }
@@ -71,10 +69,8 @@ impl RowFilter {
     }
 
     fn evaluate(&self, batch: &RecordBatch) -> Result<BooleanArray, TransformError> {
-        let values = self.condition.values(batch.columns(), batch.num_rows(), Some(true)).map_err(|error| {
-            let error = TransformError::of_expression(self.rule.clone(), None, error);
-            if self.is_hidden { error.hidden() } else { error }
-        })?;
+        let values = self.condition.values(batch.columns(), batch.num_rows(), Some(true));
+        let values = values.map_err(|error| TransformError::of_expression(self.rule.clone(), None, error))?;
         let mask = values.as_boolean();
         Ok(if mask.null_count() == 0 { mask.clone() } else { prep_null_mask_filter(mask) })
     }

@@ -40,8 +40,7 @@ pub type MaskingKeys = BTreeMap<String, skein_model::secret::Secret>;
 pub struct Transform {
     source: SchemaRef,
     target: SchemaRef,
-    /// Each with whether it reads a masked column.
-    steps: Vec<(ColumnTransform, bool)>,
+    steps: Vec<ColumnTransform>,
     filter: Option<(String, RowFilter)>,
     /// The name of each row check, and the filter of the rows that break it.
     checks: Vec<(String, RowFilter)>,
@@ -80,16 +79,8 @@ impl Transform {
         let fields: Vec<Field> =
             plan.target.columns.iter().map(|c| Field::new(&c.name, arrow_type(&c.data_type), true)).collect();
         let (target, keys) = (Arc::new(Schema::new(fields)), hash_keys(plan, keys)?);
-        let reads_hidden = |sql: &str| {
-            let reads =
-                |expression: Expression| expression.columns().iter().any(|column| plan.masking.hides(&column.name));
-            !plan.masking.hidden.is_empty() && Expression::of_plan(sql, Kind::Row).map_or(true, reads)
-        };
         let names = NameIndex::of(plan.source.columns.iter().map(|column| &column.name));
-        let steps = plan.target.columns.iter().map(|column| {
-            let is_hidden = matches!(&column.origin, Origin::Computed { sql, .. } if reads_hidden(sql));
-            Ok((ColumnTransform::new(column, plan, &source, &names, &keys)?, is_hidden))
-        });
+        let steps = plan.target.columns.iter().map(|column| ColumnTransform::new(column, plan, &source, &names, &keys));
         let steps = steps.collect::<Result<_, TransformError>>()?;
         let mut filter = None;
         for rule in &plan.rules {
@@ -97,8 +88,7 @@ impl Transform {
                 if filter.is_some() {
                     return Err(TransformError::Plan { why: "it has two filters".to_owned() });
                 }
-                let mut compiled = RowFilter::compile(&rule.id, sql, &source, plan.checks_rules())?;
-                compiled.is_hidden = reads_hidden(sql);
+                let compiled = RowFilter::compile(&rule.id, sql, &source, plan.checks_rules())?;
                 filter = Some((rule.id.clone(), compiled));
             }
         }
@@ -117,9 +107,8 @@ impl Transform {
         for position in &self.table_columns {
             let one: ArrayRef =
                 Arc::new(StringArray::from(vec![plan.table_of(file).map(|(table, _)| table.dataset.to_string())]));
-            if !matches!(&self.steps[*position].0, ColumnTransform::Constant { one: present, .. } if **present == *one)
-            {
-                self.steps[*position].0 = ColumnTransform::Constant { repeated: one.slice(0, 0), one };
+            if !matches!(&self.steps[*position], ColumnTransform::Constant { one: present, .. } if **present == *one) {
+                self.steps[*position] = ColumnTransform::Constant { repeated: one.slice(0, 0), one };
             }
         }
     }
@@ -161,17 +150,14 @@ impl Transform {
         let mut rows = match self.project(batch) {
             Ok(rows) => rows,
             Err(_) => {
-                for (field, (step, is_hidden)) in self.target.fields().iter().zip(&mut self.steps) {
-                    let mut work = |rows: &RecordBatch| {
-                        step.values(field, rows).map_err(|error| if *is_hidden { error.hidden() } else { error })
-                    };
-                    find_broken(batch, 0, most, &mut work, &mut found)?;
+                for (field, step) in self.target.fields().iter().zip(&mut self.steps) {
+                    find_broken(batch, 0, most, &mut |rows: &RecordBatch| step.values(field, rows), &mut found)?;
                 }
                 if found.len() >= most {
                     return Ok((RecordBatch::new_empty(self.target.clone()), found));
                 }
                 // Every value can be made, so only the batch as a whole can fail now.
-                self.project(&without(batch, &found)?).map_err(TransformError::hidden)?
+                self.project(&without(batch, &found)?)?
             }
         };
         for (name, check) in &self.checks {
@@ -207,7 +193,7 @@ impl Transform {
         batch: &RecordBatch,
     ) -> Result<(ArrayRef, BooleanArray), TransformError> {
         let field = self.target.field(position);
-        let (step, _) = &mut self.steps[position];
+        let step = &mut self.steps[position];
         let mut found = BrokenRows::new();
         if let Ok(values) = step.values(field, batch) {
             return Ok((values, unbroken(batch.num_rows(), &found)));
@@ -223,7 +209,7 @@ impl Transform {
 
     fn project(&mut self, batch: &RecordBatch) -> Result<RecordBatch, TransformError> {
         let steps = self.target.fields().iter().zip(&mut self.steps);
-        let columns = steps.map(|(field, (step, _))| step.values(field, batch)).collect::<Result<_, _>>()?;
+        let columns = steps.map(|(field, step)| step.values(field, batch)).collect::<Result<_, _>>()?;
         dictionaries::batch(&self.target, columns, batch.num_rows()).map_err(broken)
     }
 }

@@ -11,7 +11,6 @@ use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_storage::places::place_of;
 use skein_model::evidence::ColumnReading;
 use skein_model::note::ColumnNote;
-use skein_model::shown;
 use skein_model::source::{OtherFormat, SourceColumn, SourceFile, SourceFiles, SourceFormat};
 use skein_model::types::DataType;
 
@@ -161,7 +160,7 @@ fn note(columns: &[SourceColumn], readings: &[ColumnReading], findings: &mut Fin
         columns.iter().zip(readings).filter(|(_, reading)| reading.nulled + reading.shortened > 0).collect();
     misfits.sort_by_key(|(_, reading)| (reading.fitting > 0, reading.nulled == 0));
     for (SourceColumn { name, data_type, .. }, reading) in misfits.iter().take(MAX_NOTED) {
-        let example_form = reading.example.as_deref().map(shown::form);
+        let example_form = reading.nulled_form();
         if reading.fitting == 0 {
             findings.first_note(ColumnNote::NoValueFits {
                 column: name.clone(),

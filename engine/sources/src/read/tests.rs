@@ -233,7 +233,7 @@ fn text_is_read_and_its_oddities_are_counted() {
     let batch = reader.next().unwrap().unwrap();
     assert!(reader.next().is_none());
     assert_eq!((batch.num_rows(), batch.column(0).null_count(), batch.column(1).null_count()), (3, 1, 1));
-    let number = ColumnReading { fitting: 2, nulled: 1, example: Some("x".to_owned()), ..ColumnReading::default() };
+    let number = ColumnReading { fitting: 2, nulled: 1, form: Some("a".to_owned()), ..ColumnReading::default() };
     let text = ColumnReading { fitting: 2, ..ColumnReading::default() };
     assert_eq!(reader.unparsable(), [("i".to_owned(), number), ("s".to_owned(), text)]);
 }

@@ -53,8 +53,10 @@ pub(super) fn rejected(sample: &Sample) -> Option<Loss> {
             some_of(&Vec::from_iter(forms))
         );
     }
-    if columns.is_empty() {
-        which += &format!("; {}", result.problem_form);
+    if columns.is_empty()
+        && let Some(problem) = &result.problem
+    {
+        which += &format!("; {}", problem.why);
     }
     let rows = if result.is_whole { "rows" } else { "sampled rows" };
     Some(Loss { what: format!("{} of {} {rows}", number(result.broken), number(result.read)), which })

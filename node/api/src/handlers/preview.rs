@@ -6,7 +6,7 @@ use axum::Json;
 use axum::body::Body;
 use axum::extract::Path;
 use skein_model::ids::{Generation, MigrationId};
-use skein_model::plan::trial::Trial;
+use skein_model::plan::trial::{Scan, Trial};
 use skein_model::plan::{Plan, Planned};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
@@ -71,7 +71,7 @@ pub async fn of_policy(
     };
     let id = MigrationId::derive(&applied.name, Generation::default(), dataset);
     let subject = Subject { id, dataset: dataset.clone(), merged, target: target.clone(), inferred: None };
-    of_subject(core, caller, subject, policy, query).await
+    of_subject(core, caller, subject, policy, sample(query, None)?).await
 }
 
 async fn of_subject(
@@ -79,7 +79,7 @@ async fn of_subject(
     caller: &Caller,
     subject: Subject,
     policy: Arc<Policy>,
-    query: &PreviewQuery,
+    trial: Trial,
 ) -> Result<RowsPreview, ApiError> {
     let id = subject.id;
     let draft = policy.clone();
@@ -88,7 +88,7 @@ async fn of_subject(
         .compute(move || skein_planner::plan(&policy, id, Generation::default(), &subject.target, &inspection))
         .await?
     {
-        Planned::Ready(plan) => rows_of(core, caller, *plan, Some(draft), sample(query)?).await,
+        Planned::Ready(plan) => rows_of(core, caller, *plan, Some(draft), trial).await,
         Planned::Refused(refusal) => {
             Err(refusal.problems.into_iter().next().map_or_else(|| unplanned(&refusal.dataset.to_string()), Into::into))
         }
@@ -96,7 +96,7 @@ async fn of_subject(
 }
 
 /// The preview of a migration's plan, for the operators and approvers of its team. If the policy has changed since, its present rules
-/// are used: they may mask what the plan does not.
+/// are used: they may mask what the plan does not. A row that has stopped the migration is among the rows.
 ///
 /// # Errors
 /// When the caller is neither, the migration has no plan, or its rows cannot be read.
@@ -106,7 +106,7 @@ pub async fn of_migration(
     name: &str,
     query: &PreviewQuery,
 ) -> Result<RowsPreview, ApiError> {
-    let (policy, team, hash, newer) = core.ledger.read(|state| {
+    let (policy, team, hash, newer, failing) = core.ledger.read(|state| {
         let migration = named(state, &caller.rights, name)?;
         let record = state.record_of(migration).ok_or_else(|| none(name))?;
         let policy = record.version_of(migration);
@@ -116,7 +116,9 @@ pub async fn of_migration(
         let is_kept = !migration.is_settled() && migration.stands_for == record.generation;
         let generation = if migration.is_proposed { record.generation } else { record.generation_in_force() };
         let mut newer = None;
-        if migration.generation != generation && !is_kept {
+        let failing = migration.problem.as_deref().and_then(Scan::of_problem);
+        // A refused table has no plan, and the file of a stopped round is not in the table's.
+        if migration.generation != generation && !is_kept || failing.is_some() {
             let subject = Subject::of(migration);
             let selecting = core.parsed_version(policy).filter(|policy| policy.spec.source.selects(&subject.dataset));
             newer = selecting.map(|policy| (subject, policy));
@@ -126,25 +128,27 @@ pub async fn of_migration(
             policy.owner.clone(),
             migration.table_plan().map(|plan| plan.hash),
             newer,
+            failing,
         ))
     })?;
     check_rows(core, caller, &team)?;
     core.require_applied(&policy).await?;
     match newer {
-        Some((subject, policy)) => of_subject(core, caller, subject, policy, query).await,
+        Some((subject, policy)) => of_subject(core, caller, subject, policy, sample(query, failing)?).await,
         None => {
             let root = drift::plan_in_force(core, hash.ok_or_else(|| unplanned(name))?).await?;
-            rows_of(core, caller, core.whole_plan(root).await?, None, sample(query)?).await
+            rows_of(core, caller, core.whole_plan(root).await?, None, sample(query, None)?).await
         }
     }
 }
 
-fn sample(query: &PreviewQuery) -> Result<Trial, ApiError> {
+fn sample(query: &PreviewQuery, failing: Option<Scan>) -> Result<Trial, ApiError> {
     let shown = query.rows.unwrap_or(USUAL_ROWS);
     if !(1..=MAX_ROWS).contains(&shown) {
         return Err(ApiError::invalid("rows", format!("it is {shown}"), "ask for 1 to 100 rows"));
     }
-    Ok(Trial::Sample { shown: shown as usize })
+    let shown = shown as usize;
+    Ok(failing.map_or(Trial::Sample { shown }, |scan| Trial::Scan(Scan { shown, ..scan })))
 }
 
 /// The rows that a trial of a plan gives. `draft` is the plan's policy, unless the plan is stored.

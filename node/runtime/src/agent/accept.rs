@@ -69,7 +69,9 @@ impl Present {
 /// The blob of a proposal; an empty one while the agent works.
 pub async fn body(core: &Core, record: &ProposalRecord) -> Result<ProposalBody, Problem> {
     let Some(hash) = record.made.body else { return Ok(ProposalBody::default()) };
-    Ok(core.document("the proposal", hash).await?)
+    let mut body: ProposalBody = core.document("the proposal", hash).await?;
+    body.problem.iter_mut().for_each(skein_ledger::quoted::keep_forms_in);
+    Ok(body)
 }
 
 /// Who accepts a proposal.

@@ -81,7 +81,7 @@ struct NodeSection {
     /// A proxy for HTTPS calls to chats, the identity provider, webhooks, models and data catalogs. Object stores and
     /// Iceberg catalogs follow `HTTPS_PROXY` instead.
     outgoing_proxy: Option<skein_node_cluster::host::Proxy>,
-    /// Whether Skein shows sample rows, and quotes values in errors and evidence; by default `true`. `false` also
+    /// Whether Skein shows sample rows; by default `true`. `false` also
     /// overrides `agent.model.sampleRows`. Set it on every node.
     row_samples: Option<bool>,
     /// The IP address and port of the API and the console; by default `127.0.0.1:7400`. Port 0 means any free port.

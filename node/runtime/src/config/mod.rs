@@ -124,7 +124,7 @@ pub struct Config {
     pub alerts: Option<AlertConfig>,
     /// The proxy of calls to chats, the identity provider and other services outside.
     pub outgoing_proxy: Option<skein_node_cluster::host::Proxy>,
-    /// Whether people, models and messages may get values of rows.
+    /// Whether people and models may get values of rows.
     pub row_samples: bool,
     /// The data catalogs that are told of migrations.
     pub data_catalogs: Vec<DataCatalog>,

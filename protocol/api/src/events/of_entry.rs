@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::{Fence, Request, TransferReason};
-use skein_ledger::fold::Proposal;
+use skein_ledger::fold::{Fold, Proposal};
 use skein_ledger::migration::history::with_reason;
 use skein_ledger::outage::{BlockedJob, OutageChange};
 use skein_ledger::{Answer, Entry, Migration, Phase, State};
@@ -57,7 +57,10 @@ pub(super) fn happened(
         Entry::TablesFound { policy, .. } => moment.found(policy, answer)?,
         entry => moment.work(entry).or_else(|| moment.request(entry)).or_else(|| moment.nodes(entry, before))?,
     };
-    let Said { kind, detail, mut migrations, policy, nodes, transfer } = said;
+    let Said { kind, mut detail, mut migrations, policy, nodes, transfer } = said;
+    if state.format() < skein_wire::Format::VALUE_FORMS {
+        skein_ledger::quoted::keep_forms(&mut detail);
+    }
     if let Answer::Partly(refused) = answer {
         // One that was named twice may have been changed the first time and refused the second.
         migrations.retain(|id| moment.line(*id).is_some() || refused.iter().all(|(refused, _)| refused != id));

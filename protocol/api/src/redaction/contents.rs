@@ -2,12 +2,13 @@
 
 use skein_decisions::lifecycle::verify::{Verification, VerificationReport};
 use skein_decisions::lifecycle::{FirstRecord, RoundRecord};
+use skein_ledger::quoted;
 use skein_model::anomaly::{Signal, Statistic};
 use skein_model::data_plane::BatchResult;
-use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference, RuleCheck, TableEvidence};
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, RuleCheck, TableEvidence};
 use skein_model::note::{NoteKind, TrialNote};
 use skein_model::plan::trial::{MASKED, RowFate};
-use skein_model::plan::{Plan, Planned};
+use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::shown;
 use skein_model::witness::Testimony;
 use skein_planner::difference::PlanDifference;
@@ -15,7 +16,6 @@ use skein_planner::difference::PlanDifference;
 use super::{Redact, Redaction, SuspectRows};
 use crate::api::{Anomalies, ModelExchange, PlanFiles, PlannedDataset, Report, RoundRow, RowsPreview};
 
-const MASKED_OTHER: &str = "(masked, and different)";
 /// An approver must not take a value that only the preview hides for one that the plan masks.
 const UNMASKED: &str = "(hidden only in this preview)";
 
@@ -23,13 +23,6 @@ fn hide(value: &mut Option<String>) {
     if let Some(value) = value {
         MASKED.clone_into(value);
     }
-}
-
-/// Hides two figures that were compared. If they differ, they still do afterwards.
-fn hide_pair(expected: &mut Option<String>, found: &mut Option<String>) {
-    let differ = expected != found;
-    *expected = differ.then(|| MASKED.to_owned());
-    *found = differ.then(|| MASKED_OTHER.to_owned());
 }
 
 impl Redact for RowsPreview {
@@ -117,16 +110,10 @@ impl Redact for Testimony {
         for facts in [&mut self.expected, &mut self.found] {
             facts.columns.retain(|column| !redaction.withheld.source.contains(&column.column));
         }
-        if !redaction.hides_all {
-            return;
-        }
         // A witness that did not answer has no figures.
         let mut answered = self.expected.columns.iter_mut();
         for found in &mut self.found.columns {
-            let mut unanswered = found.clone();
-            let expected = answered.next().unwrap_or(&mut unanswered);
-            hide_pair(&mut expected.least, &mut found.least);
-            hide_pair(&mut expected.greatest, &mut found.greatest);
+            answered.next().unwrap_or(&mut found.clone()).keep_forms(found);
         }
     }
 }
@@ -157,42 +144,25 @@ impl Redact for Anomalies {
 }
 
 impl Redact for ColumnEvidence {
-    fn redact(&mut self, redaction: &Redaction) {
-        // A malformed line can put a withheld value into any column.
-        if redaction.affects_documents() {
-            self.reading = std::mem::take(&mut self.reading).with_forms();
-        }
-        if redaction.hides_target(&self.column) {
-            hide_pair(&mut self.min_expected, &mut self.min_found);
-            hide_pair(&mut self.max_expected, &mut self.max_found);
-        }
+    /// Earlier releases stored values.
+    fn redact(&mut self, _: &Redaction) {
+        *self = self.with_forms();
     }
 }
 
 impl Redact for RuleCheck {
-    /// A check that cannot be evaluated quotes the value on which it failed.
-    fn redact(&mut self, redaction: &Redaction) {
-        if !self.holds && redaction.affects_documents() {
-            MASKED.clone_into(&mut self.found);
-        }
-    }
-}
-
-impl Redact for Difference {
-    fn redact(&mut self, redaction: &Redaction) {
-        if self.column.as_ref().is_some_and(|name| redaction.hides_target(name) || redaction.hides_source(name)) {
-            MASKED.clone_into(&mut self.expected);
-            MASKED_OTHER.clone_into(&mut self.found);
-        }
+    /// Earlier releases quoted the value on which a check failed.
+    fn redact(&mut self, _: &Redaction) {
+        quoted::keep_forms(&mut self.found);
     }
 }
 
 impl Redact for BatchEvidence {
     fn redact(&mut self, redaction: &Redaction) {
         self.columns.redact(redaction);
-        self.first_difference.redact(redaction);
         if let Some(facts) = &mut self.witness {
             facts.columns.retain(|column| !redaction.hides_source(&column.column));
+            facts.columns.iter_mut().for_each(|column| column.keep_forms(&mut column.clone()));
         }
     }
 }
@@ -283,9 +253,16 @@ impl Redact for PlanDifference {
 
 impl Redact for Planned {
     fn redact(&mut self, redaction: &Redaction) {
-        if let Self::Ready(plan) = self {
-            plan.redact(redaction);
+        match self {
+            Self::Ready(plan) => plan.redact(redaction),
+            Self::Refused(refusal) => refusal.redact(redaction),
         }
+    }
+}
+
+impl Redact for Refusal {
+    fn redact(&mut self, _: &Redaction) {
+        self.problems.iter_mut().for_each(quoted::keep_forms_in);
     }
 }
 
@@ -299,7 +276,6 @@ impl Redact for Report {
     fn redact(&mut self, redaction: &Redaction) {
         self.table.redact(redaction);
         self.batches.iter_mut().for_each(|(_, batch)| batch.redact(redaction));
-        self.difference.redact(redaction);
         self.comparison.redact(redaction);
         self.anomalies.redact(redaction);
         // Earlier releases quoted the value.

@@ -53,8 +53,8 @@ impl Redact for StoredDocument {
         let is_safe = match self {
             Self::Redacted(_) | Self::Withheld => true,
             Self::PlanPage(_) => !redaction.hides_partitions,
-            Self::Exact(bytes) => {
-                serde_json::from_slice::<Refusal>(bytes).is_ok()
+            Self::Exact(_) => {
+                self.redact_as::<Refusal>(redaction)
                     || self.redact_as::<Verification>(redaction)
                     || redaction.withheld.is_empty() && !redaction.hides_all
                     || self.redact_as::<Plan>(redaction)

@@ -46,20 +46,22 @@ fn verification() -> Value {
 }
 
 #[test]
-fn evidence_from_before_a_mask_loses_the_bounds_of_that_column() {
+fn evidence_from_before_a_mask_keeps_only_the_forms_of_its_bounds() {
     let mut of_round = under_mask(&ready(MASK));
     of_round.add_replaced(&ready(MASK), &BTreeSet::from(["c".to_owned()]));
     for redaction in [under_mask(&ready("")), of_round] {
         let shown = text(served(&batch(), &redaction));
         assert!(!shown.contains("secret"), "{shown}");
-        assert!(shown.contains("plain"), "{shown}");
+        assert!(shown.contains(r#""minFound":"aaaaaa""#), "{shown}");
     }
     assert!(!text(served(&batch(), &Redaction::new(false))).contains("plain"));
 }
 
 #[test]
 fn documents_without_withheld_values_keep_their_bytes() {
-    assert!(matches!(served(&batch(), &under_mask(&ready(MASK))), StoredDocument::Exact(_)));
+    let mut result = BatchResult::default();
+    result.evidence.columns = vec![bounds("c", "aaa", "aaa (another value)")];
+    assert!(matches!(served(&result, &under_mask(&ready(MASK))), StoredDocument::Exact(_)));
     assert!(matches!(served(&ready(""), &under_mask(&ready(""))), StoredDocument::Exact(_)));
 }
 

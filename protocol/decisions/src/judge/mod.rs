@@ -270,6 +270,7 @@ fn sums(counted: bool, summed: bool, sums: &Sums<'_>) -> Option<Difference> {
 
 fn columns(checks: &PlannedChecks, columns: &[ColumnEvidence]) -> Option<Difference> {
     for column in columns {
+        let column = column.with_forms();
         let pairs = [
             (checks.nulls, "nulls", Some(column.nulls_expected.to_string()), Some(column.nulls_found.to_string())),
             (checks.min_max, "least value", column.min_expected.clone(), column.min_found.clone()),
@@ -280,7 +281,7 @@ fn columns(checks: &PlannedChecks, columns: &[ColumnEvidence]) -> Option<Differe
             if asked && expected != found {
                 let text = |value: Option<String>| value.unwrap_or_else(|| "none".to_owned());
                 let mut differs = difference(what, &text(expected), &text(found));
-                differs.column = Some(column.column.clone());
+                differs.column = Some(column.column);
                 return Some(differs);
             }
         }

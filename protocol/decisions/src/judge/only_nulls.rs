@@ -64,11 +64,11 @@ fn other_separator(plan: &Plan, evidence: &TableEvidence, lost: &ColumnEvidence)
     if !plan.source.can_shift_values() || others.is_empty() || !is_unsplit {
         return None;
     }
-    let line = lost.reading.form.as_ref().or(lost.reading.example.as_ref())?;
+    let line = lost.reading.nulled_form()?;
     let found = [',', '|', ';'].into_iter().filter(|one| line.contains(*one));
     match found.max_by_key(|one| line.matches(*one).count()) {
         Some(separator) => Some(format!("\"{separator}\"")),
-        // An example has a space for each control character.
+        // A form has a space for each control character.
         None => line.contains(' ').then(|| "a tab, another control character or a space".to_owned()),
     }
 }
@@ -138,7 +138,10 @@ mod tests {
         let plan = sample("  schema: { rename: [{ from: i, to: plays }] }\n");
         let difference = judged(&plan, "plays", 10, reading(0, 1_200)).unwrap();
         assert_eq!(difference.column.as_deref(), Some("plays"));
-        assert_eq!(difference.found, "only nulls: 1,200 of 1,200 values in the files are no int, for instance \"n/a\"");
+        assert_eq!(
+            difference.found,
+            "only nulls: 1,200 of 1,200 values in the files are no int, for instance of the form \"a/a\""
+        );
         let problem = judge::problem(&difference, &plan);
         assert_eq!(problem.code, Code::ToleranceExceeded);
         let kind = ProblemKind::OnlyNulls { column: "plays".to_owned(), has_other_separator: false };

@@ -100,7 +100,7 @@ impl Milestone {
     }
 }
 
-/// Only the code and the subject: a problem's reason can quote values of the table.
+/// Only the code and the subject: the reason is for the table's team.
 pub(crate) fn stop_of(migration: &Migration) -> Option<String> {
     let is_stopped = matches!(migration.phase, Phase::Paused | Phase::Quarantined);
     let problem = migration.problem.as_ref().filter(|problem| is_stopped && problem.code != Code::ByRequest)?;

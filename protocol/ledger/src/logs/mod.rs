@@ -129,6 +129,15 @@ impl StoredLogs {
         self.keep_newest(migration, LINES_PER_MIGRATION);
     }
 
+    /// Changes the text of every line.
+    pub(crate) fn reword(&mut self, change: fn(&mut String)) {
+        for stored in self.logs.values_mut().flat_map(|log| &mut log.lines) {
+            self.bytes -= stored.line.bytes();
+            change(&mut stored.line.text);
+            self.bytes += stored.line.bytes();
+        }
+    }
+
     /// Enforces the overall limit. Stopped migrations lose their lines last, because somebody is going to read those.
     pub(crate) fn trim(&mut self, is_stopped: impl Fn(MigrationId) -> bool) {
         if self.bytes <= TOTAL_BYTES {

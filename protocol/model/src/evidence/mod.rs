@@ -71,17 +71,28 @@ pub struct ColumnEvidence {
     pub nulls_expected: u64,
     /// Nulls in the rows that were read back.
     pub nulls_found: u64,
-    /// Least value of the transformed rows as text, where the type has an order and the policy asks for it.
+    /// The form of the least value of the transformed rows, where the type has an order and the policy asks for it.
     pub min_expected: Option<String>,
-    /// Least value of the rows read back.
+    /// The same of the rows read back. It differs from the expected form exactly if the values differ.
     pub min_found: Option<String>,
-    /// Greatest value of the transformed rows.
+    /// The form of the greatest value of the transformed rows.
     pub max_expected: Option<String>,
-    /// Greatest value of the rows read back.
+    /// The same of the rows read back.
     pub max_found: Option<String>,
     /// How the values of its source column were read, of all rows that the files have.
     #[serde(default, skip_serializing_if = "ColumnReading::is_empty")]
     pub reading: ColumnReading,
+}
+
+impl ColumnEvidence {
+    /// The same with forms in place of its bounds and its example, which earlier releases stored as they were.
+    #[must_use]
+    pub fn with_forms(&self) -> Self {
+        let mut column = Self { reading: self.reading.with_forms(), ..self.clone() };
+        crate::shown::keep_forms(&mut column.min_expected, &mut column.min_found);
+        crate::shown::keep_forms(&mut column.max_expected, &mut column.max_found);
+        column
+    }
 }
 
 /// A rule's own check: that it did what it says, whatever the sums say.

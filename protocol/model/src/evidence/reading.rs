@@ -11,8 +11,8 @@ use crate::loss::LossKind;
 use crate::omission::Omission;
 use crate::shown;
 
-/// Most characters of an example: evidence is no copy of the data.
-const MAX_EXAMPLE_CHARS: usize = 60;
+/// Bytes of a value that suffice for its form. The longest character has four.
+const FORM_BYTES: usize = 4 * 61;
 
 /// How many of a column's values the legacy system shows as its files have them. Nulls and empty fields of the files do not count;
 /// of nested values each part does.
@@ -41,9 +41,9 @@ pub struct ColumnReading {
     /// The same counts for each field of the column's structs, where values may not fit.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub fields: BTreeMap<String, ColumnReading>,
-    /// One of the values that were read as null, on one line and cut to a few characters.
+    /// One of the values that were read as null. Only evidence of release 0.6 and earlier has it.
     pub example: Option<String>,
-    /// The form of such a value, in place of the example, where the table has masked or dropped columns.
+    /// The form of one of the values that were read as null.
     pub form: Option<String>,
 }
 
@@ -52,37 +52,31 @@ fn is_zero(number: &u64) -> bool {
 }
 
 impl ColumnReading {
-    /// The same counts without any value.
+    /// The form of one of the values that were read as null, also in the evidence of earlier releases.
     #[must_use]
-    pub fn without_examples(self) -> Self {
-        let fields = self.fields.into_iter().map(|(name, field)| (name, field.without_examples())).collect();
-        Self { example: None, form: None, fields, ..self }
+    pub fn nulled_form(&self) -> Option<String> {
+        self.form.clone().or_else(|| self.example.as_deref().map(shown::form))
     }
 
     /// The same counts with the form of each example in its place.
     #[must_use]
-    pub fn with_forms(self) -> Self {
-        let fields = self.fields.into_iter().map(|(name, field)| (name, field.with_forms())).collect();
-        Self { form: self.example.as_deref().map(shown::form).or(self.form), example: None, fields, ..self }
+    pub fn with_forms(&self) -> Self {
+        let mut reading = Self::default();
+        reading.merge(self);
+        reading
     }
 
     /// The clause that ends a sentence with the example, if there is one.
     #[must_use]
     pub fn for_instance(&self) -> String {
-        match (&self.form, &self.example) {
-            (Some(form), _) => format!(", for instance of the form {form:?}"),
-            (None, Some(example)) => format!(", for instance {example:?}"),
-            (None, None) => String::new(),
-        }
+        self.nulled_form().map(|form| format!(", for instance of the form {form:?}")).unwrap_or_default()
     }
 
     /// Counts a value that does not fit the column's type.
     pub fn add_nulled(&mut self, value: &[u8]) {
         self.nulled += 1;
-        if self.example.is_none() {
-            // The longest character has four bytes.
-            let start = &value[..value.len().min(4 * (MAX_EXAMPLE_CHARS + 1))];
-            self.example = Some(shown::shortened(&String::from_utf8_lossy(start), MAX_EXAMPLE_CHARS));
+        if self.form.is_none() {
+            self.form = Some(shown::form(&String::from_utf8_lossy(&value[..value.len().min(FORM_BYTES)])));
         }
     }
 
@@ -97,11 +91,8 @@ impl ColumnReading {
         for (name, field) in &other.fields {
             self.fields.entry(name.clone()).or_default().merge(field);
         }
-        if self.example.is_none() {
-            self.example.clone_from(&other.example);
-        }
         if self.form.is_none() {
-            self.form.clone_from(&other.form);
+            self.form = other.nulled_form();
         }
     }
 
@@ -178,20 +169,24 @@ mod tests {
     }
 
     #[test]
-    fn the_first_value_that_does_not_fit_is_the_example_and_stays_short() {
+    fn the_first_value_that_does_not_fit_gives_the_form_which_stays_short() {
         let (mut one, mut other) = (ColumnReading { fitting: 3, ..ColumnReading::default() }, ColumnReading::default());
         one.merge(&other);
-        assert_eq!((one.values(), one.example.as_ref()), (3, None));
+        assert_eq!((one.values(), one.form.as_ref()), (3, None));
         other.add_nulled("ä\n".repeat(10_000).as_bytes());
         other.add_nulled(b"n/a");
         one.merge(&other);
         one.merge(&ColumnReading { nulled: 1, shortened: 2, example: Some("later".to_owned()), ..other.clone() });
         assert_eq!((one.fitting, one.nulled, one.shortened, one.values()), (3, 3, 2, 6));
-        assert_eq!(
-            other.misfits().unwrap().replace(other.example.as_ref().unwrap(), "…"),
-            "read as null: 2 of 2, for instance \"…\""
-        );
-        let example = one.example.unwrap();
-        assert!(example.starts_with("ä ä ") && example.ends_with('…') && example.chars().count() == MAX_EXAMPLE_CHARS);
+        let form = "a ".repeat(29) + "a…";
+        assert_eq!(other.misfits(), Some(format!("read as null: 2 of 2, for instance of the form {form:?}")));
+        assert_eq!((one.form, one.example), (Some(form), None));
+    }
+
+    #[test]
+    fn the_example_of_an_earlier_release_becomes_its_form() {
+        let stored = ColumnReading { nulled: 1, example: Some("Ann1".to_owned()), ..ColumnReading::default() };
+        assert_eq!(stored.for_instance(), ", for instance of the form \"Aaa9\"");
+        assert_eq!(stored.with_forms(), ColumnReading { example: None, form: Some("Aaa9".to_owned()), ..stored });
     }
 }

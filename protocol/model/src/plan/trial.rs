@@ -46,6 +46,16 @@ pub struct Scan {
 impl Scan {
     /// The value of `rows` with which every file is read to its end, unless many rows break a rule.
     pub const ALL_ROWS: u64 = u64::MAX;
+
+    /// The scan that reaches the row of a problem whose reason ends with `(row N of FILE)`. A kind cannot tell: it holds no path.
+    #[must_use]
+    pub fn of_problem(problem: &Problem) -> Option<Self> {
+        let (row, file) = problem.why.rsplit_once(" (row ")?.1.strip_suffix(')')?.split_once(" of ")?;
+        Some(match file.rsplit_once(", counted from byte ") {
+            Some((file, _)) => Self { whole: Some(file.to_owned()), ..Self::default() },
+            None => Self { wanted: vec![(file.to_owned(), row.parse().ok()?)], ..Self::default() },
+        })
+    }
 }
 
 /// An example of a policy, with columns as the plan names them. Values are strings, as a cast reads them.
@@ -68,9 +78,6 @@ pub struct TrialResult {
     pub is_whole: bool,
     /// Why the first of these does.
     pub problem: Option<Problem>,
-    /// The reason of that problem with only the form of a value, for a note.
-    #[serde(default)]
-    pub problem_form: String,
     /// The rows that are shown, in the order of files and rows.
     pub rows: Vec<TrialRow>,
     /// For each example, how the result differs from it.

@@ -6,6 +6,9 @@ use super::{Problem, ProblemKind};
 const RETRIES: &str = "; Skein retries automatically";
 
 impl Problem {
+    /// The end of the advice for a row that breaks a rule. The problem itself has only the form of the value.
+    pub const SEE_ROW: &str = ". To see the row, run `skein show TABLE --rows`, or `skein preview` for a draft";
+
     /// The same refusal of a format, with the advice to let Spark read the table.
     #[must_use]
     pub fn for_spark(&self) -> Self {

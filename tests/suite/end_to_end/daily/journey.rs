@@ -132,8 +132,8 @@ fn publish(person: &mut Person<'_>) {
             bottleneck  1 table waits for approval; see `skein approvals`.
 
             1 quarantined with CAST_FAILED: shop.refunds
-              why     A cast of the policy: column day: "01/01/2024" cannot be cast to date
-                      (row 1 of dt=1/a)
+              why     A cast of the policy: column day: a value like "99/99/9999" (digits
+                      shown as 9, letters as a) cannot be cast to date (row 1 of dt=1/a)
               to do   review the agent's fix, proposal N
 
             A fix is ready for shop.refunds (lossless): read day as a date in the format
@@ -177,7 +177,8 @@ fn publish(person: &mut Person<'_>) {
         &expect![[r#"
             shop.refunds: quarantined
             problem     CAST_FAILED: A cast of the policy
-              why       column day: "01/01/2024" cannot be cast to date (row 1 of dt=1/a)
+              why       column day: a value like "99/99/9999" (digits shown as 9, letters as
+                        a) cannot be cast to date (row 1 of dt=1/a)
               to do     review the agent's fix, proposal N
             target      shop.refunds
             policy      shop

@@ -7,6 +7,7 @@ use serde_json::json;
 use skein_decisions::lifecycle::verify::VerificationReport;
 use skein_ledger::Phase;
 use skein_model::plan::PlanSource;
+use skein_model::plan::trial::Scan;
 use skein_model::problem::Code;
 use skein_model::source::with_window;
 use skein_policy::UnusedMask;
@@ -247,6 +248,12 @@ fn tell_failures(stopped: &[&CopiedTable]) {
     problems.retain(|(_, problem)| problem.code != Code::LossNotAccepted);
     let named = problems.iter().map(|(name, problem)| (name, problem));
     output::tell(&output::section(&output::all_by_cause("stopped", named)));
+    let names_row =
+        |table: &&&CopiedTable| table.report.migration.problem.as_ref().and_then(Scan::of_problem).is_some();
+    if let Some(table) = stopped.iter().find(names_row) {
+        let (id, ledger) = (table.row().id.to_string(), table.ledger.to_string_lossy());
+        output::next("see the row", &["show", &id, "--rows", "--ledger", &ledger]);
+    }
     tell_obstacles(stopped);
 }
 

@@ -39,7 +39,7 @@ pub(super) fn compare(
 }
 
 fn read_source(work: &Work<'_>, planned: &PlannedComparison) -> Result<(BatchEvidence, VerifiedBatch), Failure> {
-    let failed = |error: TransformError| work.shown(error).into_failure(work.plan(), None);
+    let failed = |error: TransformError| error.into_failure(work.plan(), None);
     let names: Vec<&str> = work.plan().target.columns.iter().map(|column| column.name.as_str()).collect();
     let conformer = Conformer::new(&planned.columns, &names).map_err(failed)?;
     let mut sums = SideSums::new(work, planned, &conformer.schema)?;
@@ -94,7 +94,7 @@ fn conformer_of_table(planned: &PlannedComparison) -> Result<Conformer<'_>, Tran
 /// Evaluates the policy's checks over all files of the table.
 fn run_checks(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBatch, Failure> {
     let plan = work.plan();
-    let failed = |error: TransformError| work.shown(error).into_failure(plan, None);
+    let failed = |error: TransformError| error.into_failure(plan, None);
     let conformer = conformer_of_table(planned).map_err(failed)?;
     let request = request_for_table(work, planned);
     let reading = Work { request: &request, throttle: None, ..*work };
@@ -104,18 +104,14 @@ fn run_checks(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
     let window = WindowRows::of(&planned.table)?;
     let rows = std::iter::from_fn(|| sources.next().transpose());
     let rows = rows.map(|read| conformer.apply(&window.select(read?.0)?).map_err(failed));
-    let mut checks = checks::evaluate(&plan.checks.sql, &conformer.schema, rows, work.memory())?;
-    if !plan.masking.hidden.is_empty() {
-        // The error of an expression can quote a value.
-        checks.iter_mut().filter(|check| !check.holds).for_each(|check| "not true".clone_into(&mut check.found));
-    }
+    let checks = checks::evaluate(&plan.checks.sql, &conformer.schema, rows, work.memory())?;
     Ok(VerifiedBatch { checks, ..VerifiedBatch::default() })
 }
 
 /// Sums the rows of the batch's files of the table.
 fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBatch, Failure> {
     let plan = work.plan();
-    let failed = |error: TransformError| work.shown(error).into_failure(plan, None);
+    let failed = |error: TransformError| error.into_failure(plan, None);
     let conformer = conformer_of_table(planned).map_err(failed)?;
     let request = request_for_table(work, planned);
     let reading = Work { request: &request, throttle: None, ..*work };

@@ -107,17 +107,17 @@ fn columns_are_renamed_dropped_added_and_cast() {
 }
 
 #[test]
-fn a_value_that_cannot_be_cast_is_named_with_its_column_file_and_row() {
+fn a_value_that_cannot_be_cast_is_named_by_its_form_column_file_and_row() {
     for (values, to, shown) in [
-        (vec!["1", "x1", "2"], "int", "\"x1\""),
-        (vec!["1.50", "1.234", "2"], "decimal(6,2)", "\"1.234\""),
-        (vec!["2024-01-01", "2024-01-02 10:00:00", ""], "date", "\"2024-01-02 10:00:00\""),
+        (vec!["1", "x1", "2"], "int", "\"a9\""),
+        (vec!["1.50", "1.234", "2"], "decimal(6,2)", "\"9.999\""),
+        (vec!["2024-01-01", "2024-01-02 10:00:00", ""], "date", "\"9999-99-99 99:99:99\""),
         (
             vec!["2024-01-01 00:00:00.1234560", "2024-01-01 00:00:00.1234567", ""],
             "timestamp",
-            "\"2024-01-01 00:00:00.1234567\"",
+            "\"9999-99-99 99:99:99.9999999\"",
         ),
-        (vec!["1e300", "1e999", "1"], "double", "\"1e999\""),
+        (vec!["1e300", "1e999", "1"], "double", "\"9a999\""),
     ] {
         let warehouse = Warehouse::new();
         let mut texts = vec![values[0]; 20];
@@ -128,6 +128,7 @@ fn a_value_that_cannot_be_cast_is_named_with_its_column_file_and_row() {
         assert_eq!(failure.code(), Code::CastFailed, "{failure}");
         let why = &failure.problem.why;
         assert!(why.contains("column n") && why.contains(shown) && why.contains("row 21 of part-0"), "{why}");
+        assert!(!why.contains(values[1]), "{why}");
         assert!(why.contains(&format!("cannot be cast to {to}")), "{why}");
         assert_eq!(failure.problem.next.contains("`format`"), ["date", "timestamp"].contains(&to));
     }
@@ -251,7 +252,7 @@ fn values_of_text_that_do_not_fit_are_counted_and_a_column_without_any_other_is_
     let difference = difference.unwrap();
     assert_eq!(difference.column.as_deref(), Some("amount"));
     assert!(
-        difference.found.ends_with(r#"3 of 3 values in the files are no double, for instance "1 EUR""#),
+        difference.found.ends_with(r#"3 of 3 values in the files are no double, for instance of the form "9 AAA""#),
         "{difference}"
     );
     assert_eq!(judged("  validate: { tolerances: { onlyNulls: [db.t.amount] } }").0, None);

@@ -148,21 +148,10 @@ fn columns(
 ) -> Result<Vec<ColumnEvidence>, ArrowError> {
     let extremes =
         |columns: &Columns, at: usize| columns.extremes.get(at).map_or(Ok((None, None)), |extremes| extremes.texts());
-    let withholds = work.plan().withholds_values() || !work.quotes_values;
-    let reading = |column: &str| {
-        let reading = readings.get(column).cloned().unwrap_or_default();
-        if work.plan().masking.hides(column) {
-            reading.without_examples()
-        } else if withholds {
-            reading.with_forms()
-        } else {
-            reading
-        }
-    };
     let columns = work.plan().target.columns.iter().enumerate().map(|(at, column)| {
         let (min_expected, max_expected) = extremes(&expected.columns, at)?;
         let (min_found, max_found) = extremes(&found.columns, at)?;
-        Ok(ColumnEvidence {
+        let evidence = ColumnEvidence {
             column: column.name.clone(),
             nulls_expected: expected.columns.nulls[at],
             nulls_found: found.columns.nulls[at],
@@ -170,8 +159,9 @@ fn columns(
             min_found,
             max_expected,
             max_found,
-            reading: column.origin.source_column().map(reading).unwrap_or_default(),
-        })
+            reading: column.origin.source_column().and_then(|source| readings.get(source)).cloned().unwrap_or_default(),
+        };
+        Ok(evidence.with_forms())
     });
     columns.collect()
 }

@@ -307,8 +307,7 @@ impl<'a> RowPass<'a> {
     ) -> Result<BooleanArray, Failure> {
         let mask = unbroken(kept.num_rows(), broken);
         let split = |error: ArrowError| internal("rejecting rows", error);
-        let reasons =
-            broken.iter().map(|(row, error)| (place.row + numbers[*row] as u64 + 1, error.message(self.work.plan())));
+        let reasons = broken.iter().map(|(row, error)| (place.row + numbers[*row] as u64 + 1, error.to_string()));
         let source = not(&mask).and_then(|others| filter_record_batch(kept, &others)).map_err(split)?;
         reject(&Rejected { source: Some(source), rows: reasons.collect(), file: place.file })?;
         broken.keys().for_each(|row| self.rejected.add(self.hashes.get(*row).copied().unwrap_or(0)));

@@ -358,7 +358,9 @@ impl Adapter {
                 count_fields(array, lost);
                 Arc::clone(array)
             }
-            Self::Cast(target) => cast_with_options(array, target, &STRICT)?,
+            // Arrow's error quotes the value.
+            Self::Cast(target) => cast_with_options(array, target, &STRICT)
+                .map_err(|_| ArrowError::CastError(format!("a value does not fit {target}")))?,
             Self::Digits(precision, scale) => {
                 let decimals: &Decimal128Array = array.as_primitive();
                 Arc::new(decimals.clone().with_precision_and_scale(*precision, *scale)?)
@@ -408,7 +410,7 @@ impl Adapter {
                         let values_of_field = adapter.apply(from.column(*position), &mut own)?;
                         lost.merge(&ColumnReading { fields: BTreeMap::new(), ..own.clone() });
                         // Other files of the table may have values that fit, so they are counted where nothing is converted, too.
-                        let field = ColumnReading { fitting: values(&values_of_field), example: None, ..own };
+                        let field = ColumnReading { fitting: values(&values_of_field), form: None, ..own };
                         lost.fields.entry(fields[index].name().clone()).or_default().merge(&field);
                         Ok::<_, ArrowError>(values_of_field)
                     }

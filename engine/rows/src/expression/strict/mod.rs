@@ -17,6 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::util::display::array_value_to_string;
 use skein_model::expr::typed::{Form, Operation, Term};
+use skein_model::shown::{ValueForm, value_like};
 
 use super::evaluate::{Call, Run};
 use super::values::{Value, Why};
@@ -27,8 +28,8 @@ use results::Fault;
 #[derive(Debug)]
 pub(crate) struct EvaluationError {
     pub(crate) why: String,
-    /// The value on which it failed. If it is known, `why` quotes no value.
-    pub(crate) value: Option<String>,
+    /// The value on which it failed, if that is known. `why` never quotes one.
+    pub(crate) value: Option<ValueForm>,
     /// Whether only a strict evaluation fails.
     pub(crate) is_strict: bool,
 }
@@ -83,7 +84,7 @@ impl Failed<'_> {
         let argument = terms.iter().find(|term| !columns(term).is_empty()).unwrap_or(&terms[0]);
         let values = run.value(argument, None)?.0.into_arrow(run.rows, &argument.data_type)?;
         let value = array_value_to_string(&values, row).map_err(|error| error.to_string())?;
-        Ok(EvaluationError { why, value: Some(value), is_strict: self.fault != Fault::Doubt })
+        Ok(EvaluationError { why, value: Some(value_like(&value)), is_strict: self.fault != Fault::Doubt })
     }
 }
 

@@ -251,8 +251,8 @@ fn columns(columns: &[ColumnEvidence], skipped: SkippedComparisons) -> Markup {
         .number("Nulls found", |(column, _)| {
             SkippedComparisons::shown(skipped.nulls, shown::number(column.nulls_found))
         })
-        .column("Least", |(column, _)| pair(&column.min_expected, &column.min_found))
-        .column("Greatest", |(column, _)| pair(&column.max_expected, &column.max_found));
+        .column("Form of least", |(column, _)| pair(&column.min_expected, &column.min_found))
+        .column("Form of greatest", |(column, _)| pair(&column.max_expected, &column.max_found));
     if columns.iter().any(|column| column.reading.misfits().is_some()) {
         table = table.wrapped("Values that do not fit", |(column, _)| column.reading.misfits().unwrap_or_default());
     }

@@ -1,5 +1,6 @@
 //! Nodes join, open and close sessions, fall silent, are drained and removed.
 
+mod forms;
 pub(super) mod upgrade;
 
 use skein_model::defects::{self, Defect};
@@ -60,6 +61,10 @@ fn raise_format(state: &mut State, stamp: Stamp<'_>) {
     let members = state.members.values().filter(|member| member.standing.reads_ledger());
     let common = members.map(|member| member.seat.reads()).min();
     if common > Some(state.format()) {
+        let forms = skein_wire::Format::VALUE_FORMS;
+        if state.format() < forms && common >= Some(forms) {
+            forms::keep_only_forms(state);
+        }
         state.raised_to = common;
         state.ensure_identity(stamp.at_millis);
     }

@@ -66,6 +66,12 @@ impl Facts {
 }
 
 impl ColumnFacts {
+    /// Replaces its bounds, and those that were `found`, with their forms. Neither can be merged afterwards.
+    pub fn keep_forms(&mut self, found: &mut Self) {
+        crate::shown::keep_forms(&mut self.least, &mut found.least);
+        crate::shown::keep_forms(&mut self.greatest, &mut found.greatest);
+    }
+
     fn merge(&mut self, other: &Self, kind: &DataType) {
         self.nulls += other.nulls;
         self.sum = added(self.sum, other.sum);

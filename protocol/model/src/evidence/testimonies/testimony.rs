@@ -99,11 +99,14 @@ pub struct Pair {
     pub found: String,
 }
 
-/// What is compared of one column: everything that both sides know.
+/// What is compared of one column: everything that both sides know. Bounds appear as their forms.
 #[must_use]
 pub fn pairs(expected: &ColumnFacts, found: &ColumnFacts) -> Vec<Pair> {
-    let sum = |sum: Option<SignedSum>| sum.map(|sum| decimal_text(sum.0, found.scale.into()));
+    let scale = found.scale;
+    let sum = |sum: Option<SignedSum>| sum.map(|sum| decimal_text(sum.0, scale.into()));
     let checksum = |sum: Option<SignedSum>| sum.map(|sum| sum.to_string());
+    let (mut expected, mut found) = (expected.clone(), found.clone());
+    expected.keep_forms(&mut found);
     let bound = |text: &Option<String>| Some(text.clone().unwrap_or_else(|| "none".to_owned()));
     let bounded = expected.least.is_some() || found.least.is_some();
     let all = [

@@ -84,7 +84,7 @@ impl Masking {
 
 impl Plan {
     /// Whether it masks or drops a column, or may drop a field. Such a value can reach any other column, by an expression or in a
-    /// malformed line, so messages and evidence then show only the form of values.
+    /// malformed line, so evidence then has no checksums from which it could be guessed.
     #[must_use]
     pub fn withholds_values(&self) -> bool {
         let columns = self.target.columns.iter();
