@@ -36,7 +36,7 @@ export async function findsReport(viewer) {
 
   await viewer.press('Last week', 'radio');
   await page.waitForURL(new RegExp(`from=${monday}&to=${sunday}$`));
-  await viewer.inspect('report', () => viewer.sees(/^3 tables were published. Each matched/));
+  await viewer.inspect('report', () => viewer.sees(/^3 tables were published; each was read back/));
   await viewer.sees('12 read, 3 removed by rules');
   await viewer.seesRow('Rows removed', /dropDuplicates.*mixes 3 3$/);
   const csv = await viewer.download('Download CSV');

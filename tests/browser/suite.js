@@ -13,6 +13,7 @@ import { returnKey } from './return_key.js';
 import { rights } from './rights.js';
 import { payloads } from './payloads.js';
 import { anomalies } from './stories/anomalies.js';
+import { audit } from './stories/audit.js';
 import { everyDay } from './stories/every_day.js';
 import { glance } from './stories/glance.js';
 import { journey } from './stories/journey.js';
@@ -42,5 +43,6 @@ function on(name, fleet, parts) {
 console.log(`screenshots: ${process.env.SKEIN_TEST_SCREENSHOTS}`);
 // The owner of `everyDay` must have no policy yet, and `failover` leaves a node missing.
 on('the console in a browser', new Site(), [everyDay, glance, roundTrip, rights, payloads, returnKey, pages, proposals, anomalies, losses, failover]);
+on('the audit log', new Shop(), [audit]);
 on("Skein with a company's services", new Company(), [signIn, messages]);
 on('the whole life of a policy', new Shop(), [journey]);

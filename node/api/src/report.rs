@@ -7,13 +7,13 @@ use skein_decisions::lifecycle::omissions;
 use skein_decisions::lifecycle::verify::{Verification, VerificationReport};
 use skein_decisions::packing;
 use skein_ledger::{BatchState, Migration, Phase};
-use skein_model::data_plane::BatchResult;
+use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::evidence::{BatchEvidence, Difference, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::ids::{BatchId, TableName};
+use skein_model::lifecycle::TargetHead;
 use skein_model::plan::{Batch, Plan, StageKind};
 use skein_model::problem::Code;
-use skein_model::source::window_label;
 use skein_model::witness::Scope;
 use skein_node_runtime::core::{Core, DocumentError};
 use skein_node_runtime::lifecycle::drift;
@@ -94,10 +94,6 @@ pub async fn report(core: &Core, caller: &Caller, migration: &Migration) -> Resu
             report::later::note_new_rules(&mut report, &rules.plan);
         }
     }
-    // The summary of a comparison names its window already.
-    if let Some(window) = report.window.as_deref().filter(|_| report.comparison.is_none()) {
-        report.verdict += &format!(" The migration covers only some partitions {}.", window_label(window));
-    }
     report::later::lead_with_warnings(&mut report);
     report.rows = report.table.as_ref().map(|table| EvidenceRows::of(table, plan.as_ref())).unwrap_or_default();
     Ok(report)
@@ -112,11 +108,12 @@ async fn comparison(core: &Core, migration: &Migration) -> Result<Option<Verific
 }
 
 fn published_name(migration: &Migration) -> &TableName {
-    if migration.handover().is_some_and(|handover| handover.is_renamed) {
-        &migration.dataset
-    } else {
-        &migration.target
-    }
+    if migration.is_renamed() { &migration.dataset } else { &migration.target }
+}
+
+/// A published table as its catalog has it now. Rounds and changes write metadata files that only the catalog knows.
+pub async fn present_head(core: &Core, migration: &Migration) -> Result<Option<TargetHead>, Failure> {
+    core.act(|plane| plane.target_head(migration.target_connection.clone(), published_name(migration).clone())).await
 }
 
 fn traffic(core: &Core, migration: &Migration, plan: Option<&Plan>) -> Option<TrafficReport> {
@@ -134,19 +131,16 @@ fn strategy(plan: &Plan) -> String {
 async fn readers(core: &Core, migration: &Migration) -> Vec<ReaderHint> {
     let visible = migration.phase == Phase::Committed;
     let Some(intent) = migration.intent.as_ref().filter(|_| visible) else { return Vec::new() };
-    let Some(connection) = iceberg(&core.config, &migration.target_connection) else {
+    let is_agreed = core.ledger.read(|state| core.has_fleet_settings(state, &migration.target_connection));
+    let Some(connection) = iceberg(&core.config, &migration.target_connection).filter(|_| is_agreed) else {
         return report::unknown_target(&migration.target_connection);
     };
-    if !core.ledger.read(|state| core.has_fleet_settings(state, &migration.target_connection)) {
-        return report::unknown_target(&migration.target_connection);
-    }
     let name = published_name(migration);
     let hints = |location: &str| report::readers(connection, name, location);
     if migration.first_publication().is_none() && !migration.is_change() {
         return hints(&intent.table.metadata_location);
     }
-    // Rounds and changes write further metadata files, which only the catalog knows.
-    match core.act(|plane| plane.target_head(migration.target_connection.clone(), name.clone())).await {
+    match present_head(core, migration).await {
         Ok(head) => head.map(|head| hints(&head.metadata_location)).unwrap_or_default(),
         Err(failure) => {
             tracing::warn!(dataset = %migration.dataset, %failure, "a report cannot say how to read the table");

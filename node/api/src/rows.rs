@@ -122,7 +122,7 @@ fn batch_rows(migration: &Migration) -> Vec<BatchRow> {
 }
 
 /// All batches with their names, stage by stage.
-pub(super) fn batches(stages: &[Batches]) -> impl Iterator<Item = (BatchId, &BatchState)> {
+pub fn batches(stages: &[Batches]) -> impl Iterator<Item = (BatchId, &BatchState)> {
     let stages = (0_u32..).map(StageNo).zip(stages);
     stages.flat_map(|(stage, batches)| {
         let numbered = (0_u32..).map(move |number| BatchId { stage, batch: BatchNo(number) });

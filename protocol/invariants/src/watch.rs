@@ -182,7 +182,7 @@ impl Watch {
         let new = recent.iter().rev().take_while(|record| record.sequence > before.sequence).count();
         let records = &recent[recent.len() - new..];
         let after = state.audit().head();
-        let audited = Audited { index, proposal, answer, new_generation, before, records, after };
+        let audited = Audited { index, proposal, answer, new_generation, state, before, records, after };
         found.note(CHANGES_AUDITED, None, changes_are_audited(&audited));
         self.audited = after;
     }

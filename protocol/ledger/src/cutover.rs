@@ -35,13 +35,17 @@ pub enum CutoverStep {
     Resume,
     /// It was given up.
     Aborted,
+    /// It was done, and has since been reverted for every table.
+    Reverted,
+    /// It was done, and has since been reverted for some of its tables.
+    PartlyReverted,
 }
 
 impl CutoverStep {
     /// Whether nothing follows.
     #[must_use]
     pub fn is_end(self) -> bool {
-        matches!(self, Self::Done | Self::Aborted)
+        matches!(self, Self::Done | Self::Aborted | Self::Reverted | Self::PartlyReverted)
     }
 
     /// Whether the writers wait for the rounds of this step.
@@ -65,6 +69,8 @@ impl CutoverStep {
             Self::Done => "done",
             Self::Resume => "let the writers go on",
             Self::Aborted => "aborted",
+            Self::Reverted => "reverted",
+            Self::PartlyReverted => "partly reverted",
         }
     }
 }
@@ -142,7 +148,7 @@ pub struct Cutover {
     pub requested_by: String,
     /// Who approved it.
     pub approved_by: Vec<String>,
-    /// Where it is.
+    /// Where it is. Reverts do not change it, so views show [`Cutover::shown_step`].
     pub step: CutoverStep,
     /// Counts its steps. An entry that was decided at an earlier one is refused.
     pub turn: u64,

@@ -1,6 +1,6 @@
 // One node, a warehouse of two small text tables, and a repository whose job uses neither.
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
@@ -48,6 +48,16 @@ export class Shop {
 
   call(method, path, body) {
     return this.nodes[0].call(method, path, { token: this.nodes[0].token, body });
+  }
+
+  /** Adds tables of one row. */
+  addTables(names) {
+    const { tables } = JSON.parse(readFileSync(this.#path('metastore.json'), 'utf8'));
+    for (const name of names) {
+      tables[name] = { ...TEXT, columns: columns({ id: 'int' }) };
+      this.#write(`warehouse/${name.replace('.', '.db/')}/part-0`, lines([[1]]));
+    }
+    this.#write('metastore.json', JSON.stringify({ tables }));
   }
 
   writeOrders(day, rows) {

@@ -40,6 +40,14 @@ class Program(unittest.TestCase):
                 lines = [*VECTORS[:number], json.dumps(altered), *VECTORS[number + 1 :]]
                 self.assertIn("does not fit", run(lines).stderr, name)
 
+    def test_it_notices_a_table_or_a_partition_that_is_left_out(self) -> None:
+        record = json.loads(VECTORS[-1])
+        for name in ["tables", "partitions"]:
+            shortened = {**record, name: record[name][1:]}
+            without = {key: value for key, value in record.items() if key != name}
+            for altered in [shortened, without]:
+                self.assertIn("does not fit", run([*VECTORS[:-1], json.dumps(altered)]).stderr, name)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -8,7 +8,7 @@ import { Usage } from './migration/Usage';
 import { Downloads } from './parts/Downloads';
 import { VersionOfPlan } from './plan/Version';
 import { Bottleneck } from './programme/Bottleneck';
-import { removedByRule, rowsOf, verdictOf } from './reports/totals';
+import { publishedOf, removedByRule, rowsOf } from './reports/totals';
 
 const NOT_FOUND = { status: 404, code: 'NOT_FOUND', title: 'the path', detail: 'there is none', next: 'check it' };
 const LOG = { lines: [{ node: 4711, atMillis: 0, level: 'warn', text: 'a batch failed' }], silent: [] };
@@ -43,7 +43,7 @@ it('says what needs an upgrade, and why a download failed', async () => {
 
 it('counts published tables by their phase, and invents no number of rows', () => {
   const totals = { phases: { committed: 3 }, proven: 2 } as unknown as Totals;
-  expect(verdictOf(totals)).toMatch(/^3 tables were published. 2 of them matched/);
+  expect(publishedOf(totals)).toBe(3);
   expect(rowsOf(totals)).toBe('unknown');
 });
 

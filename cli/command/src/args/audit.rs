@@ -51,7 +51,7 @@ pub(crate) struct AuditFilterArgs {
     /// What was done, comma-separated: policy_applied,plans_approved,rolled_back, …
     #[arg(long)]
     pub(crate) action: Option<String>,
-    /// Text that the subject or the reason contains.
+    /// Text in the subject, the reason, or the name of a table, partition or node. Letter case does not matter.
     #[arg(long)]
     pub(crate) text: Option<String>,
     /// Start of the period: 2026-03-01 or 2026-03-01T14:30:00Z.

@@ -3,7 +3,7 @@
 //! The newest records are in the ledger's state, older ones in blobs. Records of a policy are for whoever sees the policy; what
 //! concerns everybody (nodes, tokens, sign-ins) is for administrators without teams.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -16,11 +16,13 @@ use futures::stream;
 use skein_ledger::State as LedgerState;
 use skein_ledger::access::{Permission, Rights};
 use skein_ledger::audit::{Action, Head, Record, SEALED_AT_ONCE, Sealed};
-use skein_model::ids::PolicyName;
+use skein_ledger::members::names::with_labels;
+use skein_model::ids::{NodeId, PolicyName};
 use skein_node_runtime::core::Core;
 use skein_protocol::api::{AuditFilter, AuditHeadQuery, AuditPage};
 use skein_protocol::report::period;
 
+use super::reports::time;
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
 use crate::request::extract::{Call, Params};
@@ -49,17 +51,12 @@ pub struct Wanted {
 
 impl Wanted {
     pub fn new(filter: AuditFilter) -> Result<Self, ApiError> {
-        let given = |text: Option<String>| text.map(|text| text.trim().to_owned()).filter(|text| !text.is_empty());
-        let actions = given(filter.action);
+        let actions = paging::text(filter.action);
         let actions = actions.map(|text| text.split(',').map(|word| action(word.trim())).collect()).transpose()?;
-        let time = |what: &str, text: Option<String>, read: fn(&str) -> Result<u64, String>| {
-            let read = |text: String| read(&text).map_err(|why| paging::wrong(what, why, "write 2026-03-01"));
-            given(text).map(read).transpose()
-        };
-        let since = time("since", filter.since, period::begin)?;
-        let until = time("until", filter.until, period::end)?;
+        let since = time("since", filter.since.as_deref(), period::begin)?;
+        let until = time("until", filter.until.as_deref(), period::end)?;
         Ok(Self {
-            actor: given(filter.actor),
+            actor: paging::text(filter.actor),
             actions,
             text: paging::text(filter.text),
             times: since.unwrap_or(0)..until.unwrap_or(u64::MAX),
@@ -80,19 +77,22 @@ impl Wanted {
         self.is_ahead(nearest) && sealed.latest >= self.times.start && sealed.earliest < self.times.end
     }
 
-    fn matches(&self, record: &Record) -> bool {
-        let has =
-            |text: &String| [&record.subject, &record.reason].iter().any(|part| part.to_lowercase().contains(text));
+    fn matches(&self, record: &Record, sight: &AuditScope) -> bool {
+        let has = |text: &String| {
+            let shown = with_labels(&record.subject, |node| sight.nodes.get(&node).cloned().unwrap_or_default());
+            [&record.subject, &shown, &record.reason].iter().any(|part| part.to_lowercase().contains(text))
+                || record.names_with(text).next().is_some()
+        };
         self.is_ahead(record.sequence)
             && self.times.contains(&record.at_millis)
-            && self.actor.as_ref().is_none_or(|actor| *actor == record.actor)
+            && self.actor.as_ref().is_none_or(|actor| *actor == record.actor.to_lowercase())
             && self.actions.as_ref().is_none_or(|actions| actions.contains(&record.action))
             && self.text.as_ref().is_none_or(has)
     }
 
     /// The first `most` of `records` that are wanted and seen, in the order that is asked for.
     fn pick(&self, records: &[Record], sight: &AuditScope, most: usize) -> Vec<Record> {
-        let wanted = |record: &&Record| self.matches(record) && sight.sees(record);
+        let wanted = |record: &&Record| sight.sees(record) && self.matches(record, sight);
         if self.oldest_first {
             records.iter().filter(wanted).take(most).cloned().collect()
         } else {
@@ -109,19 +109,22 @@ fn action(text: &str) -> Result<Action, ApiError> {
     })
 }
 
-/// Which records a caller sees.
+/// Which records a caller sees, and how.
 struct AuditScope {
     /// What belongs to no policy.
     general: bool,
     /// The policies; none: all.
     policies: Option<BTreeSet<PolicyName>>,
+    /// Records have the numbers of nodes, and people search for their names.
+    nodes: BTreeMap<NodeId, String>,
 }
 
 impl AuditScope {
     fn of(state: &LedgerState, rights: &Rights) -> Self {
         let seen = || visible_policies(state, rights);
         let policies = rights.teams.is_some().then(|| seen().map(|record| record.policy.name.clone()).collect());
-        Self { general: rights.has_for_all(Permission::Administer), policies }
+        let nodes = state.members().keys().map(|node| (*node, state.node_label(*node))).collect();
+        Self { general: rights.has_for_all(Permission::Administer), policies, nodes }
     }
 
     fn sees(&self, record: &Record) -> bool {
@@ -172,17 +175,12 @@ pub(crate) async fn list(Call(api, caller): Call, Params(filter): Params<AuditFi
     page(&api.core, &caller.rights, &Wanted::new(filter)?).await.map(Json)
 }
 
-pub(crate) async fn export(Call(api, caller): Call, Params(filter): Params<AuditFilter>) -> Result<Response, ApiError> {
-    lines(&api, caller.rights, filter)
-}
-
 /// Everything that is wanted and seen, the oldest first, as lines of JSON.
-pub fn lines(api: &Api, rights: Rights, filter: AuditFilter) -> Result<Response, ApiError> {
+pub async fn export(Call(api, caller): Call, Params(filter): Params<AuditFilter>) -> Result<Response, ApiError> {
     let oldest_first = Some(filter.oldest_first.unwrap_or(true));
     let wanted = Wanted { limit: SEALED_AT_ONCE, ..Wanted::new(AuditFilter { oldest_first, ..filter })? };
-    let core = api.core.clone();
     let pages = stream::try_unfold(Some(wanted), move |wanted| {
-        let (core, rights) = (core.clone(), rights.clone());
+        let (core, rights) = (api.core.clone(), caller.rights.clone());
         async move {
             let Some(wanted) = wanted else { return Ok::<_, std::io::Error>(None) };
             let failed = |error: ApiError| std::io::Error::other(error.into_problem().to_string());

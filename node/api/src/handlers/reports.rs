@@ -12,11 +12,10 @@ use futures::stream::{self, StreamExt};
 use skein_ledger::Phase;
 use skein_ledger::access::Rights;
 use skein_model::evidence::TableEvidence;
-use skein_model::hash::Hash256;
-use skein_model::ids::{Generation, PolicyName};
 use skein_model::plan::Plan;
 use skein_model::problem::Problem;
 use skein_model::shown;
+use skein_model::source::with_window;
 use skein_node_runtime::core::Core;
 use skein_protocol::api::{DatasetLine, Moved, Proofs, ReportQuery, Summary};
 use skein_protocol::report::period;
@@ -29,29 +28,36 @@ use crate::request::paging::wrong;
 use crate::request::visibility::{seen_policy, sees_policy};
 
 /// Documents that are read without being asked for: a page with them still comes at once.
-const READ_UNASKED: usize = 200;
+const READ_UNASKED: u64 = 200;
 /// Documents that are read at once.
 const READS_AT_ONCE: usize = 16;
 /// The media type of CSV.
 pub(crate) const CSV: &str = "text/csv";
 
-pub(crate) async fn show(Call(api, caller): Call, Params(query): Params<ReportQuery>) -> JsonResult<Summary> {
+pub async fn show(Call(api, caller): Call, Params(query): Params<ReportQuery>) -> JsonResult<Summary> {
     Ok(Json(of(&api.core, &caller.rights, &query).await?))
 }
 
-pub(crate) async fn table(Call(api, caller): Call, Params(query): Params<ReportQuery>) -> Result<Response, ApiError> {
+pub async fn table(Call(api, caller): Call, Params(query): Params<ReportQuery>) -> Result<Response, ApiError> {
     // No line has anything of the documents.
     let summary = of(&api.core, &caller.rights, &ReportQuery { details: Some(false), ..query }).await?;
     Ok(([(header::CONTENT_TYPE, "text/csv; charset=utf-8; header=present")], csv(&summary.datasets)?).into_response())
 }
 
+/// The time in the parameter `name`. A form sends an empty one for none.
+pub(super) fn time(
+    name: &str,
+    text: Option<&str>,
+    read: fn(&str) -> Result<u64, String>,
+) -> Result<Option<u64>, ApiError> {
+    let given = text.filter(|text| !text.trim().is_empty());
+    given.map(read).transpose().map_err(|why| wrong(name, why, "write days as 2026-01-31"))
+}
+
 /// What became of the migrations that a query is about and `rights` let one see.
 pub async fn of(core: &Core, rights: &Rights, query: &ReportQuery) -> Result<Summary, ApiError> {
-    let time = |what: &str, text: &Option<String>, read: fn(&str) -> Result<u64, String>| {
-        let given = text.as_deref().filter(|text| !text.is_empty());
-        given.map(read).transpose().map_err(|why| wrong(what, why, "write days as 2026-01-31"))
-    };
-    let (from, to) = (time("from", &query.from, period::begin)?, time("to", &query.to, period::end)?);
+    let from = time("from", query.from.as_deref(), period::begin)?;
+    let to = time("to", query.to.as_deref(), period::end)?;
     let wanted = Wanted {
         policy: query.policy.clone().filter(|policy| !policy.0.is_empty()),
         team: query.team.clone().filter(|team| !team.is_empty()),
@@ -68,55 +74,33 @@ pub async fn of(core: &Core, rights: &Rights, query: &ReportQuery) -> Result<Sum
         }
         Ok::<_, ApiError>(summary(state, &wanted, |record| sees_policy(rights, record)))
     })?;
-    let published: Vec<Published> = all.datasets.iter().filter_map(Published::of).collect();
-    if query.details.unwrap_or(published.len() <= READ_UNASKED) {
-        all.proofs = Some(proofs(core, published).await);
+    if query.details.unwrap_or(all.totals.proven <= READ_UNASKED) {
+        all.proofs = Some(proofs(core, &all.datasets).await);
     }
     Ok(all)
 }
 
-/// A published table, with the documents of its first copy.
-struct Published {
-    policy: PolicyName,
-    generation: Generation,
-    plan: Hash256,
-    evidence: Hash256,
-}
-
-impl Published {
-    fn of(line: &DatasetLine) -> Option<Self> {
-        line.published_at?;
-        Some(Self {
-            policy: line.policy.clone(),
-            generation: line.generation,
-            plan: line.plan?,
-            evidence: line.evidence?,
-        })
+/// Adds up the evidence of the first copies of published tables. A rule whose plan cannot be read keeps its id in place of a name.
+pub async fn proofs(core: &Core, lines: &[DatasetLine]) -> Proofs {
+    let mut reads = Vec::new();
+    for line in lines {
+        if let (Some(_), Some(plan), Some(evidence)) = (line.published_at, line.plan, line.evidence) {
+            reads.push(
+                async move { (line, plan, core.document::<TableEvidence>("the table's evidence", evidence).await) },
+            );
+        }
     }
-}
-
-/// Reads what proves these tables.
-async fn proofs(core: &Core, published: Vec<Published>) -> Proofs {
-    let reads = published.into_iter().map(|table| async move {
-        let read = core.document::<TableEvidence>("the table's evidence", table.evidence).await;
-        (table, read)
-    });
     let mut reads = stream::iter(reads).buffered(READS_AT_ONCE);
     let mut adding = Adding::default();
-    while let Some((Published { policy, generation, plan, .. }, read)) = reads.next().await {
+    while let Some((line, plan, read)) = reads.next().await {
         match read {
-            Ok(evidence) => adding.add(&policy, generation, plan, &evidence),
+            Ok(evidence) => adding.add(&line.policy, line.generation, plan, &evidence),
             Err(error) => {
-                tracing::warn!(%policy, %error, "evidence cannot be read for a report");
+                tracing::warn!(policy = %line.policy, %error, "evidence cannot be read for a report");
                 adding.miss();
             }
         }
     }
-    with_rule_names(core, adding).await
-}
-
-/// The sums of some evidence. A rule whose plan cannot be read keeps its id in place of a name.
-pub async fn with_rule_names(core: &Core, adding: Adding) -> Proofs {
     let mut plans = BTreeMap::new();
     for hash in adding.plans() {
         match core.document::<Plan>("the plan", hash).await {
@@ -180,6 +164,7 @@ fn cells(line: &DatasetLine) -> [String; 24] {
     // The totals leave out a paused table that was not published in the period.
     let is_left_out = line.phase == Phase::Paused && line.published_at.is_none();
     let (moved, rows) = if is_left_out { (None, None) } else { (line.moved, line.rows) };
+    let is_proven = line.published_at.is_some() && line.evidence.is_some();
     let moved = |value: fn(&Moved) -> u64| or_empty(moved.as_ref().map(value));
     [
         harmless(&line.dataset.to_string()),
@@ -204,7 +189,7 @@ fn cells(line: &DatasetLine) -> [String; 24] {
         line.migration.to_string(),
         or_empty(line.plan),
         or_empty(line.evidence),
-        if line.published_at.is_some() && line.evidence.is_some() { "yes" } else { "no" }.to_owned(),
+        with_window(if is_proven { "yes" } else { "no" }, line.window.as_deref()),
         or_empty(rows),
     ]
 }
@@ -222,7 +207,7 @@ pub(super) fn or_empty(value: Option<impl ToString>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use skein_model::ids::{MigrationId, TableName};
+    use skein_model::ids::{Generation, MigrationId, TableName};
 
     use super::*;
 

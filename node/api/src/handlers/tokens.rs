@@ -7,7 +7,7 @@ use axum::{Extension, Json};
 use skein_ledger::Entry;
 use skein_ledger::access::{AccessToken, MAX_TEAMS, Rights};
 use skein_model::hash::Hash256;
-use skein_node_runtime::config::NODE_TOKEN_NAME;
+use skein_node_runtime::config::is_reserved_name;
 use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{
     AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, MAX_ACCESS_TOKEN_SECONDS, PortalRow,
@@ -41,8 +41,8 @@ pub async fn issue(
 ) -> JsonResult<IssuedAccessToken> {
     let (core, name) = (&api.core, request.name.clone());
     let rights = checked(&request)?;
-    if name == NODE_TOKEN_NAME || core.config.tokens.iter().any(|token| token.name == name) {
-        let why = "a token of the nodes' configuration has this name";
+    if is_reserved_name(&name) || core.config.tokens.iter().any(|token| token.name == name) {
+        let why = "Skein itself, or a token of the nodes' configuration, has this name";
         return Err(ApiError::invalid(format!("the token {name}"), why, "choose another name"));
     }
     let now = core.now();

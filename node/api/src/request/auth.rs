@@ -14,7 +14,7 @@ use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::env::Env;
 use skein_node_cluster::host::FileMode;
-use skein_node_runtime::config::{Config, NODE_TOKEN_NAME, NamedToken};
+use skein_node_runtime::config::{Config, NODE_TOKEN_NAME, NamedToken, is_system_actor};
 use skein_node_runtime::core::Core;
 
 use super::assertion::{self, Person};
@@ -52,8 +52,10 @@ pub struct Caller {
 }
 
 impl Caller {
+    /// No caller is recorded as Skein itself, although a portal, or a token of an earlier release, may have such a name.
     pub fn new(name: &str, rights: Rights) -> Self {
-        Self { name: name.to_owned(), rights, expires_at: None, token: None, session: None, grants: None }
+        let name = if is_system_actor(name) { format!("token:{name}") } else { name.to_owned() };
+        Self { name, rights, expires_at: None, token: None, session: None, grants: None }
     }
 
     /// The person whose session this is at `now` (milliseconds since 1970), with the rights that the present rules give them.

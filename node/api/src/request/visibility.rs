@@ -31,11 +31,7 @@ pub fn visible_policies<'a>(state: &'a State, rights: &Rights) -> impl Iterator<
 }
 
 /// The policy of this name. One that the caller does not see is reported as absent.
-pub(crate) fn seen_policy<'a>(
-    state: &'a State,
-    rights: &Rights,
-    name: &PolicyName,
-) -> Result<&'a PolicyRecord, ApiError> {
+pub fn seen_policy<'a>(state: &'a State, rights: &Rights, name: &PolicyName) -> Result<&'a PolicyRecord, ApiError> {
     let seen = visible_policy(state, rights, name);
     seen.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))
 }

@@ -5,21 +5,21 @@
 
 use std::collections::BTreeSet;
 
-use skein_ledger::{Migration, Phase};
-use skein_model::evidence::TableEvidence;
+use axum::BoxError;
+use skein_decisions::lifecycle::RoundRecord;
+use skein_ledger::Migration;
 use skein_model::hash::Hash256;
-use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::pages::{self, PageRef};
 use skein_model::plan::Plan;
 use skein_node_api::disclosure::Disclosure;
 use skein_node_api::handlers::reports;
-use skein_node_api::report::report;
+use skein_node_api::report::{present_head, report};
 use skein_node_api::request::auth::Caller;
-use skein_node_api::rows::migration_detail;
+use skein_node_api::rows::{batches, migration_detail};
 use skein_node_runtime::core::{Core, DocumentError};
-use skein_protocol::api::{Report, Summary};
+use skein_protocol::api::{Report, RoundRow, Summary};
 use skein_protocol::redaction::StoredDocument;
-use skein_protocol::report::proofs::Adding;
+use skein_protocol::report::duckdb_path;
 
 use super::archive::File;
 use super::pages::{filed_migration, filed_summary, style};
@@ -41,9 +41,9 @@ pub(super) fn opening(policy: String) -> Vec<File> {
 }
 
 /// What comes after them: only then it is known what all of them prove.
-pub(super) fn summed(summary: &Summary) -> Result<Vec<File>, String> {
-    let json = serde_json::to_vec_pretty(summary).map_err(|error| error.to_string())?;
-    let csv = reports::csv(&summary.datasets).map_err(|error| error.into_problem().to_string())?;
+pub(super) fn summed(summary: &Summary) -> Result<Vec<File>, BoxError> {
+    let json = serde_json::to_vec_pretty(summary)?;
+    let csv = reports::csv(&summary.datasets).map_err(|error| error.into_problem())?;
     Ok(vec![
         File::new("summary.csv", csv),
         File::new("summary.html", filed_summary(summary).into_string()),
@@ -52,18 +52,16 @@ pub(super) fn summed(summary: &Summary) -> Result<Vec<File>, String> {
 }
 
 /// Everything about one migration. What cannot be read is named in a file of its own; a ledger that fails ends the bundle.
-/// What proves a published table is added up in `proofs`. What depends on the time is said of `latest`, when something happened
-/// last (milliseconds since 1970).
+/// Values that depend on the time are as of `latest`, the time of the last change in milliseconds since 1970.
 pub(super) async fn of(
     core: &Core,
     caller: &Caller,
     migration: &Migration,
     latest: u64,
-    proofs: &mut Adding,
     pages: &mut Pages,
-) -> Result<Vec<File>, String> {
+) -> Result<Vec<File>, BoxError> {
     let folder = folder(migration);
-    let disclosure = Disclosure::of_migration(core, migration).await.map_err(said)?;
+    let disclosure = Disclosure::of_migration(core, migration).await?;
     let mut gathered = Gathered {
         core,
         caller,
@@ -74,44 +72,62 @@ pub(super) async fn of(
     };
     let detail = core.ledger.read(|state| migration_detail(state, &core.config, migration, latest));
     gathered.json("migration.json", &detail)?;
-    if let Some(plan) = &migration.plan
-        && let Some(bytes) = gathered.document("plan.json", plan.hash).await?
-    {
-        let plan: Plan = core
-            .compute(move || serde_json::from_slice(&bytes))
-            .await
-            .map_err(said)?
-            .map_err(|error| error.to_string())?;
-        gathered.add("script.sql", plan.script);
-    }
-    let documents = [("refusal.json", migration.refusal), ("difference.json", migration.difference)];
+    gathered.plans(migration).await?;
+    // Each round and task is a new run, which takes the place of the migration's own plan, intent and batches.
+    let documents = [
+        ("evidence.json", migration.first_intent().map(|intent| intent.evidence)),
+        ("refusal.json", migration.refusal),
+        ("difference.json", migration.difference),
+        ("verification.json", migration.verified().map(|verified| verified.document)),
+        ("retirement.json", migration.handover().and_then(|handover| Some(handover.retired?.1))),
+    ];
     for (name, hash) in documents.into_iter().filter_map(|(name, hash)| Some((name, hash?))) {
         gathered.document(name, hash).await?;
     }
-    if let Some(intent) = &migration.intent {
-        let bytes = gathered.document("evidence.json", intent.evidence).await?;
-        let evidence = bytes.and_then(|bytes| serde_json::from_slice::<TableEvidence>(&bytes).ok());
-        match evidence {
-            _ if !migration.is_published() => {}
-            Some(evidence) => proofs.add(&migration.policy, migration.generation, intent.plan, &evidence),
-            None => proofs.miss(),
+    for (id, batch) in batches(migration.first_stages()) {
+        // A batch of a comparison has one side only, and proves nothing by itself.
+        if let Some((hash, _)) = batch.done.filter(|_| !migration.compares) {
+            gathered.document(&format!("batches/{id}.json"), hash).await?;
         }
     }
-    // A batch of a comparison has one side only, and proves nothing by itself.
-    let batches = (!migration.compares).then(|| batches(migration));
-    for (id, hash) in batches.into_iter().flatten() {
-        gathered.document(&format!("batches/{id}.json"), hash).await?;
+    let rounds = gathered.rounds(migration).await?;
+    if migration.is_published() {
+        match target_query(core, migration).await {
+            Ok((scan, rows)) => {
+                gathered.add("target.sql", format!("SELECT '{folder} ' || count(*) FROM {scan};\n"));
+                gathered.add("target.expected", format!("{folder} {rows}\n"));
+            }
+            Err(why) => gathered.miss("target.sql", &why),
+        }
     }
     match report(core, caller, migration).await {
-        Ok(report) => gathered.report(&folder, migration, &Report { migration: detail, ..report })?,
+        Ok(report) => gathered.report(&folder, migration, &Report { migration: detail, ..report }, &rounds)?,
         Err(DocumentError::Bad(problem)) => gathered.miss("report.json", &problem.to_string()),
-        Err(error) => return Err(error.to_string()),
+        Err(error) => return Err(error.into()),
     }
     for file in gathered.files.iter().filter(|file| file.path.ends_with(".json")) {
-        let is_plan = file.path.ends_with("/plan.json");
+        let is_plan = file.path.ends_with("plan.json");
         pages.add_those_of(&file.bytes, &PageOwner { disclosure: disclosure.clone(), is_plan });
     }
     Ok(gathered.end())
+}
+
+/// DuckDB's scan of a published table as Skein last left it, and the rows that it has. The error says why there is none.
+async fn target_query(core: &Core, migration: &Migration) -> Result<(String, u64), String> {
+    let first = &migration.first_intent().ok_or("the table has no intent")?.table;
+    let scan = |location: &str, more: &str| format!("iceberg_scan('{}'{more})", duckdb_path(location));
+    let Some(table) = migration.following.as_ref().and_then(|following| following.table) else {
+        if migration.is_change() {
+            return Err("the table existed before, and its rows are first counted by a round".to_owned());
+        }
+        return Ok((scan(&first.metadata_location, ""), first.rows));
+    };
+    let head = present_head(core, migration).await.map_err(|failure| failure.problem.brief())?;
+    let head = head.filter(|head| head.uuid == first.uuid).ok_or("the catalog no longer has the table")?;
+    // Others may have committed since, as the writers do after a cut-over.
+    let snapshot = table.version.snapshot.filter(|id| Some(*id) != head.version.snapshot);
+    let snapshot = snapshot.map(|id| format!(", snapshot_from_id = {id}")).unwrap_or_default();
+    Ok((scan(&head.metadata_location, &snapshot), table.rows))
 }
 
 /// The pages that the packed documents name. A plan's pages can be gigabytes, so they are read and packed one by one.
@@ -135,16 +151,15 @@ impl Pages {
     }
 
     /// The next page as it is stored, or a note that it is missing.
-    pub(super) async fn next(&mut self, core: &Core, caller: &Caller) -> Result<Option<File>, String> {
+    pub(super) async fn next(&mut self, core: &Core, caller: &Caller) -> Result<Option<File>, BoxError> {
         let Some((page, owner)) = self.waiting.pop() else { return Ok(None) };
         let hash = page.hash();
         let missing = |why: &str| Ok(Some(File::new(format!("pages/{hash}.missing.txt"), format!("{why}\n"))));
-        let Some(bytes) = core.ledger.blobs().get(hash).await.map_err(|error| error.to_string())? else {
+        let Some(bytes) = core.ledger.blobs().get(hash).await? else {
             return missing("no node has this page");
         };
         let stored = if owner.is_plan { StoredDocument::PlanPage(bytes) } else { StoredDocument::Exact(bytes) };
-        let served =
-            owner.disclosure.serve(core, caller, BUNDLE, stored).await.map_err(|problem| problem.to_string())?;
+        let served = owner.disclosure.serve(core, caller, BUNDLE, stored).await?;
         let Some(bytes) = served.into_bytes() else { return missing(WITHHELD) };
         self.add_those_of(&bytes, &owner);
         Ok(Some(File::new(format!("pages/{hash}.json"), bytes)))
@@ -157,18 +172,6 @@ fn folder(migration: &Migration) -> String {
     let name: String = migration.dataset.to_string().chars().map(plain).take(NAME_CHARS).collect();
     let id = migration.id.to_string();
     format!("{}-{}", name.trim_start_matches(['.', '-']), id.split('-').next().unwrap_or(&id))
-}
-
-fn batches(migration: &Migration) -> impl Iterator<Item = (BatchId, Hash256)> {
-    let stages = (0_u32..).map(StageNo).zip(migration.planned_stages());
-    let all = stages.flat_map(|(stage, batches)| {
-        (0_u32..).map(BatchNo).zip(batches).map(move |(batch, state)| (BatchId { stage, batch }, state))
-    });
-    all.filter_map(|(id, state)| state.done.map(|(result, _)| (id, result)))
-}
-
-fn said(error: DocumentError) -> String {
-    error.to_string()
 }
 
 /// The files of one migration so far.
@@ -187,8 +190,8 @@ impl Gathered<'_> {
         self.files.push(File::new(format!("{}/{name}", self.folder), bytes));
     }
 
-    fn json(&mut self, name: &str, document: &impl serde::Serialize) -> Result<(), String> {
-        let json = serde_json::to_vec_pretty(document).map_err(|error| error.to_string())?;
+    fn json(&mut self, name: &str, document: &impl serde::Serialize) -> Result<(), BoxError> {
+        let json = serde_json::to_vec_pretty(document)?;
         self.add(name, json);
         Ok(())
     }
@@ -198,34 +201,82 @@ impl Gathered<'_> {
     }
 
     /// Adds a stored document, and returns the bytes that were added.
-    async fn document(&mut self, name: &str, hash: Hash256) -> Result<Option<Vec<u8>>, String> {
-        let Some(bytes) = self.core.ledger.blobs().get(hash).await.map_err(|error| error.to_string())? else {
+    async fn document(&mut self, name: &str, hash: Hash256) -> Result<Option<Vec<u8>>, BoxError> {
+        let Some(bytes) = self.core.ledger.blobs().get(hash).await? else {
             self.miss(name, &format!("no node has the document {hash}"));
             return Ok(None);
         };
         let served = self.disclosure.serve(self.core, self.caller, BUNDLE, StoredDocument::Exact(bytes)).await;
-        let served = served.map_err(|problem| problem.to_string())?;
+        let served = served?;
         match &served {
             StoredDocument::Exact(bytes) | StoredDocument::PlanPage(bytes) => self.add(name, bytes.clone()),
-            StoredDocument::Redacted(bytes) => self.add(&name.replace(".json", "-masked.json"), bytes.clone()),
+            StoredDocument::Redacted(bytes) => {
+                let masked = name.replace(".json", "-masked.json");
+                self.add(&masked, bytes.clone());
+                self.miss(name, &format!("{WITHHELD}; {masked} has the rest"));
+            }
             StoredDocument::Withheld => self.miss(name, WITHHELD),
         }
         Ok(served.into_bytes())
     }
 
-    fn report(&mut self, folder: &str, migration: &Migration, report: &Report) -> Result<(), String> {
+    /// Adds the plan that was approved last, or else the first one, as `plan.json`, and the other kept plans by their hashes.
+    async fn plans(&mut self, migration: &Migration) -> Result<(), BoxError> {
+        let approved = migration.approved.as_ref().map(|approved| approved.0);
+        let first = migration.first_plan().map(|plan| plan.hash).or(migration.plan_hash());
+        let Some(main) = approved.or(first) else { return Ok(()) };
+        if let Some(bytes) = self.document("plan.json", main).await? {
+            let parsed = self.core.compute(move || serde_json::from_slice::<Plan>(&bytes)).await?;
+            self.add("script.sql", parsed?.script);
+        } else {
+            self.miss("script.sql", "it is a part of plan.json");
+        }
+        let of_rounds = migration.following.iter().flat_map(|following| following.approved_plans.iter().copied());
+        let others: BTreeSet<Hash256> = of_rounds.chain(first).chain(migration.plan_hash()).collect();
+        for hash in others.into_iter().filter(|hash| *hash != main) {
+            self.document(&format!("plans/{hash}-plan.json"), hash).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds the records of the kept rounds, and returns them for the report.
+    async fn rounds(&mut self, migration: &Migration) -> Result<Vec<RoundRow>, BoxError> {
+        let mut rows = Vec::new();
+        let Some(following) = &migration.following else { return Ok(rows) };
+        let forgotten = following.rounds - following.records.len() as u64;
+        if let Some(index) = following.index.filter(|_| forgotten > 0) {
+            self.miss("rounds/", &format!("rounds 1 to {forgotten} are no longer kept; index.json has their files"));
+            self.document("index.json", index).await?;
+        }
+        for (number, hash) in (forgotten + 1..).zip(&following.records) {
+            if let Some(bytes) = self.document(&format!("rounds/{number}.json"), *hash).await? {
+                let parsed = self.core.compute(move || serde_json::from_slice::<RoundRecord>(&bytes)).await;
+                let record = parsed??;
+                rows.push(RoundRow::of(migration.id, *hash, record));
+            }
+        }
+        Ok(rows)
+    }
+
+    fn report(
+        &mut self,
+        folder: &str,
+        migration: &Migration,
+        report: &Report,
+        rounds: &[RoundRow],
+    ) -> Result<(), BoxError> {
         self.json("report.json", report)?;
-        self.add("report.html", filed_migration(report).into_string());
-        if let Some(proof) = &report.outsider {
+        self.add("report.html", filed_migration(report, rounds).into_string());
+        let is_source_gone = migration.handover().is_some_and(|handover| handover.is_renamed || handover.is_dropped);
+        if let Some(proof) = report.outsider.as_ref().filter(|_| !is_source_gone) {
             let query = format!("SELECT concat('{folder} ', `rows`, ' ', `sum`) FROM (\n{}\n);\n", proof.query);
             self.add("source.sql", query);
             self.add("source.expected", format!("{folder} {} {}\n", proof.rows, proof.sum));
-        }
-        if let Some(intent) = migration.intent.as_ref().filter(|_| migration.phase == Phase::Committed) {
-            let location = &intent.table.metadata_location;
-            let metadata = location.strip_prefix("file://").unwrap_or(location).replace('\'', "''");
-            self.add("target.sql", format!("SELECT '{folder} ' || count(*) FROM iceberg_scan('{metadata}');\n"));
-            self.add("target.expected", format!("{folder} {}\n", intent.table.rows));
+        } else if report.table.as_ref().is_some_and(|table| table.spark.is_some()) {
+            self.miss(
+                "source.sql",
+                "it holds only for a first copy whose source is unchanged, has its old name, and is not transactional",
+            );
         }
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Evidence bundles: everything about one migration or one policy, in an archive that outsiders can check.
 //!
-//! In: a name. Out: an archive, migration by migration, so that no more than one is in memory. The ledger is looked at once, at the
-//! beginning; the same ledger gives the same bytes. Not here: packing (`archive`), what is in it (`files`).
+//! The archive is streamed, so that only one migration's files are in memory. The ledger is read once, at the beginning, and the same
+//! ledger and catalog give the same bytes.
 
 mod archive;
 mod files;
@@ -10,6 +10,7 @@ pub(crate) mod pages;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+use axum::BoxError;
 use axum::body::Body;
 use axum::extract::Path;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
@@ -21,10 +22,9 @@ use skein_model::ids::PolicyName;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::{migrations, reports};
 use skein_node_api::request::auth::Caller;
-use skein_node_api::request::visibility::visible_policy;
+use skein_node_api::request::visibility::seen_policy;
 use skein_node_runtime::core::Core;
 use skein_protocol::api::Summary;
-use skein_protocol::report::proofs::Adding;
 use skein_protocol::report::summary::{Wanted, summary};
 
 use archive::{Archive, File};
@@ -35,29 +35,21 @@ pub(crate) const ARCHIVE: &str = "application/gzip";
 /// Most migrations in one bundle: their records are in memory while it is made, some kilobytes each.
 const MAX_MIGRATIONS: usize = 50_000;
 
-pub(crate) async fn of_migration(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
-    migration(&api.core, &caller, &name)
-}
-
-pub(crate) async fn of_policy(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
-    policy(&api.core, &caller, &PolicyName(name))
-}
-
 /// The bundle of one migration, if it is seen.
-pub(crate) fn migration(core: &Arc<Core>, caller: &Caller, name: &str) -> Result<Response, ApiError> {
-    let contents = core.ledger.read(|state| {
-        let migration = migrations::named(state, &caller.rights, name)?;
-        let record = state.record_of(migration).ok_or_else(|| migrations::none(name))?;
+pub(crate) async fn of_migration(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
+    let contents = api.core.ledger.read(|state| {
+        let migration = migrations::named(state, &caller.rights, &name)?;
+        let record = state.record_of(migration).ok_or_else(|| migrations::none(&name))?;
         Ok::<_, ApiError>(Contents::new(format!("skein-{}", migration.id), record, vec![migration.clone()]))
     })?;
-    Ok(answer(core, caller, contents))
+    Ok(answer(api.core.clone(), caller, contents))
 }
 
 /// The bundle of a policy with its migrations of all generations, if it is seen.
-pub(crate) fn policy(core: &Arc<Core>, caller: &Caller, name: &PolicyName) -> Result<Response, ApiError> {
-    let contents = core.ledger.read(|state| {
-        let record = visible_policy(state, &caller.rights, name);
-        let record = record.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
+pub(crate) async fn of_policy(Call(api, caller): Call, Path(name): Path<String>) -> Result<Response, ApiError> {
+    let name = PolicyName(name);
+    let contents = api.core.ledger.read(|state| {
+        let record = seen_policy(state, &caller.rights, &name)?;
         let count = record.migrations.len();
         if count > MAX_MIGRATIONS {
             let why = format!("the policy has {count} migrations, and a bundle has {MAX_MIGRATIONS} at most");
@@ -70,7 +62,7 @@ pub(crate) fn policy(core: &Arc<Core>, caller: &Caller, name: &PolicyName) -> Re
         let wanted = Wanted { policy: Some(name.clone()), to: contents.latest + 1, ..Wanted::default() };
         Ok(Contents { summary: Some(summary(state, &wanted, |_| true)), ..contents })
     })?;
-    Ok(answer(core, caller, contents))
+    Ok(answer(api.core.clone(), caller, contents))
 }
 
 /// What a bundle is made of, as the ledger had it at one moment.
@@ -79,8 +71,8 @@ struct Contents {
     name: String,
     /// When something happened last, milliseconds since 1970.
     latest: u64,
-    /// The policy's document.
-    document: String,
+    /// The policy's document, until it is packed with the guide.
+    document: Option<String>,
     summary: Option<Summary>,
     migrations: VecDeque<Migration>,
 }
@@ -93,7 +85,7 @@ impl Contents {
         // It was made by a serializer; if it has no YAML form, it is given as it is.
         let document = serde_json::from_str::<serde_json::Value>(&record.policy.document).ok();
         let document = document.and_then(|document| serde_yaml_ng::to_string(&document).ok());
-        let document = document.unwrap_or_else(|| record.policy.document.clone());
+        let document = document.or_else(|| Some(record.policy.document.clone()));
         Self { name, latest, document, summary: None, migrations: migrations.into() }
     }
 }
@@ -102,77 +94,56 @@ impl Contents {
 struct Work {
     core: Arc<Core>,
     caller: Caller,
-    /// When something happened last, milliseconds since 1970.
-    latest: u64,
-    /// The policy's document, until it is packed with the guide.
-    document: Option<String>,
-    migrations: VecDeque<Migration>,
-    /// What the evidence of those that are packed says.
-    proofs: Adding,
+    /// The parts that are not packed yet.
+    contents: Contents,
     pages: files::Pages,
-    summary: Option<Summary>,
     archive: Archive,
 }
 
 impl Work {
     /// The files that come next; none at the end.
-    async fn next(&mut self) -> Result<Option<Vec<File>>, String> {
-        if let Some(document) = self.document.take() {
+    async fn next(&mut self) -> Result<Option<Vec<File>>, BoxError> {
+        let Self { core, caller, contents, pages, .. } = self;
+        if let Some(document) = contents.document.take() {
             return Ok(Some(files::opening(document)));
         }
-        if let Some(page) = self.pages.next(&self.core, &self.caller).await? {
+        if let Some(page) = pages.next(core, caller).await? {
             return Ok(Some(vec![page]));
         }
-        if let Some(migration) = self.migrations.pop_front() {
-            return files::of(&self.core, &self.caller, &migration, self.latest, &mut self.proofs, &mut self.pages)
-                .await
-                .map(Some);
+        if let Some(migration) = contents.migrations.pop_front() {
+            return files::of(core, caller, &migration, contents.latest, pages).await.map(Some);
         }
-        let Some(mut summary) = self.summary.take() else { return Ok(None) };
-        let proofs = std::mem::take(&mut self.proofs);
-        summary.proofs = Some(reports::with_rule_names(&self.core, proofs).await);
+        let Some(mut summary) = contents.summary.take() else { return Ok(None) };
+        summary.proofs = Some(reports::proofs(core, &summary.datasets).await);
         files::summed(&summary).map(Some)
     }
 }
 
-fn answer(core: &Arc<Core>, caller: &Caller, contents: Contents) -> Response {
-    let Contents { name, latest, document, summary, migrations } = contents;
-    let headers =
-        [(CONTENT_TYPE, ARCHIVE.to_owned()), (CONTENT_DISPOSITION, format!("attachment; filename=\"{name}.tar.gz\""))];
-    let archive = Archive::new(name, latest / 1000);
-    let (core, document, proofs) = (core.clone(), Some(document), Adding::default());
-    let work = Work {
-        core,
-        caller: caller.clone(),
-        latest,
-        document,
-        migrations,
-        proofs,
-        pages: files::Pages::default(),
-        summary,
-        archive,
-    };
+fn answer(core: Arc<Core>, caller: Caller, contents: Contents) -> Response {
+    let file = format!("{}.tar.gz", contents.name);
+    let archive = Archive::new(contents.name.clone(), contents.latest / 1000);
+    let work = Work { core, caller, contents, pages: files::Pages::default(), archive };
     let chunks = stream::try_unfold(Some(work), |work| async move {
         let Some(work) = work else { return Ok(None) };
         // Whoever downloads it sees that it broke off; the log says why.
         step(work).await.inspect_err(|error| tracing::warn!(%error, "an evidence bundle broke off")).map(Some)
     });
-    (headers, Body::from_stream(chunks)).into_response()
+    attachment(&file, ([(CONTENT_TYPE, ARCHIVE)], Body::from_stream(chunks)))
+}
+
+/// An answer that a browser saves as `file`.
+pub(crate) fn attachment(file: &str, answer: impl IntoResponse) -> Response {
+    ([(CONTENT_DISPOSITION, format!("attachment; filename=\"{file}\""))], answer).into_response()
 }
 
 /// Packs until some bytes are ready.
-async fn step(mut work: Work) -> Result<(Vec<u8>, Option<Work>), std::io::Error> {
+async fn step(mut work: Work) -> Result<(Vec<u8>, Option<Work>), BoxError> {
     loop {
-        let Some(files) = work.next().await.map_err(std::io::Error::other)? else {
-            return Ok((work.archive.end()?, None));
-        };
+        let Some(files) = work.next().await? else { return Ok((work.archive.end()?, None)) };
         let mut archive = work.archive;
         // Hashing and packing take a while.
-        let packing = work.core.compute(move || {
-            let added = archive.add(files);
-            added.map(|()| (archive.ready(), archive))
-        });
-        let (ready, archive) = packing.await.map_err(std::io::Error::other)??;
+        let packing = work.core.compute(move || archive.add(files).map(|()| (archive.ready(), archive)));
+        let (ready, archive) = packing.await??;
         work.archive = archive;
         if !ready.is_empty() {
             return Ok((ready, Some(work)));

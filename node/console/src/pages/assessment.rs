@@ -1,7 +1,7 @@
 //! The assessment of a connection: its form, its progress, and the result as a page and as files.
 
 use axum::extract::Path;
-use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, REFRESH};
+use axum::http::header::{CONTENT_TYPE, REFRESH};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, PreEscaped, html};
 use skein_model::ids::{PolicyName, TableName};
@@ -13,6 +13,7 @@ use skein_node_api::request::extract::Call;
 use skein_protocol::assess::{AssessRequest, AssessedTable, Assessment, TableGroup, TableStatus, WavePolicy};
 use skein_protocol::usage::day;
 
+use crate::bundle::attachment;
 use crate::parts::chart::{self, Part};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::page::{ErrorPage, encoded, inside, local_time, progress, prose, time, warnings};
@@ -113,7 +114,7 @@ pub(crate) async fn download(Visit(api, visitor): Visit, Path((name, file)): Pat
         (_, Some(policy)) => policy.document.clone().into_response(),
         _ => return Err(ApiError::not_found(format!("the file {file}"), "choose one on the assessment's page").into()),
     };
-    Ok(([(CONTENT_DISPOSITION, format!("attachment; filename=\"{file}\""))], body).into_response())
+    Ok(attachment(&file, body))
 }
 
 /// The API's route for the HTML file.

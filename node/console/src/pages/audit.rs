@@ -1,24 +1,25 @@
 //! The audit log: who changed what, when and why, with filters in the address.
 
-use axum::http::HeaderValue;
-use axum::http::header::CONTENT_DISPOSITION;
 use maud::{Markup, html};
 use skein_ledger::audit::{Action, Head, Record};
 use skein_model::shown;
 use skein_node_api::handlers::audit::{self, Wanted};
-use skein_node_api::request::extract::Params;
+use skein_node_api::request::extract::{Call, Params};
 use skein_protocol::api::{AuditFilter, AuditPage};
 
+use crate::bundle::attachment;
 use crate::parts::form::search_field;
 use crate::parts::page::{inside, local_time, policy_address, signed_badge};
 use crate::parts::table::Table;
-use crate::parts::with_query;
+use crate::parts::with_fields;
 use crate::{Page, Reply, Visit};
 
 /// Where the page is.
 const PLACE: &str = "/console/audit";
 /// Records on a page of the console: a few screens.
 const ON_A_PAGE: u32 = 50;
+/// The names that one record shows. A search finds the others, and the download has all.
+const SHOWN_NAMES: usize = 100;
 
 pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<AuditFilter>) -> Page {
     let filter = AuditFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
@@ -33,11 +34,8 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Audi
 }
 
 /// Everything that the filter selects, as a file.
-pub(crate) async fn export(Visit(api, visitor): Visit, Params(filter): Params<AuditFilter>) -> Reply {
-    let mut response = audit::lines(&api, visitor.caller.rights, filter)?;
-    let file = HeaderValue::from_static("attachment; filename=\"audit.jsonl\"");
-    response.headers_mut().insert(CONTENT_DISPOSITION, file);
-    Ok(response)
+pub(crate) async fn export(Visit(api, visitor): Visit, filter: Params<AuditFilter>) -> Reply {
+    Ok(attachment("audit.jsonl", audit::export(Call(api, visitor.caller), filter).await?))
 }
 
 /// An action in words.
@@ -83,7 +81,7 @@ fn search(filter: &AuditFilter) -> Markup {
     let chosen = action.as_deref().unwrap_or_default();
     html! {
         form.filter method="get" action=(PLACE) role="search" {
-            div { label for="text" { "Subject or reason" } input #text type="search" name="text" value=[text.as_deref()]; }
+            div { label for="text" { "Table, node, subject or reason" } input #text type="search" name="text" value=[text.as_deref()]; }
             (search_field("Who", "actor", actor.as_deref()))
             div {
                 label for="action" { "What" }
@@ -123,7 +121,7 @@ fn table(filter: &AuditFilter, page: &AuditPage) -> Markup {
                     a href=(address(PLACE, &by, None)) { (record.actor) }
                 })
                 .column("What", |record| badge(record.action))
-                .wrapped("Subject", subject)
+                .wrapped("Subject", |record| subject(record, filter.text.as_deref().unwrap_or_default()))
                 .wrapped("Why", |record| &record.reason)
                 .number("Record", |record| html! { (record.sequence) " " small { code { (record.hash.short()) } } }))
         }
@@ -134,14 +132,24 @@ fn table(filter: &AuditFilter, page: &AuditPage) -> Markup {
     }
 }
 
-fn subject(record: &Record) -> Markup {
-    html! {
+/// The subject, above the tables and partitions that it leaves out: those that a search has found, or else all, folded.
+fn subject(record: &Record, searched: &str) -> Markup {
+    let is_found = !searched.trim().is_empty() && record.names_with(searched).next().is_some();
+    let names: Vec<&str> = record.names_with(if is_found { searched } else { "" }).map(String::as_str).collect();
+    let listed = names.len().min(SHOWN_NAMES);
+    html! { div {
         @match &record.policy {
             Some(policy) => { a href=(policy_address(policy)) { (record.subject) } }
             None => { (record.subject) }
         }
         @if record.migrations > 0 { " " small { (shown::counted(record.migrations.into(), "migration")) } }
-    }
+        @if names.iter().any(|name| !record.subject.contains(name)) {
+            details open[is_found] {
+                summary { @if is_found { "Matching names" } @else { "All names" } }
+                (shown::and_more(names[..listed].join(", "), (names.len() - listed) as u64))
+            }
+        }
+    } }
 }
 
 /// How one makes sure that all of this is true.
@@ -164,16 +172,5 @@ fn proof(filter: &AuditFilter, head: Head) -> Markup {
 
 /// The address of a page of records.
 fn address(place: &str, filter: &AuditFilter, cursor: Option<&str>) -> String {
-    let AuditFilter { actor, action, text, since, until, oldest_first, limit: _, cursor: _ } = filter;
-    let oldest_first = oldest_first.filter(|first| *first).map(|first| first.to_string());
-    let all = [
-        ("text", text.as_deref()),
-        ("actor", actor.as_deref()),
-        ("action", action.as_deref()),
-        ("since", since.as_deref()),
-        ("until", until.as_deref()),
-        ("oldestFirst", oldest_first.as_deref()),
-        ("cursor", cursor),
-    ];
-    with_query(place, &all)
+    with_fields(place, &AuditFilter { limit: None, cursor: cursor.map(str::to_owned), ..filter.clone() })
 }

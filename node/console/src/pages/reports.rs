@@ -2,24 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
-use axum::response::IntoResponse;
 use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_ledger::access::Rights;
 use skein_model::shown;
+use skein_model::source::window_label;
 use skein_node_api::Api;
 use skein_node_api::handlers::reports;
-use skein_node_api::request::extract::Params;
+use skein_node_api::request::extract::{Call, Params};
 use skein_node_api::request::visibility::visible_policies;
 use skein_protocol::api::{Failures, OverTime, Proofs, ReportQuery, Summary, Totals};
 use skein_protocol::lake;
 
 use super::programme;
+use crate::bundle::attachment;
 use crate::parts::chart::{self, Axes, Part};
 use crate::parts::page::{badge, code, encoded, inside, local_time, migration_link};
 use crate::parts::table::Table;
-use crate::parts::with_query;
+use crate::parts::with_fields;
 use crate::{Page, Reply, Visit};
 
 /// Where reports stand in the navigation.
@@ -33,8 +33,8 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Params(query): Params<Repor
     let content = html! {
         (form(&query, &names(&api, rights)))
         p.screen-only {
-            a.button href=(address("/console/reports.csv", &query)) { "As a table (CSV)" } " "
-            a.button href=(address("/console/reports.json", &query)) { "As JSON" } " "
+            a.button href=(with_fields("/console/reports.csv", &query)) { "As a table (CSV)" } " "
+            a.button href=(with_fields("/console/reports.json", &query)) { "As JSON" } " "
             @if let Some(policy) = &summary.policy {
                 a.button href={ "/console/policies/" (encoded(&policy.0)) "/bundle" } { "Evidence bundle" }
             }
@@ -44,19 +44,12 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Params(query): Params<Repor
     Ok(inside(&visitor, AT, "Reports", content))
 }
 
-pub(crate) async fn json(Visit(api, visitor): Visit, Params(query): Params<ReportQuery>) -> Reply {
-    let summary = reports::of(&api.core, &visitor.caller.rights, &query).await?;
-    let headers =
-        [(CONTENT_TYPE, "application/json"), (CONTENT_DISPOSITION, "attachment; filename=\"skein-report.json\"")];
-    Ok((headers, axum::Json(summary)).into_response())
+pub(crate) async fn json(Visit(api, visitor): Visit, query: Params<ReportQuery>) -> Reply {
+    Ok(attachment("skein-report.json", reports::show(Call(api, visitor.caller), query).await?))
 }
 
-pub(crate) async fn csv(Visit(api, visitor): Visit, Params(query): Params<ReportQuery>) -> Reply {
-    let query = ReportQuery { details: Some(false), ..query };
-    let summary = reports::of(&api.core, &visitor.caller.rights, &query).await?;
-    let headers =
-        [(CONTENT_TYPE, "text/csv; charset=utf-8"), (CONTENT_DISPOSITION, "attachment; filename=\"skein-report.csv\"")];
-    Ok((headers, reports::csv(&summary.datasets)?).into_response())
+pub(crate) async fn csv(Visit(api, visitor): Visit, query: Params<ReportQuery>) -> Reply {
+    Ok(attachment("skein-report.csv", reports::table(Call(api, visitor.caller), query).await?))
 }
 
 /// Policies and teams that the form offers: more than this nobody looks through.
@@ -90,18 +83,6 @@ fn day(text: Option<&str>) -> Option<&str> {
     text.and_then(|text| text.get(..10))
 }
 
-/// The address of something that is about the same.
-fn address(at: &str, query: &ReportQuery) -> String {
-    let all = [
-        ("policy", query.policy.as_ref().map(|policy| policy.0.as_str())),
-        ("team", query.team.as_deref()),
-        ("from", query.from.as_deref()),
-        ("to", query.to.as_deref()),
-        ("details", query.details.map(|details| if details { "true" } else { "false" })),
-    ];
-    with_query(at, &all)
-}
-
 /// A report; without a `query` it stands alone, in a file, and leads nowhere.
 pub(crate) fn whole(summary: &Summary, query: Option<&ReportQuery>) -> Markup {
     let totals = &summary.totals;
@@ -110,7 +91,7 @@ pub(crate) fn whole(summary: &Summary, query: Option<&ReportQuery>) -> Markup {
         @if totals.phases.is_empty() {
             p.card.empty { "No migration ended or ran in this period." }
         } @else {
-            p.verdict { (verdict(totals)) }
+            p.verdict { (summary.verdict) }
             (tiles(totals))
             div.columns {
                 section.card { h2 { "Tables by phase" }
@@ -139,24 +120,6 @@ fn about(summary: &Summary) -> String {
     let from =
         summary.from.map_or_else(|| "from the beginning".to_owned(), |from| format!("from {}", shown::time(from)));
     format!("{whose}, {from} until {}.", shown::time(summary.to))
-}
-
-fn verdict(totals: &Totals) -> String {
-    let published = totals.published;
-    let tables = if published == 1 { "table was" } else { "tables were" };
-    let proven = if totals.proven == published {
-        "each was read back and equalled its source under its plan when it was published".to_owned()
-    } else {
-        format!(
-            "{} of them were read back and equalled their sources under their plans when they were published",
-            shown::number(totals.proven)
-        )
-    };
-    if published == 0 {
-        "No table was published.".to_owned()
-    } else {
-        format!("{} {tables} published; {proven}.", shown::number(published))
-    }
 }
 
 fn tiles(totals: &Totals) -> Markup {
@@ -233,7 +196,7 @@ fn proofs(summary: &Summary, query: Option<&ReportQuery>) -> Markup {
                 h2 { "Rules and checks" }
                 p.screen-only {
                     "What each rule removed and what was compared stands in the documents of " (shown::number(summary.totals.proven)) " tables. "
-                    a href=(address(AT, &ReportQuery { details: Some(true), ..query.clone() })) { "Read them" }
+                    a href=(with_fields(AT, &ReportQuery { details: Some(true), ..query.clone() })) { "Read them" }
                 }
             }
             _ => {}
@@ -299,6 +262,7 @@ fn datasets(summary: &Summary, links: bool) -> Markup {
             .heading("Table", |line| html! {
                 @if links { (migration_link(line.migration, &line.dataset)) } @else { (line.dataset) }
                 @if line.target != line.dataset { br; small { "to " (line.target) } }
+                (note(line.window.as_deref().map(window_label).as_deref()))
             })
             .column("Phase", |line| html! {
                 @match &line.missing_rows { Some(missing) => { span.badge.bad title=(missing.summary) { (missing.label()) } } None => { (badge(line.phase)) } }
@@ -306,7 +270,7 @@ fn datasets(summary: &Summary, links: bool) -> Markup {
             })
             .column("At", |line| html! {
                 (local_time(line.since))
-                @if let Some(verified) = &line.verified { br; small { "verified " (local_time(verified.at_millis)) ": " (verified.result.name()) } }
+                @if let Some(verified) = &line.verified { br; small { "verified " (local_time(verified.at_millis)) ": " (verified.summary) } }
             })
             .number("Rows", |line| html! { (lake::cell(line.rows, line.rows_note.as_deref())) (note(line.rows_note.as_deref())) })
             .column("First copy", |line| html! {

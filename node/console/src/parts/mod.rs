@@ -26,6 +26,16 @@ pub(crate) fn with_query(path: &str, parameters: &[(&str, Option<impl AsRef<str>
     if query.is_empty() { path.to_owned() } else { format!("{path}?{}", query.join("&")) }
 }
 
+/// The same with the fields of a query of the API as its parameters.
+pub(crate) fn with_fields(path: &str, query: &impl serde::Serialize) -> String {
+    let fields = serde_json::json!(query);
+    let mut parameters = Vec::new();
+    for (name, value) in fields.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null()) {
+        parameters.push((name.as_str(), Some(value.as_str().map_or_else(|| value.to_string(), str::to_owned))));
+    }
+    with_query(path, &parameters)
+}
+
 use maud::{DOCTYPE, Markup, html};
 
 /// A page that needs neither a node nor a script.

@@ -55,7 +55,7 @@ pub(super) fn check_teams(teams: Option<&BTreeSet<String>>, at: &str, errors: &m
 pub(super) fn tokens(given: Vec<Option<TokenSection>>, errors: &mut ConfigErrors) -> Vec<NamedToken> {
     let mut tokens: Vec<NamedToken> = Vec::new();
     for (at, token) in items(given, "tokens") {
-        let is_taken = token.name == NODE_TOKEN_NAME || tokens.iter().any(|other| other.name == token.name);
+        let is_taken = is_reserved_name(&token.name) || tokens.iter().any(|other| other.name == token.name);
         errors.check_name(&format!("{at}.name"), &token.name, is_taken);
         let rights = rights(&token.roles, token.teams, &at, errors);
         match token.sha256.trim().parse::<Hash256>() {
@@ -73,3 +73,17 @@ pub(super) fn tokens(given: Vec<Option<TokenSection>>, errors: &mut ConfigErrors
 
 /// What its holder is called in histories.
 pub const NODE_TOKEN_NAME: &str = "admin";
+/// The actor in the audit log when the identity provider ends a session.
+pub const PROVIDER_ACTOR: &str = "provider:logout";
+
+/// Whether a reader of a history or of the audit log would take `name` for Skein itself.
+#[must_use]
+pub fn is_system_actor(name: &str) -> bool {
+    [crate::core::ACTOR, crate::agent::ACTOR, PROVIDER_ACTOR].iter().any(|actor| actor.eq_ignore_ascii_case(name))
+}
+
+/// Whether no new token may have this name.
+#[must_use]
+pub fn is_reserved_name(name: &str) -> bool {
+    is_system_actor(name) || name.eq_ignore_ascii_case(NODE_TOKEN_NAME)
+}

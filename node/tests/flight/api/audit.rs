@@ -3,8 +3,10 @@
 use axum::body::Body;
 use axum::http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
-use skein_ledger::Phase;
+use skein_ledger::access::Rights;
 use skein_ledger::audit::{Head, KEPT, Record, SEALED_AT_ONCE, follows};
+use skein_ledger::{Entry, Phase};
+use skein_model::hash::Hash256;
 
 use crate::support::browser::{Browser, token};
 use crate::support::site::{DAWN, Ground, Site, add_tables, named_policy, policy, simulate};
@@ -65,8 +67,9 @@ fn who_changed_something_is_found_with_the_reason_that_was_given() {
         ];
         assert_eq!(site.audit("").await, said(&all), "the newest first");
         assert_eq!(site.audit("actor=ann").await, said(&all[2..4]));
+        assert_eq!(site.audit("actor=ANN&action=Signed_In").await, said(&all[3..4]));
         assert_eq!(site.audit("action=signed_in,token_issued").await, said(&all[3..5]));
-        assert_eq!(site.audit("text=DB.A").await, said(&all[1..3]));
+        assert_eq!(site.audit("text=DB.A").await, said(&[all[1], all[2], all[5]]));
         assert_eq!(site.audit("text=Wave").await, said(&all[5..]));
         assert_eq!(site.audit("until=2025-12-31").await, said(&[]));
         assert_eq!(site.audit("since=2026-01-01&until=2026-01-01&limit=1").await, said(&all[..1]));
@@ -79,6 +82,42 @@ fn who_changed_something_is_found_with_the_reason_that_was_given() {
         assert_eq!(log.len(), all.len());
         assert_eq!(site.get("/v1/audit/head?at=2").await, json!(log[1].head()));
         assert_eq!(site.get("/v1/audit/head?at=0").await, json!(Head::default()));
+    });
+}
+
+#[test]
+fn a_node_is_found_by_its_name() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        let node = site.node.read(|state| *state.members().keys().next().unwrap());
+        let named = Entry::NodeNamed { node, name: Some("rack-7".to_owned()) };
+        for entry in [named, Entry::DrainRequested { node, drain: true, reason: "a new disk".to_owned() }] {
+            site.node.ledger().propose(entry, "ann").await.unwrap();
+        }
+        assert_eq!(site.audit("text=Rack-7").await, said(&[("node_drained", "a new disk")]));
+        assert_eq!(site.export(&site.token, "?text=rack-7").await.len(), 1);
+    });
+}
+
+#[test]
+fn no_caller_is_recorded_as_skein_itself() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        for name in ["node", "Node", "agent", "ADMIN"] {
+            let request = json!({ "name": name, "roles": ["operator"] }).to_string();
+            assert_eq!(site.call(Method::POST, "/v1/tokens", request).await.0, StatusCode::BAD_REQUEST, "{name}");
+        }
+        // Release 0.6 issued such tokens.
+        let issued = Entry::AccessTokenIssued {
+            token: Hash256::of(b"old"),
+            name: "node".to_owned(),
+            rights: Rights::all(),
+            expires_at: None,
+            reason: String::new(),
+        };
+        site.node.ledger().propose(issued, "admin").await.unwrap();
+        Browser::signed_in(&site, "old").await;
+        assert_eq!(site.audit("actor=token:node").await, said(&[("signed_in", "")]));
     });
 }
 

@@ -12,7 +12,7 @@ mod logs;
 mod many_at_once;
 mod portals;
 mod quarantine;
-mod reports;
+pub(crate) mod reports;
 mod teams;
 
 use std::net::SocketAddr;

@@ -15,7 +15,7 @@ use crate::support::browser::{Browser, token};
 use crate::support::site::{Site, named_policy, policy, simulate};
 
 /// Everything in an archive, by its path below the one folder.
-fn unpacked(archive: &[u8]) -> BTreeMap<String, Vec<u8>> {
+pub(crate) fn unpacked(archive: &[u8]) -> BTreeMap<String, Vec<u8>> {
     let mut archive = tar::Archive::new(GzDecoder::new(archive));
     let entries = archive.entries().unwrap().map(|entry| {
         let mut entry = entry.unwrap();
@@ -27,7 +27,7 @@ fn unpacked(archive: &[u8]) -> BTreeMap<String, Vec<u8>> {
     entries.collect()
 }
 
-async fn download(site: &Site, token: &str, path: &str) -> (StatusCode, Vec<u8>) {
+pub(crate) async fn download(site: &Site, token: &str, path: &str) -> (StatusCode, Vec<u8>) {
     let request = Request::builder().uri(path).header("authorization", format!("Bearer {token}"));
     let response = site.respond(request.body(Body::empty()).unwrap()).await;
     let status = response.status();

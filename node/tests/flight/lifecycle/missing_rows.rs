@@ -162,7 +162,7 @@ fn the_console_leads_to_the_copy_and_says_that_a_resume_leaves_the_rows_missing(
         }
         assert_eq!(site.phase("a"), Phase::Committed);
         let page = olga.page(&address).await;
-        assert!(page.contains(copy) && !page.contains(r#"value="retire""#) && !page.contains(": equal."), "{page}");
+        assert!(page.contains(copy) && !page.contains(r#"value="retire""#) && !page.contains(": equal"), "{page}");
         for path in [address.as_str(), "/console", "/console/migrations", "/console/inbox", "/console/reports"] {
             let page = olga.page(path).await;
             assert!(page.contains("rows missing") && !page.contains("badge handed-over"), "{path}: {page}");

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::audit::{Action, Record};
 
-/// A filter of the audit log. All given conditions must hold.
+/// A filter of the audit log. All given conditions must hold. Letter case does not matter.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct AuditFilter {
@@ -12,7 +12,7 @@ pub struct AuditFilter {
     pub actor: Option<String>,
     /// Comma-separated actions, as records have them.
     pub action: Option<String>,
-    /// A part of the subject or of the reason.
+    /// A part of the subject, of the reason, or of the name of a table, partition or node.
     pub text: Option<String>,
     /// Not earlier: a day (`2026-03-01`) or a moment (`2026-03-01T14:30:00Z`), in UTC.
     pub since: Option<String>,

@@ -39,6 +39,8 @@ pub struct Summary {
     pub from: Option<u64>,
     /// The end of the period, exclusive.
     pub to: u64,
+    /// What was published and proved, in a sentence that names the windows of partitions.
+    pub verdict: String,
     /// Everything together.
     pub totals: Totals,
     /// Policy by policy.
@@ -128,7 +130,7 @@ pub struct Totals {
     pub bytes_written: u64,
     /// Published files.
     pub files: u64,
-    /// Tables that were read back and found equal to their source under the plan; none is published without.
+    /// Tables that were read back and found equal to their source, or to its window, under the plan; none is published without.
     pub proven: u64,
     /// Differences that were found in the period; each stopped its migration.
     pub differences: u64,

@@ -67,7 +67,9 @@ pub fn of_policies<'a>(
 #[must_use]
 pub fn of_cutover(state: &State, cutover: &Cutover, now: u64) -> Option<NextStep> {
     let record = state.policies().get(&cutover.policy)?;
-    Some(named(state, of_tables(&OpenFixes::of(state), record, &cutover.tables, now)?))
+    let tables: Vec<_> =
+        cutover.migrations(state).filter(|table| cutover.is_last_of(table)).map(|table| table.id).collect();
+    Some(named(state, of_tables(&OpenFixes::of(state), record, &tables, now)?))
 }
 
 /// The step of some tables of a policy. Its command has ids until [`name_tables`] replaces them.

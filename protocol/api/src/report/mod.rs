@@ -15,9 +15,16 @@ use skein_model::evidence::TableEvidence;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::plan::{Plan, SparkRole};
 use skein_model::shown;
+use skein_model::source::with_window;
 
 use crate::api::{OutsiderProof, ReaderHint};
 pub use witness::witness;
+
+/// What a table was proved to equal. Every verdict of equality takes these words, so that none leaves out a window.
+#[must_use]
+pub fn proved_source(window: Option<&str>) -> String {
+    with_window(if window.is_some() { "a part of its source" } else { "its source" }, window)
+}
 
 /// What became of a migration, in one sentence.
 #[must_use]
@@ -40,6 +47,8 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
     }
     let validated_at = migration.first_intent();
     let validated_at = shown::time(validated_at.map_or(migration.changed_at, |intent| intent.at_millis));
+    // Rounds can change the window.
+    let source = proved_source(migration.first_plan().and_then(|plan| plan.window.as_deref()));
     if migration.is_published() && (migration.following.is_some() || migration.phase != Phase::Committed) {
         let standing = match (migration.phase, migration.handover()) {
             (Phase::Committed, Some(handover)) => {
@@ -57,7 +66,7 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             .map(|one| format!(" Verified at {}: {}.", shown::time(one.at_millis), one.summary));
         let first = evidence.filter(|_| migration.phase == Phase::Committed).map(|first| {
             format!(
-                " Its first copy equalled its source under the plan at {validated_at}, with {} rows.{}",
+                " Its first copy equalled {source} under the plan at {validated_at}, with {} rows.{}",
                 shown::number(first.found.rows),
                 nulled(first) + by_spark(first)
             )
@@ -67,7 +76,9 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             let at = shown::time(table.at_millis);
             Some(format!(" Round {rounds} ended at {at}; `skein rounds` lists its evidence."))
         });
-        return [Some(standing), verified, first, rounds].into_iter().flatten().collect();
+        let window =
+            migration.published_window().map(|window| format!(" It has only {}.", proved_source(Some(window))));
+        return [Some(standing), window, verified, first, rounds].into_iter().flatten().collect();
     }
     match (migration.phase, evidence) {
         (Phase::Committed, Some(evidence)) => {
@@ -83,11 +94,11 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             let nulls = nulled(evidence) + &rejected.unwrap_or_default() + by_spark(evidence);
             match (&migration.problem, &evidence.change) {
                 (None, Some(change)) => format!(
-                    "{target} has the source's rows under the plan: {kept}, {} of its rows replaced; no difference was found.{nulls} Proved at {validated_at}.",
+                    "{target} has the rows of {source} under the plan: {kept}, {} of its rows replaced; no difference was found.{nulls} Proved at {validated_at}.",
                     change.replaced_rows()
                 ),
                 (None, None) => format!(
-                    "{target} is published and equals its source under the plan: {kept}; no difference was found.{nulls} Proved at {validated_at}."
+                    "{target} is published and equals {source} under the plan: {kept}; no difference was found.{nulls} Proved at {validated_at}."
                 ),
                 (Some(problem), _) => format!(
                     "{target} stays published ({kept}): it was not rolled back, {}: {}",
@@ -143,10 +154,16 @@ pub fn outsider(plan: &Plan, evidence: &TableEvidence) -> Option<OutsiderProof> 
     Some(OutsiderProof { query, rows: found.rows, sum: found.sum.to_string() })
 }
 
+/// A location as the content of a string literal for DuckDB.
+#[must_use]
+pub fn duckdb_path(location: &str) -> String {
+    location.strip_prefix("file://").unwrap_or(location).replace('\'', "''")
+}
+
 /// How a published table is read. Secrets are left out: readers have their own.
 #[must_use]
 pub fn readers(connection: &IcebergTarget, target: &TableName, metadata_location: &str) -> Vec<ReaderHint> {
-    let metadata = metadata_location.strip_prefix("file://").unwrap_or(metadata_location).replace('\'', "''");
+    let metadata = duckdb_path(metadata_location);
     let python = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
     let extensions = match metadata_location {
         location if location.starts_with("abfs") => "INSTALL azure; LOAD azure; ",

@@ -5,7 +5,7 @@
 //! that is over says the same later, except for the rows that its tables hold now.
 //! Rows and problems that a later run has replaced are no longer known, and are left out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::PlanSummary;
 use skein_ledger::migration::history::HistoryEvent;
@@ -14,7 +14,9 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::state::State;
 use skein_model::ids::{PolicyName, Run};
 use skein_model::problem::Code;
+use skein_model::shown;
 
+use super::proved_source;
 use crate::api::{
     DatasetLine, Durations, Ends, Failures, MissingRows, Moved, OverTime, PolicyTotals, Summary, Totals,
     VerificationStatus,
@@ -27,6 +29,8 @@ pub const MAX_LINES: usize = 100_000;
 const MAX_STEPS: u64 = 60;
 /// Steps that people can think in, seconds: from a minute to four weeks.
 const STEPS: [u64; 8] = [60, 600, 3600, 6 * 3600, 24 * 3600, 7 * 24 * 3600, 28 * 24 * 3600, 364 * 24 * 3600];
+/// The windows that a verdict names. The lines of the tables have all.
+const NAMED_WINDOWS: usize = 3;
 /// What differences are called.
 const DIFFERENCES: [Code; 4] = [Code::Difference, Code::CheckFailed, Code::ToleranceExceeded, Code::StagedFileChanged];
 
@@ -78,6 +82,7 @@ pub fn summary(state: &State, wanted: &Wanted, sees: impl Fn(&PolicyRecord) -> b
         team: wanted.team.clone(),
         from: wanted.from,
         to: wanted.to,
+        verdict: all.verdict(),
         failures: all.failures(),
         totals: all.totals(),
         policies,
@@ -224,6 +229,9 @@ struct Sum {
     lake: LakeCounter,
     seconds: Vec<u64>,
     failures: BTreeMap<Option<Code>, u64>,
+    /// The published tables that have a window, or had one in their first copy.
+    windowed: u64,
+    windows: BTreeSet<String>,
 }
 
 impl Sum {
@@ -240,6 +248,10 @@ impl Sum {
         totals.published += 1;
         self.lake.add(state, migration);
         totals.proven += u64::from(line.evidence.is_some());
+        if let Some(window) = line.window.as_ref().or_else(|| migration.first_plan()?.window.as_ref()) {
+            self.windowed += 1;
+            self.windows.insert(window.clone());
+        }
         self.seconds.extend(line.seconds);
         if let Some(moved) = &line.moved {
             totals.rows_read += moved.rows_read;
@@ -250,6 +262,25 @@ impl Sum {
             totals.files += moved.files;
             totals.repeated += moved.repeated;
         }
+    }
+
+    fn verdict(&self) -> String {
+        let Totals { published, proven, .. } = self.totals;
+        if published == 0 {
+            return "No table was published.".to_owned();
+        }
+        let named: Vec<&str> = self.windows.iter().take(NAMED_WINDOWS).map(String::as_str).collect();
+        let windows = shown::and_more(named.join("; "), (self.windows.len() - named.len()) as u64);
+        let source = match self.windowed {
+            0 => proved_source(None),
+            all if all == published => proved_source(Some(&windows)),
+            some => {
+                format!("its source or, for {} of them, only {}", shown::number(some), proved_source(Some(&windows)))
+            }
+        };
+        let each = if proven == published { "each".to_owned() } else { format!("each of {}", shown::number(proven)) };
+        let tables = shown::counted_as(published, "table was", "tables were");
+        format!("{tables} published; {each} was read back and equalled {source} under its plan when it was published.")
     }
 
     fn totals(&self) -> Totals {

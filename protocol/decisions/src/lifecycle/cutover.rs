@@ -80,7 +80,7 @@ pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
         S::HandOver => go(are_done, if settings.has_command { S::Switch } else { S::Done }),
         S::Switch => Next::Run("switch", S::Done),
         S::Resume => Next::Run("resume", S::Aborted),
-        S::Stop | S::Done | S::Aborted => Next::Wait,
+        S::Stop | S::Done | S::Aborted | S::Reverted | S::PartlyReverted => Next::Wait,
     }
 }
 

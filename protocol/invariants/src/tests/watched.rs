@@ -232,7 +232,8 @@ fn a_change_that_is_not_recorded_as_it_was_made_is_seen() {
     let holds = |records: &[Record], proposal: &Proposal<Entry>, answer: &Answer| {
         let after = records.last().map_or(before, Record::head);
         let index = scenario.entries;
-        let audited = Audited { index, proposal, answer, new_generation: false, before, records, after };
+        let audited =
+            Audited { index, proposal, answer, new_generation: false, state: &scenario.state, before, records, after };
         crate::rules::audit::changes_are_audited(&audited).is_ok()
     };
     assert!(holds(&records, &proposal, &answer));

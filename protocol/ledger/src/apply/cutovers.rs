@@ -138,11 +138,12 @@ pub(super) fn requested(
         });
         state.tell(id, stamp, HistoryEvent::CutoverRequested { number, reason: reason.to_owned() });
     }
-    // The histories of its tables tell of a cut-over that is nobody's last one.
-    for old in earlier {
-        let is_last = |table: &Migration| state.cutover_of(table).is_some_and(|last| last.number == old);
-        if state.cutovers.get(&old).is_some_and(|cutover| !cutover.migrations(state).any(is_last)) {
-            state.cutovers.remove(&old);
+    // Earlier formats forgot a cut-over that was no table's last one.
+    if stamp.format < Format::COMPLETE_RECORD {
+        for old in earlier {
+            if state.cutovers.get(&old).is_some_and(|old| !old.migrations(state).any(|table| old.is_last_of(table))) {
+                state.cutovers.remove(&old);
+            }
         }
     }
     Ok(Answer::Applied)
@@ -227,8 +228,7 @@ pub(super) fn advanced(
         (S::HandOver, S::Switch | S::Done) => cutover.migrations(state).all(|table| table.task().is_none()),
         (from, _) => from < S::HandOver && to == cutover.way_out(),
     };
-    let is_there =
-        |table: &Migration| state.cutover_of(table).is_some_and(|last| last.number == number) && table.is_published();
+    let is_there = |table: &Migration| cutover.is_last_of(table) && table.is_published();
     let begins_work = matches!(to, S::Verify | S::LastRound | S::Proof | S::HandOver);
     if cutover.turn != turn || !fits || begins_work && !cutover.migrations(state).all(is_there) {
         let why = format!("it is at the step `{}`, and its tables do not allow `{}`", cutover.step.name(), to.name());
@@ -250,7 +250,7 @@ pub(super) fn advanced(
 
 fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverStep, problem: Option<Problem>) {
     use CutoverStep as S;
-    let (number, from, tables) = (cutover.number, cutover.step, cutover.tables.clone());
+    let (number, from) = (cutover.number, cutover.step);
     let is_first = cutover.began.insert(to, stamp.at_millis).is_none();
     let gives_up = from < S::HandOver && matches!(to, S::Resume | S::Aborted);
     // A note on a late writer stays until the proof holds, and the reason for giving up stays for good.
@@ -262,14 +262,10 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
     (cutover.step, cutover.turn, cutover.rounds) = (to, cutover.turn + 1, cutover.rounds_now(state));
     let because = cutover.problem.as_ref().filter(|_| gives_up).map_or("", |problem| &problem.why);
     let event = HistoryEvent::CutoverStepBegan { number, step: to, why: because.to_owned() };
+    let parts = cutover.migrations(state).filter(|table| table.is_published() && cutover.is_last_of(table));
+    let tables: Vec<MigrationId> = parts.map(|table| table.id).collect();
     state.cutovers.insert(number, cutover);
     for id in tables {
-        let is_part = |table: &&Migration| {
-            table.is_published() && state.cutover_of(table).is_some_and(|last| last.number == number)
-        };
-        if state.migrations.get(&id).filter(is_part).is_none() {
-            continue;
-        }
         state.change(id, stamp, |migration| {
             if stamp.format >= Format::PROGRAMME && to.holds_writers() && migration.round().is_some() {
                 migration.priority = rounds::WRITERS_WAIT;

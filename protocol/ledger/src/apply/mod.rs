@@ -445,6 +445,9 @@ impl State {
         let had_round = migration.round().is_some();
         let (progress, awaited) = ((migration.run, migration.step()), outages::awaited(migration));
         let said = change(migration);
+        if stamp.format >= Format::COMPLETE_RECORD {
+            migration.keep_approved_plan();
+        }
         if progress != (migration.run, migration.step()) {
             migration.outage = None;
         }

@@ -16,6 +16,8 @@ pub const KEPT: usize = 1024;
 /// With more records that cannot be written into blobs, nobody changes anything more: none is ever dropped. It is the work of hours
 /// of a busy script; the leader needs a second for it.
 pub const MOST: usize = 100_000;
+/// So many names of tables or partitions take about the room of one record.
+const NAMES_PER_RECORD: usize = 8;
 
 /// Records that lie in a blob, as a JSON array in canonical form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,10 +63,16 @@ impl AuditLog {
         &self.recent
     }
 
-    /// The records that should be written into a blob, if it is time.
+    /// The records that should be written into a blob, if it is time. A record with thousands of names counts as many.
     #[must_use]
     pub fn due(&self) -> Option<&[Record]> {
-        (self.recent.len() >= SEALED_AT_ONCE + KEPT).then(|| &self.recent[..SEALED_AT_ONCE])
+        let mut size = 0;
+        let mut count = 0;
+        for record in &self.recent {
+            count += usize::from(size < SEALED_AT_ONCE);
+            size += 1 + (record.tables.len() + record.partitions.len()) / NAMES_PER_RECORD;
+        }
+        (size >= SEALED_AT_ONCE + KEPT).then(|| &self.recent[..count])
     }
 
     /// For tests that need many.

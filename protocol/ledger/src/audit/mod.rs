@@ -7,7 +7,8 @@
 mod log;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize, Serializer};
 use skein_model::hash::Hash256;
 use skein_model::ids::PolicyName;
 use skein_model::named_enum;
@@ -56,7 +57,7 @@ named_enum! {
 
 /// One change, and who made it.
 // Clients read the action as a `String`: the hash covers it, so that of a later release must stay as it is.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Record<A = Action> {
     /// Counts records without a gap, from 1.
@@ -69,12 +70,20 @@ pub struct Record<A = Action> {
     pub actor: String,
     /// The action.
     pub action: A,
-    /// With what, in words.
+    /// Its object in a few words, with the first tables and partitions.
     pub subject: String,
     /// The policy that it belongs to; none: it concerns everybody.
     pub policy: Option<PolicyName>,
     /// How many migrations it concerned.
     pub migrations: u32,
+    /// Every table that it concerned: the sources, and the targets that have other names. Records of releases up to 0.6 have none.
+    #[serde(default)]
+    #[schemars(skip_serializing_if = "Vec::is_empty")]
+    pub tables: Vec<String>,
+    /// The partitions of a partial rollback, or of a copy of late writes.
+    #[serde(default)]
+    #[schemars(skip_serializing_if = "Vec::is_empty")]
+    pub partitions: Vec<String>,
     /// Why, in the person's words.
     pub reason: String,
     /// SHA-256 over the entry as the ledger's log has it, with its time and its actor.
@@ -85,7 +94,40 @@ pub struct Record<A = Action> {
     pub hash: Hash256,
 }
 
+/// JSON leaves empty lists out, so older records keep their hashes. A frame has no names, so it must have every field.
+impl<A: Serialize> Serialize for Record<A> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut lists = vec![("tables", &self.tables), ("partitions", &self.partitions)];
+        if serializer.is_human_readable() {
+            lists.retain(|(_, list)| !list.is_empty());
+        }
+        let mut fields = serializer.serialize_struct("Record", 12 + lists.len())?;
+        fields.serialize_field("sequence", &self.sequence)?;
+        fields.serialize_field("index", &self.index)?;
+        fields.serialize_field("atMillis", &self.at_millis)?;
+        fields.serialize_field("actor", &self.actor)?;
+        fields.serialize_field("action", &self.action)?;
+        fields.serialize_field("subject", &self.subject)?;
+        fields.serialize_field("policy", &self.policy)?;
+        fields.serialize_field("migrations", &self.migrations)?;
+        for (name, list) in lists {
+            fields.serialize_field(name, list)?;
+        }
+        fields.serialize_field("reason", &self.reason)?;
+        fields.serialize_field("entry", &self.entry)?;
+        fields.serialize_field("previous", &self.previous)?;
+        fields.serialize_field("hash", &self.hash)?;
+        fields.end()
+    }
+}
+
 impl<A: Serialize> Record<A> {
+    /// Its tables and partitions that contain `text`, in any letter case.
+    pub fn names_with(&self, text: &str) -> impl Iterator<Item = &String> + use<'_, A> {
+        let text = text.trim().to_lowercase();
+        self.tables.iter().chain(&self.partitions).filter(move |name| name.to_lowercase().contains(&text))
+    }
+
     /// Makes it the record after `head`.
     #[must_use]
     pub fn linked(mut self, head: Head) -> Self {

@@ -18,6 +18,8 @@ fn record(actor: &str, action: Action, subject: &str, reason: &str) -> Record {
         subject: subject.to_owned(),
         policy: None,
         migrations: 0,
+        tables: Vec::new(),
+        partitions: Vec::new(),
         reason: reason.to_owned(),
         entry: Hash256::of(reason.as_bytes()),
         previous: Hash256::default(),
@@ -53,6 +55,12 @@ fn the_form_of_records_never_changes() {
         record("bo@example.com", Action::SignedIn, "console (operator), until 2026-01-01 00:00:00Z", ""),
         record("admin", Action::TokenRevoked, "token bo@example.com", odd),
         record("admin", Action::NodeRemoved, "node 18446744073709551615", "its disk died"),
+        Record {
+            migrations: 1,
+            tables: vec!["lake.plays".to_owned(), "music.plays".to_owned()],
+            partitions: vec!["city=Malmö".to_owned()],
+            ..record("anna", Action::PartlyRolledBack, "policy music: music.plays (city=Malmö)", "")
+        },
     ]);
     let lines: Vec<String> = records.iter().map(|record| serde_json::to_string(record).unwrap()).collect();
     assert_eq!(
@@ -71,6 +79,8 @@ fn any_record() -> impl Strategy<Value = Record> {
             index,
             at_millis,
             migrations,
+            tables: subject.split_whitespace().map(str::to_owned).collect(),
+            partitions: reason.split_whitespace().map(str::to_owned).collect(),
             entry: Hash256(entry),
             policy: policy.map(|name| name.as_str().into()),
             ..record(&actor, action, &subject, &reason)
@@ -87,6 +97,7 @@ fn altered(value: &Value, by: u64) -> Value {
             Some(at) => json!(Action::ALL[(at + 1) % Action::ALL.len()]),
             None => json!(format!("{text}.")),
         },
+        Value::Array(names) => json!(names[1..]),
         _ => json!("policy"),
     }
 }

@@ -30,6 +30,8 @@ pub struct Following {
     pub rounds: u64,
     /// Blobs of the newest rounds' records, the oldest first.
     pub records: Vec<Hash256>,
+    /// The plans of the newest rounds that were approved, the oldest first. The plans of other rounds are not kept.
+    pub approved_plans: Vec<Hash256>,
     /// Blob of the index. Before the first round it follows from the first publication.
     pub index: Option<Hash256>,
     /// How many of the newest records are not folded into the index.
@@ -189,6 +191,20 @@ impl Migration {
         }
     }
 
+    /// Keeps the open round's plan beyond the round's end, if an approval names it.
+    pub(crate) fn keep_approved_plan(&mut self) {
+        let approved = self.approved.as_ref().map(|approved| approved.0);
+        if let Some(plan) = approved.filter(|_| self.round().is_some() && approved == self.plan_hash())
+            && let Some(following) = &mut self.following
+            && !following.approved_plans.contains(&plan)
+        {
+            if following.approved_plans.len() >= ROUNDS_KEPT {
+                following.approved_plans.remove(0);
+            }
+            following.approved_plans.push(plan);
+        }
+    }
+
     /// Whether its table is visible and is not being rolled back, whatever phase a round has left it in.
     #[must_use]
     pub fn is_published(&self) -> bool {
@@ -248,8 +264,9 @@ impl Migration {
             .earlier
             .iter()
             .flat_map(|earlier| earlier.results.iter().flatten().map(|(hash, _)| *hash).chain([earlier.plan]));
-        let rounds =
-            self.following.iter().flat_map(|following| following.records.iter().copied().chain(following.index));
+        let rounds = self.following.iter().flat_map(|following| {
+            following.records.iter().chain(&following.approved_plans).copied().chain(following.index)
+        });
         done.chain(self.plan.as_ref().map(|plan| plan.hash))
             .chain(first.map(|first| first.plan.hash))
             .chain(intents.map(|intent| intent.evidence))

@@ -81,11 +81,11 @@ pub enum Depth {
 /// The part of a table that a rollback is about.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Restore {
-    /// Source partitions by name.
+    /// Source partitions by name. With `round`, they are those of the preview, and serve only the audit log.
     pub partitions: Vec<String>,
     /// Whether they leave the table, whatever they held before.
     pub remove: bool,
-    /// In place of partitions: those of this round.
+    /// The round whose changes are undone.
     pub round: Option<u64>,
     /// How many rounds the table had when the rollback was previewed.
     pub seen: u64,

@@ -16,6 +16,29 @@ impl Cutover {
         self.tables.iter().filter_map(|id| state.migration(*id))
     }
 
+    /// Whether it is this table's last cut-over.
+    #[must_use]
+    pub fn is_last_of(&self, table: &Migration) -> bool {
+        table.following.as_ref().is_some_and(|following| following.cutover == Some(self.number))
+    }
+
+    /// Its step for one of its tables. Only a revert ends a hand-over, or lets the table have another cut-over.
+    #[must_use]
+    pub fn step_for(&self, table: &Migration) -> CutoverStep {
+        let is_handed_over = self.is_last_of(table) && table.handover().is_some();
+        if self.step == CutoverStep::Done && !is_handed_over { CutoverStep::Reverted } else { self.step }
+    }
+
+    /// Its step, with the reverts since its end.
+    #[must_use]
+    pub fn shown_step(&self, state: &State) -> CutoverStep {
+        match self.migrations(state).filter(|table| self.step_for(table) == CutoverStep::Reverted).count() {
+            0 => self.step,
+            reverted if reverted == self.tables.len() => CutoverStep::Reverted,
+            _ => CutoverStep::PartlyReverted,
+        }
+    }
+
     /// How many rounds its tables have had.
     #[must_use]
     pub fn rounds_now(&self, state: &State) -> u64 {
@@ -47,7 +70,7 @@ impl Cutover {
 }
 
 impl State {
-    /// The cut-overs that are some table's last one, by number.
+    /// All cut-overs, by number.
     #[must_use]
     pub fn cutovers(&self) -> &BTreeMap<u64, Cutover> {
         &self.cutovers

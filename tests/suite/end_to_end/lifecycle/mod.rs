@@ -8,6 +8,7 @@ mod following;
 mod object_store;
 mod owners;
 mod random;
+mod record;
 mod retiring;
 mod rollback;
 mod row_totals;

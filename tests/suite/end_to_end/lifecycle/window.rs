@@ -209,6 +209,17 @@ fn a_cutover_asks_about_the_window_and_the_retirement_keeps_the_partitions_outsi
     for command in [["wait", "--policy", "music"], ["status", "--policy", "music"], ["report", "--policy", "music"]] {
         assert_names(&cli.run(&command).ended_with(0).stdout, SINCE_2);
     }
+    let summary = cli.document(&["report", "--policy", "music"]);
+    for verdict in [&summary["verdict"], &cli.document(&["report", PLAYS])["verdict"]] {
+        assert!(verdict.to_string().contains(&format!("a part of its source (window: {SINCE_2})")), "{verdict}");
+    }
+    let csv = cli.run(&["report", "-o", "csv"]).ended_with(0).stdout;
+    assert!(csv.trim_end().ends_with(&format!(",yes (window: {SINCE_2}),300")), "{csv}");
+    let archive = world.root().join("bundle.tar.gz");
+    cli.run(&["bundle", "--policy", "music", "--file", &archive.to_string_lossy()]).ended_with(0);
+    let page = std::process::Command::new("tar").arg("-xzOf").arg(archive).arg("skein-music/summary.html").output();
+    let page = String::from_utf8(page.unwrap().stdout).unwrap();
+    assert_eq!(page.matches("(window: ").count(), 2, "the verdict and the table's line: {page}");
     write(&world, &[("dt=0/a", 0), ("dt=5/a", 500)], "");
     sync(cli);
     let four = json!({ "2": 100, "3": 100, "4": 100, "5": 100 });

@@ -17,7 +17,7 @@ export function CutoverTab({ detail: { row, next } }: { detail: MigrationDetail 
   const mayOperate = useRights().may('resume', row.team);
   const [isAsked, setAsked] = useState(false);
   const { cutover, handover } = row.follow ?? {};
-  const isOpen = cutover && !['done', 'aborted'].includes(cutover[1]);
+  const isOpen = cutover && !['done', 'aborted', 'reverted'].includes(cutover[1]);
   const last = useRead<CutoverView>(cutover ? `/cutovers/${cutover[0]}` : undefined, { live: true });
   const body = { migrations: [row.id] };
   return (

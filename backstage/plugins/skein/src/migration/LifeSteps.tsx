@@ -37,7 +37,9 @@ function currentLook({ row, next }: MigrationDetail, step: number): StepLook {
   if (row.phase !== 'committed') return { tone: lookOf(row.phase).tone, label: 'Blocked' };
   if (next?.kind === 'retire') return { tone: styles.attention, label: 'Due' };
   if (handover) return { tone: styles.running, label: `Until ${date(handover.probationUntil)}` };
-  if (!cutover || ['done', 'aborted'].includes(cutover[1])) return { tone: styles.waiting, label: 'Not begun' };
+  if (!cutover || cutover[1] === 'done') return { tone: styles.waiting, label: 'Not begun' };
+  if (cutover[1] === 'aborted') return { tone: styles.waiting, label: 'Given up' };
+  if (cutover[1] === 'reverted') return { tone: styles.waiting, label: 'Reverted' };
   if (cutover[1] === 'approval') return lookOf('approval');
   if (next?.kind === 'confirmWriters') return { tone: styles.attention, label: 'Writers must stop' };
   return { tone: styles.running, label: 'Under way' };

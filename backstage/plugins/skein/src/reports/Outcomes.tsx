@@ -4,7 +4,7 @@ import { Chart, Legend } from '../parts/Chart';
 import { bytes, duration, number, time } from '../parts/format';
 import { Detail, Facts, Rows } from '../parts/layout';
 import { PhaseCounts, PHASES } from '../parts/phases';
-import { rowsOf, verdictOf } from './totals';
+import { rowsOf } from './totals';
 
 /** From the bottom of a bar to its top. */
 const ENDS = [
@@ -13,13 +13,13 @@ const ENDS = [
   { key: 'failed', ...PHASES.quarantined },
 ] as const;
 
-export function Outcomes({ summary: { totals, overTime, failures } }: { summary: Summary }): JSX.Element {
+export function Outcomes({ summary: { verdict, totals, overTime, failures } }: { summary: Summary }): JSX.Element {
   if (Object.keys(totals.phases).length === 0) return <Text as="p">No migration ended or ran in this period.</Text>;
   const { medianSeconds, longestSeconds, totalSeconds } = totals.durations;
   return (
     <>
       <Text as="p" weight="bold">
-        {verdictOf(totals)}
+        {verdict}
       </Text>
       <PhaseCounts counts={totals.phases} />
       <Facts

@@ -121,6 +121,7 @@ function cellsOf(root: string, line: DatasetLine): ReactNode[] {
     <>
       <Link href={`${root}/${line.migration}`}>{dataset}</Link>
       <Detail>{target !== dataset && `to ${target}`}</Detail>
+      <Detail>{line.window && `(window: ${line.window})`}</Detail>
     </>,
     <>
       <PhaseLabel phase={line.phase} lacksRows={Boolean(line.missingRows)} />
@@ -128,7 +129,7 @@ function cellsOf(root: string, line: DatasetLine): ReactNode[] {
     </>,
     <>
       {time(line.since)}
-      <Detail>{verified && `verified ${time(verified.atMillis)}: ${verified.result}`}</Detail>
+      <Detail>{verified && `verified ${time(verified.atMillis)}: ${verified.summary}`}</Detail>
     </>,
     <>
       {typeof rows === 'number' ? number(rows) : uncounted}

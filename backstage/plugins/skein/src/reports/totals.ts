@@ -1,4 +1,4 @@
-import { counted, type RemovedRows, type Totals } from '@skein/backstage-plugin-common';
+import type { RemovedRows, Totals } from '@skein/backstage-plugin-common';
 import { number } from '../parts/format';
 
 /** A node of an earlier release sends only the phases. */
@@ -9,13 +9,6 @@ export function publishedOf({ published, phases }: Totals): number {
 /** A node of an earlier release sends no `lake`. */
 export function rowsOf({ lake }: Totals): string {
   return !lake || (lake.unknown > 0 && lake.unknown === lake.tables) ? 'unknown' : number(lake.rows);
-}
-
-export function verdictOf(totals: Totals): string {
-  const published = publishedOf(totals);
-  if (published === 0) return 'No table was published.';
-  const proven = totals.proven === published ? 'Each' : `${number(totals.proven)} of them`;
-  return `${counted(published, 'table was', 'tables were')} published. ${proven} matched the source under the plan's rules when read back.`;
 }
 
 /** One entry for a rule that several generations of a policy have. */

@@ -2,7 +2,6 @@
 
 use std::io::{BufRead, BufReader};
 use std::path::Path;
-use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use serde::Serialize;
@@ -22,8 +21,8 @@ use crate::{files, input};
 type Record = audit::Record<String>;
 type AuditPage = api::AuditPage<String>;
 
-/// What takes longer shows how far it is.
-const PATIENCE: Duration = Duration::from_secs(2);
+/// The records between two lines of progress. A short log shows none.
+const PROGRESS_STEP: u64 = 10_000;
 
 pub(crate) fn run(connection: &Connection, command: &AuditCommand) -> Result<Exit> {
     match command {
@@ -64,11 +63,15 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32) -> Result<Exit> {
     let mut table = Table::new(&["?>NUMBER", "WHEN", "WHO", "WHAT", "~SUBJECT AND REASON", "??>MIGRATIONS"]);
     let names = Names::get(client);
     for record in &gathered.items {
-        let subject = names.in_text(&record.subject);
-        let subject = match record.reason.as_str() {
-            "" => subject,
-            reason => format!("{subject} ({reason})"),
-        };
+        let mut subject = names.in_text(&record.subject);
+        let found = filter.text.iter().flat_map(|text| record.names_with(text));
+        let found: Vec<&String> = found.filter(|name| !subject.contains(name.as_str())).collect();
+        if !found.is_empty() {
+            subject += &format!(", including {}", output::some_of(found));
+        }
+        if !record.reason.is_empty() {
+            subject += &format!(" ({})", record.reason);
+        }
         let count = if record.migrations == 0 { "-".to_owned() } else { output::number(record.migrations.into()) };
         table.row(&[
             &record.sequence,
@@ -89,39 +92,18 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32) -> Result<Exit> {
 }
 
 fn export(client: &Client, filter: &AuditFilterArgs) -> Result<Exit> {
-    let (mut work, mut count) = (Work::begin(), 0);
+    let mut progress = Progress::new();
+    let mut count = 0;
     client.lines("/v1/audit/export", &query(filter), |record: Record| {
         output::line(&record)?;
         count += 1;
-        work.show(|| format!("{} records", output::number(count)));
+        if count % PROGRESS_STEP == 0 {
+            progress.show(&format!("{} records", output::number(count)));
+        }
         Ok(())
     })?;
-    work.end();
+    progress.end("");
     Ok(Exit::Success)
-}
-
-/// Shows how far something is, once it takes long.
-struct Work {
-    since: Instant,
-    progress: Progress,
-}
-
-impl Work {
-    fn begin() -> Self {
-        Self { since: Instant::now(), progress: Progress::new() }
-    }
-
-    fn show(&mut self, line: impl FnOnce() -> String) {
-        if self.since.elapsed() >= PATIENCE {
-            self.progress.show(&line());
-        }
-    }
-
-    fn end(&mut self) {
-        if self.since.elapsed() >= PATIENCE {
-            self.progress.end("");
-        }
-    }
 }
 
 /// What `verify` found.
@@ -187,9 +169,8 @@ fn verify(connection: &Connection, named: &[String], file: Option<&Path>, kept: 
     };
     let nodes = named.iter().map(witness).collect::<Result<Vec<_>>>()?;
     let compared = nodes.iter().map(|(node, _)| node.server().to_owned()).collect();
-    let all = nodes.iter().map(|(_, head)| head.sequence).max().unwrap_or_default();
     let mut witnesses = Witnesses { nodes, kept: kept.to_vec() };
-    let (mut head, mut misfit, mut work) = (Head::default(), None, Work::begin());
+    let (mut head, mut misfit, mut progress) = (Head::default(), None, Progress::new());
     let mut each = |record: Result<Record, String>| {
         let fits = record.and_then(|record| {
             follows(head, &record).map_err(|misfit| misfit.to_string())?;
@@ -197,16 +178,16 @@ fn verify(connection: &Connection, named: &[String], file: Option<&Path>, kept: 
             witnesses.meet(head)
         });
         misfit = fits.err();
-        work.show(|| {
-            format!("{} of {} records fit", output::number(head.sequence), output::number(all.max(head.sequence)))
-        });
+        if head.sequence % PROGRESS_STEP == 0 {
+            progress.show(&format!("{} records fit", output::number(head.sequence)));
+        }
         misfit.is_none()
     };
     match file {
         Some(file) => read_file(file, &mut each)?,
         None => read_node(&Client::new(connection)?, &mut each)?,
     }
-    work.end();
+    progress.end("");
     if misfit.is_none() {
         misfit = witnesses.end(head, file.is_some())?;
     }

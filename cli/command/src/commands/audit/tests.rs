@@ -56,7 +56,7 @@ fn exported_records_are_verified_without_a_node() {
 fn what_a_node_says_is_the_newest_must_be_among_the_records() {
     let answering = |head: Head| vec![node("200 OK", serde_json::to_string(&head).unwrap())];
     let heads = heads();
-    assert_eq!(verified("same", LINES, &answering(heads[3]), &[]), Exit::Success);
+    assert_eq!(verified("same", LINES, &answering(heads[4]), &[]), Exit::Success);
     assert_eq!(verified("behind", LINES, &answering(heads[1]), &[]), Exit::Success);
     let other = Head { hash: Hash256::of(b"another"), ..heads[1] };
     assert_eq!(verified("other", LINES, &answering(other), &[]), Exit::Altered);

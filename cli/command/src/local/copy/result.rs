@@ -197,7 +197,7 @@ fn verdict(done: &[&CopiedTable], stopped: &[&CopiedTable]) -> String {
     let has_rules =
         done.iter().any(|table| table.row().strategy.as_deref().is_some_and(|one| !["copy", "adopt"].contains(&one)));
     let rules = if are_equal && has_rules { " under the rules" } else { "" };
-    let rows: Option<u64> = done.iter().map(|table| table.row().rows_now()).sum();
+    let rows: Option<u64> = done.iter().map(|table| table.row().rows).sum();
     let rows = rows.map(|rows| format!(": {}", counted(rows, "row"))).unwrap_or_default();
     let rows = with_window(rows, done.iter().find_map(|table| table.report.window.as_deref()));
     let failed = counted_as(stopped.len() as u64, "table needs", "tables need");

@@ -191,14 +191,14 @@ pub async fn rollback(
         ));
     }
     let rounds = migration.round_count();
-    let wanted = Restore {
+    let mut wanted = Restore {
         partitions: asked.partitions,
         remove: asked.remove,
         round: asked.round,
         seen: asked.seen.unwrap_or(rounds),
     };
-    let (core, task) = (&api.core, Task::Restore(wanted.clone()));
-    core.ledger.read(|state| state.allows_task(&migration, &task, core.now()))?;
+    let core = &api.core;
+    core.ledger.read(|state| state.allows_task(&migration, &Task::Restore(wanted.clone()), core.now()))?;
     let published = Published::of(&migration).ok_or_else(|| none(name))?;
     let index = published.index(core).await?;
     let refused = |why| {
@@ -206,8 +206,12 @@ pub async fn rollback(
             .of(&migration.dataset)
     };
     let partitions = published.rollback(core, index, Default::default(), &wanted).await?.map_err(refused)?.preview();
+    if wanted.round.is_some() {
+        wanted.partitions.extend(partitions.iter().take(MAX_PARTITIONS).map(|one| one.partition.clone()));
+    }
     if !asked.dry_run
-        && let Some(refused) = request(api, caller, vec![migration.id], task, &asked.reason).await?.refused.pop()
+        && let Some(refused) =
+            request(api, caller, vec![migration.id], Task::Restore(wanted), &asked.reason).await?.refused.pop()
     {
         return Err(refused.problem.into());
     }

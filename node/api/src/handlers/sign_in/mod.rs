@@ -18,7 +18,7 @@ use skein_ledger::access::identity::{self, Claims, Logout};
 use skein_ledger::access::{PersonSession, SessionKind};
 use skein_model::hash::Hash256;
 use skein_model::problem::Problem;
-use skein_node_runtime::config::SignInConfig;
+use skein_node_runtime::config::{PROVIDER_ACTOR, SignInConfig};
 use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{RevokeQuery, SignedOut};
 
@@ -30,9 +30,6 @@ use crate::request::auth::{self, Caller, SESSION_PREFIX};
 use crate::request::extract::{Call, Params, reason};
 use crate::server::serve::Peer;
 use provider::Provider;
-
-/// The actor in the audit log when the provider ends a session.
-const PROVIDER_ACTOR: &str = "provider:logout";
 
 /// A session that was just opened.
 pub struct Session {

@@ -13,6 +13,7 @@ compare() {
       find migrations -name "$what.sql" -exec cat {} +; } > "$work/queries.sql"
     find migrations -name "$what.expected" -exec cat {} + | sort > "$work/expected"
     count=$(wc -l < "$work/expected" | tr -d ' ')
+    find migrations -name missing.txt -exec grep -H "^$what.sql: " {} + | sed 's/^/Not checked: /'
     if [ "$count" -eq 0 ]; then
         echo "No table here has a $what to ask for."
         exit 1
@@ -32,11 +33,32 @@ compare() {
     fi
 }
 
+# Compares each plan.json with the hash in its table's last approval.
+approvals() {
+    count=0
+    failed=0
+    for history in migrations/*/migration.json; do
+        [ -f "$history" ] || continue
+        approved=$(sed -n '/^  "approved": \[$/{n;s/[^0-9a-f]//g;p;}' "$history")
+        [ -n "$approved" ] || continue
+        folder=$(dirname "$history")
+        if [ ! -f "$folder/plan.json" ] && grep -qs '^plan.json: ' "$folder/missing.txt"; then
+            echo "Not checked: $(grep -H '^plan.json: ' "$folder/missing.txt")"
+        elif echo "$approved  $folder/plan.json" | sha256sum --check --quiet; then
+            count=$((count + 1))
+        else
+            failed=1
+        fi
+    done
+    [ "$failed" -eq 0 ] && echo "$count plans are as they were approved."
+}
+
 case "${1:-files}" in
     files) sha256sum --check --quiet SHA256SUMS && echo "All files are as they were written." ;;
+    approvals) approvals ;;
     # shellcheck disable=SC2086
     source) compare source ${SPARK_SQL:-spark-sql -S} ;;
     # shellcheck disable=SC2086
     target) compare target ${DUCKDB:-duckdb -csv -noheader} ;;
-    *) echo "usage: $0 [files|source|target]" >&2; exit 2 ;;
+    *) echo "usage: $0 [files|approvals|source|target]" >&2; exit 2 ;;
 esac

@@ -55,6 +55,7 @@ fn badge(cutover: &CutoverView) -> Markup {
     let (kind, sign, word) = match cutover.step {
         CutoverStep::Done => ("good", "✓", "done"),
         CutoverStep::Aborted => ("over", "–", "aborted"),
+        CutoverStep::Reverted | CutoverStep::PartlyReverted => ("back", "↶", cutover.step.name()),
         _ if cutover.waits_for.is_some() => ("asks", "?", "needs a person"),
         _ => ("runs", "▶", "under way"),
     };
@@ -147,7 +148,7 @@ fn plan(cutover: &CutoverView) -> Markup {
             _ if cutover.number == 0 => Progress::Later,
             step if step == cutover.step => Progress::Now,
             // The step at which it was given up is not done.
-            _ if cutover.step > CutoverStep::Done => Progress::Later,
+            _ if matches!(cutover.step, CutoverStep::Resume | CutoverStep::Aborted) => Progress::Later,
             step if step < cutover.step => Progress::Done,
             _ => Progress::Later,
         },

@@ -12,7 +12,7 @@ use skein_model::sums::RowSum;
 use skein_model::witness::{Pair, Testimony, pairs};
 use skein_node_api::handlers::migrations;
 use skein_node_api::report;
-use skein_protocol::api::{EvidenceRows, MigrationDetail, Report, SkippedComparisons};
+use skein_protocol::api::{EvidenceRows, Report, SkippedComparisons};
 use skein_protocol::report as sentences;
 
 use super::Subject;
@@ -29,7 +29,7 @@ pub(crate) async fn report(Visit(api, visitor): Visit, Path(name): Path<String>)
     let verified = migrations::tasks::verification(&api, &visitor.caller, &name).await?;
     if migration.compares {
         report.comparison = verified;
-        return Ok(subject.fixed_page(&visitor, "/report", evidence(&report)));
+        return Ok(subject.fixed_page(&visitor, "/report", evidence(&report, true)));
     }
     let row = &subject.detail.row;
     let anomalies = migrations::anomalies::of_table(&api, &visitor.caller, &name).await?;
@@ -41,18 +41,21 @@ pub(crate) async fn report(Visit(api, visitor): Visit, Path(name): Path<String>)
             h2 { "First copy" }
         }
     };
-    Ok(subject.page(&visitor, "/report", latest, evidence(&report)))
+    Ok(subject.page(&visitor, "/report", latest, evidence(&report, true)))
 }
 
-fn evidence(report: &Report) -> Markup {
+/// A page in a bundle is not `in_console`: it has no links, and begins with the verdict itself.
+pub(crate) fn evidence(report: &Report, in_console: bool) -> Markup {
     html! {
-        p.verdict { (report.verdict) }
-        @let own = format!("{}/{}", super::AT, report.migration.row.id);
-        ul.links {
-            li { a href={ (own) "/bundle" } { "Evidence bundle (.tar.gz)" } }
-            li { a href={ (own) "/json/lineage" } { "OpenLineage events (JSON)" } }
+        @if in_console {
+            p.verdict { (report.verdict) }
+            @let own = format!("{}/{}", super::AT, report.migration.row.id);
+            ul.links {
+                li { a href={ (own) "/bundle" } { "Evidence bundle (.tar.gz)" } }
+                li { a href={ (own) "/json/lineage" } { "OpenLineage events (JSON)" } }
+            }
         }
-        @if let Some(difference) = &report.difference { (first(difference, &report.migration)) }
+        @if let Some(difference) = &report.difference { (first(difference, report.migration.difference.filter(|_| in_console))) }
         @if let Some(comparison) = &report.comparison { (super::findings(comparison)) }
         // What was assumed says how far all below can be trusted.
         (crate::parts::omissions::with_notes(&report.omissions, "Notes", &report.notes))
@@ -66,7 +69,7 @@ fn evidence(report: &Report) -> Markup {
         }
         @if !report.batches.is_empty() {
             h2 { "Batches" }
-            (batches(report))
+            (batches(report, in_console))
         } @else if report.table.is_none() && !report.migration.row.compares { p.empty { "No batch is done yet, so there is no evidence." } }
         @if let Some(proof) = &report.outsider {
             h2 { "For the legacy cluster" }
@@ -85,7 +88,7 @@ fn evidence(report: &Report) -> Markup {
 }
 
 /// The requests and bytes that the migration has cost.
-pub(crate) fn traffic(report: &Report) -> Markup {
+fn traffic(report: &Report) -> Markup {
     let Some(traffic) = &report.traffic else { return html! {} };
     let mut table =
         Table::new("Requests and bytes", &traffic.connections).heading("Connection", |row| html! { (row.connection) });
@@ -96,7 +99,7 @@ pub(crate) fn traffic(report: &Report) -> Markup {
 }
 
 /// The statements that give the source's grants on the new table.
-pub(crate) fn grants(report: &Report) -> Markup {
+fn grants(report: &Report) -> Markup {
     html! { @if !report.grants.is_empty() {
         h2 { "Grants" }
         p { "The source has these grants in its metastore. Skein gives them on the new table only with the old name." }
@@ -105,7 +108,7 @@ pub(crate) fn grants(report: &Report) -> Markup {
 }
 
 /// What made the migration pause.
-fn first(difference: &Difference, detail: &MigrationDetail) -> Markup {
+fn first(difference: &Difference, evidence: Option<Hash256>) -> Markup {
     html! {
         div.problem {
             p { strong {
@@ -114,7 +117,7 @@ fn first(difference: &Difference, detail: &MigrationDetail) -> Markup {
                 @if let Some(column) = &difference.column { ", column " code { (column) } }
             } }
             p { (difference.compared) ": expected " strong { (difference.expected) } ", found " strong { (difference.found) } }
-            @if let Some(blob) = detail.difference { p { (raw("Its evidence, as it was recorded", blob)) } }
+            @if let Some(blob) = evidence { p { (raw("Its evidence, as it was recorded", blob)) } }
         }
     }
 }
@@ -289,7 +292,7 @@ fn witness(testimony: &Testimony) -> Markup {
     }
 }
 
-fn batches(report: &Report) -> Markup {
+fn batches(report: &Report, in_console: bool) -> Markup {
     let known = |id: &str| report.migration.batches.iter().find(|row| row.id == id);
     let differing = |batch: &BatchEvidence| {
         let all = of_batch(batch).into_iter().filter_map(|one| Some(format!("{}: {}", one.what, one.difference?)));
@@ -314,7 +317,7 @@ fn batches(report: &Report) -> Markup {
             })
             .column("Recorded", |(id, _, differences)| html! {
                 @if let Some(blob) = known(id).and_then(|row| row.evidence).or(report.migration.difference.filter(|_| !differences.is_empty())) {
-                    (raw(&format!("evidence of {id}"), blob))
+                    @if in_console { (raw(&format!("evidence of {id}"), blob)) } @else { "batches/" (id) ".json" }
                 }
             }))
     }

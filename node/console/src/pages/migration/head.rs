@@ -59,7 +59,7 @@ fn standing(detail: &MigrationDetail) -> Markup {
             (Some(what), Phase::Committed) => { "Published as " (row.present_name()) ". Waits for " (prose(what)) "." }
             (Some(what), _) => { "Waits for " (prose(what)) "." }
             (None, Phase::Committed) => { "Published as " (row.present_name()) "." }
-            (None, Phase::Compared) => { (row.target) " equals its source under the rules." }
+            (None, Phase::Compared) => { (row.target) " equals " (skein_protocol::report::proved_source(detail.window.as_deref())) " under the rules." }
             (None, Phase::Execution | Phase::Validation) if row.compares => { "Both sides are read; neither is written." }
             (None, Phase::Cancelled) if row.compares => { "Ended: neither side was touched." }
             (None, Phase::RolledBack) => { "Rolled back: its rows in " (row.target) " are gone, the source was never touched." }
@@ -71,8 +71,8 @@ fn standing(detail: &MigrationDetail) -> Markup {
             (None, Phase::RollingBack) => { (row.target) " is being rolled back." }
             (None, _) => { "Continues automatically." }
         }
-        // The line about its rounds names the window too.
-        @if let (Some(window), None) = (&detail.window, &row.follow) { " It has only the window " code { (window) } "." }
+        // The verdict of a comparison, and the line about rounds, name the window too.
+        @if let (Some(window), None, false) = (&detail.window, &row.follow, row.phase == Phase::Compared) { " It has only the window " code { (window) } "." }
         @if let Some(until) = detail.empty_until { " " (empty_until(until)) }
         " " small { "Changed " (time(row.changed_at)) }
     }
@@ -90,7 +90,7 @@ fn lag(follow: &FollowStatus, has_problem: bool) -> Markup {
         @if let Some(verified) = &follow.verified {
             p #verified {
                 "Verified " (time(verified.at_millis)) ": "
-                @if follow.missing_rows.is_some() { "that was before the late writes" } @else { (verified.result.name()) } "."
+                @if follow.missing_rows.is_some() { "that was before the late writes" } @else { (verified.summary) } "."
             }
         }
         @if let Some(task) = &follow.task { p #task { "Its " (task) " is under way." } }

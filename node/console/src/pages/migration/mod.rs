@@ -162,9 +162,10 @@ fn state(row: &BatchRow) -> Markup {
     signed_badge(kind, sign, &row.state)
 }
 
-pub(crate) use evidence::{grants, report, traffic};
-pub(crate) use lifecycle::{findings, retirement};
+pub(crate) use evidence::{evidence, report};
+use lifecycle::findings;
+pub(crate) use lifecycle::retirement;
 pub(crate) use log::log;
 pub(crate) use plan::plan;
 pub(crate) use raw::json;
-pub(crate) use rounds::rounds;
+pub(crate) use rounds::{rounds, rounds_table};

@@ -7,6 +7,7 @@ use skein_ledger::access::Permission;
 use skein_model::ids::MigrationId;
 use skein_model::shown;
 use skein_node_api::handlers::migrations::rounds::newest;
+use skein_protocol::api::RoundRow;
 
 use super::{AT, Subject};
 use crate::parts::page::local_time;
@@ -33,29 +34,35 @@ pub(crate) async fn rounds(Visit(api, visitor): Visit, Path(name): Path<String>)
         @if is_published { h2 { "Rounds" } }
         @if may_undo { (rollback_form(&visitor, row.id)) }
         @if is_published && rounds.is_empty() { p.empty { "No round has changed this table since its first copy." } }
-        @if !rounds.is_empty() {
-            p.hint { "Each round is one snapshot. Its new rows were read back and compared with the source's before it was published." }
-            (Table::new("Rounds", &rounds)
-                .ids(|round| format!("round-{}", round.number))
-                .heading("Round", |round| html! { a href={ "/console/blobs/" (round.record) } title="Its whole record" { (round.number) } })
-                .column("Time", |round| local_time(round.validated_at))
-                .wrapped("Change", |round| html! {
-                    div {
-                        (round.summary) @if let Some(by) = &round.requested_by { " " small { "sync by " (by) } }
-                        @if let Some(removal) = &round.removal {
-                            br; strong { (removal.summary) }
-                            @if let Some(undo) = &removal.undo { br; small { "To undo it: " code { (undo) } } }
-                        }
-                    }
-                })
-                .number("Added", |round| shown::number(round.rows_added))
-                .number("Removed", |round| shown::number(round.rows_removed))
-                .number("Rows afterwards", |round| shown::number(round.rows))
-                .column("Checksum", |round| html! { @if round.evidence.found.rows > 0 { code { (round.checksum()) } } })
-                .column("Snapshot", |round| html! { @if let Some(snapshot) = &round.snapshot { code { (snapshot) } } }))
-        }
+        @if !rounds.is_empty() { (rounds_table(&rounds, true)) }
     };
     Ok(subject.page(&visitor, "/rounds", content, html! {}))
+}
+
+pub(crate) fn rounds_table(rounds: &[RoundRow], has_links: bool) -> Markup {
+    html! {
+        p.hint { "Each round is one snapshot. Its new rows were read back and compared with the source's before it was published." }
+        (Table::new("Rounds", rounds)
+            .ids(|round| format!("round-{}", round.number))
+            .heading("Round", |round| html! {
+                @if has_links { a href={ "/console/blobs/" (round.record) } title="Its whole record" { (round.number) } } @else { (round.number) }
+            })
+            .column("Time", |round| local_time(round.validated_at))
+            .wrapped("Change", |round| html! {
+                div {
+                    (round.summary) @if let Some(by) = &round.requested_by { " " small { "sync by " (by) } }
+                    @if let Some(removal) = &round.removal {
+                        br; strong { (removal.summary) }
+                        @if let Some(undo) = &removal.undo { br; small { "To undo it: " code { (undo) } } }
+                    }
+                }
+            })
+            .number("Added", |round| shown::number(round.rows_added))
+            .number("Removed", |round| shown::number(round.rows_removed))
+            .number("Rows afterwards", |round| shown::number(round.rows))
+            .column("Checksum", |round| html! { @if round.evidence.found.rows > 0 { code { (round.checksum()) } } })
+            .column("Snapshot", |round| html! { @if let Some(snapshot) = &round.snapshot { code { (snapshot) } } }))
+    }
 }
 
 fn rollback_form(visitor: &Visitor, migration: MigrationId) -> Markup {

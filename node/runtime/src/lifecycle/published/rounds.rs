@@ -21,7 +21,7 @@ impl Published {
         let records = self.kept_records(core).await?;
         let wanted = wanted.clone();
         let mut listing = None;
-        if index.has_doubtful_name(&wanted.partitions) {
+        if wanted.round.is_none() && index.has_doubtful_name(&wanted.partitions) {
             let policy = core.present_policy(self.migration);
             let Some(policy) = policy else { return Ok(Err("its policy is not there".to_owned())) };
             let sources = self.sources(&index).under(&policy);

@@ -144,12 +144,13 @@ impl CutoverView {
     #[must_use]
     pub fn of(state: &State, cutover: &Cutover, now: u64) -> Self {
         use CutoverStep as S;
-        let (settings, step) = (cutover.settings, cutover.step);
+        let settings = cutover.settings;
+        let step = cutover.shown_step(state);
         let table = |table: &Migration| CutoverTable {
             migration: table.id,
             dataset: table.dataset.clone(),
             target: if settings.rename { &table.dataset } else { &table.target }.clone(),
-            summary: summary(state, table, &settings),
+            summary: summary(state, table, cutover),
             problem: match table.phase {
                 Phase::Committed => None,
                 Phase::Approval if !step.is_end() => Some(awaits_approval(table)),
@@ -188,6 +189,9 @@ impl CutoverView {
             (_, S::Approval) => "begins as soon as its tables are idle".to_owned(),
             (_, S::Done) => format!("done at {}", shown::time(cutover.since())),
             (_, S::Aborted) => format!("given up at {}", shown::time(cutover.since())),
+            (_, S::Reverted | S::PartlyReverted) => {
+                format!("{} after its hand-over at {}", step.name(), shown::time(cutover.since()))
+            }
             _ => step.name().to_owned(),
         };
         let mut tables: Vec<CutoverTable> = cutover.migrations(state).map(table).collect();
@@ -240,10 +244,14 @@ fn awaits_approval(table: &Migration) -> Problem {
         .of(&table.dataset)
 }
 
-fn summary(state: &State, table: &Migration, settings: &CutoverSettings) -> String {
+fn summary(state: &State, table: &Migration, cutover: &Cutover) -> String {
     let status = super::rounds::FollowStatus::of(state, table);
     let summary = status.map_or_else(|| table.phase.label().to_owned(), |status| status.summary);
-    if settings.rename
+    // The status is today's, which a later cut-over may have changed.
+    if let step @ (CutoverStep::Reverted | CutoverStep::Aborted) = cutover.step_for(table) {
+        return format!("{}; now {summary}", step.name());
+    }
+    if cutover.settings.rename
         && let Some(first) = table.first_intent()
         && let Some(warning) = staging::warning(&first.table.metadata_location, &table.target, &table.dataset)
     {

@@ -63,7 +63,7 @@ pub struct FollowStatus {
     pub task_problem: Option<Problem>,
     /// The last verification.
     pub verified: Option<VerificationStatus>,
-    /// The number and step of its last cut-over.
+    /// The number of its last cut-over, and the step of that for this table.
     pub cutover: Option<(u64, CutoverStep)>,
     /// Present once it is handed over.
     pub handover: Option<HandoverStatus>,
@@ -112,7 +112,7 @@ impl FollowStatus {
             verified: VerificationStatus::of(migration),
             missing_rows: MissingRows::of(migration),
             window: migration.published_window().map(str::to_owned),
-            cutover: state.cutover_of(migration).map(|cutover| (cutover.number, cutover.step)),
+            cutover: state.cutover_of(migration).map(|cutover| (cutover.number, cutover.step_for(migration))),
             handover: migration.handover().map(|handover| HandoverStatus {
                 at_millis: handover.at_millis,
                 name: if handover.is_renamed { &migration.dataset } else { &migration.target }.clone(),
@@ -162,22 +162,10 @@ impl FollowStatus {
 }
 
 impl super::MigrationRow {
-    /// The rows that its table holds now, also if the node is of a release that does not send them.
-    #[must_use]
-    pub fn rows_now(&self) -> Option<u64> {
-        if self.rows.is_some() || self.rows_note.is_some() || self.is_change {
-            return self.rows;
-        }
-        match &self.follow {
-            Some(follow) => Some(follow.rows),
-            None => (self.phase == Phase::Committed).then_some(self.rows_out),
-        }
-    }
-
     /// Its rows in a column: the number, `unknown`, or nothing if its table is not published.
     #[must_use]
     pub fn rows_cell(&self) -> String {
-        crate::lake::cell(self.rows_now(), self.rows_note.as_deref())
+        crate::lake::cell(self.rows, self.rows_note.as_deref())
     }
 
     /// Its rows with their note; `None` if its table is not published.
@@ -185,7 +173,7 @@ impl super::MigrationRow {
     pub fn rows_text(&self) -> Option<String> {
         match &self.rows_note {
             Some(note) => Some(format!("{} ({note})", self.rows_cell())),
-            None => self.rows_now().map(shown::number),
+            None => self.rows.map(shown::number),
         }
     }
 

@@ -41,7 +41,9 @@ impl Occasion {
     pub fn at(step: Option<CutoverStep>) -> Option<Self> {
         use CutoverStep as S;
         match step {
-            None | Some(S::Approval | S::Stop | S::Resume | S::Done | S::Aborted) => Some(Self::Following),
+            None | Some(S::Approval | S::Stop | S::Resume | S::Done | S::Aborted | S::Reverted | S::PartlyReverted) => {
+                Some(Self::Following)
+            }
             Some(S::Verify) => Some(Self::Cutover),
             Some(S::LastRound) => Some(Self::LastRound),
             Some(S::Quiet | S::Proof | S::HandOver | S::Switch) => None,

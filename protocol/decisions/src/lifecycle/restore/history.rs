@@ -32,7 +32,7 @@ pub(super) fn earlier_states(
     records: &[RoundRecord],
     wanted: &Restore,
 ) -> Result<Vec<EarlierState>, String> {
-    // The requested partitions that have no state yet. A request for a round names none.
+    // The requested partitions that have no state yet. A request for a round takes them from its record.
     let mut pending = match wanted.round {
         Some(_) => BTreeSet::new(),
         None => requested_partitions(index, records, wanted)?,

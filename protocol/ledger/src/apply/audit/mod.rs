@@ -3,12 +3,13 @@
 //! What a node does to carry out a migration is in the migration's history; the use of a token is no change, nor is a saved view, which is a
 //! bookmark.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
+use skein_wire::Format;
 
 use super::Stamp;
 use crate::access::SessionKind;
@@ -17,10 +18,11 @@ use crate::audit::{Action, Record};
 use crate::cutover::CutoverDecision;
 use crate::entry::{Answer, Entry, Request};
 use crate::fold::Proposal;
+use crate::migration::Migration;
 use crate::state::State;
 use crate::tasks::Task;
 
-/// Datasets that a record names; further ones are counted.
+/// The names in a record's subject. Further ones are counted there, and listed beside it.
 const NAMED: usize = 3;
 
 /// What a record says of a change, beside who made it and when.
@@ -29,12 +31,31 @@ struct Change {
     subject: String,
     policy: Option<PolicyName>,
     migrations: usize,
+    tables: BTreeSet<String>,
 }
 
 impl Change {
     fn of(action: Action, subject: impl Into<String>) -> Self {
-        Self { action, subject: subject.into(), policy: None, migrations: 0 }
+        Self { action, subject: subject.into(), policy: None, migrations: 0, tables: BTreeSet::new() }
     }
+
+    fn in_policy(action: Action, policy: &PolicyName, subject: String) -> Self {
+        Self { policy: Some(policy.clone()), ..Self::of(action, subject) }
+    }
+
+    fn with_tables<'a>(mut self, migrations: impl IntoIterator<Item = &'a Migration>) -> Self {
+        for migration in migrations {
+            self.tables.extend(migration.datasets().chain([&migration.target]).map(ToString::to_string));
+        }
+        self
+    }
+}
+
+/// The first names, and the number of the others. Old entries must give the same string, so the number has no separators.
+fn abridged(names: impl ExactSizeIterator<Item: ToString>) -> String {
+    let more = names.len().saturating_sub(NAMED);
+    let first = names.take(NAMED).map(|name| name.to_string()).collect::<Vec<_>>().join(", ");
+    if more == 0 { first } else { format!("{first} and {more} more") }
 }
 
 /// Whether an entry asks again for what was done under the same key: it gets the first answer, and changes nothing.
@@ -75,7 +96,7 @@ pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, proposal: &Proposal<Ent
     if matches!(answer, Answer::Refused(_) | Answer::Unchanged) {
         return;
     }
-    let (mut changes, reason) = changes(state, &proposal.entry, answer);
+    let (mut changes, reason) = changes(state, stamp, &proposal.entry, answer);
     if let Entry::PolicyApplied { policy, .. } = &proposal.entry {
         changes.extend(for_other_teams(state, policy));
     }
@@ -83,7 +104,21 @@ pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, proposal: &Proposal<Ent
         return;
     }
     let entry = stamp.format.digest(proposal).expect("a proposal was encoded before it came into the log");
-    for Change { action, mut subject, policy, migrations } in changes {
+    let is_complete = stamp.format >= Format::COMPLETE_RECORD;
+    let (partitions, round) = match &proposal.entry {
+        Entry::TaskRequested { task: Task::Restore(restore), .. } if is_complete => {
+            (&restore.partitions[..], restore.round)
+        }
+        Entry::TaskRequested { task: Task::CopyLate(partitions), .. } if is_complete => (&partitions[..], None),
+        _ => (&[][..], None),
+    };
+    for Change { action, mut subject, policy, migrations, tables } in changes {
+        if let Some(round) = round {
+            subject += &format!(", round {round}");
+        }
+        if !partitions.is_empty() {
+            subject += &format!(" ({})", abridged(partitions.iter()));
+        }
         if matches!(proposal.entry, Entry::Approved { .. } | Entry::Rejected { .. })
             && let Some(record) = policy.as_ref().and_then(|name| state.policies.get(name))
             && super::versions::is_decided_by(record, stamp)
@@ -99,6 +134,8 @@ pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, proposal: &Proposal<Ent
             subject,
             policy,
             migrations: u32::try_from(migrations).unwrap_or(u32::MAX),
+            tables: if is_complete { tables.into_iter().collect() } else { Vec::new() },
+            partitions: partitions.to_vec(),
             reason: reason.to_owned(),
             entry,
             previous: Hash256::default(),
@@ -108,7 +145,7 @@ pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, proposal: &Proposal<Ent
 }
 
 /// What an entry that took effect changed, and why.
-fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>, &'a str) {
+fn changes<'a>(state: &State, stamp: Stamp<'_>, entry: &'a Entry, answer: &Answer) -> (Vec<Change>, &'a str) {
     let of_all = |action, ids: &[MigrationId]| of_migrations(state, action, ids.iter().copied(), answer);
     let (change, reason) = match entry {
         Entry::PolicyApplied { policy, reason, .. } => (of_policy(state, &policy.name, answer), reason.as_str()),
@@ -121,7 +158,10 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         Entry::VersionDecided { policy, generation, approve, reason } => {
             let action = if *approve { Action::PlansApproved } else { Action::PlansRejected };
             let subject = format!("policy {policy}, generation {generation}");
-            (Change { policy: Some(policy.clone()), ..Change::of(action, subject) }, reason.as_str())
+            // The decision itself may have ended some migrations.
+            let is_concerned = |one: &&Migration| !state.is_superseded(one) || one.changed_at == stamp.at_millis;
+            let concerned = state.migrations_of_policy(policy).filter(is_concerned);
+            (Change::in_policy(action, policy, subject).with_tables(concerned), reason.as_str())
         }
         Entry::RowsRead { policy, subject } => {
             (Change { policy: policy.clone(), ..Change::of(Action::RowsRead, subject) }, "")
@@ -201,11 +241,12 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
         }
         Entry::PersonSignedOut { name, reason, .. } => (Change::of(Action::SignedOut, name), reason.as_str()),
         Entry::ProposalDismissed { proposal, reason } => {
-            let policy = state.proposals.get(proposal).map(|record| record.made.policy.clone());
-            (
-                Change { policy, ..Change::of(Action::ProposalDismissed, format!("proposal {proposal}")) },
-                reason.as_str(),
-            )
+            let mut change = Change::of(Action::ProposalDismissed, format!("proposal {proposal}"));
+            if let Some(record) = state.proposals.get(proposal) {
+                change.policy = Some(record.made.policy.clone());
+                change.tables.extend(record.made.tables.iter().map(ToString::to_string));
+            }
+            (change, reason.as_str())
         }
         Entry::AnomaliesMarked { migration, patterns, expected, reason } => {
             let action = if *expected { Action::AnomalyExpected } else { Action::AnomalyUnexpected };
@@ -228,7 +269,7 @@ fn changes<'a>(state: &State, entry: &'a Entry, answer: &Answer) -> (Vec<Change>
                 .as_ref()
                 .map_or_else(|| "forgotten".to_owned(), |scan| format!("{} uses", scan.consumers.len()));
             let subject = format!("{}: {found}", report.repository);
-            (Change { policy: Some(policy.clone()), ..Change::of(Action::ConsumersReported, subject) }, "")
+            (Change::in_policy(Action::ConsumersReported, policy, subject), "")
         }
         Entry::NodeNamed { .. }
         | Entry::Declared(..)
@@ -298,7 +339,8 @@ fn asked(request: Request) -> Action {
 }
 
 fn of_policy(state: &State, name: &PolicyName, answer: &Answer) -> Change {
-    let (mut subject, mut migrations) = (format!("policy {name}"), 0);
+    let mut subject = format!("policy {name}");
+    let mut ids = Vec::new();
     if let Answer::PolicyApplied { generation, created, superseded, kept } = answer {
         subject += &format!(", generation {generation}: {} new", created.len());
         for (count, what) in [(superseded.len(), "superseded"), (kept.len(), "kept")] {
@@ -306,25 +348,23 @@ fn of_policy(state: &State, name: &PolicyName, answer: &Answer) -> Change {
                 subject += &format!(", {count} {what}");
             }
         }
-        migrations = created.len() + superseded.len() + kept.len();
+        ids.extend(created.iter().chain(superseded).chain(kept));
     }
     if let Some(record) = state.policies.get(name).filter(|record| record.pending().is_some()) {
         let keys: Vec<String> = record.pending_changes().into_iter().map(|change| change.path).collect();
         subject += &format!("; awaits approval of {}", shown::shortened(&keys.join(", "), 400));
     }
-    Change { action: Action::PolicyApplied, subject, policy: Some(name.clone()), migrations }
+    let change = Change { migrations: ids.len(), ..Change::in_policy(Action::PolicyApplied, name, subject) };
+    change.with_tables(ids.into_iter().filter_map(|id| state.migrations.get(id)))
 }
 
 /// A team sees only the records of its own policies, so it gets one of its own when another team's policy targets its tables.
 fn for_other_teams(state: &State, applied: &crate::entry::AppliedPolicy) -> Vec<Change> {
     let mut changes = Vec::new();
     for (policy, tables) in state.foreign_targets(applied) {
-        let named: Vec<String> = tables.iter().take(NAMED).map(ToString::to_string).collect();
-        let mut subject = format!("policy {} of {} targets {}", applied.name, applied.owner, named.join(", "));
-        if tables.len() > NAMED {
-            subject += &format!(" and {} more", tables.len() - NAMED);
-        }
-        changes.push(Change { policy: Some(policy.clone()), ..Change::of(Action::PolicyApplied, subject) });
+        let subject = format!("policy {} of {} targets {}", applied.name, applied.owner, abridged(tables.iter()));
+        let tables = tables.iter().map(ToString::to_string).collect();
+        changes.push(Change { tables, ..Change::in_policy(Action::PolicyApplied, policy, subject) });
     }
     changes
 }
@@ -341,25 +381,18 @@ fn of_migrations(
     if let Answer::Partly(problems) = answer {
         problems.iter().for_each(|(id, _)| *refused.entry(*id).or_default() += 1);
     }
-    let mut concerned: BTreeMap<&PolicyName, (usize, Vec<String>)> = BTreeMap::new();
+    let mut concerned: BTreeMap<&PolicyName, Vec<&Migration>> = BTreeMap::new();
     for id in named {
         if let Some(times) = refused.get_mut(&id).filter(|times| **times > 0) {
             *times -= 1;
             continue;
         }
         let Some(migration) = state.migrations.get(&id) else { continue };
-        let (count, datasets) = concerned.entry(&migration.policy).or_default();
-        *count += 1;
-        if datasets.len() < NAMED {
-            datasets.push(migration.dataset.to_string());
-        }
+        concerned.entry(&migration.policy).or_default().push(migration);
     }
-    let change = |(policy, (migrations, datasets)): (&PolicyName, (usize, Vec<String>))| {
-        let mut subject = format!("policy {policy}: {}", datasets.join(", "));
-        if migrations > datasets.len() {
-            subject += &format!(" and {} more", migrations - datasets.len());
-        }
-        Change { action, subject, policy: Some(policy.clone()), migrations }
+    let change = |(policy, migrations): (&PolicyName, Vec<&Migration>)| {
+        let subject = format!("policy {policy}: {}", abridged(migrations.iter().map(|one| &one.dataset)));
+        Change { migrations: migrations.len(), ..Change::in_policy(action, policy, subject) }.with_tables(migrations)
     };
     concerned.into_iter().map(change).collect()
 }

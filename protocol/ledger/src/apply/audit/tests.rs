@@ -2,7 +2,7 @@
 
 use skein_model::hash::{Hash256, canonical_json};
 use skein_model::problem::Code;
-use skein_wire::Kind;
+use skein_wire::{Format, Kind};
 
 use crate::audit::{Head, Record, follows};
 use crate::audit::{KEPT, MOST, SEALED_AT_ONCE};
@@ -61,6 +61,46 @@ fn one_entry_leaves_a_record_for_each_policy_whose_migrations_it_changed() {
     assert_eq!(said, [("policy p: d.t1, d.t2, d.t3 and 2 more", 5), ("policy q: d.u", 1)]);
     assert_eq!(records[0].policy, Some("p".into()));
     assert_eq!((records[0].index, records[0].entry), (records[1].index, records[1].entry));
+}
+
+/// A ledger in `format` in which so many tables were paused at once.
+fn paused(format: Format, tables: usize) -> Scenario {
+    let mut scenario = Scenario::default();
+    scenario.state.raised_to = Some(format);
+    let tables: Vec<String> = (0..tables).map(|number| format!("t{number}")).collect();
+    let migrations = scenario.policy("p", &tables.iter().map(String::as_str).collect::<Vec<_>>(), |_| ());
+    scenario.fact(Entry::Requested { migrations, request: Request::Pause, reason: String::new() });
+    scenario
+}
+
+#[test]
+fn a_record_lists_thousands_of_tables_and_keeps_a_short_subject() {
+    let scenario = paused(Format::NEWEST, 2_000);
+    let [applied, pause] = scenario.state.audit().recent() else { panic!("two records are expected") };
+    assert!(pause.subject.ends_with(" and 1997 more"), "{}", pause.subject);
+    for record in [applied, pause] {
+        assert_eq!(record.names_with("D.T").count(), 2_000);
+    }
+    let frame = skein_wire::encode(Kind::Snapshot, &scenario.state).unwrap();
+    chained(&skein_wire::decode(Kind::Snapshot, &frame).unwrap(), Head::default());
+}
+
+#[test]
+fn entries_of_an_earlier_format_leave_the_records_that_they_once_left() {
+    for record in paused(Format(10), 5).state.audit().recent() {
+        assert!(!canonical_json(record).unwrap().contains("\"tables\""), "{record:?}");
+    }
+}
+
+#[test]
+fn a_few_records_with_many_tables_go_into_a_blob() {
+    let mut scenario = paused(Format::NEWEST, 2_000);
+    let record = scenario.state.audit().recent()[1].clone();
+    assert_eq!(scenario.state.audit().due(), None);
+    scenario.state.audit.doctor().resize(30, record);
+    let due = scenario.state.audit().due().unwrap();
+    assert!(due.len() < 30);
+    assert!(canonical_json(&due).unwrap().len() < 2 << 20);
 }
 
 #[test]

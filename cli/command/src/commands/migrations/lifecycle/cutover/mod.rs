@@ -218,7 +218,7 @@ fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision) -
         && let Some((number, CutoverStep::Done)) = shared_cutover(&tables)
         && tables.iter().all(|row| handover(row).is_some())
     {
-        return follow(client, read(client, number)?);
+        return show(client, number, false);
     }
     let numbers = open_cutovers(&tables);
     let number = match numbers[..] {

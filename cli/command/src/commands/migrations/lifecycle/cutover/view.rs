@@ -78,7 +78,8 @@ fn steps(cutover: &CutoverView) -> String {
 /// Every table is named, because people must know whose writers to stop.
 pub(super) fn tables(cutover: &CutoverView) -> String {
     // With a swap of names, a table's state can have a warning about its folder.
-    let needs_states = cutover.number == 0 || cutover.settings.rename && cutover.step == CutoverStep::Done;
+    let has_swapped = cutover.settings.rename && cutover.step == CutoverStep::Done;
+    let needs_states = cutover.number == 0 || has_swapped || cutover.step == CutoverStep::PartlyReverted;
     if !needs_states && !output::is_verbose() {
         return output::field("tables", 8, &cutover.tables.iter().map(|table| &table.dataset).join(", "));
     }

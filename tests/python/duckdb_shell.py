@@ -1,0 +1,22 @@
+#!/usr/bin/env python3
+"""Runs the queries on standard input as `duckdb -csv -noheader` does, with the extensions that were installed as wheels."""
+
+from __future__ import annotations
+
+import sys
+
+import duckdb
+import iceberg_target
+
+
+def main() -> None:
+    connection = iceberg_target.connect()
+    for statement in connection.extract_statements(sys.stdin.read()):
+        # INSTALL and LOAD would need the internet.
+        if statement.type != duckdb.StatementType.LOAD:
+            for row in connection.execute(statement.query).fetchall():
+                print(",".join(map(str, row)))
+
+
+if __name__ == "__main__":
+    main()
