@@ -169,7 +169,7 @@ class Writing(RulesCase):
             "mask": [{"column": "email", "with": "hash"}],
         }
         # No row of the first range is kept.
-        self.written_by_both("rules", "orders", RANGE_PER_PARTITION, filter="id % 2 = 1 and id > 50", schema=schema)
+        self.written_by_both("rules", "orders", RANGE_PER_PARTITION, filter="id % 2 = 1 and id > 50", schema=schema, accept=["unkeyedHashes"])
 
     def test_rows_that_break_a_rule_are_rejected(self) -> None:
         self.create("orders", PARQUET, orders())

@@ -32,6 +32,8 @@ pub enum LossKind {
     FileNames,
     /// Data files that look like leftovers, and are not read.
     LeftoverFiles,
+    /// The secrecy of values that get a new mask `with: hash`, which can be reversed by guessing.
+    UnkeyedHashes,
 }
 
 struct KindWording {
@@ -42,7 +44,7 @@ struct KindWording {
 
 impl LossKind {
     /// Every kind.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::NulledValues,
         Self::ShortenedValues,
         Self::InvalidBytes,
@@ -51,6 +53,7 @@ impl LossKind {
         Self::OverriddenValues,
         Self::FileNames,
         Self::LeftoverFiles,
+        Self::UnkeyedHashes,
     ];
 
     fn wording(self) -> KindWording {
@@ -97,6 +100,11 @@ impl LossKind {
                 subject: "data files that look like leftovers and are not read",
                 how_to_keep: "move their writer's list out of the folder, or give a copy a name of its own",
             },
+            Self::UnkeyedHashes => KindWording {
+                name: "unkeyedHashes",
+                subject: "the secrecy of values whose unkeyed hash can be reversed by guessing",
+                how_to_keep: "mask with `keyedHash` and a secret key, or with `redact` (`skein docs mask`)",
+            },
         }
     }
 
@@ -109,7 +117,7 @@ impl LossKind {
     /// Whether it is counted in values, so that it has a share of the rows.
     #[must_use]
     pub fn counts_values(self) -> bool {
-        !matches!(self, Self::MissingColumns | Self::FileNames | Self::LeftoverFiles)
+        !matches!(self, Self::MissingColumns | Self::FileNames | Self::LeftoverFiles | Self::UnkeyedHashes)
     }
 }
 
@@ -216,7 +224,7 @@ impl fmt::Display for LossQuestion {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.answer.kind.wording().subject)?;
         let unit = match self.answer.kind {
-            LossKind::MissingColumns => "column",
+            LossKind::MissingColumns | LossKind::UnkeyedHashes => "column",
             LossKind::FileNames | LossKind::LeftoverFiles => "file",
             _ => "value",
         };

@@ -11,8 +11,11 @@ use skein_model::plan::{Conversion, IdentifierField, Masking, OrderBy, Origin, S
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::{RecordedReading, SourceColumn};
 use skein_model::types::{DataType, NameIndex, without_suffix};
+use skein_policy::rules::exception::is_part_of;
 use skein_policy::rules::projection::{Absent, ColumnValue, NotLowered, Projected, Projection};
-use skein_policy::{CharRule, IfMissing, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules, Strategy};
+use skein_policy::{
+    CharRule, IfMissing, MaskColumn, PartitionBy, Partitioning, PartitioningMode, Policy, SchemaRules, Strategy,
+};
 
 use super::{conversion, identifiers, masked_paths};
 pub(super) use skein_policy::rules::projection::same_name;
@@ -107,7 +110,8 @@ impl Columns {
             });
         }
         columns.check_unique();
-        columns.check_masking(inspection);
+        columns.find_keys(inspection);
+        columns.record_masks(&policy.spec.masks_of(&inspection.dataset), schema, &all);
         columns.masked_paths = masked_paths::problems(schema, inspection);
         columns.problems.extend(columns.masked_paths.clone());
         columns.note_reserved();
@@ -208,10 +212,10 @@ impl Columns {
         Ok(TargetColumn { name, data_type, doc, origin, conversion })
     }
 
-    /// Finds the keys of keyed hashes, and the computed columns that read masked values.
-    fn check_masking(&mut self, inspection: &Inspection) {
+    /// Finds the keys of keyed hashes.
+    fn find_keys(&mut self, inspection: &Inspection) {
         for column in &self.target {
-            let Origin::Computed { sql, replaces } = &column.origin else { continue };
+            let Origin::Computed { sql, .. } = &column.origin else { continue };
             let expression = Expression::of_plan(sql, Kind::Row).expect("the planner has parsed it");
             for key in expression.keys() {
                 match inspection.inputs.masking_keys.get(key) {
@@ -224,12 +228,25 @@ impl Columns {
                     )),
                 }
             }
-            let others = expression.columns().into_iter().filter(|read| Some(&read.name) != replaces.as_ref());
-            for read in others.filter(|read| self.masking.hides(&read.name)) {
-                self.notes.push(Warning::ComputedFromMasked {
-                    column: column.name.clone(),
-                    masked_column: read.name.clone(),
-                });
+        }
+    }
+
+    /// Notes the `masks` that are lifted, and finds the source columns that the others protect without replacing them.
+    fn record_masks(&mut self, masks: &[MaskColumn], schema: &SchemaRules, columns: &[Projected]) {
+        let mut protected: Vec<&str> = Vec::new();
+        for mask in masks {
+            let is_clear = |one: &Projected| is_part_of(&mask.column, &one.path) && !one.is_dropped && !one.is_hidden;
+            if !mask.is_lifted() {
+                let computed = schema.compute.iter().filter(|rule| same_name(&rule.name, &mask.column));
+                protected.extend(computed.flat_map(|rule| rule.sql.columns()).map(|input| input.name.as_str()));
+                protected.push(&mask.column);
+            } else if columns.iter().any(is_clear) {
+                self.notes.push_front(Warning::MaskLifted { column: mask.column.clone() });
+            }
+        }
+        for name in columns.iter().filter_map(|column| column.source.as_ref()) {
+            if !self.masking.hides(name) && protected.iter().any(|path| is_part_of(path, name)) {
+                self.masking.inputs.push(name.clone());
             }
         }
     }

@@ -42,7 +42,7 @@ use skein_model::expr::Expression;
 use skein_model::expr::typed::NotPlanned;
 use skein_model::ids::{Generation, MigrationId, TableName};
 use skein_model::inspection::Inspection;
-use skein_model::note::{LostMask, SourceNote, TargetNote, Warning};
+use skein_model::note::{SourceNote, TargetNote};
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::write_properties::WriteProperties;
 use skein_model::plan::{
@@ -282,28 +282,12 @@ fn finish(draft: Planned, policy: &Policy, inspection: &Inspection) -> Planned {
     plan.notes.extend(on_readers);
     let on_row_ids = readers::row_lineage(policy, &plan);
     plan.notes.extend(on_row_ids);
-    let masks = lost_masks(policy, &plan);
-    plan.notes.extend_front(masks.into_iter().map(|mask| Warning::LostMask { mask }));
     // A plan without expressions names no dialect, so that it has the form of every release.
     if plan.has_expressions() {
         plan.dialect = Dialect::Hive;
     }
     plan.script = script::render(&plan);
     Planned::Ready(plan)
-}
-
-/// A warning for each column of the target that an exception keeps from its mask.
-#[must_use]
-pub fn mask_warnings(policy: &Policy, plan: &Plan) -> Vec<String> {
-    lost_masks(policy, plan).iter().map(ToString::to_string).collect()
-}
-
-fn lost_masks(policy: &Policy, plan: &Plan) -> Vec<LostMask> {
-    let is_published = |lost: &LostMask| {
-        let mut names = plan.target.columns.iter().flat_map(|column| [name_in_rules(column), &column.name]);
-        names.any(|name| skein_policy::rules::exception::is_part_of(&lost.column, name))
-    };
-    policy.spec.lost_masks(&plan.source.dataset).into_iter().filter(is_published).collect()
 }
 
 /// The name by which column rules refer to a column of the target.

@@ -15,10 +15,6 @@ pub(super) fn partitioned_columns(table: &Inspection) -> impl Iterator<Item = &S
     keys.chain(table.partitioning.iter().map(|field| &field.column)).chain(&table.partitioned_columns)
 }
 
-pub(super) fn masked_columns(schema: &SchemaRules) -> Vec<&str> {
-    schema.all().into_iter().filter(|one| one.key == "mask").map(|one| one.rule.column()).collect()
-}
-
 /// The problems that the inspection has found. One that has stopped before the files cannot tell whether their paths have masked
 /// values, so its problems show only the form of partition values.
 pub(super) fn inspection_problems(schema: &SchemaRules, inspection: &Inspection) -> Vec<Problem> {
@@ -26,15 +22,14 @@ pub(super) fn inspection_problems(schema: &SchemaRules, inspection: &Inspection)
     if !inspection.files.is_empty() {
         return problems.collect();
     }
-    let hidden = masked_columns(schema).into_iter().map(str::to_owned).collect();
+    let hidden = schema.mask.iter().map(|mask| mask.column.clone()).collect();
     let masking = Masking { hidden, ..Masking::default() };
     problems.map(|problem| masking.hide_paths(problem)).collect()
 }
 
 /// A problem for each such mask. It also counts where `ifMissing` skips it: a dropped column's values stay in the paths.
 pub(super) fn problems(schema: &SchemaRules, inspection: &Inspection) -> Vec<Problem> {
-    let masks = masked_columns(schema);
-    if masks.is_empty() {
+    if schema.mask.is_empty() {
         return Vec::new();
     }
     // Imported files keep the folders of the table that they came from, whatever their partition is now.
@@ -54,5 +49,5 @@ pub(super) fn problems(schema: &SchemaRules, inspection: &Inspection) -> Vec<Pro
              you can instead remove the partition field and then rewrite all data files",
         ))
     };
-    masks.into_iter().filter_map(problem).collect()
+    schema.mask.iter().filter_map(|mask| problem(&mask.column)).collect()
 }

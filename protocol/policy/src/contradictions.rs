@@ -70,7 +70,7 @@ impl<'p> Columns<'p> {
             new: new.map(|rule| lower(&rule.name)).collect(),
             dropped: schema.drop.iter().map(|rule| lower(&rule.column)).collect(),
             renamed: schema.rename.iter().map(|rule| (lower(&rule.from), rule.to.as_str())).collect(),
-            made: schema.rename.iter().map(|rule| (lower(&new_path(rule)), rule.from.as_str())).collect(),
+            made: schema.rename.iter().map(|rule| (lower(&rule.new_path()), rule.from.as_str())).collect(),
         }
     }
 
@@ -93,12 +93,6 @@ struct Finder<'p> {
     policy: &'p Policy,
     columns: Columns<'p>,
     findings: Vec<Finding>,
-}
-
-/// The new name, after that of the struct if a field is renamed.
-fn new_path(rule: &RenameColumn) -> String {
-    let parent = rule.from.rsplit_once('.').filter(|_| !rule.to.is_empty());
-    parent.map_or_else(|| rule.to.clone(), |(parent, _)| format!("{parent}.{}", rule.to))
 }
 
 fn lower(name: &str) -> String {
@@ -216,7 +210,7 @@ impl Finder<'_> {
     }
 
     fn new_names(&mut self, schema: &SchemaRules, at: &Path) {
-        let names: Vec<String> = schema.rename.iter().map(new_path).collect();
+        let names: Vec<String> = schema.rename.iter().map(RenameColumn::new_path).collect();
         let twice = repeated(names.iter().map(String::as_str));
         for (index, rule) in schema.rename.iter().enumerate() {
             let path = at.key("rename").item(index).key("to");

@@ -22,7 +22,9 @@ use super::rules::{CharRule, Exception, SchemaRules};
 use super::selection::Source;
 use super::target::Target;
 use super::yaml::names;
+use super::yaml::scalar::Meaning;
 use super::yaml::section::section;
+use super::yaml::tree::{Node, Value};
 use super::yaml::values::choice;
 use crate::spark::SparkEngine;
 
@@ -92,7 +94,8 @@ section! {
         /// column uses its old name.
         #[serde(default)]
         schema: SchemaRules = or_default(),
-        /// Gives some tables different column rules. Only the first exception that matches a table applies to it.
+        /// Gives some tables different column rules. Only the first exception that matches a table applies to it, but the table
+        /// keeps the masks of `schema` and of the later ones.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         exceptions: Vec<Exception> = or_default(),
         /// Rules that remove duplicates. They run in order, after the filter, and see the source's columns and values.
@@ -108,7 +111,7 @@ section! {
         /// The kinds of data that the tables may lose in reading: `nulledValues`, `shortenedValues`, `invalidBytes`, `skippedText`,
         /// `missingColumns`, `overriddenValues`, `fileNames` and `leftoverFiles`. A table with any other loss pauses before it is
         /// published. A later round asks again if it loses more than twice the share that its table lost at first. An entry such as
-        /// `nulledValues=5%` sets that limit, as a share of one column's values.
+        /// `nulledValues=5%` sets that limit, as a share of one column's values. `unkeyedHashes` allows new masks `with: hash`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         accept: Vec<LossAnswer> = or_default(),
         /// Writes the rows that break a rule to a separate table. Without this section, such a row stops its migration.
@@ -152,7 +155,7 @@ impl Spec {
                 .into_iter()
                 .filter_map(move |one| Some(format!("{}: {}", at.key(one.key).item(one.index), one.rule.warning()?)))
         });
-        self.mask_warnings().into_iter().chain(all).collect()
+        all.collect()
     }
 
     /// How the files of `dataset` are listed and inspected.
@@ -173,11 +176,37 @@ impl Spec {
         self.cutover.as_ref().is_some_and(|rules| rules.rename)
     }
 
-    /// What happens to the columns of `dataset`.
+    /// The column rules that the document has for `dataset`. Only [`Self::schema_of`] adds the masks that it inherits.
     #[must_use]
-    pub fn schema_of(&self, dataset: &TableName) -> Cow<'_, SchemaRules> {
+    pub fn written_schema_of(&self, dataset: &TableName) -> Cow<'_, SchemaRules> {
         let exception = self.exceptions.iter().find(|exception| exception.matches(dataset));
         exception.map_or(Cow::Borrowed(&self.schema), |exception| exception.rules(&self.schema))
+    }
+
+    /// Gives extending exceptions those `types` of `spec.schema` that they do not set. Only the document tells a default from a
+    /// key that is left out.
+    pub(crate) fn inherit_types(&mut self, document: &Node) {
+        let general = &self.schema.types;
+        for (index, exception) in self.exceptions.iter_mut().enumerate().filter(|(_, one)| one.extends) {
+            let path = Path::of("spec.exceptions").item(index).key("schema").key("types");
+            let is_unset = |key: &'static str| match &document.locate(&path.key(key)).0.value {
+                Value::Scalar(scalar) => scalar.meaning() == Meaning::Null,
+                _ => true,
+            };
+            let own = &mut exception.schema.types;
+            if is_unset("char") {
+                own.char = general.char;
+            }
+            if is_unset("tinyint") {
+                own.tinyint = general.tinyint;
+            }
+            if is_unset("smallint") {
+                own.smallint = general.smallint;
+            }
+            if is_unset("timestamp") {
+                own.timestamp = general.timestamp;
+            }
+        }
     }
 }
 

@@ -15,7 +15,7 @@ mod document;
 mod draft;
 mod error;
 mod follow;
-mod lost_masks;
+mod masks;
 mod quantity;
 mod revision;
 pub mod rules;

@@ -1,6 +1,7 @@
 //! Finds the tables that a new version of a policy must plan again. The others keep their plans and finished batches. Whether the
 //! version needs an approval is decided in `changes`.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use skein_model::hash::Hash256;
@@ -15,13 +16,17 @@ use super::spark::SparkEngine;
 use super::target::NameTemplate;
 use super::witness::Witness;
 
+/// A function that gives the column rules of a table.
+type SchemaOf = for<'a> fn(&'a Spec, &TableName) -> Cow<'a, SchemaRules>;
+
 /// Two versions of a policy.
 #[derive(Debug)]
 pub struct Revision {
-    before: Spec,
-    after: Spec,
+    before: Policy,
+    after: Policy,
     /// Whether what goes for all datasets is the same.
     same_for_all: bool,
+    schema_of: SchemaOf,
 }
 
 impl Revision {
@@ -29,30 +34,48 @@ impl Revision {
     #[must_use]
     pub fn of(before: Policy, after: Policy) -> Self {
         let same_for_all = general(before.clone()) == general(after.clone());
-        Self { before: before.spec, after: after.spec, same_for_all }
+        Self { before, after, same_for_all, schema_of: Spec::schema_of }
+    }
+
+    /// Compares them as ledgers up to format 10 did, in which no mask was inherited.
+    #[must_use]
+    pub fn as_written(self) -> Self {
+        Self { schema_of: Spec::written_schema_of, ..self }
     }
 
     /// Hash of what a policy says is done with `dataset`. It is the same with and without `follow` and `spark`.
     #[must_use]
     pub fn key(policy: &Policy, dataset: &TableName) -> Hash256 {
-        let mut spec =
-            Spec { follow: None, examples: Vec::new(), approval: Default::default(), ..general(policy.clone()).spec };
-        let read = policy.spec.source.read.iter().filter(|rule| rule.datasets.iter().any(|glob| glob.matches(dataset)));
-        spec.source.read = read.map(|rule| super::ReadRule { datasets: Vec::new(), ..rule.clone() }).collect();
-        let own = (policy.spec.schema_of(dataset), tolerated(&policy.spec, dataset).collect::<Vec<_>>());
-        Hash256::of_document(&(spec, own)).expect("a policy always has a JSON form")
+        key(policy, dataset, Spec::schema_of)
+    }
+
+    /// Whether the two versions have different [keys](Self::key) for `dataset`.
+    #[must_use]
+    pub fn changes_key(&self, dataset: &TableName) -> bool {
+        key(&self.before, dataset, self.schema_of) != key(&self.after, dataset, self.schema_of)
     }
 
     /// True when nothing changes in what is done with `dataset`, and in who approves it.
     #[must_use]
     pub fn leaves(&self, dataset: &TableName) -> bool {
+        let before = &self.before.spec;
+        let after = &self.after.spec;
         self.same_for_all
-            && self.before.schema_of(dataset) == self.after.schema_of(dataset)
-            && self.before.source.reading_of(dataset) == self.after.source.reading_of(dataset)
-            && self.before.source.file_types(dataset) == self.after.source.file_types(dataset)
-            && spark_of(&self.before, dataset) == spark_of(&self.after, dataset)
-            && tolerated(&self.before, dataset).eq(tolerated(&self.after, dataset))
+            && (self.schema_of)(before, dataset) == (self.schema_of)(after, dataset)
+            && before.source.reading_of(dataset) == after.source.reading_of(dataset)
+            && before.source.file_types(dataset) == after.source.file_types(dataset)
+            && spark_of(before, dataset) == spark_of(after, dataset)
+            && tolerated(before, dataset).eq(tolerated(after, dataset))
     }
+}
+
+fn key(policy: &Policy, dataset: &TableName, schema_of: SchemaOf) -> Hash256 {
+    let mut spec =
+        Spec { follow: None, examples: Vec::new(), approval: Default::default(), ..general(policy.clone()).spec };
+    let read = policy.spec.source.read.iter().filter(|rule| rule.datasets.iter().any(|glob| glob.matches(dataset)));
+    spec.source.read = read.map(|rule| super::ReadRule { datasets: Vec::new(), ..rule.clone() }).collect();
+    let own = (schema_of(&policy.spec, dataset), tolerated(&policy.spec, dataset).collect::<Vec<_>>());
+    Hash256::of_document(&(spec, own)).expect("a policy always has a JSON form")
 }
 
 fn spark_of(spec: &Spec, dataset: &TableName) -> Option<SparkEngine> {

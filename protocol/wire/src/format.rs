@@ -92,6 +92,8 @@ impl Format {
     pub const VALUE_FORMS: Self = Self(11);
     /// Audit records list their tables and partitions, and the ledger keeps every cut-over and the plans of approved rounds.
     pub const COMPLETE_RECORD: Self = Self(11);
+    /// Exceptions and computed columns inherit masks, so a new mask revises their tables too.
+    pub const INHERITED_MASKS: Self = Self(11);
     /// A new version of a policy leaves a rolled-back table so. Entries of earlier formats migrated it again.
     pub const LASTING_ROLLBACKS: Self = Self(11);
     /// Policies keep the history of their versions, and a pending version leaves all tables alone.

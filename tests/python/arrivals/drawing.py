@@ -112,6 +112,8 @@ class Drawing:
         if self.drops_a:
             schema["drop"] = ["a"]
         rules = {"schema": schema} | ({"filter": self.filter} if self.filter else {})
+        if self.text_rule == "mask":
+            rules["accept"] = ["unkeyedHashes"]
         if self.clean == "dropDuplicates":
             rules["clean"] = [{"dropDuplicates": "exact"}]
         elif self.clean == "keepOne":

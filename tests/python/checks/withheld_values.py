@@ -35,7 +35,7 @@ CONTROL = "qzordinary"
 SPELLINGS = (MARKER, MARKER.upper(), MARKER.encode().hex(), ",".join(map(str, MARKER.encode())))
 SCHEMA: dict[str, Any] = {
     "compute": [{"name": "contact", "sql": "upper(phone)"}],
-    "mask": [{"column": "email", "with": "redact"}, {"column": "contact", "with": "hash"}],
+    "mask": [{"column": "email", "with": "redact"}, {"column": "contact", "with": "redact"}],
     "drop": ["ssn", "phone"],
 }
 BOUNDS = {"final": ["count", "checksum", "minmax"]}

@@ -62,7 +62,7 @@ RULES = {
         adds=("twice",),
     ),
     "mask": Rule(
-        {"schema": {"mask": [{"column": "email", "with": "hash"}]}},
+        {"schema": {"mask": [{"column": "email", "with": "hash"}]}, "accept": ["unkeyedHashes"]},
         sets=lambda row: {"email": row["email"] and hashlib.sha256(row["email"].encode()).hexdigest()},
         can_come_later=True,
     ),

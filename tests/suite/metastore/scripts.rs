@@ -215,7 +215,7 @@ spec:
   source: {{ connection: {connection}, include: [{dataset}] }}
   target: {{ connection: lake, name: \"script_{number}.{{table}}\"{layout} }}
   approval: {{ required: false }}
-  accept: [nulledValues=100%, shortenedValues, skippedText, invalidBytes, missingColumns]
+  accept: [nulledValues=100%, shortenedValues, skippedText, invalidBytes, missingColumns, unkeyedHashes]
   {rules}
 "
     ));

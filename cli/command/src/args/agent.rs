@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use skein_model::ids::TableName;
 
 pub(crate) const EXAMPLES: &str = "Examples:
-  skein agent \"lower-case e-mails, hash ssn\" --policy policy.yaml --write
+  skein agent \"lower-case e-mails, redact ssn\" --policy policy.yaml --write
   skein agent --policy policy.yaml";
 
 #[derive(Debug, Args)]

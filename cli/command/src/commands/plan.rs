@@ -5,7 +5,6 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use skein_decisions::lifecycle::drift::PublishedTable;
 use skein_model::ids::TableName;
-use skein_model::note::{NoteKind, Warning};
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::Problem;
 use skein_model::shown::partitions;
@@ -44,7 +43,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>) -> Result
     let (planned, totals, remarks) =
         planned_with(client, &document, &[("lag", "true"), ("readiness", &with_readiness)])?;
     let lacking = fixes::warn_of_lacking(client, &document, file);
-    let PlanRemarks { revises, pending, mut warnings, unused_masks, published, behind, readiness } = remarks;
+    let PlanRemarks { revises, pending, warnings, unused_masks, published, behind, readiness } = remarks;
     let outdated = warnings::outdated(&published);
     let changes_published = revises && outdated > 0;
     // Only `apply` counts as something to do: scripts apply whenever the exit code says so.
@@ -74,9 +73,8 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>) -> Result
         }
         return Ok(code);
     }
-    // People get the tables that lose a mask in the diffs, where they are grouped.
     if !output::is_text() {
-        add_lost_masks(&mut warnings, &planned); // As a tree of JSON values, a plan takes several times its own memory, so text output builds none.
+        // As a tree of JSON values, a plan takes several times its own memory, so text output builds none.
         output::document(&serde_json::json!({
             "warnings": warnings,
             "datasets": planned,
@@ -168,19 +166,6 @@ fn costs(totals: &PlanTotals) -> String {
         text += &output::fitted(&format!("`strategy: adopt` would not copy {saved}; see `skein docs adopt`\n"));
     }
     text
-}
-
-/// Names each table that loses a mask: the policy's own warnings name only patterns.
-fn add_lost_masks(warnings: &mut Vec<String>, planned: &[PlannedDataset]) {
-    for plan in planned.iter().filter_map(ready) {
-        for kind in plan.notes.kinds() {
-            let NoteKind::Warning(Warning::LostMask { mask }) = kind else { continue };
-            let warning = format!("{}: {mask}", plan.source.dataset);
-            if !warnings.contains(&warning) {
-                warnings.push(warning);
-            }
-        }
-    }
 }
 
 /// Asks the node for plans and shows how far it is.

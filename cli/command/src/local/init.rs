@@ -15,7 +15,7 @@ use super::copy::POLICY;
 use super::source::{check_outside, is_iceberg, legacy, tell_assumption};
 use super::state::Ledgers;
 use super::takeover::{self, NewNode, Search, Takeover};
-use super::{OwnNode, scratch, secrets, write};
+use super::{OwnNode, masking_keys, scratch, secrets, write};
 use crate::args::InitArgs;
 use crate::client::Client;
 use crate::commands::connections;
@@ -250,6 +250,8 @@ fn configuration(arguments: &InitArgs, data: &Path, connections: &Value) -> Resu
     let indented = |name: &str| -> Result<String> {
         Ok(serde_yaml_ng::to_string(&connections[name])?.lines().map(|line| format!("    {line}\n")).collect())
     };
+    let keys = masking_keys::section()?;
+    let keys = if keys.is_empty() { String::new() } else { serde_yaml_ng::to_string(&json!({ "maskingKeys": keys }))? };
     Ok(format!(
         "# A node's configuration. `skein docs configuration` has every key.
 node:
@@ -262,7 +264,7 @@ connections:
   legacy:
 {}  # The target: a catalog and a warehouse. `skein docs catalogs` has the other kinds.
   lake:
-{}",
+{}{keys}",
         json!(arguments.listen),
         json!(data),
         indented("legacy")?,

@@ -9,6 +9,7 @@ mod connections;
 pub(crate) mod copy;
 mod description;
 pub(crate) mod init;
+mod masking_keys;
 mod rules;
 mod secrets;
 mod source;
@@ -55,6 +56,7 @@ impl OwnNode {
         let data = folder.join("data");
         let mut config = json!({ "node": { "listen": "127.0.0.1:0", "tls": "off", "dataDir": data }, "connections": connections, "agent": { "background": false } });
         refuse_references(&config)?;
+        config["maskingKeys"] = masking_keys::section()?.into();
         let secrets = secrets::move_to_variables(&mut config["connections"]);
         write(&file, &serde_yaml_ng::to_string(&config)?)?;
         Self::launch(&file, secrets)

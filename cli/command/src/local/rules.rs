@@ -82,7 +82,7 @@ fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<(Str
     let document =
         json!({ "apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": metadata, "spec": spec }).to_string();
     match skein_policy::parse(&document) {
-        Ok(policy) => Ok((document, policy)),
+        Ok(policy) => super::masking_keys::require(&policy).map(|()| (document, policy)),
         Err(errors) => {
             let hint = |hint: &Option<String>| hint.as_ref().map(|hint| format!(" ({hint})")).unwrap_or_default();
             let errors: String = errors

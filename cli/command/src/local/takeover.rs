@@ -120,6 +120,7 @@ impl Takeover {
         }
         let detail = running.client.policy(POLICY)?;
         let mut policy: Policy = serde_json::from_value(detail.document).context("the copy's policy cannot be read")?;
+        super::masking_keys::require(&policy)?;
         let rules = KeptRules::of(&policy)?;
         let (left, taken): (Vec<_>, Vec<_>) = published
             .into_iter()

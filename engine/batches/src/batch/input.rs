@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use arrow::array::RecordBatch;
 use skein_engine_formats::parquet::audit::Audited;
+use skein_engine_formats::text::FieldCheck;
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_sources::{BadLine, InputReader, read_input_as};
 use skein_engine_storage::failure::internal;
@@ -13,7 +14,7 @@ use skein_model::data_plane::activity::Activity;
 use skein_model::evidence::ColumnReading;
 use skein_model::lifecycle::Partition;
 use skein_model::omission::Omissions;
-use skein_model::plan::{BatchInput, PlanSource};
+use skein_model::plan::{BatchInput, Masking, PlanSource};
 use skein_model::source::{SourceFile, SourceFiles, SourceFormat};
 use skein_model::sums::RowCounts;
 use skein_model::types::NameIndex;
@@ -64,6 +65,16 @@ fn read_apart(input: BatchInput, files: &SourceFiles) -> Vec<BatchInput> {
         }
         _ => vec![input],
     }
+}
+
+/// The check of a table's lines, if a wrong separator could move a masked value in them.
+fn field_check(table: &PlanSource, masking: &Masking) -> Option<FieldCheck> {
+    if masking.is_empty() || !table.can_shift_values() {
+        return None;
+    }
+    let stored = table.columns.iter().filter(|column| !column.partition);
+    let masked: Vec<bool> = stored.map(|column| masking.guards(&column.name)).collect();
+    masked.contains(&true).then(|| FieldCheck::new(&masked, matches!(table.format.base(), SourceFormat::Plain(_))))
 }
 
 /// The part of a source file that `input` needs first.
@@ -201,6 +212,10 @@ impl<'a> Sources<'a> {
         }
         if plan.rejects.is_some() {
             reader.set_bad_lines_aside();
+        }
+        if let Some(check) = field_check(table, &plan.masking) {
+            let whole = BatchInput { file: own, row_groups: None };
+            reader.check_fields(read_input_as(self.work.files, table, &whole, 1, TextForm::Plain)?, check)?;
         }
         self.footer_rows = self.footer_rows.zip(reader.footer_rows()).map(|(sum, rows)| sum + rows);
         let file = plan

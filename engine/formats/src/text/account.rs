@@ -11,8 +11,8 @@ use std::collections::BTreeMap;
 use skein_model::loss::LossKind;
 use skein_model::omission::{Omission, Omissions};
 
-use super::TextError;
 use super::json::tree::{Json, Members};
+use super::{FieldCheck, TextError};
 
 /// Keys can be data, so only a few are listed by name.
 const MAX_NAMED_KEYS: usize = 20;
@@ -87,9 +87,19 @@ pub struct TextAccount {
     skipped_keys: BTreeMap<String, u64>,
     /// Present if lines that cannot be parsed are set aside. Otherwise such a line is an error.
     bad_lines: Option<Vec<BadLine>>,
+    /// Present if columns are masked.
+    pub field_check: Option<FieldCheck>,
 }
 
 impl TextAccount {
+    /// Refuses a line whose `found` fields may have moved a masked value. An empty line has none to move.
+    pub(super) fn check_fields(&mut self, found: usize, columns: usize) -> Result<(), String> {
+        match &mut self.field_check {
+            Some(check) if found > 0 => check.line(found, columns),
+            _ => Ok(()),
+        }
+    }
+
     /// From now on, the reader continues after a line that cannot be parsed.
     pub fn set_bad_lines_aside(&mut self) {
         self.bad_lines.get_or_insert_default();

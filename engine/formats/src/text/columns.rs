@@ -426,7 +426,7 @@ fn of_length<'a>(text: &'a str, length: Length, tally: &mut ColumnReading) -> Co
 }
 
 /// The separator of a nesting level; past Hive's deepest, the last one.
-fn separator(format: &TextFormat, level: usize) -> u8 {
+pub(super) fn separator(format: &TextFormat, level: usize) -> u8 {
     format.separators.get(level).or(format.separators.last()).copied().unwrap_or(1)
 }
 

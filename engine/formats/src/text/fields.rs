@@ -80,6 +80,11 @@ pub(super) fn surplus<'a>(
     })
 }
 
+/// The number of fields in `text`.
+pub(super) fn count(text: &[u8], separator: u8, escape: Option<u8>) -> usize {
+    std::iter::successors(Some(0), |start| Some(next(text, *start, separator, escape)? + 1)).count()
+}
+
 /// [`split`] where every separator counts. Looks at eight bytes at once: most fields are too short to pay for a call of `memchr`.
 fn split_unescaped(text: &[u8], separator: u8, most: usize, fields: &mut Vec<(usize, usize)>) {
     let (words, rest) = text.as_chunks::<8>();

@@ -2,6 +2,7 @@
 
 use skein_model::connection::HiveVersion;
 use skein_model::source::{JsonLinesFormat, OpenCsvFormat, SourceColumn, TextFormat};
+use skein_model::types::DataType;
 
 use super::account::{Skipped, TakenKeys};
 use super::json::extent::records_in;
@@ -9,7 +10,7 @@ use super::json::keys::ColumnKeys;
 use super::json::tree;
 use super::json::{JsonRules, Place};
 use super::serdes::SerdeParser;
-use super::{BatchBuilder, CsvFields, Record, TextError, fields, split};
+use super::{BatchBuilder, CsvFields, Record, TextError, columns, fields, split};
 use crate::schema::charsets::Charset;
 
 const BLANK_JSON_LINE: &str =
@@ -149,6 +150,20 @@ impl FieldParsers {
             split(row, format.separators[0], format.escape, most, format.last_column_takes_rest, &mut self.starts);
             (row, format.separators[0], format.escape)
         };
+        if let Some(check) = batch.account.field_check.as_mut().filter(|_| !row.is_empty()) {
+            let mut found = fields::count(row, separator, escape);
+            // Separators are harmless in a last column that takes the rest, unless they can push a masked value into it.
+            if !check.has_clear_after && self.starts.last().is_some_and(|(_, end)| *end == row.len()) {
+                found = self.starts.len();
+            }
+            check.line(found, most).map_err(LineFault::Syntax)?;
+            for ((start, end), described) in self.starts.iter().zip(&self.described) {
+                if let DataType::Struct(members) = &described.data_type {
+                    let parts = fields::count(&row[*start..*end], columns::separator(format, 1), format.escape);
+                    check.nested(parts, members.len()).map_err(LineFault::Syntax)?;
+                }
+            }
+        }
         for (index, described) in self.described.iter().enumerate() {
             let (column, tally) = batch.column(index);
             let field = self.starts.get(index).map(|(start, end)| &row[*start..*end]);
@@ -170,6 +185,8 @@ impl FieldParsers {
         batch: &mut BatchBuilder,
     ) -> Result<Parsed, LineFault> {
         self.csv.cut(row, format);
+        let fields = self.csv.len() + usize::from(self.csv.left_open().is_some());
+        batch.account.check_fields(fields, self.described.len()).map_err(LineFault::Syntax)?;
         let texts = self.csv.texts();
         for (index, described) in self.described.iter().enumerate() {
             let (column, tally) = batch.column(index);
@@ -180,7 +197,6 @@ impl FieldParsers {
             let pushed = column.push_value(self.csv.get(index), 1, &self.plain, tally);
             pushed.map_err(|unfit| LineFault::in_column(described, &unfit.0))?;
         }
-        let fields = self.csv.len() + usize::from(self.csv.left_open().is_some());
         for index in self.described.len()..fields {
             batch.account.skip_field(self.csv.get(index).is_some_and(<[u8]>::is_empty));
         }

@@ -6,6 +6,7 @@
 mod account;
 mod batch;
 pub(super) mod columns;
+mod field_check;
 mod fields;
 mod json;
 pub(super) mod keys;
@@ -31,6 +32,7 @@ use crate::schema::decoding::DecodeFailure;
 pub use account::{BadLine, TextAccount};
 pub(super) use batch::BatchBuilder;
 use columns::Unfit;
+pub use field_check::FieldCheck;
 pub use fields::{split, unescape};
 pub use json::unclear_type;
 pub(crate) use line_parser::LineParser;

@@ -28,7 +28,7 @@ use skein_engine_formats::schema::decoding::{DecodeFailure, guarded};
 use skein_engine_formats::schema::file_schema::with_unread_hidden;
 use skein_engine_formats::schema::partitions::constant;
 use skein_engine_formats::text::plain::{self, PlainReader};
-use skein_engine_formats::text::{self, BadLine, Record, TextAccount, TextError, TextReader};
+use skein_engine_formats::text::{self, BadLine, FieldCheck, Record, TextAccount, TextError, TextReader};
 use skein_engine_rows::batch_size::BatchSizer;
 use skein_engine_rows::dictionaries::{self, TextForm};
 use skein_engine_rows::types::source_schema;
@@ -51,6 +51,9 @@ use transactional::TableFiles;
 
 /// Rows of a batch when the caller has no wish of its own: large enough to be cheap, small enough for a CPU's cache.
 pub const DEFAULT_BATCH_ROWS: usize = 8_192;
+
+/// The lines that show how many fields a file usually has.
+const SAMPLE_LINES: usize = 1_000;
 
 /// Reads one input of a batch. Yields record batches with the schema `types::source_schema(plan.source.columns)`.
 pub struct InputReader {
@@ -402,6 +405,20 @@ impl InputReader {
         if let Some(account) = self.decoder.account() {
             account.set_bad_lines_aside();
         }
+    }
+
+    /// From now on, a line is bad if its number of fields may have moved a masked value. `sample` is a new reader of the whole
+    /// file, so that all pieces of a file are judged alike.
+    pub fn check_fields(&mut self, mut sample: Self, check: FieldCheck) -> Result<(), Failure> {
+        let Some(own) = self.decoder.account() else { return Ok(()) };
+        if let Some(account) = sample.decoder.account() {
+            account.set_bad_lines_aside();
+            account.field_check = Some(check);
+        }
+        guarded(|| sample.decoder.next_batch(SAMPLE_LINES)).map_err(|why| sample.failure(why))?;
+        own.field_check = sample.decoder.account().and_then(|account| account.field_check.take());
+        own.field_check.iter_mut().for_each(FieldCheck::end_sample);
+        Ok(())
     }
 
     /// The lines that were set aside since the last call.

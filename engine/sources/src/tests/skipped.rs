@@ -1,6 +1,7 @@
 //! The parts of text files that Hive skips are counted.
 
 use serde_json::{Value, json};
+use skein_engine_formats::text::FieldCheck;
 use skein_model::plan::BatchInput;
 
 use super::Warehouse;
@@ -57,4 +58,47 @@ fn keys_without_a_column_and_further_records_of_a_line_are_counted() {
 #[test]
 fn a_file_that_is_read_whole_skips_nothing() {
     assert_eq!(skipped(JSON, json!({}), "int", "{\"ID\":\"1\",\"v\":2} \n{}\n"), [""; 0]);
+}
+
+/// The numbers of the bad lines in a table of three columns, of which the one at `masked` has a mask.
+fn bad_lines(serde: &str, storage: &Value, masked: usize, file: &str) -> Vec<u64> {
+    let last = if file.contains('\u{2}') { "struct<a:string,b:string>" } else { "string" };
+    let columns = [("a", "string"), ("b", "string"), ("c", last)].map(|(name, of)| json!({ "name": name, "type": of }));
+    let table = json!({ "serde": serde, "storage": storage, "columns": columns });
+    let warehouse = Warehouse::new(Some(&format!(r#""t": {table}"#)));
+    warehouse.text("t/000000_0", file);
+    let plan = plan_of(warehouse.inspect("t").as_source().unwrap());
+    let open = || read_input(&disk(), &plan, &BatchInput { file: 0, row_groups: None }, 2).unwrap();
+    let mut reader = open();
+    reader.set_bad_lines_aside();
+    reader.check_fields(open(), FieldCheck::new(&[0, 1, 2].map(|position| position == masked), false)).unwrap();
+    let mut numbers = Vec::new();
+    while let Some(batch) = reader.next() {
+        batch.unwrap();
+        numbers.extend(reader.take_bad_lines().unwrap().iter().map(|line| line.number));
+    }
+    numbers
+}
+
+#[test]
+fn with_a_mask_a_line_is_bad_if_its_fields_may_have_moved() {
+    let plain = json!({ "field.delim": "," });
+    let takes_rest = json!({ "field.delim": ",", "serialization.last.column.takes.rest": "true" });
+    let cases: [(&str, &[u64]); 7] = [
+        ("a,b,c\na,a,b,c\na,a,b,\n\na,b,c\n", &[2, 3]),
+        ("b,c\na,b,c\n", &[1]),
+        ("a,b\na,b\n", &[]),
+        ("a,b\na,b\na,a,b\na,b\n", &[3]),
+        ("a;b;c\na;b;c\n", &[1, 2]),
+        ("a,a,b,c\na,a,b,c\n", &[1, 2]),
+        ("a,,\n,,\n", &[]),
+    ];
+    for (serde, storage) in [(TEXT, &plain), (TEXT, &takes_rest), (OPEN_CSV, &json!({}))] {
+        for (file, expected) in cases {
+            assert_eq!(bad_lines(serde, storage, 1, file), expected, "{file:?} in {serde} with {storage}");
+        }
+    }
+    assert_eq!(bad_lines(TEXT, &plain, 0, "a,b,c\na\na,b\n"), [0; 0], "nothing comes before the masked column");
+    assert_eq!(bad_lines(TEXT, &takes_rest, 2, "a,b,c,c\n"), [0; 0], "the rest is masked");
+    assert_eq!(bad_lines(TEXT, &plain, 2, "a,b,c\u{2}d\na,b,c\u{2}c\u{2}d\n"), [2]);
 }

@@ -10,7 +10,7 @@ mod tests;
 use skein_model::expr::{Expression, Kind};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::shortened;
-use skein_policy::{Policy, PolicyEdit, SchemaRules};
+use skein_policy::{MaskWith, Policy, PolicyEdit, SchemaRules};
 use skein_protocol::api::ModelExchange;
 
 use crate::Advice;
@@ -87,6 +87,7 @@ pub(crate) fn permitted(edits: &[PolicyEdit], policy: &Policy) -> Result<(), Pro
             (E::Drop { column } | E::Rename { column, .. }, _) if has_name(&checked, column) => {
                 format!("a check reads {column}")
             }
+            (E::Mask { with: MaskWith::Lifted, .. }, _) => "only a person may lift a mask".to_owned(),
             (E::Mask { column, .. }, _)
                 if all_rules(policy).flat_map(|rules| &rules.mask).any(|rule| same_name(&rule.column, column)) =>
             {

@@ -61,12 +61,10 @@ pub async fn plan_in_force(core: &Core, hash: Hash256) -> Result<Plan, DocumentE
 }
 
 async fn try_compare(core: &Core, migration: Migration, policy: Arc<Policy>) -> Result<PublishedTable, DocumentError> {
-    let Some(first) = migration.first_plan() else { return Ok(PublishedTable::unchanged(&migration)) };
+    let Some(first) = migration.first_plan().filter(|_| migration.is_settled()) else {
+        return Ok(PublishedTable::unchanged(&migration));
+    };
     let first: Plan = core.document("the plan", first.hash).await?;
-    if !migration.is_settled() {
-        let warnings = skein_planner::mask_warnings(&policy, &first);
-        return Ok(PublishedTable { warnings, ..PublishedTable::unchanged(&migration) });
-    }
     let rules = rules_in_force(core, &migration, first).await?;
     let keys = core.config.masking_keys_of(&policy.metadata.owner);
     core.compute(move || rules.compare(&migration, &policy, keys)).await
@@ -96,8 +94,10 @@ pub async fn of_migration(core: &Core, id: MigrationId) -> Option<PublishedTable
         let migration = state.migration(id)?;
         let version = state.record_of(migration)?.newest();
         let policy = core.parsed_version(version)?;
-        let is_older = migration.is_settled() && migration.generation != migration.stands_for;
-        let may_differ = is_older || !policy.spec.lost_masks(&migration.dataset).is_empty();
+        // Releases up to 0.6 have published tables without the masks that they inherit.
+        let inherits =
+            || policy.spec.schema_of(&migration.dataset) != policy.spec.written_schema_of(&migration.dataset);
+        let may_differ = migration.is_settled() && (migration.generation != migration.stands_for || inherits());
         (may_differ && is_under(migration, &policy)).then(|| (migration.clone(), policy, version.hash))
     })?;
     let key = DriftKey::of(&migration, document);

@@ -20,7 +20,7 @@ pub fn note_new_rules(report: &mut Report, rules: &Plan) {
     report.notes.retain(|kind| {
         !matches!(
             kind,
-            NoteKind::Warning(Warning::LostMask { .. })
+            NoteKind::Warning(Warning::MaskLifted { .. })
                 | NoteKind::Rule(RuleNote::Masked { .. } | RuleNote::Dropped { .. })
         )
     });

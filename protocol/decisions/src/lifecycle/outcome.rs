@@ -61,6 +61,8 @@ pub struct RoundOutcome {
     pub damage: Option<String>,
     /// The rows that the run removes, once its [balance](Self::balance) has been judged.
     pub removal: Option<RowRemoval>,
+    /// The columns that the run is the first to publish with an unkeyed hash.
+    pub new_hashes: Vec<String>,
     /// Empty for a new table, which gains every group of `index`.
     change: GroupChange,
     is_new_table: bool,
@@ -156,6 +158,7 @@ impl RoundOutcome {
         let changes_table = !kind.is_round() || !target.is_empty() || !is_same_schema;
 
         let approved = &index.rules;
+        let new_hashes = crate::losses::new_hashes(plan, if kind.is_round() { &approved.target.columns } else { &[] });
         let properties = new_properties(&approved.target, &rules.target);
         if !changes_table {
             rules.target.properties.clone_from(&approved.target.properties);
@@ -198,6 +201,7 @@ impl RoundOutcome {
         let (rewrites, copies): (Vec<_>, Vec<_>) = results.into_iter().partition(|result| result.replaced.is_some());
         let carried_rows = rewrites.iter().map(|result| result.evidence.kept.rows).sum();
         Self {
+            new_hashes,
             has_new_totals: index.totals() != totals,
             index,
             target,

@@ -3,15 +3,21 @@
 //! Suppose that 10 of 1,000 values of a column do not fit its type. The first copy asks, and a person adds `nulledValues` to
 //! `spec.accept`. The table is published, and its evidence records the consent to 10 in 1,000. A later round with 3 such values
 //! in 200 rows passes. One with 60 in 200 has far more than twice that share, so it asks again, for `nulledValues=60%`.
+//!
+//! A new mask `with: hash` asks in the same way, because it loses the secrecy of values that can be guessed.
 
 use std::collections::BTreeMap;
 
 use skein_model::evidence::TableEvidence;
 use skein_model::loss::{AcceptedLosses, LossAnswer, LossConsent, LossKind, LossQuestion};
+use skein_model::note::{NoteKind, RuleNote};
 use skein_model::omission::Omission;
-use skein_model::plan::{Plan, PlanKind, PlannedChecks};
+use skein_model::plan::{Plan, PlanKind, PlannedChecks, TargetColumn};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::shown;
+use skein_planner::name_in_rules;
+use skein_policy::MaskWith;
+use skein_policy::rules::exception::is_part_of;
 
 use crate::judge;
 
@@ -81,9 +87,32 @@ pub fn has_any(plan: &Plan, evidence: &TableEvidence) -> bool {
     !of_run(plan, evidence).is_empty()
 }
 
-/// Judges a run by the policy's `answers`, and by the consent that the table's `earlier` runs have recorded.
+/// The columns and fields that `plan` masks with an unkeyed hash, except those that the table has `published` in that way.
 #[must_use]
-pub fn decide(plan: &Plan, evidence: &TableEvidence, answers: &[LossAnswer], earlier: &AcceptedLosses) -> LossVerdict {
+pub fn new_hashes(plan: &Plan, published: &[TargetColumn]) -> Vec<String> {
+    let is_new = |column: &TargetColumn| published.iter().all(|earlier| earlier.origin != column.origin);
+    let mut hashed = Vec::new();
+    for kind in plan.notes.kinds() {
+        if let NoteKind::Rule(RuleNote::Masked { column, mask }) = kind
+            && mask == MaskWith::Hash.as_str()
+            && !plan.target.columns.iter().any(|one| is_part_of(column, name_in_rules(one)) && !is_new(one))
+        {
+            hashed.push(column.clone());
+        }
+    }
+    hashed
+}
+
+/// Judges a run by the policy's `answers`, and by the consent that the table's `earlier` runs have recorded.
+/// `hashed` are its [`new_hashes`]. Earlier consent does not cover them, because it was given for other columns.
+#[must_use]
+pub fn decide(
+    plan: &Plan,
+    evidence: &TableEvidence,
+    hashed: &[String],
+    answers: &[LossAnswer],
+    earlier: &AcceptedLosses,
+) -> LossVerdict {
     let rows = evidence.source.rows;
     let found = of_run(plan, evidence);
     let mut accepted = AcceptedLosses::new();
@@ -106,6 +135,14 @@ pub fn decide(plan: &Plan, evidence: &TableEvidence, answers: &[LossAnswer], ear
             }
         }
     }
+    if !hashed.is_empty() {
+        let kind = LossKind::UnkeyedHashes;
+        if answers.iter().any(|answer| answer.kind == kind) {
+            accepted.insert(kind, LossConsent::Percent(100));
+        } else {
+            questions.push(LossQuestion { answer: LossAnswer { kind, percent: None }, count: hashed.len() as u64 });
+        }
+    }
     let allows_empty_columns = accepted.get(&LossKind::NulledValues) == Some(&LossConsent::Percent(100));
     if let Some(difference) = judge::beyond_tolerance(plan, evidence, allows_empty_columns) {
         return LossVerdict::Refuse(judge::problem(&difference, plan));
@@ -113,7 +150,7 @@ pub fn decide(plan: &Plan, evidence: &TableEvidence, answers: &[LossAnswer], ear
     if questions.is_empty() {
         return LossVerdict::Publish(accepted);
     }
-    LossVerdict::Ask(problem(questions, &found).of(&plan.source.dataset))
+    LossVerdict::Ask(problem(questions, &found, hashed).of(&plan.source.dataset))
 }
 
 fn covers(consent: LossConsent, lost: u64, rows: u64) -> bool {
@@ -132,24 +169,29 @@ fn twice_the_percentage(lost: u64, rows: u64) -> u8 {
     u8::try_from(percent).unwrap_or(u8::MAX).clamp(1, 100)
 }
 
-fn problem(questions: Vec<LossQuestion>, found: &BTreeMap<LossKind, FoundLoss>) -> Problem {
+fn problem(questions: Vec<LossQuestion>, found: &BTreeMap<LossKind, FoundLoss>, hashed: &[String]) -> Problem {
     let mut why = Vec::new();
     for question in &questions {
-        let kind = question.answer.kind;
-        let omissions = &found[&kind].omissions;
-        why.extend(omissions.iter().take(QUOTED).map(ToString::to_string));
+        match found.get(&question.answer.kind) {
+            Some(loss) => why.extend(loss.omissions.iter().take(QUOTED).map(ToString::to_string)),
+            None => why.push(format!("The hash of {} has no key.", hashed.join(", "))),
+        }
         if question.answer.percent.is_some() {
             why.push("That is a larger share than was accepted.".to_owned());
         }
     }
     let cures: Vec<&str> = questions.iter().map(|question| question.answer.kind.how_to_keep()).collect();
     let next = format!(
-        "To keep the data, {}; then retry. To accept the loss, {}",
+        "To prevent the loss, {}; then retry. To accept it, {}",
         cures.join("; "),
         how_to_accept(questions.iter().map(|question| question.answer))
     );
     let why = why.join(" ");
-    Problem::new(Code::LossNotAccepted, "the new table would lack data of its source", why.trim_end_matches('.'), next)
+    let what = match questions[0].answer.kind {
+        LossKind::UnkeyedHashes => "masked values could be found by guessing",
+        _ => "the new table would lack data of its source",
+    };
+    Problem::new(Code::LossNotAccepted, what, why.trim_end_matches('.'), next)
         .with_kind(ProblemKind::Losses { questions })
 }
 

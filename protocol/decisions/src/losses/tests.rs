@@ -23,7 +23,7 @@ fn nulled(count: u64, rows: u64) -> TableEvidence {
 
 fn judged(plan: &Plan, evidence: &TableEvidence, answers: &[&str], earlier: &AcceptedLosses) -> LossVerdict {
     let answers: Vec<LossAnswer> = answers.iter().map(|answer| answer.parse().unwrap()).collect();
-    decide(plan, evidence, &answers, earlier)
+    decide(plan, evidence, &[], &answers, earlier)
 }
 
 fn asked(verdict: &LossVerdict) -> Vec<(String, u64)> {
@@ -145,4 +145,21 @@ fn the_losses_of_release_0_6_have_their_kinds() {
         (LossKind::OverriddenValues, 4, false),
     ];
     assert_eq!(found, expected);
+}
+
+#[test]
+fn a_hash_is_asked_about_unless_the_table_has_published_it() {
+    let plan = |masks: &str| sample(&format!("  schema: {{ mask: [{masks}] }}\n"));
+    let one = plan("{ column: c, with: hash }, { column: i, with: redact }");
+    let two = plan("{ column: c, with: hash }, { column: i, with: hash }");
+    assert_eq!(new_hashes(&one, &[]), ["c"]);
+    assert_eq!(new_hashes(&one, &sample("").target.columns), ["c"]);
+    assert_eq!(new_hashes(&one, &one.target.columns), [""; 0]);
+    let hashed = new_hashes(&two, &one.target.columns);
+    assert_eq!(hashed, ["i"]);
+
+    let answer = "unkeyedHashes".parse().unwrap();
+    let earlier = published(decide(&two, &nulled(0, 10), &hashed, &[answer], &NOTHING));
+    assert!(earlier.contains_key(&LossKind::UnkeyedHashes));
+    assert_eq!(asked(&decide(&two, &nulled(0, 10), &hashed, &[], &earlier)), [("unkeyedHashes".to_owned(), 1)]);
 }

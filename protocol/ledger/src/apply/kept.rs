@@ -7,8 +7,10 @@ use skein_model::defects::{self, Defect};
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::problem::Code;
 use skein_policy::{Policy, Revision};
+use skein_wire::Format;
 
 use crate::entry::AppliedPolicy;
+use crate::fold::Fold as _;
 use crate::migration::{Migration, Phase};
 use crate::policies::PolicyRecord;
 use crate::state::State;
@@ -26,6 +28,11 @@ fn read(version: &AppliedPolicy) -> Option<Policy> {
     serde_json::from_str(&version.document).ok()
 }
 
+fn revision(state: &State, before: Policy, after: Policy) -> Revision {
+    let revision = Revision::of(before, after);
+    if state.format() < Format::INHERITED_MASKS { revision.as_written() } else { revision }
+}
+
 /// A new version of a policy, compared with each version that its migrations are planned under.
 struct Revisions {
     of_version_in_force: Option<Revision>,
@@ -33,8 +40,8 @@ struct Revisions {
 }
 
 impl Revisions {
-    fn of(record: &PolicyRecord, after: &AppliedPolicy) -> Self {
-        let since = |before: &AppliedPolicy| Some(Revision::of(read(before)?, read(after)?));
+    fn of(state: &State, record: &PolicyRecord, after: &AppliedPolicy) -> Self {
+        let since = |before: &AppliedPolicy| Some(revision(state, read(before)?, read(after)?));
         let of_proposed = record.proposed.as_ref().and_then(|version| since(&version.policy));
         Self { of_version_in_force: since(&record.policy), of_proposed }
     }
@@ -48,11 +55,9 @@ impl Revisions {
 /// The published tables for which `policy` has other rules than the version in force.
 pub(super) fn revised_tables(state: &State, record: &PolicyRecord, policy: &AppliedPolicy) -> BTreeSet<MigrationId> {
     let Some((before, after)) = read(&record.policy).zip(read(policy)) else { return BTreeSet::new() };
-    let revision = Revision::of(before.clone(), after.clone());
+    let revision = revision(state, before, after.clone());
     let is_revised = |dataset: &TableName| {
-        after.spec.source.selects(dataset)
-            && !revision.leaves(dataset)
-            && Revision::key(&before, dataset) != Revision::key(&after, dataset)
+        after.spec.source.selects(dataset) && !revision.leaves(dataset) && revision.changes_key(dataset)
     };
     let settled = state.all_migrations_of(record).filter(|one| one.is_settled());
     settled.filter(|one| one.datasets().any(is_revised)).map(|one| one.id).collect()
@@ -63,7 +68,7 @@ impl State {
     #[must_use]
     pub fn kept_by(&self, policy: &AppliedPolicy) -> BTreeMap<MigrationId, Kept> {
         let Some(record) = self.policies.get(&policy.name) else { return BTreeMap::new() };
-        let revisions = Revisions::of(record, policy);
+        let revisions = Revisions::of(self, record, policy);
         let settled = self.all_migrations_of(record).filter(|one| policy.merges && one.is_settled());
         let settled: BTreeSet<&TableName> = settled.flat_map(Migration::datasets).collect();
         let wanted = BTreeSet::from_iter(policy.migrations(|dataset| !settled.contains(dataset)));
@@ -88,7 +93,7 @@ impl State {
         let (mut kept, Some(record)) = (self.kept_by(policy), self.policies.get(&policy.name)) else {
             return BTreeMap::new();
         };
-        let revisions = Revisions::of(record, policy);
+        let revisions = Revisions::of(self, record, policy);
         let current = self.all_migrations_of(record).filter(|one| one.stands_for == record.generation);
         for migration in current {
             if revisions.leave(migration) || migration.phase.is_abandoned() {

@@ -29,7 +29,7 @@ pub use topics::source::{AbsentValue, DeltaNote, IcebergNote, SourceNote};
 pub use topics::target::{IdentifierLoss, TargetNote};
 pub use topics::text::{OrderEvidence, StringReason, TextNote};
 pub use topics::timestamps::TimestampNote;
-pub use topics::warning::{LossCause, LostMask, Warning};
+pub use topics::warning::Warning;
 pub use topics::work::{FileGrouping, TrialNote, WorkNote};
 
 /// The facts of a note, by topic.
@@ -82,7 +82,7 @@ pub enum NoteKind {
         /// The sentence.
         text: String,
     },
-    /// A kind of a later release. Its JSON is kept, so that its document keeps its hash.
+    /// A kind of a later release, or one that this release no longer makes. Its JSON is kept, so that its document keeps its hash.
     #[serde(untagged)]
     Unknown(Value),
 }

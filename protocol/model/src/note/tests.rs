@@ -26,11 +26,10 @@ fn a_document_has_the_kinds_beside_the_sentences() {
 #[test]
 fn nested_kinds_are_read_back() {
     let table = TableName::new("shop", "orders");
-    let mask = LostMask { column: "ssn".to_owned(), exception: 1, cause: LossCause::Shadowed { later: 2 } };
     let notes = Notes::from_iter([
         NoteKind::from(cut()).of_table(&table),
         NoteKind::from(Omission::file(OmissionKind::HiddenFiles, "_old/")).of_table(&table),
-        Warning::LostMask { mask }.into(),
+        Warning::MaskLifted { column: "ssn".to_owned() }.into(),
         RoundNote::Compaction.into(),
         NoteKind::LegacyText { text: "a sentence".to_owned() },
     ]);
@@ -65,6 +64,19 @@ fn kinds_and_facts_of_a_later_release_are_kept() {
     });
     assert!(read(&stored).kinds().all(|kind| matches!(kind, NoteKind::Unknown(_))));
     assert_eq!(json!(read(&stored)), stored);
+}
+
+#[test]
+fn the_warnings_of_release_0_6_about_masks_are_written_back_unchanged() {
+    let mask = json!({"column": "ssn", "exception": 0, "cause": {"kind": "replaced"}});
+    let stored = json!({
+        "notes": ["warning: one", "warning: two"],
+        "noteKinds": [
+            {"topic": "warning", "kind": "lostMask", "mask": mask},
+            {"topic": "warning", "kind": "computedFromMasked", "column": "a", "maskedColumn": "b"},
+        ],
+    });
+    assert_eq!(json!(read(&stored)).to_string(), stored.to_string());
 }
 
 #[test]

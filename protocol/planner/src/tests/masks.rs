@@ -149,3 +149,37 @@ fn other_masks_are_unused_unless_one_table_has_their_column() {
     let for_no_table = "  exceptions: [{ datasets: [x.y], schema: { mask: [{ column: email, with: redact }] } }]\n";
     assert_eq!(unused(for_no_table).unwrap(), ["email"]);
 }
+
+fn plan_of_people(spec: &str) -> Plan {
+    match planned(spec, &people(WHO)) {
+        Planned::Ready(plan) => *plan,
+        Planned::Refused(refusal) => panic!("{refusal:?}"),
+    }
+}
+
+#[test]
+fn a_computed_column_is_masked_whatever_its_type() {
+    let computed = "{ name: login, sql: lower(email) }, { name: number, sql: email, type: int }";
+    let plan =
+        plan_of_people(&format!("  schema: {{ mask: [{{ column: email, with: redact }}], compute: [{computed}] }}\n"));
+    let sql: Vec<_> = plan.target.columns[3..].iter().map(|column| format!("{:?}", column.origin)).collect();
+    assert!(sql[0].contains("THEN '***' END"), "{sql:?}");
+    assert!(sql[1].contains("CASE WHEN FALSE"), "{sql:?}");
+    assert_eq!(plan.target.columns[4].data_type, DataType::Int);
+}
+
+#[test]
+fn a_computed_column_cannot_read_a_masked_value_through_another_one() {
+    let computed = "{ name: login, sql: lower(email) }, { name: again, sql: upper(login) }";
+    let spec = format!("  schema: {{ mask: [{{ column: email, with: redact }}], compute: [{computed}] }}\n");
+    assert!(matches!(planned(&spec, &people(WHO)), Planned::Refused(_)));
+}
+
+#[test]
+fn the_input_of_a_masked_computed_column_is_guarded() {
+    let rules =
+        "compute: [{ name: contact, sql: lower(email) }], mask: [{ column: contact, with: redact }], drop: [email]";
+    let masking = plan_of_people(&format!("  schema: {{ {rules} }}\n")).masking;
+    assert!(masking.guards("email"));
+    assert!(!masking.guards("id"));
+}

@@ -1,4 +1,4 @@
-//! `spec.exceptions`: tables whose column rules extend or replace `spec.schema`, and the masks that they lose by it.
+//! `spec.exceptions`: tables whose column rules extend or replace `spec.schema`.
 
 use std::borrow::Cow;
 
@@ -19,7 +19,7 @@ section! {
         /// The tables that the exception applies to.
         #[schemars(length(min = 1))]
         datasets: Vec<Glob> = some(),
-        /// Whether the rules of `spec.schema` apply too. By default they do not: `schema` replaces all of them, including
+        /// Whether the rules of `spec.schema` apply too. By default they do not: `schema` replaces all of them, except
         /// the masks.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         extends: bool = or_default(),
@@ -94,7 +94,7 @@ impl Exception {
         if self.extends { Cow::Owned(general.extended_by(self)) } else { Cow::Borrowed(&self.schema) }
     }
 
-    fn omits(&self, rule: RuleName<'_>) -> bool {
+    pub(crate) fn omits(&self, rule: RuleName<'_>) -> bool {
         self.without.iter().any(|omitted| omitted.rule == rule.key && same_name(&omitted.column, rule.column))
     }
 

@@ -31,7 +31,7 @@ keys! {
             "with" as "With" => with: MaskWith,
         }
         optional {
-            /// For `keyedHash`: the name of a key in the nodes' `maskingKeys`.
+            /// For `keyedHash`: the name of a key in the nodes' `maskingKeys`, or in the environment of `skein copy`.
             "key" as "Key, for keyedHash" => key: String,
             /// For `keepLast`: how many characters stay, 1 to 64.
             "last" as "Characters, for keepLast" => last: u8 = |node, decoder| {
@@ -48,18 +48,26 @@ keys! {
 choice! {
     /** How a masked value is replaced. */
     MaskWith {
-        /** The value's SHA-256 in hexadecimal. Anyone who can guess a value can confirm it. */
-        Hash = "hash",
-        /** The value's HMAC-SHA256 under a key of the nodes' configuration. */
-        KeyedHash = "keyedHash",
         /** `***` for a string, null for any other type. */
         Redact = "redact",
         /** A `*` for each character but the last few. A value that is no longer than that is masked entirely. */
         KeepLast = "keepLast",
-    } default Hash
+        /** The value's HMAC-SHA256 under a secret key. */
+        KeyedHash = "keyedHash",
+        /** The value's SHA-256 in hexadecimal. It can be reversed by guessing, so it needs `unkeyedHashes` in `accept`. */
+        Hash = "hash",
+        /** No mask: lifts the one that an exception or a computed column would inherit. */
+        Lifted = "none",
+    } default Redact
 }
 
 impl MaskColumn {
+    /// Whether it says that its column is published in clear.
+    #[must_use]
+    pub fn is_lifted(&self) -> bool {
+        self.with == MaskWith::Lifted
+    }
+
     fn sql(&self, value: &str, data_type: &DataType) -> String {
         let is_string = matches!(data_type, DataType::String | DataType::Char { .. } | DataType::Varchar { .. });
         let text = if is_string { format!("({value})") } else { format!("CAST({value} AS string)") };
@@ -69,12 +77,14 @@ impl MaskColumn {
             (MaskWith::KeyedHash, _) => {
                 format!("{KEYED_HASH}({hashed}, {})", quote_text(self.key.as_deref().unwrap_or_default()))
             }
-            (MaskWith::Redact, _) if is_string => format!("CASE WHEN {text} IS NOT NULL THEN '***' END"),
-            (MaskWith::Redact, _) => format!("CASE WHEN FALSE THEN {value} END"),
             (MaskWith::KeepLast, last) => format!(
                 "CASE WHEN length({text}) > {last} THEN concat(repeat('*', length({text}) - {last}), substr({text}, -{last})) \
                  ELSE repeat('*', length({text})) END"
             ),
+            (MaskWith::Redact | MaskWith::Lifted, _) if is_string => {
+                format!("CASE WHEN {text} IS NOT NULL THEN '***' END")
+            }
+            (MaskWith::Redact | MaskWith::Lifted, _) => format!("CASE WHEN FALSE THEN {value} END"),
         }
     }
 }
@@ -90,13 +100,14 @@ impl ColumnRule for MaskColumn {
 
     fn lower(&self, columns: &mut Projection<'_>) -> Result<(), NotLowered> {
         let column = columns.field(&self.column)?;
-        if column.cast.is_some() {
+        if column.cast.is_some() && self.with != MaskWith::Redact {
             return Err(NotLowered::unfit(
                 "the column gets a stated type too",
                 "take the type out: the mask decides it",
             ));
         }
-        let masked = Expression::of_plan(&self.sql(&column.sql(), &column.data_type), Kind::Row)
+        let published_type = column.cast.as_ref().unwrap_or(&column.data_type);
+        let masked = Expression::of_plan(&self.sql(&column.sql(), published_type), Kind::Row)
             .map_err(|errors| NotLowered::unfit(errors.to_string(), "simplify the column's expression"))?;
         let (sql, data_type) = columns.typed(&masked)?;
         let column = columns.field(&self.column)?;

@@ -98,7 +98,8 @@ schema_rules! {
     /// Computes columns from SQL expressions. New columns come after the source's columns.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     compute: ComputeColumn,
-    /// Masks columns, or fields of structs. Null stays null.
+    /// Masks columns, or fields of structs. Null stays null. Exceptions, and computed columns that read a masked one, inherit
+    /// the mask.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     mask: MaskColumn,
     /// Adds columns that have the same value in every row. They come last, in this order.

@@ -31,6 +31,14 @@ keys! {
     }
 }
 
+impl RenameColumn {
+    /// The new name, after that of the struct if a field is renamed.
+    pub(crate) fn new_path(&self) -> String {
+        let parent = self.from.rsplit_once('.').filter(|_| !self.to.is_empty());
+        parent.map_or_else(|| self.to.clone(), |(parent, _)| format!("{parent}.{}", self.to))
+    }
+}
+
 impl ColumnRule for RenameColumn {
     fn column(&self) -> &str {
         &self.from

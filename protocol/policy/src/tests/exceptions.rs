@@ -3,7 +3,7 @@
 use skein_model::ids::TableName;
 
 use super::minimal;
-use crate::{Addition, Draft, EditScope, Policy, PolicyChange, PolicyEdit, SchemaRules, parse};
+use crate::{Addition, Draft, EditScope, Policy, PolicyChange, PolicyEdit, Revision, SchemaRules, parse};
 
 const MASK: &str = "mask: [{ column: ssn, with: hash }]";
 const CAST: &str = "cast: [{ column: n, type: int }]";
@@ -57,23 +57,64 @@ fn an_exception_that_contradicts_the_general_rules_is_refused() {
     }
 }
 
+/// The masks of table `a.t`, each as `column=with`.
+fn masks(general: &str, exceptions: &str) -> String {
+    let spec = policy(general, exceptions).spec;
+    let all: Vec<_> = spec.schema_of(&table()).mask.iter().map(|one| format!("{}={}", one.column, one.with)).collect();
+    all.join(" ")
+}
+
 #[test]
-fn every_mask_that_an_exception_drops_is_named() {
-    let shadowed =
-        "extends: true }, { datasets: ['a.*'], extends: true, schema: { mask: [{ column: pin, with: hash }] }";
-    for (own, lost, is_linted) in [
-        ("schema: { drop: [x] }", Some("ssn"), true),
-        ("schema: { drop: [ssn.part] }", Some("ssn"), true),
-        ("schema: { drop: [SSN] }", None, false),
-        ("schema: { mask: [{ column: ssn, with: redact }] }", None, false),
-        ("extends: true", None, false),
-        ("extends: true, without: [{ rule: mask, column: ssn }]", Some("ssn"), false),
-        (shadowed, Some("pin"), true),
+fn an_exception_keeps_every_mask_that_it_does_not_lift() {
+    let shadowed = "schema: {} }, { datasets: ['a.*'], schema: { mask: [{ column: pin, with: redact }] }";
+    let lifted_later = "schema: {} }, { datasets: ['a.*'], schema: { mask: [{ column: ssn, with: none }] }";
+    for (own, expected) in [
+        ("schema: { drop: [x] }", "ssn=hash"),
+        ("schema: { drop: [ssn.part] }", "ssn=hash"),
+        ("schema: { drop: [SSN] }", ""),
+        ("schema: { mask: [{ column: ssn, with: redact }] }", "ssn=redact"),
+        ("schema: { rename: [{ from: ssn, to: number }] }", "ssn=hash"),
+        ("schema: { rename: [{ from: number, to: ssn }] }", "ssn=hash number=hash"),
+        ("schema: { drop: [ssn], compute: [{ name: copy, sql: trim(ssn) }] }", "copy=hash"),
+        (shadowed, "pin=redact ssn=hash"),
+        (lifted_later, "ssn=hash"),
+        ("schema: { mask: [{ column: SSN, with: none }] }", ""),
+        ("extends: true, schema: { mask: [{ column: ssn, with: none }], compute: [{ name: c, sql: ssn }] }", ""),
+        ("extends: true, without: [{ rule: mask, column: ssn }]", ""),
     ] {
-        let spec = policy(MASK, &format!("{{ datasets: [a.t], {own} }}")).spec;
-        assert_eq!(spec.lost_masks(&table()).first().map(|mask| mask.column.as_str()), lost, "{own}");
-        assert_eq!(spec.warnings().len(), usize::from(is_linted), "{own}");
+        assert_eq!(masks(MASK, &format!("{{ datasets: [a.t], {own} }}")), expected, "{own}");
     }
+}
+
+#[test]
+fn a_computed_column_inherits_a_mask_that_hides_all_that_it_reads() {
+    let written =
+        "{ column: ssn, with: hash }, { column: card, with: keepLast, last: 4 }, { column: who.mail, with: redact }";
+    for (rule, own, expected) in [
+        ("sql: lower(SSN)", "", Some("hash")),
+        ("sql: ssn, type: int", "", Some("redact")),
+        ("sql: 'substr(card, 1, 8)'", "", Some("redact")),
+        ("sql: 'concat(ssn, who.mail)'", "", Some("redact")),
+        ("sql: who", "", Some("redact")),
+        ("sql: 'labels[ssn]'", "", Some("hash")),
+        ("sql: who.country", "", None),
+        ("sql: ssn", ", { column: new, with: keepLast, last: 2 }", Some("keepLast")),
+        ("sql: ssn", ", { column: new, with: none }", None),
+    ] {
+        let all = masks(&format!("mask: [{written}{own}], compute: [{{ name: new, {rule} }}]"), "");
+        assert_eq!(all.split_once("new=").map(|(_, with)| with), expected, "{rule}{own}");
+    }
+}
+
+#[test]
+fn a_new_mask_revises_the_tables_of_an_exception_except_in_an_old_ledger() {
+    let exception = "{ datasets: [a.t], schema: { drop: [x] } }";
+    let revision = Revision::of(policy("", exception), policy(MASK, exception));
+    assert!(!revision.leaves(&table()));
+    assert!(revision.changes_key(&table()));
+    let revision = revision.as_written();
+    assert!(revision.leaves(&table()));
+    assert!(!revision.changes_key(&table()));
 }
 
 #[test]

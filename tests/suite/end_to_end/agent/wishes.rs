@@ -44,7 +44,7 @@ fn a_wish_changes_the_file_by_adding_lines_and_the_table_is_as_wished() {
     let written = fs::read_to_string(&file).unwrap();
     let mut lines = written.split_inclusive('\n');
     assert!(FILE.split_inclusive('\n').all(|line| lines.any(|kept| kept == line)), "{written}");
-    cli.apply(&written);
+    cli.apply(&format!("{written}  accept: [unkeyedHashes]\n"));
     let rows = world.outside(&["rows"])["crm.people"].as_array().unwrap().clone();
     let is_right = |row: &Value| {
         row[0].as_i64() >= Some(40)

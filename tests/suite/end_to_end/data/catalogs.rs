@@ -8,6 +8,7 @@ use super::UNATTENDED;
 const PEOPLE: &str = "crm.people";
 const ROWS: &str = "SELECT i AS id, 'ann' || i || '@example.org' AS mail, 'x' || i AS ssn, { town: 'Lund' } AS home, 1 AS old FROM range(20) t(i)";
 const RULES: &str = "filter: id < 15
+accept: [unkeyedHashes]
 schema:
   rename: [{ from: mail, to: email }, { from: home, to: address }]
   mask: [{ column: ssn, with: hash }]

@@ -8,6 +8,7 @@ mod exports;
 mod iceberg;
 mod large_text;
 mod losses;
+mod masks;
 mod overlapping;
 mod pipelines;
 mod removals;

@@ -5,7 +5,7 @@ use skein_tests::{Cli, Options, World, contents, policy, until};
 
 use super::{PEOPLE, applied, into, people, rows};
 
-const MASK: &str = "schema: { mask: [{ column: ssn, with: hash }] }";
+const MASK: &str = "schema: { mask: [{ column: ssn, with: hash }] }\naccept: [unkeyedHashes]";
 
 /// Everything that a command prints.
 fn said(cli: &Cli, command: &[&str], policy: &str) -> String {
@@ -21,30 +21,20 @@ fn assert_has(text: &str, parts: &[&str]) {
 }
 
 #[test]
-fn an_exception_that_drops_a_mask_is_the_first_thing_said_and_one_that_extends_keeps_it() {
+fn an_exception_keeps_a_mask_unless_it_lifts_it_and_the_plan_says_so() {
     let world = World::with(&[("crm.db/a/part-0", PEOPLE), ("crm.db/b/part-0", PEOPLE)]);
     let node = world.start();
-    let rules =
-        format!("{MASK}\nexceptions: [{{ datasets: ['crm.*'], schema: {{ rename: [{{ from: id, to: pid }}] }} }}]");
-    let replacing = policy("old", "crm.a", &rules);
-    let commands: [&[&str]; 6] = [
-        &["lint", "-"],
-        &["plan", "-"],
-        &["apply", "-"],
-        &["approvals"],
-        &["approve", "crm.a", "--yes"],
-        &["report", "crm.a", "--verbose"],
-    ];
-    for command in commands {
-        let answer = node.cli.run_with(command, &replacing);
-        // Only the verdict may come before it.
-        let first: String = [&answer.stdout, &answer.stderr].iter().flat_map(|text| text.lines().take(2)).collect();
-        assert_has(&first, &["warning", "does not mask column ssn"]);
-        node.cli.rest();
-    }
+    let rules = |own: &str| format!("{MASK}\nexceptions: [{{ datasets: ['crm.*'], schema: {{ {own} }} }}]");
+    let lifting = policy("old", "crm.a", &rules("mask: [{ column: ssn, with: none }]"));
+    assert_has(&said(&node.cli, &["plan", "-"], &lifting), &["! ssn", "its mask is lifted"]);
+    node.cli.run_with(&["apply", "-"], &lifting).ended_with(0);
+    node.cli.rest();
+    assert_has(&said(&node.cli, &["approve", "crm.a", "--yes"], ""), &["its mask is lifted"]);
+    node.cli.rest();
     assert_eq!(rows(&world, "crm.a")[0][2], "secret-900000");
 
-    node.cli.migrate(&policy("new", "crm.b", &rules.replace("'],", "'], extends: true,")));
+    let keeping = rules("rename: [{ from: id, to: pid }], compute: [{ name: copy, sql: lower(ssn) }]");
+    node.cli.migrate(&policy("new", "crm.b", &keeping));
     assert!(!json!(rows(&world, "crm.b")).to_string().contains("secret-"));
     assert_eq!(world.tables()["crm.b"]["columns"]["pid"], "long");
 
@@ -118,12 +108,13 @@ fn a_malformed_line_discloses_no_masked_value() {
     });
     world.describe(&json!({ "database": "crm", "tables": { "one": table, "all": table, "shifted": table } }));
     let node = world.start();
-    let cast = "schema: { mask: [{ column: ssn, with: hash }], cast: [{ column: n, type: int }] }";
-    let accepting = format!("{MASK}\naccept: [nulledValues]");
+    let cast = "schema: { mask: [{ column: ssn, with: redact }], cast: [{ column: n, type: int }] }";
+    let rejecting = format!("{MASK}\nrejects: {{ maxPercent: 10 }}");
     let mut all = String::new();
     for (name, table, rules, phase, code) in [
-        ("one", "crm.one", accepting.as_str(), "committed", ""),
-        ("all", "crm.all", MASK, "paused", "TOLERANCE_EXCEEDED"),
+        ("one", "crm.one", rejecting.as_str(), "committed", ""),
+        ("stopped", "crm.all", MASK, "quarantined", "VALUE_INVALID"),
+        ("all", "crm.all", "schema: { drop: [ssn] }", "paused", "TOLERANCE_EXCEEDED"),
         ("failing", "crm.shifted", cast, "quarantined", "CAST_FAILED"),
         ("rejecting", "crm.shifted", &format!("{cast}\nrejects: {{ maxPercent: 10 }}"), "committed", ""),
     ] {

@@ -29,6 +29,7 @@ fn after_masking_no_original_value_is_in_the_lake_the_node_s_folder_logs_reports
     let rules = |more: &str| {
         format!(
             "schema:\n  {MASKS}\n  {more}\nclean: [{{ keepOne: {{ key: [ssn], orderBy: [{{ column: id }}] }} }}]
+accept: [unkeyedHashes]
 validate: {{ final: [count, checksum, nulls, minmax, spark64] }}"
         )
     };
@@ -37,7 +38,7 @@ validate: {{ final: [count, checksum, nulls, minmax, spark64] }}"
             "name: {name}.people, partitioning: [{{ column: ssn, transform: 'truncate[1]' }}], sortBy: [{{ column: email }}]"
         )
     };
-    let failing = "compute: [{ name: number, sql: ssn, type: int }]";
+    let failing = "  - { column: number, with: none }\n  compute: [{ name: number, sql: ssn, type: int }]";
     let policies = [
         ("good", rules(""), "committed", ""),
         ("rejecting", format!("{}\nrejects: {{ maxPercent: 100 }}", rules(failing)), "committed", ""),

@@ -97,7 +97,7 @@ function Wish({ root }: { root: string }): JSX.Element {
         <TextField
           label="What should change?"
           secondaryLabel="empty for suggestions"
-          placeholder="lower-case e-mails, hash ssn"
+          placeholder="lower-case e-mails, redact ssn"
           value={wish}
           onChange={setWish}
         />

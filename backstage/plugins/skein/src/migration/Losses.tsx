@@ -21,8 +21,10 @@ export function Losses({ detail: { row, problem } }: { detail: MigrationDetail }
           destructive
         >
           <Text as="p">
-            All tables of policy {row.policy} are published with this kind of loss. That data is gone once their sources
-            are deleted. The answer becomes a new version of the policy, which may need an approval.
+            {answer === 'unkeyedHashes'
+              ? `All tables of policy ${row.policy} may be published with hashes that can be reversed by guessing.`
+              : `All tables of policy ${row.policy} are published with this kind of loss. That data is gone once their sources are deleted.`}{' '}
+            The answer becomes a new version of the policy, which may need an approval.
           </Text>
         </Ask>
       ))}

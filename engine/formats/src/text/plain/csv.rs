@@ -219,7 +219,12 @@ impl CsvRows {
                 account.lines.empty += 1;
                 continue;
             }
-            let scanned = match self.block.scan(text.unread(), text.line(), &self.dialect, self.width, limits) {
+            // Only the parser counts the fields of a row.
+            let scanned = match account.field_check {
+                None => self.block.scan(text.unread(), text.line(), &self.dialect, self.width, limits),
+                Some(_) => None,
+            };
+            let scanned = match scanned {
                 Some(scanned) => Some(scanned),
                 None => self.parse(text, account)?,
             };
@@ -289,6 +294,9 @@ impl CsvRows {
                 self.width,
                 char::from(self.dialect.separator)
             );
+            return self.set_aside(text, lines, &why, account).map(|()| None);
+        }
+        if let Err(why) = account.check_fields(found, self.width) {
             return self.set_aside(text, lines, &why, account).map(|()| None);
         }
         self.block.fields.resize(self.width, CsvField::default());

@@ -55,8 +55,6 @@ struct Group {
     submitted_by: String,
     rule: Approval,
     version: Option<PendingVersion>,
-    /// The masks that its exceptions drop, also for tables beyond the page.
-    lost_masks: Vec<String>,
     /// The plans whose diffs are grouped.
     rows: Vec<ApprovalRow>,
     /// How many of them are listed.
@@ -85,11 +83,6 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Appr
                     submitted_by: waiting.record.applied_by.clone(),
                     rule: waiting.rule,
                     version: pending_version(state, &visitor.caller, waiting.record),
-                    lost_masks: api
-                        .core
-                        .parsed_version(waiting.record.newest())
-                        .map(|one| one.spec.mask_warnings())
-                        .unwrap_or_default(),
                     count: waiting.plans.len(),
                     bytes: waiting
                         .plans
@@ -273,7 +266,6 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
     html! {
         section.card.waiting aria-label={ "Policy " (policy) } {
             h2 { (policy_link(policy)) }
-            (warnings(&group.lost_masks))
             @if let Some(version) = &group.version { (versions::describe(version)) }
             p { (shown::counted(*count as u64, "plan")) ", " (shown::bytes(group.bytes)) "." }
             p.hint { "Submitted by " (group.submitted_by) ". " (who_approves(group.rule, &group.team, Some(&group.submitted_by))) }

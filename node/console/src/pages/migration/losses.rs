@@ -39,8 +39,7 @@ pub(crate) async fn accept(Visit(api, visitor): Visit, Path(name): Path<String>,
         address: &format!("{back}/accept"),
         title: format!("Accept {answer} for all tables of policy {}?", row.policy),
         does: &format!(
-            "The tables are published without their {}. That data is gone once their sources are deleted. The answer \
-             becomes a new version of the policy, which may need an approval.",
+            "The tables lose {}. The answer becomes a new version of the policy, which may need an approval.",
             LossQuestion { answer, count: 0 }
         ),
         button: "Accept the loss",

@@ -75,7 +75,7 @@ pub(super) fn card(api: &Api, visitor: &Visitor, policy: &PolicyRow) -> Markup {
             (visitor.form_start())
             (hidden("policy", &policy.name))
             div.grows { label for="wish" { "What should change? Leave it empty for suggestions from the data" }
-                input #wish name="wish" maxlength=(MAX_WISH_CHARS) placeholder="lower-case e-mails, hash ssn"; }
+                input #wish name="wish" maxlength=(MAX_WISH_CHARS) placeholder="lower-case e-mails, redact ssn"; }
             button type="submit" { "Ask the agent" }
         } }
     } } }

@@ -330,7 +330,7 @@ impl Worker {
             };
             earlier = omissions::consent(&first, outcome.accepted_losses(), &[]);
         }
-        Ok(losses::decide(plan, evidence, &answers(&self.core, &migration), &earlier))
+        Ok(losses::decide(plan, evidence, &outcome.new_hashes, &answers(&self.core, &migration), &earlier))
     }
 
     /// The entry for evidence that is not good.

@@ -79,7 +79,6 @@ impl RulesInForce {
         let revised = revise(policy, &self.plan, masking_keys);
         let mut table = PublishedTable::unchanged(migration);
         table.changes = difference::changes(&self.plan, &revised.plan);
-        table.warnings = skein_planner::mask_warnings(policy, &revised.plan);
         let is_outdated = !table.changes.is_empty()
             || !revised.problems.is_empty()
             || self.plan.masking.keys != revised.plan.masking.keys

@@ -3,13 +3,10 @@
 use serde::{Deserialize, Deserializer};
 
 use crate::ids::TableName;
-use crate::note::{
-    ComparisonNote, LossCause, LostMask, NoteKind, Notes, RoundNote, StoredNotes, TimestampNote, TrialNote, Warning,
-};
+use crate::note::{ComparisonNote, NoteKind, Notes, RoundNote, StoredNotes, TimestampNote, TrialNote, Warning};
 use crate::omission::{Omission, OmissionKind};
 
-const PARSERS: [fn(&str) -> Option<NoteKind>; 10] = [
-    lost_mask,
+const PARSERS: [fn(&str) -> Option<NoteKind>; 9] = [
     other_warning,
     missing_column,
     missing_column_of_0_4,
@@ -39,21 +36,6 @@ fn merged(sentence: &str) -> Option<NoteKind> {
     let (table, note) = sentence.split_once(": ")?;
     let table: TableName = table.parse().ok()?;
     Some(known(note)?.of_table(&table))
-}
-
-fn lost_mask(sentence: &str) -> Option<NoteKind> {
-    let rest = sentence.strip_prefix("warning: the policy does not mask column ")?;
-    let (column, rest) = rest.rsplit_once(" in the tables of spec.exceptions[")?;
-    let (exception, cause) = rest.split_once("], ")?;
-    let cause = if let Some(later) = cause.strip_prefix("which matches before spec.exceptions[") {
-        LossCause::Shadowed { later: later.split_once(']')?.0.parse().ok()? }
-    } else if cause.starts_with("whose `without`") {
-        LossCause::Omitted
-    } else {
-        LossCause::Replaced
-    };
-    let mask = LostMask { column: column.to_owned(), exception: exception.parse().ok()?, cause };
-    Some(Warning::LostMask { mask }.into())
 }
 
 fn other_warning(sentence: &str) -> Option<NoteKind> {

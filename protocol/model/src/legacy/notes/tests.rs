@@ -14,29 +14,7 @@ fn assert_kind(sentence: &str, expected: impl Into<NoteKind>) {
 }
 
 #[test]
-fn a_lost_mask_is_found_with_its_cause() {
-    for (words, cause) in [
-        (
-            "which replaces spec.schema and drops its mask: the values are published in clear. To keep the mask, add \
-             `extends: true` to the exception",
-            LossCause::Replaced,
-        ),
-        ("whose `without` names the mask: the values are published in clear", LossCause::Omitted),
-        (
-            "which matches before spec.exceptions[3] and lacks its mask: the values are published in clear. To keep the mask, \
-             repeat it",
-            LossCause::Shadowed { later: 3 },
-        ),
-    ] {
-        assert_kind(
-            &format!("warning: the policy does not mask column ssn in the tables of spec.exceptions[1], {words}"),
-            Warning::LostMask { mask: LostMask { column: "ssn".to_owned(), exception: 1, cause } },
-        );
-    }
-}
-
-#[test]
-fn any_other_warning_stays_a_warning() {
+fn a_warning_stays_a_warning() {
     assert_kind(
         "warning: column a is computed from the original values of the masked column b",
         Warning::Other { text: "column a is computed from the original values of the masked column b".to_owned() },

@@ -1,7 +1,5 @@
 //! Notes that an approver must not miss.
 
-use serde::{Deserialize, Serialize};
-
 use crate::ids::{ConnectionName, TableName};
 use crate::note::phrases::{optional, quoted};
 use crate::shown;
@@ -14,7 +12,7 @@ sentences! {
             "the default of column {column} reads like a call, and every row gets that very string: {default:?}. To \
              compute a value, use schema.compute",
         ),
-        LostMask { mask: LostMask } => ("{mask}"),
+        MaskLifted { column: String } => ("column {column} is published in clear, because the policy lifts its mask"),
         DuplicatesWithoutColumn { column: String } => (
             "dropDuplicates also removes rows that differ only in the dropped column {column}, which cannot be read",
         ),
@@ -25,9 +23,6 @@ sentences! {
         OrderedByStrings { column: String } => (
             "duplicates are ordered by the strings of column {column}, so 10 comes before 9. Cast the column to a number or a time, \
              or to a string if that order is right",
-        ),
-        ComputedFromMasked { column: String, masked_column: String } => (
-            "column {column} is computed from the original values of the masked column {masked_column}",
         ),
         CreationForbidden { connection: ConnectionName, database: String } => (
             "the catalog forbids Skein to create tables; try `skein connections check {connection} --database \
@@ -84,32 +79,4 @@ sentences! {
         ChangedInReading { change: String } => ("{change}"),
         Other { text: String } => ("{text}"),
     }
-}
-
-sentences! {
-    /// The way in which an exception loses a mask.
-    #[derive(Copy)]
-    pub enum LossCause {
-        Replaced => (
-            "which replaces spec.schema and drops its mask: the values are published in clear. To keep the mask, \
-             add `extends: true` to the exception",
-        ),
-        Omitted => ("whose `without` names the mask: the values are published in clear"),
-        Shadowed { later: usize } => (
-            "which matches before spec.exceptions[{later}] and lacks its mask: the values are published in clear. \
-             To keep the mask, repeat it",
-        ),
-    }
-}
-
-/// A mask that does not reach the tables of an exception.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, derive_more::Display)]
-#[display("the policy does not mask column {column} in the tables of spec.exceptions[{exception}], {cause}")]
-pub struct LostMask {
-    /// The column that the mask names.
-    pub column: String,
-    /// The position of the exception in `spec.exceptions`.
-    pub exception: usize,
-    /// Why the exception lacks the mask.
-    pub cause: LossCause,
 }

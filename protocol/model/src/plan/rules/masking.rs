@@ -13,6 +13,7 @@ use crate::plan::{Origin, Plan, PlanSource};
 use crate::problem::Problem;
 use crate::shown;
 use crate::source::SourceFormat;
+use crate::types::is_same_name;
 
 /// The part of a plan that keeps values secret.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -22,19 +23,28 @@ pub struct Masking {
     pub hidden: Vec<String>,
     /// The fingerprint of each key of a keyed hash. A node with another key under that name refuses the work.
     pub keys: BTreeMap<String, String>,
+    /// Other source columns with masked values: the inputs of masked computed columns, and masked columns that are dropped.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub inputs: Vec<String>,
 }
 
 impl Masking {
     /// Whether nothing is masked.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.hidden.is_empty() && self.keys.is_empty()
+        self.hidden.is_empty() && self.keys.is_empty() && self.inputs.is_empty()
     }
 
     /// Whether a source column is masked.
     #[must_use]
     pub fn hides(&self, column: &str) -> bool {
         self.hidden.iter().any(|hidden| hidden == column)
+    }
+
+    /// Whether the values of a source column must not move into another column.
+    #[must_use]
+    pub fn guards(&self, column: &str) -> bool {
+        self.hidden.iter().chain(&self.inputs).any(|name| is_same_name(name, column))
     }
 
     /// The mask of a source column as a policy names it, such as `keepLast 4`, if `sql` is exactly that mask's expression. A table's

@@ -9,10 +9,6 @@ use crate::notes::shown_note;
 pub(super) fn lines(plan: &Plan) -> Vec<DiffLine> {
     let mut lines: Vec<DiffLine> = plan.omissions.sentences().into_iter().map(omitted).collect();
     for note in plan.notes.iter().filter(|note| !note.kind().repeats(&plan.omissions)) {
-        if let NoteKind::Warning(Warning::LostMask { mask }) = note.kind() {
-            let text = format!("not masked, because of spec.exceptions[{}]", mask.exception);
-            lines.push(DiffLine::new(DiffSign::Warning, DiffKind::Mask, &mask.column, text));
-        }
         lines.extend(quoted(note));
     }
     lines
@@ -27,11 +23,14 @@ fn quoted(note: &Note) -> Option<DiffLine> {
     match note.kind().unmerged() {
         // A plan of format 8 has its omissions only as notes.
         NoteKind::Omission(_) => Some(omitted(note.to_string())),
-        // The first two are among the warnings of the table's row, and the third only affects speed.
-        NoteKind::Warning(
-            Warning::LostMask { .. } | Warning::ClearValuesRemain { .. } | Warning::TinyPartitions { .. },
-        ) => None,
+        NoteKind::Warning(Warning::MaskLifted { column }) => {
+            Some(DiffLine::new(DiffSign::Warning, DiffKind::Mask, column, "published in clear: its mask is lifted"))
+        }
+        // The first is among the warnings of the table's row, and the second only affects speed.
+        NoteKind::Warning(Warning::ClearValuesRemain { .. } | Warning::TinyPartitions { .. }) => None,
+        // An unknown kind may be a warning of another release.
         NoteKind::Warning(_)
+        | NoteKind::Unknown(_)
         | NoteKind::Columns(
             ColumnNote::AbsentFromFiles { .. }
             | ColumnNote::InvalidBytes { .. }

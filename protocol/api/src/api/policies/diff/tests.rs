@@ -65,6 +65,19 @@ fn a_struct_with_one_masked_field_is_not_called_masked() {
 }
 
 #[test]
+fn an_inherited_mask_and_a_lifted_one_have_lines() {
+    let with = |more: &str| {
+        let masks = format!("mask: [{{ column: email, with: redact }}{more}]");
+        plan(&format!("schema: {{ compute: [{{ name: low, sql: lower(email) }}], {masks} }}"))
+    };
+    let (inherited, lifted) = (with(""), with(", { column: low, with: none }"));
+    let has = |diff: PlanDiff, line: &str| assert!(said(&diff).iter().any(|one| one.contains(line)), "{diff:?}");
+    has(PlanDiff::of(&inherited), "+ low: string, computed as lower(`email`), masked (redact)");
+    has(PlanDiff::of(&lifted), "! low: published in clear: its mask is lifted");
+    has(PlanDiff::since(&difference(&inherited, &lifted)), "lifts its mask");
+}
+
+#[test]
 fn a_skipped_mask_and_a_reading_option_have_lines() {
     let mut plan = plan("schema: { mask: [{ column: e_mail, with: hash, ifMissing: skip }] }");
     plan.source.reading.subfolders = true;

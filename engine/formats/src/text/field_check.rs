@@ -1,0 +1,65 @@
+//! Finds the lines in which a masked value may have moved into another column.
+//!
+//! Take the columns `name`, `email` and `city`, with a mask on `email`. The line `Berg, Anna,anna@example.org,Bern` has the address in
+//! `city`, and `anna@example.org,Bern` has it in `name`. But `Li,li@example.org` may only be older than the column `city`. One line
+//! cannot tell, so a short line is accepted if nearly all lines at the start of its file are equally short.
+
+use std::collections::BTreeMap;
+
+/// The check of one file.
+#[derive(Debug, Clone)]
+pub struct FieldCheck {
+    /// Whether a column without a mask comes before a masked one.
+    has_clear_before: bool,
+    /// Whether one comes after a masked one.
+    pub(super) has_clear_after: bool,
+    /// The lines by their number of fields. Present during the sample, in which every line passes.
+    sample: Option<BTreeMap<usize, usize>>,
+    /// The number of fields that the sample has agreed on.
+    usual: Option<usize>,
+}
+
+impl FieldCheck {
+    /// Begins with the sample. `masked` has an item for each column; files with a header may have them in any order.
+    #[must_use]
+    pub fn new(masked: &[bool], has_header: bool) -> Self {
+        let has_pair = |pair: [bool; 2]| has_header || masked.windows(2).any(|neighbours| neighbours == pair);
+        Self {
+            has_clear_before: has_pair([false, true]),
+            has_clear_after: has_pair([true, false]),
+            sample: Some(BTreeMap::new()),
+            usual: None,
+        }
+    }
+
+    /// Ends the sample. Three in four lines must agree, and not on a single field, which points to another separator.
+    pub fn end_sample(&mut self) {
+        let sample = self.sample.take().unwrap_or_default();
+        let lines: usize = sample.values().sum();
+        self.usual =
+            sample.into_iter().find(|(fields, count)| *fields > 1 && count * 4 >= lines * 3).map(|usual| usual.0);
+    }
+
+    /// Checks a line that has `found` fields for so many `columns`.
+    pub(super) fn line(&mut self, found: usize, columns: usize) -> Result<(), String> {
+        if let Some(sample) = &mut self.sample {
+            *sample.entry(found).or_default() += 1;
+            return Ok(());
+        }
+        let expected = self.usual.unwrap_or(columns).min(columns);
+        if found > expected || found < expected && self.has_clear_before {
+            return Err(format!(
+                "the number of its fields is {found} instead of {expected}, so a masked value may be in another column"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Checks a struct that has `found` parts for so many `fields`.
+    pub(super) fn nested(&self, found: usize, fields: usize) -> Result<(), String> {
+        if found > fields && self.sample.is_none() {
+            return Err("a struct has surplus fields, so a masked value may be in another field".to_owned());
+        }
+        Ok(())
+    }
+}
