@@ -56,7 +56,7 @@ const notified = (name, title) =>
 
 async function readsDiff(person) {
   await person.seesItem('Changes', /^- owner/);
-  await person.seesItem('Changes', /^- dropDuplicates/);
+  await person.seesItem('Changes', /^- +exact duplicates/);
   await person.sees('Sample rows of podcasts.');
   assert.equal(await person.page.getByText('CREATE TABLE').count(), 0);
 }
@@ -316,11 +316,11 @@ step('a template plans and applies as the person who runs it', async () => {
   for (const [name, why] of [
     ['vera', /FORBIDDEN/],
     ['ivan', /PORTAL_FORBIDDEN/],
-    ['olga', /The policy ratings exists/],
+    ['olga', /a policy of this name exists/],
   ]) {
     const { body } = await portal.call(name, '/scaffolder/v2/tasks', {
       templateRef: 'template:default/migrate-to-iceberg',
-      values,
+      values: { ...values, tables: 'podcasts.shows' },
     });
     const task = `/scaffolder/v2/tasks/${body.id}`;
     await until('the task fails', async () => (await portal.call(name, task)).body.status === 'failed', 200);
@@ -440,36 +440,38 @@ step('the primary buttons take a stuck table through its fix and a second approv
   await paul.press('Reject version 3');
   await paul.confirm('continue under version 2');
   await paul.sees('Version 3 of policy guests was rejected by paul');
+  await paul.page.getByText('All versions').click();
+  await paul.seesRow('Versions', /rejected by paul/);
   await paul.screenshot('version-rejected');
 
   await olga.page.goto('/migrations/new');
   await olga.press(/^Edit as YAML/);
   await olga.type('YAML', JSON.stringify(document));
   await olga.pressPrimary('Show plans');
+  await olga.sees('The policy guests exists');
+  await olga.press('change that policy', 'link');
+  await olga.sees('Change policy guests');
+  await olga.type('YAML', JSON.stringify(document));
+  await olga.pressPrimary('Show plans');
   await olga.sees('target column origin');
   await olga.seesItem('Changes to the policy', /spec.schema.add.*origin/);
   await olga.screenshot('revision');
-  await olga.pressPrimary('Replace the policy');
+  await olga.type(/^Reason/, 'to tell the sources apart');
+  await olga.pressPrimary('Submit');
+  await olga.sees('to tell the sources apart');
   await olga.sees('It differs from version 2, which is in force');
   await olga.screenshot('version-pending');
   await olga.press(/guests.people/, 'row');
   await olga.seesPhase('Published');
   await olga.press('Sync now');
 
-  await paul.pressPrimary('Review the plan');
-  await paul.seesItem('Changes', /^~ born/);
-  await paul.seesItem('Since the last approval', /^\+ origin/);
-  assert.doesNotMatch(await paul.page.getByRole('list', { name: 'Since the last approval' }).innerText(), /born/);
-  await paul.sees('1985-02-17');
-  await paul.seesItem('Changes to the policy', /origin/);
-  await paul.screenshot('second-approval');
-  await paul.pressPrimary('Approve');
+  await paul.pressPrimary('Review the change');
+  await paul.inspect('version', () => paul.seesItem('Changes to the policy', /origin/));
+  await paul.sees('Published tables that get new rules');
+  await paul.pressPrimary('Approve version 4');
   await paul.page.getByRole('dialog').getByRole('list', { name: 'Changes to the policy' }).waitFor();
   await paul.screenshot('version-dialog');
-  await paul.page.goto('/migrations/approvals/guests');
-  await paul.inspect('version', () => paul.seesItem('Changes to the policy', /origin/));
-  await paul.pressPrimary('Approve version 4 and 1 plan');
-  await paul.confirm('guests.people');
+  await paul.confirm('takes effect');
   await paul.sees('Version 4 is in force, approved by paul.');
   await paul.press(/guests.people/, 'row');
 

@@ -25,8 +25,6 @@ struct PolicyAccount {
     newest: Value,
     /// Everybody who has changed the policy since the version in force.
     authors: BTreeSet<String>,
-    /// The plans that were made under the newest version.
-    plans: BTreeSet<Hash256>,
     approvers: BTreeSet<String>,
 }
 
@@ -95,23 +93,11 @@ impl PolicyAccount {
                 self.generation = *generation;
                 self.apply(substance(&policy.document), &proposal.actor);
             }
-            (Entry::Planned { fence, plan, .. }, Answer::Applied)
-                if own(fence.migration)
-                    .is_some_and(|migration| migration.is_proposed && migration.run == fence.run) =>
-            {
-                self.plans.insert(plan.hash);
-            }
             (Entry::Approved { items, .. }, Answer::Applied | Answer::Partly(_)) => {
-                for (id, plan) in items {
+                for (id, _) in items {
                     let is_refused =
                         matches!(answer, Answer::Partly(refused) if refused.iter().any(|one| one.0 == *id));
-                    if is_refused || own(*id).is_none() {
-                        continue;
-                    }
-                    self.has_approved_plan = true;
-                    if self.plans.contains(plan) {
-                        self.approvers.insert(proposal.actor.clone());
-                    }
+                    self.has_approved_plan |= !is_refused && own(*id).is_some();
                 }
             }
             (Entry::VersionDecided { policy, generation, approve, .. }, Answer::Applied)
@@ -137,7 +123,6 @@ impl PolicyAccount {
             self.authors.insert(author.to_owned());
         }
         self.newest = version;
-        self.plans.clear();
         self.approvers.clear();
     }
 

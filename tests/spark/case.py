@@ -80,7 +80,10 @@ class SparkCase(unittest.TestCase):
     def written_by_both(self, name: str, tables: str, spark: dict[str, str] = ONE_RANGE, **spec: Any) -> Migration:
         """Asserts that Spark writes the table that Skein's engine writes, and returns Spark's migration."""
         own = self.apply(f"{name}_own", tables, **spec).wait()
-        migration = self.apply(name, tables, spark=spark, **spec).wait()
+        migration = self.apply(name, tables, spark=spark, **spec)
+        if "mask" in spec.get("schema", {}):
+            migration.approve()
+        migration.wait()
         self.assert_spark_worked(migration, "writes")
         self.assert_same_tables(migration, own)
         return migration

@@ -97,6 +97,11 @@ class Migration:
     def json(self, verb: str, *words: str) -> Any:
         return self.node.json(verb, self.identifier, *words)
 
+    def approve(self) -> "Migration":
+        """Approves a plan that waits because another policy masks its source."""
+        self.wait(exit_code=3).run("approve", "--yes")
+        return self
+
     def wait(self, exit_code: int = 0) -> "Migration":
         done = self.node.call("wait", "--policy", self.policy_name)
         assert done.returncode == exit_code, self.run("show")

@@ -264,7 +264,7 @@ class Exporting(RulesCase):
         self.create_twins(partitions="")
         schema = {"mask": [{"column": "email", "with": "keyedHash", "key": "people"}]}
         exported = self.exported_like_its_twin(schema=schema)
-        readable = self.apply("readable", "readable", spark=ONE_RANGE, schema=schema).wait()
+        readable = self.apply("readable", "readable", spark=ONE_RANGE, schema=schema).approve().wait()
         self.assertNotIn("spark", readable.json("show", "--plan")["planned"]["ready"]["strategy"])
         seen = (self.cluster.logs() + exported.run("show", "--script")).lower()
         self.assertFalse(MASKING_KEY in seen or MASKING_KEY.encode().hex() in seen)

@@ -14,11 +14,11 @@ use serde_json::{Value, json};
 use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
-    CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents, FoundRows,
-    InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest,
-    Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
-    StageRoundRequest, StagedFile, StagedKind, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest,
-    TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
+    ClearRemains, CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents,
+    FoundRows, InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest,
+    ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
+    SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedFile, StagedKind, StagedRound, StagedTable,
+    StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_model::evidence::RuleCheck;
 use skein_model::hash::Hash256;
@@ -471,6 +471,10 @@ impl TargetStore for PacedPlane {
 
     async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
         Ok(CheckAnswer { checks: request.plan.checks.sql.iter().map(holds).collect(), aggregates: Vec::new() })
+    }
+
+    async fn purge(&self, _: PurgeRequest) -> Result<ClearRemains, Failure> {
+        unreachable!("the benchmarks' policies have no masks")
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {

@@ -7,7 +7,7 @@ use skein_model::problem::{Code, Problem};
 use skein_node_cluster::ledger::LedgerError;
 use skein_node_runtime::core::DocumentError;
 use skein_policy::PolicyError;
-use skein_protocol::api::ProblemDocument;
+use skein_protocol::api::{EditConflict, ProblemDocument};
 
 use crate::refusals;
 
@@ -20,6 +20,8 @@ pub struct ApiError {
     pub status: StatusCode,
     problem: Problem,
     errors: Vec<PolicyError>,
+    /// The changes that a stale edit lacks.
+    pub conflict: Option<Box<EditConflict>>,
 }
 
 impl ApiError {
@@ -40,6 +42,10 @@ impl ApiError {
         let problem =
             Problem::new(Code::PolicyInvalid, "the policy", why, "correct the document; `skein lint` checks it");
         Self { errors, ..problem.into() }
+    }
+
+    pub(crate) fn with_conflict(self, conflict: EditConflict) -> Self {
+        Self { conflict: Some(Box::new(conflict)), ..self }
     }
 
     pub fn into_problem(self) -> Problem {
@@ -80,7 +86,7 @@ fn status_of(code: Code) -> StatusCode {
 impl From<Problem> for ApiError {
     fn from(problem: Problem) -> Self {
         refusals::note(&problem);
-        Self { status: status_of(problem.code), problem: problem.shown(), errors: Vec::new() }
+        Self { status: status_of(problem.code), problem: problem.shown(), errors: Vec::new(), conflict: None }
     }
 }
 
@@ -98,7 +104,7 @@ impl From<DocumentError> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let Self { status, problem, errors } = self;
+        let Self { status, problem, errors, conflict } = self;
         let document = ProblemDocument {
             kind: format!("docs/errors/{}.md", problem.code),
             title: problem.what,
@@ -108,6 +114,7 @@ impl IntoResponse for ApiError {
             next: problem.next,
             dataset: problem.dataset,
             errors,
+            conflict,
         };
         let mut response = (status, Json(document)).into_response();
         let headers = response.headers_mut();

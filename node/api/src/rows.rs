@@ -6,11 +6,11 @@ use skein_ledger::migration::BatchState;
 use skein_ledger::outage::Outage;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Batches, Migration, Phase, State};
-use skein_model::ids::{BatchId, BatchNo, Generation, StageNo};
+use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::problem::Code;
 use skein_node_runtime::config::Config;
 use skein_protocol::api::{
-    Action, BatchRow, FollowStatus, GenerationRow, MigrationDetail, MigrationRow, MissingRows, PolicyRow,
+    Action, BatchRow, FollowStatus, MigrationDetail, MigrationRow, MissingRows, PolicyRow, table_rejection,
 };
 use skein_protocol::course;
 use skein_protocol::lake::TableRows;
@@ -34,7 +34,13 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
     let (batches_done, batches) = migration.batch_counts();
     let totals = migration.totals_of(migration.first_stages());
     let plan = migration.table_plan();
-    let policy = state.record_of(migration).map(|record| &record.policy);
+    let record = state.record_of(migration);
+    let policy = record.map(|record| &record.policy);
+    let mut warnings = Vec::from_iter(MissingRows::of(migration).iter().map(MissingRows::warning));
+    if migration.phase == Phase::Approval && !migration.is_proposed && record.and_then(PolicyRecord::pending).is_some()
+    {
+        warnings.push("this plan does not have the change of its policy that waits for an approval".to_owned());
+    }
     MigrationRow {
         id: migration.id,
         dataset: migration.dataset.clone(),
@@ -65,9 +71,10 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         changed_at: migration.changed_at,
         follow,
         question: migration.question().cloned(),
+        awaited_teams: migration.open_review().iter().flat_map(|review| review.awaited.keys()).cloned().collect(),
         old_rules: None,
         unmasked: Vec::new(),
-        warnings: MissingRows::of(migration).iter().map(MissingRows::warning).collect(),
+        warnings,
     }
 }
 
@@ -105,6 +112,7 @@ pub fn migration_detail(state: &State, config: &Config, migration: &Migration, n
         metadata_location: published.map(|intent| intent.table.metadata_location.clone()),
         empty_until: migration.tombstone.as_ref().filter(|standing| standing.placed).map(|standing| standing.until),
         window: migration.published_window().map(str::to_owned),
+        rejection: table_rejection(state, migration),
         history: state.shown_history(&migration.history),
         story: Vec::new(),
         next: None,
@@ -172,27 +180,4 @@ pub(crate) fn policy_row(state: &State, record: &PolicyRecord) -> PolicyRow {
         applied_at: record.applied_at,
         phases,
     }
-}
-
-/// A policy's generations, the newest first. Of earlier ones the ledger knows what became of their migrations.
-pub(crate) fn generations(state: &State, record: &PolicyRecord) -> Vec<GenerationRow> {
-    let mut known: BTreeMap<Generation, GenerationRow> = BTreeMap::new();
-    let (by, at) = (Some(record.applied_by.clone()), record.applied_at);
-    let present = GenerationRow { generation: record.generation, applied_by: by, applied_at: at, created: 0 };
-    known.insert(record.generation, present);
-    for migration in state.all_migrations_of(record) {
-        let row = known.entry(migration.generation).or_insert_with(|| GenerationRow {
-            generation: migration.generation,
-            // The first line of a history is written by whoever applied the policy; long histories lose it.
-            applied_by: migration
-                .history
-                .first()
-                .filter(|first| first.at_millis == migration.created_at)
-                .map(|first| first.actor.clone()),
-            applied_at: migration.created_at,
-            created: 0,
-        });
-        row.created += 1;
-    }
-    known.into_values().rev().collect()
 }

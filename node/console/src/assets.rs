@@ -55,6 +55,7 @@ pub(super) static SCRIPT: LazyLock<Asset> = LazyLock::new(|| {
         include_str!("script/live.js"),
         include_str!("script/times.js"),
         include_str!("script/clocks.js"),
+        include_str!("script/drafts.js"),
         include_str!("script/controls.js")
     );
     Asset::new("console.js", "text/javascript; charset=utf-8", content)

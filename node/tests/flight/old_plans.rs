@@ -46,7 +46,8 @@ async fn with_stored_plan_and_requests(
     let fence = ledger.read(|state| state.migration(id).unwrap().fence());
     record(Entry::PreparationStarted(vec![fence])).await;
     record(outcome::prepared(fence, (&Planned::Ready(Box::new(plan)), hash), None, Vec::new())).await;
-    record(Entry::Approved { items: vec![(id, hash)], reason: "before the upgrade".to_owned() }).await;
+    record(Entry::Approved { items: vec![(id, hash)], reason: "before the upgrade".to_owned(), teams: Vec::new() })
+        .await;
     for request in requests {
         record(Entry::Requested { migrations: vec![id], request, reason: String::new() }).await;
     }

@@ -49,7 +49,7 @@ fn the_plugins_types_are_the_generated_ones() {
         ($($name:ident)+) => { $(generator.subschema_for::<api::$name>();)+ };
     }
     read!(
-        ActionAnswer ApplyAnswer ApprovalRow ConnectionRow CutoverView EventPage Facets FleetBottleneck MigrationDetail MigrationLog Milestones PlanTotals
+        ActionAnswer ApplyAnswer ApprovalRow ConnectionRow CutoverView EditConflict EventPage Facets FleetBottleneck MigrationDetail MigrationLog Milestones PlanTotals
         Anomalies PlannedDataset PolicyDetail PolicyRow PortalRow Preview ProposalDetail Report Retirement RollbackPreview RoundRow RowsPreview SourceTable Status Summary VerificationReport WhoAmI
     );
     generator.subschema_for::<skein_protocol::programme::ProgrammeOverview>();

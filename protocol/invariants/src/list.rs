@@ -3,7 +3,7 @@
 use super::rules::audit::{self, Audited};
 use super::rules::requests::Keyed;
 use super::rules::whole::{self, Whole};
-use super::rules::{counts, failures, history, order, ownership, publishing, rounds, transitions};
+use super::rules::{counts, failures, history, order, ownership, protection, publishing, rounds, transitions};
 use super::step::AppliedChange;
 use super::world::{self, WorldView};
 use super::{Verdict, Violation};
@@ -168,10 +168,20 @@ pub const ALL: &[Invariant] = &[
         publishing::approval_is_bound,
         "Nothing moves without an approval of exactly the present plan, where one is required.",
     ),
+    whole(
+        protection::SOURCES_PROTECTED,
+        protection::all_sources_are_protected,
+        "A plan's masks are recorded before it runs, and it runs only with the approval of the team that masked its source first.",
+    ),
     step(
         "proposals-wait",
         publishing::proposals_wait,
         "A run that is planned under a pending version of its policy writes and commits nothing.",
+    ),
+    step(
+        "unapproved-does-nothing",
+        publishing::unapproved_does_nothing,
+        "A pending or rejected version of a policy creates no migration, and changes none of the version in force.",
     ),
     other(
         "versions-approved",

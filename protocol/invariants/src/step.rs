@@ -52,6 +52,8 @@ pub struct AppliedChange<'a> {
     pub had_pending_version: bool,
     /// Whether this entry is the decision that puts that version in force, or rejects it.
     pub decides_version: bool,
+    /// Whether this entry submits or rejects a version that is not in force, in a format in which that must have no effect.
+    pub must_spare_tables: bool,
 }
 
 impl AppliedChange<'_> {
@@ -81,6 +83,15 @@ impl AppliedChange<'_> {
     pub(crate) fn may_answer_loss(&self) -> bool {
         let waits_for_consent = self.before.is_some_and(|before| before.problem == Some(Code::LossNotAccepted));
         waits_for_consent && (self.decides_version || matches!(self.entry, Entry::PolicyApplied { .. }))
+    }
+
+    /// Whether this entry may replace migrations: an apply, or the last approval of a pending version.
+    pub(crate) fn brings_version(&self) -> bool {
+        match self.entry {
+            Entry::PolicyApplied { .. } => true,
+            Entry::VersionDecided { approve, .. } => *approve && self.decides_version,
+            _ => false,
+        }
     }
 
     /// Whether this entry rejects the version under which the first copy was planned.
@@ -175,6 +186,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::Rejected { .. }
         | Entry::VersionDecided { .. }
         | Entry::RowsRead { .. }
+        | Entry::SourcesFound(_)
         | Entry::Requested { .. }
         | Entry::SessionsExpired { .. }
         | Entry::SessionClosed { .. }

@@ -16,6 +16,7 @@ use skein_model::ids::{Generation, MigrationId, PolicyName};
 
 use super::list::{APPLIED_ONCE, CHANGES_AUDITED, KEYS_HONOURED, steps, wholes};
 use super::rules::audit::{Audited, changes_are_audited};
+use super::rules::protection::{self, SOURCES_PROTECTED};
 use super::rules::requests::{Applied, Keyed, keys_are_honoured};
 use super::rules::whole::Whole;
 use super::step::{AppliedChange, Fleet, is_about_nodes, named};
@@ -38,6 +39,8 @@ pub struct Watch {
     generations: BTreeMap<PolicyName, Generation>,
     /// The policies with a pending version.
     pending: BTreeSet<PolicyName>,
+    /// How many protections of sources are recorded.
+    protections: usize,
     answers: BTreeMap<String, (Hash256, Answer)>,
     /// Keys, the oldest first.
     keys: VecDeque<String>,
@@ -75,6 +78,7 @@ impl Watch {
         let touched = self.touched(&proposal.entry, answer, state);
         self.keyed(proposal, answer, &mut found);
         self.audited(index, proposal, answer, state, &mut found);
+        self.stopped_readers(index, &proposal.entry, state, &touched, &mut found);
         for id in touched {
             match state.migration(id) {
                 Some(migration) => {
@@ -98,12 +102,34 @@ impl Watch {
             }
         }
         if is_decision(&proposal.entry) {
+            for name in self.pending.iter().filter(|name| !has_pending_version(state, name)) {
+                self.waiting.recount(index, state, name);
+            }
             self.pending.retain(|name| has_pending_version(state, name));
         }
         if let Entry::TablesFound { policy, .. } = &proposal.entry {
             self.waiting.recount(index, state, policy);
         }
         found.violations
+    }
+
+    /// Follows the plans that an entry has stopped without naming them, because it protects their sources.
+    fn stopped_readers(&mut self, index: u64, entry: &Entry, state: &State, named: &[MigrationId], found: &mut Found) {
+        let count = state.protections().all().len();
+        let before = std::mem::replace(&mut self.protections, count);
+        found.note(SOURCES_PROTECTED, None, ensure(count >= before, || "a protection is gone".to_owned()));
+        if count == before && !matches!(entry, Entry::SourcesFound(_)) {
+            return;
+        }
+        for (id, migration) in state.migrations().iter().filter(|(id, _)| named.binary_search(id).is_err()) {
+            let Some(before) = self.known.get(id).filter(|_| migration.review.is_some()) else { continue };
+            let after = MigrationView::of(migration);
+            if **before != after {
+                found.note(SOURCES_PROTECTED, Some(*id), protection::is_only_stopped(before, &after));
+                self.waiting.moved((index, state), *id, Some(before.as_ref()), &after);
+                self.known.insert(*id, Box::new(after));
+            }
+        }
     }
 
     fn in_order(&mut self, index: u64, proposal: &Proposal<Entry>) -> Verdict {
@@ -229,10 +255,18 @@ impl Watch {
             decides_version: had_pending_version
                 && is_decision(&proposal.entry)
                 && !has_pending_version(state, &after.policy),
+            // The history of versions came with that format.
+            must_spare_tables: state.record_of(migration).is_some_and(|record| !record.versions.is_empty())
+                && match proposal.entry {
+                    Entry::PolicyApplied { .. } => has_pending_version(state, &after.policy),
+                    Entry::VersionDecided { approve, .. } => !approve,
+                    _ => false,
+                },
         };
         for (name, check) in steps() {
             found.note(name, Some(id), check(&step));
         }
+        found.note(SOURCES_PROTECTED, Some(id), protection::source_is_protected(state, migration));
         self.waiting.moved((index, state), id, before, &after);
         self.known.insert(id, Box::new(after));
     }
@@ -288,6 +322,7 @@ impl Watch {
         self.audited = state.audit().head();
         self.known =
             state.migrations().iter().map(|(id, migration)| (*id, Box::new(MigrationView::of(migration)))).collect();
+        self.protections = state.protections().all().len();
         self.fleet = fleet_of(state);
         self.waiting = Waiting::default();
         self.pending = state.policies().keys().filter(|name| has_pending_version(state, name)).cloned().collect();

@@ -174,4 +174,9 @@ impl Due {
     pub(super) fn of_all(&self, phase: Phase) -> impl Iterator<Item = MigrationId> {
         self.0.keys().flat_map(move |owner| self.of(*owner, phase))
     }
+
+    /// The queues of all owners in one phase.
+    pub(super) fn all_queues(&self, phase: Phase) -> impl Iterator<Item = (&PolicyName, &Queue)> {
+        self.0.keys().flat_map(move |owner| self.queues(*owner, phase))
+    }
 }

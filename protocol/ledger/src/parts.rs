@@ -7,6 +7,8 @@ use skein_model::hash::{Hash256, canonical_json};
 use skein_model::ids::{ConnectionName, Epoch, MigrationId, PolicyName, Run, TableName};
 use skein_policy::{Policy, Strategy};
 
+use crate::protection::SourceUse;
+
 /// Names the migration, run and epoch that an entry speaks for; it is refused when any of them is over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fence {
@@ -168,6 +170,22 @@ pub struct PlanSummary {
     /// The window of partitions that it reads.
     #[serde(default)]
     pub window: Option<String>,
+    /// Present if it copies or compares rows of its source. Plans from before format 11 get it from `SourcesFound`.
+    #[serde(default)]
+    pub source: Option<Box<SourceUse>>,
+}
+
+/// The sources of a migration, as its stored plan names them.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FoundSources {
+    /// The migration.
+    pub migration: MigrationId,
+    /// Hash of the policy's version in force.
+    pub version: Hash256,
+    /// The sources under that version. `None` if it cannot be read.
+    pub in_force: Option<SourceUse>,
+    /// The sources under the version of the present plan, if that plan copies or compares their rows.
+    pub planned: Option<SourceUse>,
 }
 
 /// The approval that a plan of a changing source needs.

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
-use skein_model::ids::{Generation, MigrationId, TableName};
+use skein_model::ids::{Generation, MigrationId, NodeId, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_policy::{Approval, Approver, KeyChange, Witness};
 
@@ -65,7 +65,7 @@ pub struct PolicyRecord {
 /// A version of a policy that waits for its approval, or was rejected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposedVersion {
-    /// Its datasets are only those that join a published merge once it is approved.
+    /// Unless it is `deferred`, its datasets are only those that join a published merge once it is approved.
     pub policy: AppliedPolicy,
     /// The generation in force.
     pub replaces: Generation,
@@ -75,10 +75,21 @@ pub struct ProposedVersion {
     pub approvals: Vec<GivenApproval>,
     /// The published tables whose rules it changes.
     pub tables: BTreeSet<MigrationId>,
-    /// Those of them whose next round is planned under this version.
+    /// Those of them that get a round under this version: after its approval if it is `deferred`, and otherwise next.
     pub(crate) due: BTreeSet<MigrationId>,
     /// Present once it is rejected.
     pub rejection: Option<VersionRejection>,
+    /// `None` if it was applied before format 11, and has therefore replaced the migrations that it changes already.
+    pub deferred: Option<DeferredApply>,
+}
+
+/// The part of an apply that the approval needs in order to carry it out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeferredApply {
+    /// The node that was asked.
+    pub(crate) owner: NodeId,
+    /// Whether it retries no table that it does not change.
+    pub(crate) is_narrow: bool,
 }
 
 /// An approver's decision against a version.
@@ -109,7 +120,7 @@ impl PolicyRecord {
     pub fn needs(&self) -> &BTreeSet<Shared> {
         self.needs.0.get_or_init(|| {
             let mut needs = needs_of(&self.policy);
-            if let Some(pending) = self.pending() {
+            if let Some(pending) = self.planned_under() {
                 needs.extend(needs_of(&pending.policy));
             }
             needs
@@ -120,6 +131,25 @@ impl PolicyRecord {
     #[must_use]
     pub fn pending(&self) -> Option<&ProposedVersion> {
         self.proposed.as_deref().filter(|version| version.rejection.is_none())
+    }
+
+    /// The pending version, if tables are planned under it. Only one from before format 11 has such plans.
+    pub(crate) fn planned_under(&self) -> Option<&ProposedVersion> {
+        self.pending().filter(|version| version.deferred.is_none())
+    }
+
+    /// Whether the newest version is pending or rejected, and has left all tables alone.
+    pub(crate) fn is_deferred(&self) -> bool {
+        self.proposed.as_ref().is_some_and(|version| version.deferred.is_some())
+    }
+
+    /// The caller that applied the version under which the policy's tables are planned.
+    #[must_use]
+    pub fn submitter(&self) -> &str {
+        match self.version(self.generation_in_force()) {
+            Some(version) if self.is_deferred() => version.author.as_deref().unwrap_or_default(),
+            _ => &self.applied_by,
+        }
     }
 
     pub(crate) fn require_pending(&self) -> Result<&ProposedVersion, Problem> {
@@ -174,13 +204,26 @@ impl PolicyRecord {
         if self.authors.is_empty() { std::slice::from_ref(&self.applied_by) } else { &self.authors }
     }
 
-    /// The approval rule in force. A pending version can tighten it, because a connection may demand that, but never loosen it.
+    /// The approval rule for plans.
     ///
     /// # Errors
     /// When the document cannot be read, which no applied one is.
     pub fn approval(&self) -> Result<Approval, serde_json::Error> {
+        self.approval_with(self.planned_under())
+    }
+
+    /// The approval rule for the pending version.
+    ///
+    /// # Errors
+    /// As [`Self::approval`].
+    pub fn version_approval(&self) -> Result<Approval, Problem> {
+        self.approval_with(self.pending()).map_err(|error| self.unreadable(&error))
+    }
+
+    /// A pending version can tighten the rule in force, because a connection may demand that, but never loosen it.
+    fn approval_with(&self, pending: Option<&ProposedVersion>) -> Result<Approval, serde_json::Error> {
         let mut rule = spec_of(&self.policy)?.approval;
-        if let Some(pending) = self.pending().filter(|pending| pending.policy.approval_required) {
+        if let Some(pending) = pending.filter(|pending| pending.policy.approval_required) {
             let next = spec_of(&pending.policy)?.approval;
             rule.count = rule.count.max(next.count);
             rule.not_by_submitter |= next.not_by_submitter;
@@ -198,11 +241,17 @@ impl PolicyRecord {
         !next.approval_required || next.owner != self.policy.owner || admits_any
     }
 
-    pub(crate) fn readable_approval(&self) -> Result<Approval, Problem> {
-        self.approval().map_err(|error| {
-            let what = format!("the document of policy {}", self.policy.name);
-            Problem::new(Code::Internal, what, error.to_string(), "report this defect")
-        })
+    /// [`Self::approval`], with its error as a problem.
+    ///
+    /// # Errors
+    /// `INTERNAL`.
+    pub fn readable_approval(&self) -> Result<Approval, Problem> {
+        self.approval().map_err(|error| self.unreadable(&error))
+    }
+
+    fn unreadable(&self, error: &serde_json::Error) -> Problem {
+        let what = format!("the document of policy {}", self.policy.name);
+        Problem::new(Code::Internal, what, error.to_string(), "report this defect")
     }
 
     /// The legacy engine that must compute the same as the tables hold, if the policy wants one.

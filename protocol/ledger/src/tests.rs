@@ -148,14 +148,14 @@ fn an_approval_holds_for_the_plan_it_names_and_for_no_other() {
     assert_eq!(scenario.migration(id).phase, Phase::Approval);
     let other = Hash256::of(b"another plan");
     assert!(refused_with(
-        &scenario.apply(Entry::Approved { items: vec![(id, other)], reason: String::new() }),
+        &scenario.apply(Entry::Approved { items: vec![(id, other)], reason: String::new(), teams: Vec::new() }),
         Code::PlanChanged
     ));
     let hash = scenario.migration(id).plan.as_ref().unwrap().hash;
-    scenario.fact(Entry::Approved { items: vec![(id, hash)], reason: String::new() });
+    scenario.fact(Entry::Approved { items: vec![(id, hash)], reason: String::new(), teams: Vec::new() });
     assert_eq!(scenario.migration(id).phase, Phase::Ready);
     assert!(refused_with(
-        &scenario.apply(Entry::Approved { items: vec![(id, hash)], reason: String::new() }),
+        &scenario.apply(Entry::Approved { items: vec![(id, hash)], reason: String::new(), teams: Vec::new() }),
         Code::WrongPhase
     ));
 }
@@ -166,7 +166,7 @@ fn the_same_plan_needs_no_second_approval_and_another_one_does() {
     let id = scenario.policy("p", &["t"], |policy| policy.approval_required = true)[0];
     scenario.plan(id, 1, 1);
     let mut plan = scenario.migration(id).plan.clone().unwrap();
-    scenario.fact(Entry::Approved { items: vec![(id, plan.hash)], reason: String::new() });
+    scenario.fact(Entry::Approved { items: vec![(id, plan.hash)], reason: String::new(), teams: Vec::new() });
     scenario.request(id, Request::Cancel);
     scenario.request(id, Request::Retry);
     assert_eq!(scenario.migration(id).run, Run(2));
@@ -372,6 +372,7 @@ fn whoever_applied_a_policy_does_not_approve_its_plans_where_it_says_so() {
     let approve = Entry::Approved {
         items: vec![(id, scenario.migration(id).plan.as_ref().unwrap().hash)],
         reason: String::new(),
+        teams: Vec::new(),
     };
     assert!(refused_with(&scenario.apply(approve.clone()), Code::Forbidden));
     assert_eq!(scenario.migration(id).phase, Phase::Approval);
@@ -383,7 +384,7 @@ fn whoever_applied_a_policy_does_not_approve_its_plans_where_it_says_so() {
 fn a_plan_waits_until_as_many_different_people_as_the_policy_wants_have_approved_it() {
     let (mut scenario, id) = waiting(r#"{"count":3}"#);
     let hash = scenario.migration(id).plan.as_ref().unwrap().hash;
-    let approve = Entry::Approved { items: vec![(id, hash)], reason: String::new() };
+    let approve = Entry::Approved { items: vec![(id, hash)], reason: String::new(), teams: Vec::new() };
     for who in ["anna", "bo"] {
         assert_eq!(scenario.apply_as(who, approve.clone()), Answer::Applied);
         assert!(refused_with(&scenario.apply_as(who, approve.clone()), Code::Forbidden), "{who} counts once");
@@ -403,10 +404,10 @@ fn approvals_are_lost_with_a_rejection() {
     let (mut scenario, id) = waiting(r#"{"count":2}"#);
     let items = vec![(id, scenario.migration(id).plan.as_ref().unwrap().hash)];
     assert_eq!(
-        scenario.apply_as("anna", Entry::Approved { items: items.clone(), reason: String::new() }),
+        scenario.apply_as("anna", Entry::Approved { items: items.clone(), reason: String::new(), teams: Vec::new() }),
         Answer::Applied
     );
-    scenario.fact(Entry::Rejected { items, reason: String::new() });
+    scenario.fact(Entry::Rejected { items, reason: String::new(), teams: Vec::new() });
     assert!(scenario.state.access().approvals(id).is_empty());
 }
 
@@ -446,6 +447,7 @@ fn a_round_that_outlives_a_refused_rollback_does_not_end_a_later_task() {
         table: TableState::default(),
         is_committed: true,
         window: None,
+        masking: None,
     };
     scenario.fact(Entry::RoundClosed { fence: scenario.fence(id), recorded: Some(round), behind: Some(0) });
     assert_eq!(scenario.migration(id).task(), Some(&later));

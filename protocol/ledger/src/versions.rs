@@ -1,11 +1,13 @@
 //! The history of a policy: every version, with its author and what became of it.
 
 use serde::{Deserialize, Serialize};
-use skein_model::ids::Generation;
+use skein_model::ids::{Generation, PolicyName};
 use skein_model::named_enum;
+use skein_model::problem::{Code, Problem, ProblemKind};
 
 use crate::access::Approval;
 use crate::policies::{PolicyRecord, VersionRejection};
+use crate::state::State;
 
 named_enum! {
     /// What became of a version of a policy.
@@ -26,6 +28,22 @@ named_enum! {
         Rejected = "rejected",
         /// Another version was applied while it was pending.
         Replaced = "replaced",
+    }
+}
+
+named_enum! {
+    /// What the approval of a version does to a table.
+    pub enum VersionEffect {
+        /// The table is new in the policy.
+        Added = "added",
+        /// Its unpublished migration is replaced by a new one.
+        Replanned = "replanned",
+        /// Its unpublished migration is cancelled, because the version does not select it.
+        Cancelled = "cancelled",
+        /// It is published, and gets other rules.
+        NewRules = "new_rules",
+        /// It is published, and the version does not select it.
+        LeftOut = "left_out",
     }
 }
 
@@ -50,6 +68,31 @@ pub struct PolicyVersion {
     pub document: Option<String>,
 }
 
+impl State {
+    /// Refuses an edit unless it is based on the newest version of its policy. The base of a new policy is 0.
+    pub fn check_base(&self, name: &PolicyName, base: Generation) -> Result<(), Problem> {
+        let known = self.policies.get(name);
+        let newest = known.map(PolicyRecord::base).unwrap_or_default();
+        let (why, next) = match known {
+            _ if base == newest => return Ok(()),
+            None => (format!("it has no version {base}"), "apply it as a new policy"),
+            Some(_) if base.0 == 0 => {
+                ("a policy of this name exists".to_owned(), "choose another name, or change that policy")
+            }
+            Some(record) => {
+                let author =
+                    record.version(newest).and_then(|version| version.author.as_deref()).unwrap_or("an operator");
+                let why = format!(
+                    "nothing was applied, because the edit is based on version {base} and the policy is now at version {newest}, by {author}"
+                );
+                (why, "make your change again in that version")
+            }
+        };
+        Err(Problem::new(Code::PlanChanged, format!("policy {name}"), why, next)
+            .with_kind(ProblemKind::StaleBase { newest: newest.0 }))
+    }
+}
+
 impl PolicyRecord {
     /// The version with this number.
     #[must_use]
@@ -59,6 +102,33 @@ impl PolicyRecord {
 
     pub(crate) fn version_mut(&mut self, generation: Generation) -> Option<&mut PolicyVersion> {
         self.versions.iter_mut().rfind(|version| version.generation == generation)
+    }
+
+    /// The reasons for a version, each as `author: reason`. They include those of the pending versions that it has amended.
+    #[must_use]
+    pub fn reasons(&self, generation: Generation) -> Vec<String> {
+        let mut reasons = Vec::new();
+        for version in self.versions.iter().take_while(|version| version.generation <= generation) {
+            if let Some(author) = version.author.as_ref().filter(|_| !version.reason.is_empty()) {
+                reasons.push(format!("{author}: {}", version.reason));
+            }
+            if version.generation < generation && version.outcome != VersionOutcome::Replaced {
+                reasons.clear();
+            }
+        }
+        reasons
+    }
+
+    /// When a version after `generation` last changed more than exempt keys, in milliseconds since 1970.
+    #[must_use]
+    pub fn changed_after(&self, generation: Generation) -> Option<u64> {
+        let in_force = self.generation_in_force();
+        let later = self.versions.iter().rev().take_while(|version| version.generation > generation);
+        later.filter(|version| version.generation <= in_force).find_map(|version| match version.outcome {
+            VersionOutcome::Approved => version.approvals.last().map(|last| last.at_millis),
+            VersionOutcome::Immediate | VersionOutcome::Unknown => Some(version.applied_at),
+            _ => None,
+        })
     }
 
     /// The number of [`Self::newest`], which an edit names as its base.

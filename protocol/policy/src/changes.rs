@@ -63,7 +63,7 @@ pub fn changed_keys(before: &str, after: &str) -> Vec<KeyChange> {
 }
 
 /// Releases differ in the defaults that they write. A document that is no policy is compared as it is.
-fn with_defaults(document: &str) -> Value {
+pub(crate) fn with_defaults(document: &str) -> Value {
     serde_json::from_str::<Policy>(document)
         .and_then(serde_json::to_value)
         .or_else(|_| serde_json::from_str(document))

@@ -42,6 +42,18 @@ section! {
     }
 }
 
+impl Policy {
+    /// Gives an edit the base that its form or request names. The document's own base counts more, except against 0: a
+    /// policy that is meant to be new never replaces one.
+    #[must_use]
+    pub fn based_on(mut self, version: u32) -> Self {
+        if version == 0 || self.metadata.base_version.is_none() {
+            self.metadata.base_version = Some(version);
+        }
+        self
+    }
+}
+
 choice! {
     /** Version of the document's form. */
     ApiVersion {
@@ -64,6 +76,10 @@ section! {
         /// The policy's name, which is unique in a fleet: 1 to 63 lower-case letters, digits and inner hyphens.
         #[schemars(with = "String", regex(pattern = r"^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$"))]
         name: PolicyName = required(),
+        /// The version on which this edit is based. A document that is fetched from a node has it. The edit is refused if it
+        /// would undo a later change, and with 0 if the name is taken. It is not stored.
+        #[serde(skip_serializing)]
+        base_version: Option<u32> = within(0..=u32::MAX),
         /// The team or person that owns the policy and approves its plans: at most 128 letters, digits and `-_.:/@+`.
         #[schemars(regex(pattern = r"^[A-Za-z0-9][A-Za-z0-9_.:/@+-]{0,127}$"))]
         owner: String = parsed_required(PolicyCode::PolicyBadName, names::owner),

@@ -37,7 +37,8 @@ pub use criteria::{
 };
 pub use document::{AgentRules, ApiVersion, AutoAccept, Kind, Metadata, Policy, Spec, Strategy};
 pub use draft::{Addition, ColumnWish, Draft, Field, GENERAL_RULES, Looked, Moved, Selection, Shape, has_remarks};
-pub use draft::{ChangedPolicy, EditScope, PolicyChange, PolicyEdit, Tolerance};
+pub use draft::{ChangedPolicy, EditScope, MergedEdit, PolicyChange, PolicyEdit, Tolerance};
+pub use draft::{WrittenChange, written_changes};
 pub use error::{PolicyCode, PolicyError};
 pub use follow::finish::{CutoverRules, ReadinessKey, StopWriters, Verify};
 pub use follow::{Follow, NewColumns, Recreated};

@@ -92,6 +92,7 @@ fn tolerated<'a>(spec: &'a Spec, dataset: &'a TableName) -> impl Iterator<Item =
 fn general(mut policy: Policy) -> Policy {
     policy.metadata.labels = BTreeMap::new();
     policy.metadata.description = None;
+    policy.metadata.base_version = None;
     let spec = &mut policy.spec;
     (spec.source.include, spec.source.exclude) = (Vec::new(), Vec::new());
     (spec.source.read, spec.source.matching, spec.agent) = (Vec::new(), None, None);

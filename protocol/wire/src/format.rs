@@ -98,6 +98,10 @@ impl Format {
     pub const LASTING_ROLLBACKS: Self = Self(11);
     /// Policies keep the history of their versions, and a pending version leaves all tables alone.
     pub const DEFERRED_VERSIONS: Self = Self(11);
+    /// Masks and rejections protect their sources from other policies.
+    pub const PROTECTED_SOURCES: Self = Self(11);
+    /// A new mask reaches the published tables of its policy without a sync.
+    pub const LATE_MASKS: Self = Self(11);
 }
 
 impl Format {

@@ -20,6 +20,10 @@ pub(super) enum Scenario {
     Again,
     /// From the validation that finds a loss, through the pause and the answer, to the committed target.
     Accept,
+    /// From another team's mask, through its cancellation and that team's approval, to the committed clear copy.
+    Protect,
+    /// From a new mask of a published table, through its rewrite and the expiry, until its clear files are gone.
+    Mask,
 }
 
 /// What a client does next.
@@ -31,6 +35,8 @@ pub(super) enum Next {
     Act { action: &'static str, arms: bool },
     /// Accept the loss for which the migration is paused.
     Accept,
+    /// Submit the policy with a mask; the wire is armed before.
+    Mask,
     /// Wait.
     Wait,
     /// Nothing: this is the end.
@@ -38,8 +44,9 @@ pub(super) enum Next {
 }
 
 impl Scenario {
-    pub(super) const ALL: [Self; 5] = [Self::Publish, Self::Rollback, Self::Cancel, Self::Again, Self::Accept];
-    /// Those that are also tried with faults of the catalog, and in a fleet. An accepted loss is published like any table.
+    pub(super) const ALL: [Self; 7] =
+        [Self::Publish, Self::Rollback, Self::Cancel, Self::Again, Self::Accept, Self::Protect, Self::Mask];
+    /// Those that are also tried in a fleet.
     pub(super) const OF_COMMITS: [Self; 4] = [Self::Publish, Self::Rollback, Self::Cancel, Self::Again];
 
     pub(super) fn name(self) -> &'static str {
@@ -49,6 +56,8 @@ impl Scenario {
             Self::Cancel => "cancel",
             Self::Again => "again",
             Self::Accept => "accept",
+            Self::Protect => "protect",
+            Self::Mask => "mask",
         }
     }
 
@@ -68,6 +77,7 @@ impl Scenario {
             (Self::Again, Phase::RolledBack, Run(1)) => act("retry", true),
             (Self::Cancel, Phase::Commit, _) => act("cancel", true),
             (Self::Accept, Phase::Paused, _) => Next::Accept,
+            (Self::Mask, Phase::Committed, Run(1)) if migration.mask_status.is_none() => Next::Mask,
             (_, phase, _) => end(phase.is_end()),
         }
     }
@@ -82,7 +92,8 @@ impl Scenario {
     ) -> Result<(), String> {
         let wanted: &[Phase] = match self {
             Self::Accept if !acknowledged => return Err("its loss was never asked about".to_owned()),
-            Self::Publish | Self::Again | Self::Accept => &[Phase::Committed],
+            Self::Protect if !acknowledged => return Err("the masking team was never asked".to_owned()),
+            Self::Publish | Self::Again | Self::Accept | Self::Protect | Self::Mask => &[Phase::Committed],
             Self::Rollback => &[Phase::RolledBack],
             Self::Cancel if acknowledged => &[Phase::Cancelled],
             // A request that nobody answered may have been lost.

@@ -19,6 +19,7 @@ use tokio::time::{sleep, timeout};
 use tower::ServiceExt;
 
 use super::scenario::{Next, Scenario};
+use super::trial;
 use super::trip::Trip;
 
 /// A client looks this often.
@@ -31,6 +32,11 @@ const LONG: Duration = Duration::from_secs(3600);
 pub(super) const TOMBSTONE: Duration = Duration::from_secs(120);
 /// No answer of the API is longer.
 const MOST_ANSWER_BYTES: usize = 1 << 20;
+
+/// Its plan may run, but no batch starts, because it comes after a policy that nobody applies.
+const MASKING_POLICY: &str = "apiVersion: skein/v1\nkind: MigrationPolicy\nmetadata: { name: masking, owner: other }\nspec:\n  \
+    source: { connection: legacy, include: [db.t] }\n  target: { connection: lake, name: masked.t }\n  \
+    approval: { required: false }\n  schema: { mask: [{ column: plays, with: redact }] }\n  run: { after: [absent] }\n";
 
 /// What becomes of one start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -100,8 +106,12 @@ impl Site {
                 client.stormy = true;
                 (client.storm)(client.world);
             }
+            if client.scenario == Scenario::Protect && self.protect(client).await? {
+                sleep(LOOK).await;
+                continue;
+            }
             let (next, phase) = self.node.read(|state| {
-                let migration = state.migrations().values().next();
+                let migration = state.migrations_of_policy(&"p".into()).next();
                 let rests = Phase::ALL.into_iter().all(|phase| state.due(phase).next().is_none());
                 (client.scenario.next(migration, rests), migration.map(|one| one.phase))
             });
@@ -112,6 +122,7 @@ impl Site {
                 }
                 (Next::Act { action, arms }, _) => self.act(client, action, arms).await?,
                 (Next::Accept, _) => self.accept(client).await?,
+                (Next::Mask, _) => self.mask(client).await?,
                 _ => {}
             }
             sleep(LOOK).await;
@@ -137,12 +148,42 @@ impl Site {
         Ok(())
     }
 
+    async fn mask(&self, client: &mut Client<'_>) -> Result<()> {
+        let recipe = trial::masked_recipe();
+        if client.trip.arm() {
+            let table = trial::table();
+            client.world.expect_from_now(&table, &table, recipe.clone());
+        }
+        self.post("/v1/policies", trial::policy(&recipe)).await.map(drop)
+    }
+
     async fn accept(&self, client: &mut Client<'_>) -> Result<()> {
         let target = self.node.read(|state| state.migrations().values().next().map(|one| one.target.clone()));
         ensure!(client.world.read(&target.context("no migration")?).is_none(), "it is visible before the answer");
         // The answer may be recorded although the machine loses its power before it responds.
         client.acknowledged = true;
         self.post("/v1/policies/p/accept", json!({ "answer": "shortenedValues" }).to_string()).await.map(drop)
+    }
+
+    /// Lets another team mask the source and cancel its migration, and then approve the trial's plan. Returns false while the
+    /// scenario's usual steps go on.
+    async fn protect(&self, client: &mut Client<'_>) -> Result<bool> {
+        client.trip.arm();
+        let of = |policy: &str| self.node.read(|state| state.migrations_of_policy(&policy.into()).next().cloned());
+        let (path, body) = match (of("masking"), of("p")) {
+            (None, _) => ("/v1/policies", MASKING_POLICY.to_owned()),
+            (Some(masking), _) if masking.phase == Phase::Ready => {
+                ("/v1/actions", json!({ "action": "cancel", "migrations": [masking.id] }).to_string())
+            }
+            (_, Some(clear)) if clear.phase == Phase::Approval => {
+                ensure!(client.world.calls(Call::RunBatch) == 0, "a batch has run before the approval");
+                client.acknowledged = true;
+                let item = json!({ "migration": clear.id, "plan": clear.plan_hash() });
+                ("/v1/decisions", json!({ "approve": true, "items": [item] }).to_string())
+            }
+            (Some(masking), _) => return Ok(masking.phase != Phase::Cancelled),
+        };
+        self.post(path, body).await.map(|_| true)
     }
 
     /// Makes a call; nothing when there is no answer, as from a machine without power.

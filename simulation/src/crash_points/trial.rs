@@ -113,6 +113,16 @@ pub(super) fn recipe() -> Recipe {
     Recipe { drop_duplicates: true, add: vec![("note".to_owned(), None)], ..Recipe::default() }
 }
 
+/// The same with a mask.
+pub(super) fn masked_recipe() -> Recipe {
+    Recipe { masks_names: true, ..recipe() }
+}
+
+/// The source and the target of a trial.
+pub(super) fn table() -> TableName {
+    TableName::new("db", "t")
+}
+
 /// The policy of a trial.
 pub(super) fn policy(recipe: &Recipe) -> String {
     format!(
@@ -139,7 +149,7 @@ impl Trial {
     /// Tries it.
     pub(super) fn run(&self) -> Outcome {
         let seed = seed_of(&self.to_string());
-        let (host, world, table) = (MemoryHost::new(seed), World::new(seed), TableName::new("db", "t"));
+        let (host, world, table) = (MemoryHost::new(seed), World::new(seed), table());
         world.add_partitioned(&table, &[vec![1, 2, 2, 5, 7], vec![10, 11, 11]], 2);
         world.rows_per_file(2);
         if self.scenario == Scenario::Accept {
@@ -155,10 +165,16 @@ impl Trial {
         match ended {
             Err(error) => failures.push(format!("{error:#}")),
             Ok((phase, acknowledged)) => {
+                let recipe = if self.scenario == Scenario::Mask { masked_recipe() } else { recipe };
                 let must = world.transformed(&table, &recipe).expect("the table was added");
                 let seen = world.read(&table);
                 failures.extend(self.scenario.judge(phase, acknowledged, seen.as_ref(), &must).err());
             }
+        }
+        if self.scenario == Scenario::Mask {
+            let is_clear = |location: &String| location.contains("/data/") && location.rsplit('/').nth(1) == Some("1");
+            let clear = world.objects().into_iter().filter(is_clear);
+            failures.extend(clear.map(|location| format!("{location} is from before the mask, and remains")));
         }
         failures.extend(world.violations());
         let (operations, calls) = trip.counted();

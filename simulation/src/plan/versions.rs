@@ -10,8 +10,8 @@ pub(crate) const FIRST_SEED: u64 = 10_000_000_000;
 pub(crate) const FAULTS: [&str; 4] =
     ["power lost", "operator: weaker policy", "operator: policy change", "operator: sync"];
 /// The situations that must come up in it.
-pub(crate) const SITUATIONS: [&str; 5] =
-    ["version approved", "version rejected", "plan rejected", "round committed", "table handed over"];
+pub(crate) const SITUATIONS: [&str; 4] =
+    ["version approved", "version rejected", "round committed", "table handed over"];
 const LAST_MILLIS: u64 = 18_000;
 
 /// How the versions of a policy are reviewed.
@@ -43,8 +43,9 @@ pub(super) fn apply(plan: &mut Plan, draw: &mut Draw) {
                 add(draw, at, Wish::Approve(number));
             }
         }
-        for _ in 0..draw.between(2, 5) {
-            let mut at = draw.millis(2_000, LAST_MILLIS);
+        for turn in 0..draw.between(2, 5) {
+            // The first change comes while the first copies still wait or run.
+            let mut at = if turn == 0 { policy.at + draw.millis(200, 2_000) } else { draw.millis(2_000, LAST_MILLIS) };
             let version = draw.one_of(&[Wish::Weaken(number), Wish::Change(number)]);
             add(draw, at, version);
             let sync = Wish::Sync(number, draw.index(policy.tables.len()));

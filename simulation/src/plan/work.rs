@@ -259,7 +259,7 @@ fn recipe(draw: &mut Draw) -> Recipe {
         keep_one: clean == 2,
         add: if draw.chance(40) { vec![("description".to_owned(), Some(String::new()))] } else { Vec::new() },
         rename: if draw.chance(20) { vec![("name".to_owned(), "title".to_owned())] } else { Vec::new() },
-        rejects_below: None,
+        ..Recipe::default()
     }
 }
 

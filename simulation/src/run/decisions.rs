@@ -31,13 +31,12 @@ fn is_unacceptable(state: &State, policy: &PolicyPlan) -> bool {
         && with_pending_version(state, policy).is_some_and(|record| !record.newest().approval_required)
 }
 
-/// Approves the waiting plans of some policies, except those of an unacceptable version.
+/// Approves the waiting plans of some policies.
 pub(super) fn approve_plans(state: &State, policies: &[PolicyPlan]) -> Option<Question> {
     let mut items = Vec::new();
     for migration in state.in_phase(Phase::Approval) {
-        if let Some(policy) = policies.iter().find(|policy| policy.name() == migration.policy.0)
+        if policies.iter().any(|policy| policy.name() == migration.policy.0)
             && let Some(plan) = &migration.plan
-            && !(migration.is_proposed && is_unacceptable(state, policy))
         {
             items.push((migration.id, plan.hash, migration.target.clone()));
         }
@@ -50,14 +49,9 @@ pub(super) fn review(state: &State, policy: &PolicyPlan) -> Option<Question> {
     Some(decide(with_pending_version(state, policy)?, !is_unacceptable(state, policy)))
 }
 
-/// Rejects a waiting plan of the pending version, or else the version itself.
+/// Rejects the pending version.
 pub(super) fn reject(state: &State, policy: &PolicyPlan) -> Option<Question> {
-    let record = with_pending_version(state, policy)?;
-    let waiting = state.in_phase(Phase::Approval).find(|one| one.is_proposed && one.policy == record.policy.name);
-    let Some(migration) = waiting else { return Some(decide(record, false)) };
-    let item = json!({ "migration": migration.id, "plan": migration.plan.as_ref()?.hash });
-    let body = json!({ "approve": false, "items": [item], "reason": "not this plan" });
-    Some(Question::Post { path: PATH.to_owned(), body })
+    Some(decide(with_pending_version(state, policy)?, false))
 }
 
 fn decide(record: &PolicyRecord, approve: bool) -> Question {

@@ -364,7 +364,7 @@ impl<'a> Model<'a> {
         let items: Vec<(MigrationId, Hash256)> =
             waiting.filter_map(|migration| Some((migration.id, migration.plan.as_ref()?.hash))).collect();
         if !items.is_empty() {
-            self.send(Entry::Approved { items, reason: String::new() }, Then::All);
+            self.send(Entry::Approved { items, reason: String::new(), teams: Vec::new() }, Then::All);
         }
         self.agenda.at(self.now + APPROVAL_MICROS, Event::Approve);
     }

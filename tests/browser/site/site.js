@@ -137,6 +137,17 @@ export class Site {
     return (await this.migrations('lossy'))[0].id;
   }
 
+  /** Adds small tables that no policy selects yet. */
+  addTables(names) {
+    for (const name of names) {
+      const [database, table] = name.split('.');
+      const folder = join(this.warehouse, 'warehouse', `${database}.db`, table, 'dt=2025-01-01');
+      mkdirSync(folder, { recursive: true });
+      writeFileSync(join(folder, 'part-0'), '1\n2\n');
+      this.#describeText(name, [{ name: 'id', type: 'int' }]);
+    }
+  }
+
   /** Adds a table of Hive's text, partitioned by `dt`, to the description. */
   #describeText(name, columns) {
     const file = join(this.warehouse, 'metastore.json');

@@ -63,11 +63,13 @@ async function submit({ page }, dataset) {
   await page.getByRole('button', { name: 'Submit', exact: true }).click();
 }
 
-/** The approver rejects a version that would end approvals, approves one alone, and approves one with its plan. */
+/** The approver rejects a version that would end approvals, approves one, and approves one that adds a table. */
 async function changePolicy(site, olga, paul, dataset) {
   const tablePage = olga.page.url();
   const { policy } = (await site.call('GET', `/v1/migrations/${dataset}`)).row;
   const { document } = await site.call('GET', `/v1/policies/${policy}`);
+  // Each of these versions replaces the newest one, whatever that is.
+  delete document.metadata.baseVersion;
   const apply = (changes) => site.call('POST', '/v1/policies', { ...document, spec: { ...document.spec, ...changes } });
   const sees = ({ page }, text) => page.getByText(text).first().waitFor();
   const seesChange = ({ page }, hasText) => page.getByRole('listitem').filter({ hasText }).waitFor();
@@ -115,24 +117,23 @@ async function changePolicy(site, olga, paul, dataset) {
   await sees(paul, '4, approved by paul');
 
   await apply({ source: { ...document.spec.source, include: [dataset, 'podcasts.chapters'] } });
-  await site.reach(policy, 'approval', 1);
-  await catchUp();
-  await paul.page.goto('/console/migrations/podcasts.chapters');
-  await paul.page.getByRole('button', { name: 'Approve' }).click();
-  await seesChange(paul, /spec.source.include podcasts.chapters/);
   await review();
   await seesChange(paul, /spec.source.include podcasts.chapters/);
-  await paul.picture('version-with-plan');
+  await sees(paul, 'which are planned once it is approved: podcasts.chapters');
+  await paul.picture('version-with-table');
   assert.deepEqual(await look(paul, undefined, 'story-version'), []);
   await paul.page.setViewportSize(SCREENS.wide);
-  await confirmed(paul, 'Approve', 'Approve version 5 and 1 plan?', 'chapters too');
+  await confirmed(paul, 'Approve', 'Approve version 5?', 'chapters too');
   await sees(paul, '5, approved by paul');
+  await site.reach(policy, 'approval', 1);
+  await review();
+  await confirmed(paul, 'Approve', 'Approve 1 plan?', 'its plan too');
   await site.reach(policy, 'committed', 2);
   await olga.page.goto(tablePage);
 }
 
 /** Presses a button, and the same again on the page that asks. */
-async function confirmed({ page }, button, question, comment) {
+export async function confirmed({ page }, button, question, comment) {
   await page.getByRole('button', { name: button }).click();
   await page.getByRole('heading', { name: question }).waitFor();
   await page.getByLabel('Comment').fill(comment);

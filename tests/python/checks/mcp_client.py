@@ -10,7 +10,7 @@ from mcp_session import Skein, connected
 async def prepare(skein: Skein) -> str:
     call = skein.call
     assert skein.tools[:4] == ["scan", "edits", "verify", "compare"]
-    assert skein.tools[4:] == ["connections", "assess", "lint", "plan", "preview", "follow", "show", "explain", "manual"]
+    assert skein.tools[4:] == ["connections", "assess", "lint", "plan", "preview", "follow", "show", "policy", "explain", "manual"]
     source = next(row["name"] for row in await call("connections") if not row["target"])
     assessment = await call("assess", connection=source, team="team-music")
     policy = assessment["waves"][0]["policies"][0]["document"]
@@ -42,6 +42,11 @@ async def main() -> None:
         name = (await skein.call("apply", policy=policy, reason="a test"))["policy"]
         assert (await skein.call("follow", policy=name))["migrations"]["total"] == 1
         assert (await skein.call("show", migration="crm.people"))["row"]["policy"] == name
+        fetched = await skein.call("policy", name=name)
+        first = {**fetched, "metadata": {**fetched["metadata"], "description": "the first edit"}}
+        second = {**fetched, "metadata": {**fetched["metadata"], "labels": {"wave": "9"}}}
+        await skein.call("apply", policy=json.dumps(first), reason="a test")
+        assert "the first edit" in await skein.call("apply", policy=json.dumps(second), reason="a test", fails=True)
 
 
 asyncio.run(main())

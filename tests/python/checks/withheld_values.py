@@ -231,6 +231,8 @@ class Walk:
         documents.append(policy("published", "blue", schema={}, target={"connection": "lake", "name": "own.copy"}))
         documents.append(policy("unmasking", schema={}))
         forms = [{"document": json.dumps(one), "step": "preview", "try": "1", "look": one["spec"]["source"]["include"][0]} for one in documents]
+        # The form for a new migration shows no plan under a name that is taken.
+        forms = [{**form, "edited": one["metadata"]["name"], "base": "1"} for form, one in zip(forms, documents, strict=True)]
         published = self.admin.document("/v1/migrations/crm.remasked")["row"]["id"]
         return {
             "/v1/lint": documents,

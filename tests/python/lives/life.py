@@ -53,6 +53,7 @@ class Life:
         self.batched: set[Partition] = set()  # those that Skein may record together: of a copy without `follow`, or compacted by others
         self.compactions: list[set[Partition]] = []  # the partitions whose files others have rewritten between two syncs
         self.has_unproved_compaction = False  # whether others have rewritten files since the last sync
+        self.is_source_protected = False  # by a mask or a rejection
         self.other_migrations: set[str] = set()  # their source tables
         self.approved_rules: frozenset[str] | None = None  # those of a version that was approved without a plan
         self.their_columns: frozenset[str] = frozenset()  # those that an existing table has kept after a rollback
@@ -130,10 +131,16 @@ class Life:
         return row | values
 
     def apply(self, policy: Policy) -> None:
+        self.is_source_protected |= "mask" in self.policy.rules
         self.policy = policy
         path = self.node.folder / "policy.json"
         path.write_text(json.dumps(policy.document()))
-        self.run("apply", str(path)).expect(0)
+        if "pending" in self.run("apply", str(path), "-o", "json").expect(0).json():
+            # The command also approves the first plans that the change leads to.
+            if self.run("approve", "--policy", NAME, "--yes", "-o", "json").expect(0).json()["done"]:
+                self.note("approval")
+            self.note("version approved")
+            self.approved_rules = policy.rules
 
     def status(self, table: str = SOURCE) -> Json:
         items: list[Json] = self.node.run("list", "-o", "json").expect(0).json()["items"]
@@ -154,7 +161,7 @@ class Life:
             status = self.status(table)
             follow = status.get("follow") or {}
             if status["phase"] == "approval":
-                has_reason = may_ask or self.may_ask_about_keys()
+                has_reason = may_ask or self.may_ask_about_keys() or self.may_ask_about_source(status)
                 require(has_reason, f"it asks for an approval without a reason: {follow.get('question')}")
                 self.run("approve", table, "--yes").expect(0)
                 self.note("approval")
@@ -181,6 +188,10 @@ class Life:
         """After a compaction by others, an upsert cannot prove that a leaving key is its own."""
         return bool(self.compactions) and bool(self.leaving_keys()) and not self.their_leaving_keys()
 
+    def may_ask_about_source(self, status: Json) -> bool:
+        """After a rejection or a mask, new rules may need an approver even if the policy asks for none."""
+        return bool(status.get("awaitedTeams")) and self.is_source_protected
+
     def restore_their_keys(self) -> None:
         """Follows the advice of an upsert that has refused to delete keys."""
         self.note("upsert refused to delete their keys")
@@ -192,6 +203,7 @@ class Life:
         question = self.status()["follow"].get("question") or ""
         require("may delete rows that the table had before" in question, f"it asks something else: {question}")
         self.run("reject", SOURCE, "--yes").expect(0)
+        self.is_source_protected = True
         self.note("upsert asked before deleting their keys")
         self.put_their_keys_back()
         if self.status()["phase"] in STOPPED:
@@ -335,7 +347,7 @@ class Life:
         asks_for_columns = has_new_columns and not accepts_columns
         needs_approval = self.policy.needs_approval and not (has_new_rules and self.policy.rules == self.approved_rules)
         must_ask = asks_for_columns or (needs_approval and has_new_rules)
-        may_ask = may_ask or must_ask or len(dropped) > 1 or (needs_approval and is_policy_changed)
+        may_ask = may_ask or must_ask or len(dropped) > 1 or (self.policy.needs_approval and is_policy_changed)
         may_ask = may_ask or (has_new_columns and bool(self.policy.if_exists))
         # Under another spec, the files of one `dt` can be several partitions, or the last one of their spec.
         may_ask = may_ask or (self.source.has_had_other_specs and not set(before.files) <= set(after.files))

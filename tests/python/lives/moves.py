@@ -246,9 +246,6 @@ def switch_to_spec(life: Life, spec: tuple[str, ...]) -> None:
         life.sync_must_stop("RULE_INAPPLICABLE")
         life.judge()
         life.apply(replace(policy, names_partitioning=True))
-        if policy.needs_approval and life.model.held:
-            # Held partitions are released under the version in force, which refuses the new spec.
-            life.run("approve", NAME, "--yes").expect(0)
     life.sync(may_ask=policy.needs_approval)
     life.last_round = None
 
@@ -284,14 +281,9 @@ def add_rule(life: Life) -> None:
     release_whole_table(life)
     name = life.random.choice(names)
     life.note(f"new rule: {name}")
-    is_behind = life.random.random() < 0.5
-    if is_behind:
+    if life.random.random() < 0.5:
         change_source(life)
     life.apply(replace(life.policy, rules=life.policy.rules | {name}))
-    if is_behind and life.policy.needs_approval:
-        # Otherwise the sync would first catch up under the old rules, and the model has one round for each sync.
-        life.run("approve", SOURCE, "--yes").expect(0)
-        life.approved_rules = life.policy.rules
     life.sync()
 
 

@@ -114,27 +114,18 @@ def narrow(life: Life) -> None:
         window = replace(earlier, gaps=earlier.gaps | {random.choice(source.partitions())})
     life.note("window narrowed" if life.policy.window_sql else "window added", window.sql("dt"))
     set_window(life, window)
-    is_pending = life.policy.needs_approval
-    if is_pending and not life.policy.follow_every and random.random() < 0.5:
-        # Nothing is planned yet, so this approves only the version. That does not answer the round's question.
-        life.run("approve", SOURCE, "--yes").expect(0)
-        is_pending = False
     await_question(life)
     if random.random() < 0.65:
         life.sync(may_ask=True)
         return
     life.run("reject", SOURCE, "--yes").expect(0)
+    life.is_source_protected = True
     life.note("narrower window rejected")
     life.judge()
-    # The rejection of a pending version ends that version. Under a version in force, it stops the table.
     phase = life.status()["phase"]
-    require(phase == ("committed" if is_pending else "paused"), f"after the rejection it is {phase}")
+    require(phase == "paused", f"after the rejection it is {phase}")
     set_window(life, earlier)
-    if not is_pending:
-        if life.policy.needs_approval:
-            # The earlier window is a new version. It changes no row, so no round would ask for its approval.
-            life.run("approve", NAME, "--yes").expect(0)
-        life.run("retry", SOURCE).expect(0)
+    life.run("retry", SOURCE).expect(0)
     life.sync()
 
 

@@ -221,6 +221,11 @@ spec:
     ));
     let row = node.cli.document(&["list", "--policy", &policy])["items"][0].clone();
     let id = row["id"].as_str().expect("it has an id");
+    node.cli.rest();
+    // An earlier case may have masked the source.
+    if node.cli.show(id)["row"]["awaitedTeams"].is_array() {
+        node.cli.approve(id);
+    }
     node.cli.expect(id, "committed", "");
     let target = node.cli.document(&["show", id, "--plan"])["planned"]["ready"]["target"].clone();
     let target = serde_json::from_value(target).expect("it is a plan's target");

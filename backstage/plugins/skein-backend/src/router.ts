@@ -104,9 +104,9 @@ export function createRouter(people: People, httpAuth: HttpAuthService): express
     response.json(await call({ path: `/v1/preview${search}`, body: text(request, 'policy'), slow: true }));
   });
   router.post('/policies', async (request, response) => {
-    response.json(
-      await applyPolicy(await caller(request, skeinApplyPermission), text(request, 'policy'), text(request, 'reason')),
-    );
+    const call = await caller(request, skeinApplyPermission);
+    const baseVersion = Number(request.body.baseVersion ?? 0);
+    response.json(await applyPolicy(call, text(request, 'policy'), { reason: text(request, 'reason'), baseVersion }));
   });
 
   router.use((error: Error, _request: Request, response: Response, next: NextFunction) => {

@@ -6,6 +6,7 @@ import type {
   PlanDiff,
   PlanSource,
   PlanTotals,
+  PolicyDetail,
   PublishedTable,
   ReadinessItem,
   Refusal,
@@ -13,6 +14,11 @@ import type {
 
 /** The actions that the plugins offer. */
 export type PortalAction = Exclude<BulkAction, 'replay'>;
+
+/** The version that a fetched document is. */
+export function baseVersionOf({ document }: PolicyDetail): number {
+  return (document as { metadata: { baseVersion: number } }).metadata.baseVersion;
+}
 
 export type Page<T> = { items: T[]; total: number; next: string | null };
 
@@ -25,10 +31,8 @@ export type PlanOutline = Pick<Plan, 'target' | 'strategy' | 'rules' | 'notes' |
 /** What the backend plugin makes of Skein's stream of plans. The lists are cut; the totals are complete. */
 export type PolicyPreview = {
   policy: string;
-  /** A policy of this name exists. */
-  replaces: boolean;
-  /** The number of that policy's pending version. */
-  amends?: number;
+  /** The version that an edit of this policy starts from; 0 if no policy has the name. */
+  version: number;
   /** The difference from the version in force, if it would wait for an approval. */
   pending?: PlanDiff | null;
   plans: PlanOutline[];

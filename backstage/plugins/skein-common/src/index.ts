@@ -1,4 +1,4 @@
-export type * from './api';
+export * from './api';
 export * from './diffs';
 export * from './entities';
 export * from './generated';

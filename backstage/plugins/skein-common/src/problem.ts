@@ -1,3 +1,5 @@
+import type { EditConflict } from './generated';
+
 /** The plugin's own codes. All others are Skein's. */
 export const UNREACHABLE = 'SKEIN_UNREACHABLE';
 export const PORTAL_FORBIDDEN = 'PORTAL_FORBIDDEN';
@@ -10,6 +12,7 @@ export type ProblemDocument = {
   detail: string;
   next: string;
   errors?: { path: string; message: string; hint: string | null }[];
+  conflict?: EditConflict | null;
 };
 
 export function isProblemDocument(value: unknown): value is ProblemDocument {
@@ -22,7 +25,9 @@ export class SkeinError extends Error {
 
   constructor(problem: ProblemDocument) {
     const errors = (problem.errors ?? []).map(({ path, message }) => `\n${path}: ${message}`).join('');
-    super(`${problem.code}: ${problem.title}: ${problem.detail}. Next: ${problem.next}${errors}`);
+    const lines = problem.conflict?.changes.lines ?? [];
+    const changes = lines.map(({ sign, name, text }) => `\n${sign}: ${name} ${text}`).join('');
+    super(`${problem.code}: ${problem.title}: ${problem.detail}. Next: ${problem.next}${errors}${changes}`);
     this.problem = problem;
   }
 }

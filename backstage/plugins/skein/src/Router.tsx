@@ -4,6 +4,7 @@ import { MigrationsPage } from './list/MigrationsPage';
 import { MigrationPage } from './migration/MigrationPage';
 import { CutoverPage } from './next/CutoverPage';
 import { ApprovalsPage } from './plan/ApprovalsPage';
+import { ChangePolicyPage } from './policy/ChangePolicyPage';
 import { NewPolicyPage } from './policy/NewPolicyPage';
 import { InboxPage } from './programme/Inbox';
 import { ReportsPage } from './reports/ReportsPage';
@@ -17,6 +18,7 @@ export function Router(): JSX.Element {
         <Route path="approvals/:policy" element={<ApprovalsPage />} />
         <Route path="cutovers/:number" element={<CutoverPage />} />
         <Route path="new" element={<NewPolicyPage />} />
+        <Route path="policies/:policy/change" element={<ChangePolicyPage />} />
         <Route path="proposals" element={<ProposalsPage />} />
         <Route path="proposals/:number" element={<ProposalPage />} />
         <Route path="reports" element={<ReportsPage />} />

@@ -46,7 +46,7 @@ pub(super) struct McpTool {
     pub(super) run: fn(&Server, &ToolArguments) -> Result<Value>,
 }
 
-const TOOLS: [McpTool; 10] = [
+const TOOLS: [McpTool; 11] = [
     McpTool {
         name: "connections",
         about: "Lists the sources and targets that policies can name.",
@@ -116,6 +116,13 @@ const TOOLS: [McpTool; 10] = [
         },
     },
     McpTool {
+        name: "policy",
+        about: "Gives the document of an applied policy. Begin every change with it, and keep its metadata.baseVersion.",
+        required: &[("name", "The policy's name")],
+        optional: &[],
+        run: |Server { client, .. }, given| Ok(client.policy(&encoded(given.text("name")))?.document),
+    },
+    McpTool {
         name: "explain",
         about: "Explains an error code: why it happens and what to do.",
         required: &[("code", "For example CAST_FAILED")],
@@ -135,15 +142,10 @@ const TOOLS: [McpTool; 10] = [
     McpTool {
         name: "apply",
         about: "Applies a policy. Where an approval is required, its plans wait for a person, and so does a change that the answer lists as `pending`.",
-        required: &[POLICY, ("reason", "Why, for the audit log")],
+        required: &[POLICY, ("reason", "Why, for the approvers and the audit log")],
         optional: &[],
         run: |Server { client, .. }, given| {
-            client.post_policy(
-                "/v1/policies",
-                &[("reason", &format!("through MCP: {}", given.text("reason")))],
-                given.text("policy"),
-                None,
-            )
+            Ok(json!(client.apply(given.text("policy"), &format!("through MCP: {}", given.text("reason")))?))
         },
     },
 ];

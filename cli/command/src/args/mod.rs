@@ -492,7 +492,7 @@ pub(crate) struct ApplyArgs {
     /// A key of your choice: a repeated request with the same key takes effect once.
     #[arg(long)]
     pub(crate) idempotency_key: Option<String>,
-    /// The reason, for the audit log.
+    /// The reason, for the approvers and the audit log.
     #[arg(long, default_value = "")]
     pub(crate) reason: String,
 }

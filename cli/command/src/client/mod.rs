@@ -46,11 +46,14 @@ pub(crate) struct Refused(pub(crate) ProblemDocument);
 
 impl std::fmt::Display for Refused {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let ProblemDocument { title, code, detail, next, dataset, errors, .. } = &self.0;
+        let ProblemDocument { title, code, detail, next, dataset, errors, conflict, .. } = &self.0;
         let dataset = dataset.as_ref().map(|dataset| format!(" ({dataset})")).unwrap_or_default();
         f.write_str(&one_line(&format!("{title}{dataset}: {detail} [{code}]")))?;
         for error in errors {
             write!(f, "\n  {}", one_line(&error.to_string()))?;
+        }
+        for line in conflict.iter().flat_map(|conflict| &conflict.changes.lines) {
+            write!(f, "\n  {}", one_line(&format!("{} {}  {}", line.sign.symbol(), line.name, line.text)))?;
         }
         if !next.is_empty() {
             write!(f, "\nnext: {}", one_line(next))?;

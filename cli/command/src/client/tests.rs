@@ -57,6 +57,7 @@ fn refusal(code: Code) -> String {
         next: String::new(),
         dataset: None,
         errors: Vec::new(),
+        conflict: None,
     };
     serde_json::to_string(&problem).unwrap()
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 use skein_ledger::Phase;
-use skein_protocol::api::{ApplyAnswer, LintAnswer, Page, PolicyDetail, PolicyRow};
+use skein_protocol::api::{ApplyAnswer, GivenApproval, LintAnswer, Page, PolicyDetail, PolicyRow};
 
 use super::migrations::act::Then;
 use super::migrations::{approvals, decide};
@@ -128,25 +128,23 @@ fn show(client: &Client, policy: &str) -> Result<()> {
     if output::document(&detail)? {
         return Ok(());
     }
-    let PolicyDetail { row, generations, document, pending, rejection, approved_by, next } = &detail;
+    let PolicyDetail { row, generations, document, pending, rejection, next, .. } = &detail;
     let head = format!("policy {}, team {}, priority {}\n\n", output::bold(&row.name.0), row.owner, row.priority);
     let mut text = output::fitted(&head);
 
-    let mut applied = Table::new(&[">GENERATION", "APPLIED", "BY", ">NEW MIGRATIONS"]);
+    let mut applied = Table::new(&[">VERSION", "?APPLIED", "BY", "APPROVED BY", "~STATE", "~REASON"]);
     for one in generations {
         applied.row(&[
             &one.generation,
-            &output::time(one.applied_at),
-            &one.applied_by.clone().unwrap_or_else(|| "(not known any more)".to_owned()),
-            &output::number(one.created.into()),
+            &one.applied_by.as_ref().map(|_| output::time(one.applied_at)).unwrap_or_default(),
+            &one.applied_by.as_deref().unwrap_or("(not recorded)"),
+            &GivenApproval::names(&one.approved_by),
+            &one.summary,
+            &one.reason,
         ]);
     }
     let document = output::yaml(document)?;
     text += &format!("{}\n{}", output::phase_counts(">TABLES", &row.phases), applied.render());
-    if !approved_by.is_empty() {
-        text +=
-            &output::fitted(&format!("\nThe version in force was approved by {}.\n", approvals::names(approved_by)));
-    }
     text.extend(rejection.iter().map(|sentence| output::fitted(&format!("\n{}\n", output::one_line(sentence)))));
     if let Some(version) = pending {
         text += &format!("{}\nThe pending version:", approvals::of_version(version));

@@ -172,6 +172,7 @@ pub(crate) fn print_verdict(status: &Status) -> Result<()> {
         Tone::Good
     };
     output::verdict(tone, &verdict(status))?;
+    status.rejections.iter().try_for_each(|rejection| output::verdict(Tone::Attention, rejection))?;
     match &status.lake {
         Some(lake) if lake.tables > 0 => output::print(&output::field("rows", 6, &lake.text())),
         _ => Ok(()),

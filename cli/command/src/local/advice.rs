@@ -45,7 +45,12 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
 /// The same for a dry run, which does not know all tables that earlier commands have published.
 pub(super) fn within_dry_run(problem: Problem) -> Problem {
     if problem.code != Code::TargetExists {
-        return within_copy(problem, false);
+        let has_row = problem.next.ends_with(Problem::SEE_ROW);
+        let mut problem = within_copy(problem, false);
+        if has_row {
+            problem.next += ". Without --dry-run, the copy tells how to see the row";
+        }
+        return problem;
     }
     let next = "If `skein copy` has published it from this source, leave out --dry-run to sync and verify it. \
         Otherwise name another TARGET";

@@ -125,6 +125,8 @@ impl Takeover {
         let (left, taken): (Vec<_>, Vec<_>) = published
             .into_iter()
             .partition(|row| sharing.foreign.contains_key(&row.dataset) || rules.differ_for(&ledger.path, row));
+        // It becomes a file that its owner keeps and applies again.
+        policy.metadata.base_version = None;
         policy.spec.source.include = vec!["*.*".parse()?];
         let document = serde_json::to_string(&policy)?;
         let changed = read_otherwise(&running.client, &taken, &connections, &document, &policy)?;

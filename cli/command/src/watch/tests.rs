@@ -46,6 +46,7 @@ fn problem(number: u64) -> MigrationRow {
     MigrationRow {
         compares: false,
         question: None,
+        awaited_teams: Vec::new(),
         stage: None,
         team: "team".to_owned(),
         source_connection: "legacy".into(),

@@ -36,10 +36,11 @@ use skein_engine_storage::progress::ReadProgress;
 use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, StorageIdentity, is_object};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{
-    CheckAnswer, CheckRequest, CheckedFiles, Class, CollectRequest, Collected, Failure, FileReadings, FindRowsRequest,
-    FolderContents, FoundRows, InspectRequest, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest,
-    SelectRequest, Service, SourceReader, StageRequest, StageRoundRequest, StagedRound, StagedTable, Survey,
-    SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest, is_placed,
+    CheckAnswer, CheckRequest, CheckedFiles, Class, ClearRemains, CollectRequest, Collected, Failure, FileReadings,
+    FindRowsRequest, FolderContents, FoundRows, InspectRequest, ProbeRequest, PurgeRequest, ReadFilesRequest,
+    ReadRequest, ReadRoundRequest, SelectRequest, Service, SourceReader, StageRequest, StageRoundRequest, StagedRound,
+    StagedTable, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
+    is_placed,
 };
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -544,6 +545,21 @@ impl TargetStore for Engine {
     async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
         let files = self.files_with_cache();
         blocking("checking a table", move |cancel| checks::check_table(&files, &request, cancel)).await
+    }
+
+    async fn purge(&self, mut request: PurgeRequest) -> Result<ClearRemains, Failure> {
+        let mut data_place = Some(request.table_location.clone());
+        if is_placed(&request.table_location) {
+            let folder = |kind| self.placed_folder(&request.connection, &request.name, kind);
+            let Some(place) = folder(FolderKind::Metadata).await? else { return Ok(ClearRemains::default()) };
+            // A table bucket deletes unreferenced files itself, and lets nobody else do it.
+            data_place = folder(FolderKind::Data).await?.filter(|folder| table_bucket(folder).is_none());
+            request.table_location = place;
+        }
+        let target = self.target(&request.connection)?;
+        let files = self.files.clone();
+        let purge = move |_: &_| lifecycle::purge(&files, &*target.catalog, &request, data_place.as_deref());
+        blocking("deleting files with clear values", purge).await
     }
 
     async fn collect(&self, mut request: CollectRequest) -> Result<Collected, Failure> {

@@ -1,13 +1,15 @@
 //! The one function by which Skein deletes files in a lake.
 //!
-//! Skein deletes only files that it wrote and never published. The caller states how it knows that, and [`Files::delete`] refuses a
-//! location that does not fit the statement. No statement covers a source file, a manifest or the metadata file of a real table.
+//! Skein deletes only files that it wrote, and that no table lists: it never published them, or they had clear values and a new mask
+//! has expired their snapshots. The caller states how it knows that, and [`Files::delete`] refuses a location that does not fit the
+//! statement. No statement covers a source file, another writer's file or the metadata file of a real table.
 
 use std::{fs, io};
 
 use skein_model::connection::{is_hdfs, is_object};
 use skein_model::data_plane::StagingId;
 use skein_model::ids::MigrationId;
+use uuid::Uuid;
 
 use super::{Files, local};
 
@@ -16,11 +18,13 @@ pub const DRAFT_SUFFIX: &str = ".staged.json";
 /// Begins the name of a file or table with which a connection is checked. A random uuid follows.
 const PROBE_PREFIX: &str = "skein_check_";
 
-/// The caller's reason to be sure that Skein wrote a file and never published it.
+/// The caller's reason to be sure that Skein wrote a file, and that no table needs it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unpublished {
-    /// A file in `data/MIGRATION/RUN/` that the caller has just created, or that neither the ledger nor any table lists.
+    /// A file in `data/MIGRATION/RUN/` that the caller has just created, or that no table lists and the ledger does not need.
     StagedFile(MigrationId),
+    /// A manifest, manifest list or statistics file of Skein's that has clear values, and that no snapshot lists.
+    ExpiredMetadata,
     /// The draft of a metadata file.
     Draft,
     /// One of Spark's staging tables, with everything in its folder.
@@ -41,6 +45,7 @@ impl Unpublished {
             (Self::StagedFile(migration), [_, run, owner, ..]) => {
                 *owner == migration.to_string() && run.parse::<u32>().is_ok()
             }
+            (Self::ExpiredMetadata, _) => metadata_try(location).is_some(),
             (Self::Draft, [name, ..]) => name.ends_with(DRAFT_SUFFIX),
             (Self::StagingTable, [table, namespace, ..]) => {
                 StagingId::parse(table).is_some() && StagingId::migration_of(namespace).is_some()
@@ -51,6 +56,20 @@ impl Unpublished {
             _ => false,
         }
     }
+}
+
+/// The uuid that a manifest, a manifest list and a statistics file share if Skein wrote them together. Skein derives its uuids, so
+/// they have version 5. Other writers draw random ones.
+#[must_use]
+pub fn metadata_try(location: &str) -> Option<Uuid> {
+    let (folder, name) = location.rsplit_once('/')?;
+    let uuid = match name.rsplit_once('.').filter(|_| folder.ends_with("/metadata"))? {
+        (stem, "avro") if stem.starts_with("snap-") => stem.split_once("-0-")?.1,
+        (stem, "avro") => stem.rsplit_once("-m")?.0,
+        (stem, "stats") => stem.split_once('-')?.1,
+        _ => return None,
+    };
+    Uuid::try_parse(uuid).ok().filter(|uuid| uuid.get_version_num() == 5)
 }
 
 impl Files {
@@ -70,7 +89,7 @@ impl Files {
             _ if is_hdfs(location) => self.hdfs.remove(location),
             _ if is_object(location) => self.objects.remove(&self.objects.object(location)?),
             Unpublished::StagingNamespace => fs::remove_dir(local(location)?),
-            Unpublished::StagedFile(_) | Unpublished::Draft | Unpublished::ProbeFile => {
+            Unpublished::StagedFile(_) | Unpublished::ExpiredMetadata | Unpublished::Draft | Unpublished::ProbeFile => {
                 fs::remove_file(local(location)?)
             }
         };
@@ -110,6 +129,7 @@ mod tests {
         let files = Files::new(Arc::default());
         let proofs = [
             Unpublished::StagedFile(OWN.parse().unwrap()),
+            Unpublished::ExpiredMetadata,
             Unpublished::Draft,
             Unpublished::StagingTable,
             Unpublished::StagingNamespace,
@@ -119,7 +139,9 @@ mod tests {
         for path in [
             "db.db/t/dt=1/000000_0",
             "db/t/metadata/00001-a.metadata.json",
-            "db/t/metadata/a-m0.avro",
+            "db/t/metadata/00001-6ba7b810-9dad-51d1-80b4-00c04fd430c8.metadata.json",
+            "db/t/metadata/6ba7b810-9dad-41d1-80b4-00c04fd430c8-m0.avro",
+            "db/t/metadata/snap-7-0-6ba7b810-9dad-41d1-80b4-00c04fd430c8.avro",
             "db/t/data/00000000-0000-0000-0000-000000000008/1/1-0.0-1-0.parquet",
         ] {
             let location = format!("{}/{path}", lake.path().display());

@@ -48,7 +48,7 @@ pub use crate::scheduler::side_by_side;
 pub use aws::AwsSigner;
 pub use bookkeeping::{MetadataSource, try_side_by_side};
 pub use connector::NAMELESS_FOLDER;
-pub use deletion::{DRAFT_SUFFIX, Unpublished};
+pub use deletion::{DRAFT_SUFFIX, Unpublished, metadata_try};
 pub use environment::{CredentialsFault, check_credentials};
 pub use environment::{glue_identity, identity, store_address};
 pub use hdfs::{Hdfs, unfinished_name};

@@ -2,6 +2,7 @@
 
 pub mod blobs;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Once};
 
 use skein_ledger::access::{Permission, forbidden};
@@ -13,7 +14,6 @@ use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::{Core, DocumentError};
 use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::lifecycle::drift;
-use skein_node_runtime::lifecycle::withheld::{by_approved_tables, protecting_versions, versions};
 use skein_planner::withheld::{Withheld, admits_more_rows, withheld_paths};
 use skein_policy::Policy;
 use skein_protocol::redaction::{Redact, Redaction, SuspectRows};
@@ -28,6 +28,8 @@ const ROWS: &str = "sample rows";
 #[derive(Debug, Clone)]
 pub struct Disclosure {
     team: String,
+    /// The teams that protect the source, and have been asked to approve a plan. They get its documents, but no rows.
+    reviewers: BTreeSet<String>,
     policy: PolicyName,
     /// The data's name in records.
     subject: String,
@@ -42,6 +44,7 @@ impl Disclosure {
         let redaction = Redaction::new(core.config.row_samples);
         Self {
             team: team.to_owned(),
+            reviewers: BTreeSet::new(),
             policy: policy.clone(),
             subject,
             redaction: Arc::new(redaction),
@@ -50,7 +53,10 @@ impl Disclosure {
     }
 
     /// For the rows that are read under `plan`. `draft` is the plan's policy, unless the plan is stored.
-    pub(crate) async fn of_plan(core: &Core, plan: &Plan, draft: Option<Arc<Policy>>) -> Result<Self, DocumentError> {
+    ///
+    /// # Errors
+    /// `FORBIDDEN` if the plan's rules would test the values of a protected column.
+    pub(crate) async fn of_plan(core: &Core, plan: &Plan, draft: Option<Arc<Policy>>) -> Result<Self, Problem> {
         let mut versions = core.ledger.read(|state| versions(core, state, &plan.policy))?;
         // A stored plan may be of either version.
         let mut previewed = versions.clone();
@@ -66,10 +72,16 @@ impl Disclosure {
         let subject = format!("{} in {}", tables.join(", "), plan.source.connection);
         let mut disclosure = Self::new(core, team(&versions, &plan.policy)?, &plan.policy, subject);
         disclosure.add_plan(core, &versions, plan).await?;
+        let mut admits_more = false;
+        for policy in &previewed {
+            let restricted = core.restricted(policy, plan).await?;
+            if let Some(refusal) = restricted.refusal {
+                return Err(refusal);
+            }
+            admits_more |= restricted.is_foreign || !restricted.withheld.is_empty();
+            admits_more |= versions.iter().any(|guard| admits_more_rows(policy, guard));
+        }
         if !disclosure.withheld().source.is_empty() && plan.sources().iter().any(PlanSource::can_shift_values) {
-            let mut guards = protecting_versions(core, plan).await?;
-            guards.extend(versions);
-            let admits_more = previewed.iter().any(|one| guards.iter().any(|guard| admits_more_rows(one, guard)));
             let rows = if admits_more { SuspectRows::All } else { SuspectRows::Unwritten };
             Arc::make_mut(&mut disclosure.redaction).suspect_rows = rows;
         }
@@ -81,6 +93,7 @@ impl Disclosure {
         let versions = core.ledger.read(|state| versions(core, state, &migration.policy))?;
         let subject = format!("{} in {}, from {}", migration.target, migration.target_connection, migration.dataset);
         let mut disclosure = Self::new(core, team(&versions, &migration.policy)?, &migration.policy, subject);
+        disclosure.reviewers = migration.review.as_ref().map(|review| review.reviewers.clone()).unwrap_or_default();
         match Box::pin(disclosure.add_history(core, &versions, migration)).await {
             // A lost plan must not keep people from the other documents, but only it could tell which values are safe.
             Err(DocumentError::Bad(_)) => Arc::make_mut(&mut disclosure.redaction).hide_everything(),
@@ -113,8 +126,9 @@ impl Disclosure {
     }
 
     async fn add_plan(&mut self, core: &Core, versions: &[Arc<Policy>], plan: &Plan) -> Result<(), DocumentError> {
-        let mut withheld = by_approved_tables(core, plan).await?;
+        let mut withheld = Withheld::default();
         for version in versions {
+            withheld.unite(core.restricted(version, plan).await?.withheld);
             withheld.unite(Withheld::by(version, &plan.source.dataset, plan));
         }
         Arc::make_mut(&mut self.redaction).add(plan, withheld);
@@ -133,7 +147,9 @@ impl Disclosure {
     where
         T: Redact + Send + 'static,
     {
-        caller.rights.check_team(&self.team, what)?;
+        if !self.reviewers.iter().any(|team| caller.rights.cover(team)) {
+            caller.rights.check_team(&self.team, what)?;
+        }
         if content.has_rows() {
             check_rows(core, caller, &self.team)?;
             self.record_rows(core, caller).await?;
@@ -184,6 +200,17 @@ pub(crate) fn check_rows(core: &Core, caller: &Caller, team: &str) -> Result<(),
 /// Whether a policy masks or drops a column of a table.
 pub(crate) fn withholds(policy: &Policy, dataset: &TableName) -> bool {
     !withheld_paths(&policy.spec.schema_of(dataset)).is_empty()
+}
+
+/// A policy's version in force, and then its pending one. A policy that was never applied has none.
+pub(crate) fn versions(core: &Core, state: &State, name: &PolicyName) -> Result<Vec<Arc<Policy>>, DocumentError> {
+    let Some(record) = state.policies().get(name) else { return Ok(Vec::new()) };
+    let unreadable = || {
+        let why = "this node cannot read it, and so does not know its masks";
+        DocumentError::Bad(Problem::new(Code::PolicyInvalid, format!("policy {name}"), why, "apply the policy again"))
+    };
+    let applied = std::iter::once(&record.policy).chain(record.pending().map(|pending| &pending.policy));
+    applied.map(|version| core.parsed_version(version).ok_or_else(unreadable)).collect()
 }
 
 fn team<'a>(versions: &'a [Arc<Policy>], name: &PolicyName) -> Result<&'a str, DocumentError> {

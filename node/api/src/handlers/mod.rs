@@ -3,6 +3,7 @@
 pub mod assessments;
 pub mod audit;
 pub mod connections;
+pub mod edits;
 pub mod events;
 pub mod fleet;
 pub(crate) mod messages;

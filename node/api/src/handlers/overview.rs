@@ -106,6 +106,7 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
             if policy.is_none_or(|name| *name == record.policy.name) {
                 status.pending_versions += u32::from(record.pending().is_some());
                 status.rejected_versions += u32::from(record.rejection().is_some());
+                status.rejections.extend(skein_protocol::api::policy_rejection(state, record));
                 if let Some(policy) = core.parsed_policy(record) {
                     status.accepted_losses.extend(policy.spec.accept.iter().map(ToString::to_string));
                 }
@@ -232,7 +233,8 @@ fn add(status: &mut Status, failing: &mut Failing, state: &LedgerState, migratio
     status.rows_removed_from_tables += migration.removed_rows();
     status.held += u32::from(migration.held() > 0);
     status.lacking_rows += u32::from(migration.lacks_rows());
-    let catches_up = matches!(migration.task(), Some(Task::Release | Task::CopyLate(_)));
+    let catches_up = matches!(migration.task(), Some(Task::Release | Task::CopyLate(_) | Task::Mask))
+        || migration.mask_status == Some(skein_ledger::tasks::MaskStatus::Due) && !migration.is_handed_over();
     let is_syncing = has_open_sync && !migration.is_handed_over() || catches_up;
     status.syncing += u32::from(is_syncing && migration.phase == Phase::Committed);
     if let Some(plan) = migration.first_plan() {

@@ -12,26 +12,27 @@ use skein_ledger::entry::{AppliedPolicy, RequestKey};
 use skein_ledger::policies::PolicyRecord;
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
-use skein_model::ids::PolicyName;
-use skein_model::problem::Problem;
+use skein_model::ids::{Generation, PolicyName};
+use skein_model::problem::{Problem, ProblemKind};
 use skein_node_runtime::core::Core;
 use skein_node_runtime::lifecycle::masks;
 use skein_node_runtime::policies;
 use skein_policy::{MAX_DOCUMENT_BYTES, Policy, UnusedMask};
 use skein_protocol::api::{
-    AcceptLossRequest, ApplyAnswer, ApplyQuery, GivenApproval, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow,
-    version_summary,
+    AcceptLossRequest, ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow,
+    policy_rejection,
 };
 use skein_protocol::next_step;
 
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
+use crate::handlers::edits;
 use crate::handlers::migrations::versions;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody, Params, idempotency_key, reason, text};
 use crate::request::paging;
 use crate::request::visibility::{hidden_tables, seen_policy, sees_policy};
-use crate::rows::{generations, policy_row};
+use crate::rows::policy_row;
 use crate::selecting::{applied, targets};
 
 pub(crate) async fn lint(body: Body) -> JsonResult<LintAnswer> {
@@ -58,6 +59,10 @@ pub(crate) async fn apply(
     let reason = reason(&query.reason)?;
     let key = idempotency_key(&headers)?;
     let (policy, hash) = document(&api.core, body).await?;
+    let policy = match query.base_version {
+        Some(version) => policy.based_on(version),
+        None => policy,
+    };
     let key = key.map(|key| RequestKey { key, document: hash });
     apply_for(&api, &caller, &policy, key, reason).await.map(Json)
 }
@@ -75,13 +80,20 @@ pub async fn apply_for(
     may_apply(core, caller, policy)?;
     let applied = select(core, caller, policy).await?;
     let unused_masks = masks::unused(core, policy, &applied.datasets).await?;
-    let entry = Entry::PolicyApplied { policy: applied, owner: core.node, key, reason, accepts: None, base: None };
+    // A stale edit goes to the ledger too, because it may repeat a request that has taken effect.
+    let base = edits::check(core, caller, policy).unwrap_or(policy.metadata.base_version.map(Generation));
+    let entry = Entry::PolicyApplied { policy: applied, owner: core.node, key, reason, accepts: None, base };
     if defects::is(Defect::AckBeforeLedger) {
         let (later, name_of_caller) = (api.clone(), caller.name.clone());
         tokio::spawn(async move { later.core.ledger.propose(entry, &name_of_caller).await });
         return Ok(ApplyAnswer { changed: true, ..ApplyAnswer::unchanged(name, Default::default()) });
     }
-    let mut answer = policies::record(core, name, entry, &caller.name).await?;
+    let mut answer = match policies::record(core, name, entry, &caller.name).await {
+        Err(problem) if matches!(problem.kind(), Some(ProblemKind::StaleBase { .. })) => {
+            return Err(edits::check(core, caller, policy).err().unwrap_or_else(|| problem.into()));
+        }
+        answer => answer?,
+    };
     answer.warnings.extend(unused_masks.iter().map(UnusedMask::warning));
     Ok(ApplyAnswer { unused_masks, ..answer })
 }
@@ -101,12 +113,10 @@ pub async fn accept_loss(
     name: &PolicyName,
     request: AcceptLossRequest,
 ) -> Result<ApplyAnswer, ApiError> {
-    let document = api.core.ledger.read(|state| {
-        let record = seen_policy(state, &caller.rights, name)?;
-        // A rejected version must not come back with the answer.
-        Ok::<_, ApiError>(record.pending().map_or(&record.policy, |pending| &pending.policy).document.clone())
-    })?;
-    let mut policy = skein_policy::parse(&document).map_err(ApiError::policy)?;
+    let mut policy = edits::start(&api.core, caller, name, None)?;
+    if let Some(seen) = request.generation {
+        edits::check_base(&api.core, caller, name, seen, None)?;
+    }
     request.answer.add_to(&mut policy.spec.accept);
     let reason = reason(&request.reason)?;
     apply_for(api, caller, &policy, None, format!("accepts {}. {reason}", request.answer).trim().to_owned()).await
@@ -184,15 +194,18 @@ pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> J
 pub fn detail(core: &Core, rights: &Rights, name: &PolicyName) -> Result<PolicyDetail, ApiError> {
     core.ledger.read(|state| {
         let record = seen_policy(state, rights, name)?;
-        let document = serde_json::from_str(&record.newest().document)
+        let mut document: serde_json::Value = serde_json::from_str(&record.newest().document)
             .map_err(|error| Problem::bug(format!("policy {name}"), error.to_string()))?;
+        document["metadata"]["baseVersion"] = record.base().0.into();
+        let generations = GenerationRow::all(state, record);
+        let in_force = generations.iter().find(|version| version.is_in_force);
         Ok(PolicyDetail {
             row: policy_row(state, record),
-            generations: generations(state, record),
+            approved_by: in_force.map(|version| version.approved_by.clone()).unwrap_or_default(),
+            generations,
             document,
             pending: None,
-            rejection: record.rejection().map(|_| version_summary(record)),
-            approved_by: record.approvals.iter().map(GivenApproval::from).collect(),
+            rejection: policy_rejection(state, record),
             next: next_step::of_policy(state, record, core.now()),
         })
     })

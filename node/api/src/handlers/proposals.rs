@@ -17,7 +17,6 @@ use skein_node_runtime::agent::accept::{self, Acceptor, Present};
 use skein_node_runtime::agent::workbench::PolicyTables;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::fleet::view::source;
-use skein_node_runtime::lifecycle::withheld::versions;
 use skein_node_runtime::task::Task;
 use skein_planner::withheld::withheld_paths;
 use skein_policy::Policy;
@@ -25,7 +24,7 @@ use skein_protocol::api::{
     AgentRequest, ApplyAnswer, MAX_WISH_CHARS, ProposalDecision, ProposalDetail, ProposalFilter, ProposalRow,
 };
 
-use super::{policies, preview};
+use super::{edits, policies, preview};
 use crate::Api;
 use crate::disclosure::{self, Disclosure, check_rows};
 use crate::error::{ApiError, JsonResult};
@@ -213,7 +212,7 @@ fn may_predate_mask(core: &Core, proposal: &ProposalRecord) -> Result<bool, ApiE
     let AgentProposal { policy, tables, .. } = &proposal.made;
     core.ledger.read(|state| {
         let is_newer = state.policies().get(policy).is_some_and(|record| record.applied_at > proposal.at_millis);
-        let versions = versions(core, state, policy)?;
+        let versions = disclosure::versions(core, state, policy)?;
         let withholds = |version: &Arc<Policy>| {
             !withheld_paths(&version.spec.schema).is_empty()
                 || tables.iter().any(|table| disclosure::withholds(version, table))
@@ -241,8 +240,7 @@ async fn renew(
                 return Err(ApiError::invalid("the policy", "it belongs to another team now", "dismiss the proposal"));
             }
             let (changed, applied) = present.changed(core, change)?;
-            (detail.generation, detail.replanned) =
-                (Some(present.generation), present.replanned(core, record, &applied));
+            (detail.generation, detail.replanned) = (Some(present.base), present.replanned(core, record, &applied));
             detail.body.diff.clone_from(&changed.diff);
             (changed, applied)
         }
@@ -285,6 +283,9 @@ pub async fn accept_as(
         );
     }
     policies::may_apply(&api.core, caller, &Present::of(&api.core, &row.policy)?.text.policy)?;
+    if let Some(seen) = decision.generation {
+        edits::check_base(&api.core, caller, &row.policy, seen, None)?;
+    }
     let by =
         Acceptor::Person { name: &caller.name, reason: extract::reason(&decision.reason)?, seen: decision.generation };
     Ok(accept::accept(&api.core, (row.number, &record), by).await?)

@@ -16,7 +16,7 @@ use skein_protocol::api::{ApprovalFilter, Page, QuarantineFilter};
 use super::merging::key;
 use crate::error::ApiError;
 use crate::request::paging;
-use crate::request::visibility::sees_policy;
+use crate::request::visibility::{awaits, sees_policy};
 
 /// A place in the order.
 type Place = (TableName, Generation, MigrationId);
@@ -86,7 +86,7 @@ impl InPhase {
     /// Whether the filter selects a migration, whatever its phase.
     pub(crate) fn matches(&self, record: &PolicyRecord, migration: &Migration) -> bool {
         let problem = migration.problem.as_deref();
-        sees_policy(&self.rights, record)
+        (sees_policy(&self.rights, record) || awaits(&self.rights, migration))
             && self.policy.as_ref().is_none_or(|policy| *policy == migration.policy)
             && self.labels.iter().all(|label| record.policy.labels.contains(label))
             && (self.codes.is_empty() || problem.is_some_and(|problem| self.codes.contains(&problem.code)))

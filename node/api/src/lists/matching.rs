@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use skein_ledger::access::Rights;
 use skein_ledger::{Phase, State};
-use skein_model::ids::{NodeId, PolicyName};
+use skein_model::ids::{MigrationId, NodeId, PolicyName};
 use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{FacetName, Filter, ListState, MAX_WORDS, split_values};
 use skein_protocol::stage::TableStage;
@@ -15,6 +15,7 @@ use skein_protocol::stage::TableStage;
 use super::roster::{Family, Row, Rows};
 use crate::error::ApiError;
 use crate::request::paging;
+use crate::request::visibility::awaits;
 
 /// Conditions that a row fails, a bit for each facet.
 pub(crate) type Fails = u32;
@@ -154,6 +155,11 @@ impl Conditions {
             rows,
             state,
             families,
+            awaiting: state
+                .in_phase(Phase::Approval)
+                .filter(|one| awaits(&self.rights, one))
+                .map(|one| one.id)
+                .collect(),
             states,
             phases,
             codes: codes.collect(),
@@ -179,6 +185,8 @@ pub(crate) struct Matcher<'a> {
     state: &'a State,
     /// What each family fails.
     pub(crate) families: Vec<Fails>,
+    /// The plans that wait for the caller's teams, whose policies may be of other teams.
+    awaiting: BTreeSet<MigrationId>,
     states: [Fails; ListState::ALL.len()],
     phases: [Fails; Phase::ALL.len()],
     codes: Vec<Fails>,
@@ -196,6 +204,9 @@ impl Matcher<'_> {
         let conditions = self.conditions;
         let mut fails =
             self.families[row.family as usize] | self.states[row.state as usize] | self.phases[row.phase as usize];
+        if self.awaiting.contains(&row.id) {
+            fails &= !OUT;
+        }
         if row.stage.is_none_or(|stage| !conditions.stages.contains(&stage)) {
             fails |= absent(FacetName::Stage, !conditions.stages.is_empty());
         }

@@ -41,6 +41,16 @@ pub fn sees(state: &State, rights: &Rights, migration: &Migration) -> bool {
     rights.teams.is_none() || state.record_of(migration).is_some_and(|record| sees_policy(rights, record))
 }
 
+/// Whether a migration's plan waits for one of the caller's teams, because that protects its source.
+pub fn awaits(rights: &Rights, migration: &Migration) -> bool {
+    migration.open_review().is_some_and(|review| review.awaited.keys().any(|team| rights.cover(team)))
+}
+
+/// Whether a migration has ever waited for one of the caller's teams. The caller can then open it by its id.
+pub(crate) fn reviews(rights: &Rights, migration: &Migration) -> bool {
+    migration.review.as_ref().is_some_and(|review| review.reviewers.iter().any(|team| rights.cover(team)))
+}
+
 /// The source tables that a person at a portal does not see, because only other teams migrate them.
 ///
 /// This holds only for a connection without access rules, of which an operator's token sees all tables.
@@ -77,7 +87,7 @@ pub(crate) fn sort_out<T>(
         let migration = id(&item);
         let found = state.migration(migration).and_then(|found| Some((found, state.policies().get(&found.policy)?)));
         let outcome = match found {
-            Some((found, record)) if sees_policy(rights, record) => {
+            Some((found, record)) if sees_policy(rights, record) || reviews(rights, found) => {
                 check(&item, record, found).map_err(|problem| problem.of(&found.dataset))
             }
             _ => Err(unknown(migration)),

@@ -59,7 +59,7 @@ impl Question<'_> {
                 @if !reason.is_empty() { p { "For the history: " q { (reason) } } }
                 (return_key_sends_nothing())
                 @if lacks_comment(fields) { div.field.below {
-                    (reason_input("Comment, for the history (optional)"))
+                    (reason_input("Comment, for the history (optional)", ""))
                 } }
                 @for (name, value) in carried { (hidden(name, value)) }
                 (hidden(CONFIRMED, "true"))

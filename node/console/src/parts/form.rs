@@ -85,8 +85,8 @@ pub(crate) fn hidden(name: &str, value: impl Display) -> Markup {
 }
 
 /// The input for the reason that is recorded with an action.
-pub(crate) fn reason_input(label: &str) -> Markup {
-    html! { label for="reason" { (label) } input #reason name="reason" maxlength="1000"; }
+pub(crate) fn reason_input(label: &str, value: &str) -> Markup {
+    html! { label for="reason" { (label) } input #reason name="reason" maxlength="1000" value=(value); }
 }
 
 /// A labelled input of a search form. Its id is its name.

@@ -8,7 +8,6 @@ use super::back;
 use super::confirm::ask_for_comment;
 use super::page::{countdown, dated, encoded, prose};
 use crate::parts::form::hidden;
-use crate::parts::page::policy_address;
 use crate::{Visitor, place};
 
 /// A next step on one page, for one visitor.
@@ -46,11 +45,6 @@ pub(crate) fn kind_of(verb: &str) -> Option<NextKind> {
 pub(crate) fn fix_address(step: Option<&NextStep>) -> Option<String> {
     let step = step.filter(|step| step.kind == NextKind::ReviewFix)?;
     step.proposal.map(proposal_address)
-}
-
-/// Only a rejected version is inspected without a table.
-pub(crate) fn is_about_rejected_version(step: &NextStep) -> bool {
-    step.kind == NextKind::Inspect && step.migration.is_none()
 }
 
 pub(crate) fn proposal_address(number: u64) -> String {
@@ -93,7 +87,6 @@ impl NextPanel<'_> {
             NextKind::ApproveCutover => self.link(&cutover?, self.visitor.may_in(self.team, Permission::Decide)),
             NextKind::ConfirmWriters => self.link(&cutover?, may_operate),
             NextKind::WatchCutover => self.link(&cutover?, true),
-            NextKind::Inspect if is_about_rejected_version(step) => self.link(&policy_address(&step.policy), true),
             NextKind::Inspect => self.link(&inspection_address(step, table?), true),
             NextKind::ScanConsumers | NextKind::MoveConsumers | NextKind::Unknown => self.command(may_operate),
             NextKind::Done => {

@@ -33,7 +33,6 @@ pub(crate) enum Done {
     Submitted,
     /// A version of a policy was submitted, and waits for an approval.
     VersionPending,
-    /// The notice counts the plans that were approved with the version.
     VersionApproved,
     VersionRejected,
     /// A policy was submitted as it is applied already.
@@ -144,8 +143,7 @@ impl Notice {
             Done::Discarded => format!("Discarded {migrations}."),
             Done::Submitted => format!("Submitted, with {}.", counted(count, "new migration")),
             Done::VersionPending => "Submitted. The new version takes effect once it is approved.".to_owned(),
-            Done::VersionApproved if count == 0 => "Approved the new version.".to_owned(),
-            Done::VersionApproved => format!("Approved the new version and {plans}."),
+            Done::VersionApproved => "Approved the new version.".to_owned(),
             Done::VersionRejected => "Rejected the new version.".to_owned(),
             Done::Unchanged => "Nothing changed: the policy is applied like this already.".to_owned(),
             Done::Drained => "The node is handing over its work.".to_owned(),

@@ -72,9 +72,10 @@ pub(super) async fn visit(State((api, place)): State<(Arc<Api>, Place)>, mut req
 /// The answer to a request without a session.
 fn to_sign_in(request: &Request) -> Response {
     let header = |name: &str| request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let sign_in = if request.method() == Method::POST { "/console/sign-in?unsent=true" } else { "/console/sign-in" };
     // A script would take the form for the part of a page that it asked for: it is told to go there.
     if request.headers().contains_key("hx-request") {
-        return (StatusCode::UNAUTHORIZED, [("hx-redirect", "/console/sign-in")], Html("")).into_response();
+        return (StatusCode::UNAUTHORIZED, [("hx-redirect", sign_in)], Html("")).into_response();
     }
     let is_page = request.method() == Method::GET && header(ACCEPT.as_str()).contains("text/html");
     let wanted = local(request.uri().path_and_query().map_or("", |address| address.as_str()));
@@ -83,7 +84,7 @@ fn to_sign_in(request: &Request) -> Response {
         return go_on(wanted);
     }
     let query = if is_page && wanted != HOME { format!("?next={}", encoded(wanted)) } else { String::new() };
-    Redirect::to(&format!("/console/sign-in{query}")).into_response()
+    Redirect::to(&format!("{sign_in}{query}")).into_response()
 }
 
 /// Who is signed in with these headers' cookie.

@@ -41,7 +41,7 @@ fn is_encrypted(api: &Api) -> bool {
     api.core.config.sign_in.as_ref().is_some_and(|config| config.public_url.starts_with("https:"))
 }
 
-pub(crate) async fn start(State(api): State<Arc<Api>>, Params(Next { next }): Params<Next>) -> Response {
+pub(crate) async fn start(State(api): State<Arc<Api>>, Params(Next { next, .. }): Params<Next>) -> Response {
     let (secret, next) = (auth::random(&api.core.env), local(&next));
     match code_flow::begin(&api, &secret).await {
         Ok(page) => {

@@ -38,6 +38,9 @@ pub(super) const HOME: &str = "/console";
 pub(crate) struct Next {
     #[serde(default)]
     pub(super) next: String,
+    /// Whether they come from a form that was sent without a session.
+    #[serde(default)]
+    unsent: bool,
 }
 
 /// The form of somebody who wants in.
@@ -65,8 +68,11 @@ pub(super) fn go_on(next: &str) -> Response {
     ([(REFRESH, format!("0; url={next}"))], page).into_response()
 }
 
-pub(crate) async fn ask(State(api): State<Arc<Api>>, Params(Next { next }): Params<Next>) -> Markup {
-    sign_in_page(&api, local(&next), html! {}, false)
+pub(crate) async fn ask(State(api): State<Arc<Api>>, Params(Next { next, unsent }): Params<Next>) -> Markup {
+    let notice = html! { @if unsent { p.problem role="alert" {
+        "Your session has ended, so nothing was done. Sign in, go back to the form, and send it again."
+    } } };
+    sign_in_page(&api, local(&next), notice, false)
 }
 
 /// The sign-in page with the reason why the identity provider's way failed.

@@ -29,6 +29,7 @@ use crate::task::Task;
 
 /// Longest sleep until a time comes: wall clocks jump.
 const LONGEST_NAP: Duration = Duration::from_secs(60);
+const PROTECTIONS_RETRY_MILLIS: u64 = 1000;
 
 /// Above this many jobs for each slot, commits are delayed.
 const CROWDED_JOBS_PER_SLOT: usize = 4;
@@ -112,6 +113,12 @@ impl Actor for Dispatcher {
 }
 
 impl DispatcherState {
+    /// No work starts while the ledger lacks the sources that a mask protects.
+    async fn knows_protections(&self) -> bool {
+        let found = Box::pin(self.core.find_sources()).await;
+        found.inspect_err(|error| tracing::warn!(%error, "the protected sources are not recorded yet")).unwrap_or(false)
+    }
+
     async fn decide(&mut self, myself: &ActorRef<DispatcherMessage>) -> Result<(), ActorProcessingErr> {
         // Before the look: what is applied from here on wakes again.
         self.awake.store(false, Ordering::Release);
@@ -120,7 +127,9 @@ impl DispatcherState {
         let mut limits = self.limits();
         let more_at = self.circuit_breakers.limit(&mut limits, now);
         limits.draining = draining;
-        let mut decision = if self.core.may_act() {
+        let mut decision = if !self.core.may_act() {
+            Decision::default()
+        } else if self.knows_protections().await {
             self.core.ledger.read(|state| {
                 let fitness = Fitness::of(state);
                 let ours = |migration: &skein_ledger::Migration| {
@@ -132,7 +141,7 @@ impl DispatcherState {
                 schedule::decide(state, &self.running, &limits, now, ours)
             })
         } else {
-            Decision::default()
+            Decision { wake_at: Some(now + PROTECTIONS_RETRY_MILLIS), ..Decision::default() }
         };
         decision.wake_at = [decision.wake_at, more_at].into_iter().flatten().min();
         self.running.turns = decision.turns;
@@ -214,7 +223,7 @@ impl DispatcherState {
             }
             let fences: Vec<Fence> =
                 whole.iter().filter_map(|id| state.migration(*id)).map(|migration| migration.fence()).collect();
-            let lent = match fences.is_empty() {
+            let lent = match fences.is_empty() && state.protections().unread().is_empty() {
                 true => fleet::stealing::lend(
                     state,
                     &me,

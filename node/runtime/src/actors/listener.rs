@@ -64,6 +64,7 @@ fn message_about(applied: &Applied<State>) -> Option<SupervisorMessage> {
         | Entry::Declared(..)
         | Entry::FaultsFound(..)
         | Entry::Rejected { .. }
+        | Entry::SourcesFound(_)
         | Entry::VersionDecided { .. }
         | Entry::DrainRequested { .. }
         | Entry::MemberRemoved { .. }

@@ -21,6 +21,8 @@ pub struct Present {
     pub text: PolicyText,
     /// The latest generation in the ledger.
     pub generation: Generation,
+    /// The version that `text` is. A rejected one is not.
+    pub base: Generation,
     /// With the tables that it has. A proposal never selects others.
     pub applied: AppliedPolicy,
 }
@@ -30,20 +32,23 @@ impl Present {
     pub fn of(core: &Core, name: &PolicyName) -> Result<Self, Problem> {
         let read = |state: &State| {
             let record = state.policies().get(name)?;
-            let current = state.all_migrations_of(record).filter(|one| one.stands_for == record.generation);
-            let mut datasets: Vec<_> =
-                current.flat_map(|one| one.datasets().map(|dataset| (dataset.clone(), one.target.clone()))).collect();
             let version = record.newest();
-            datasets.extend_from_slice(&version.datasets);
+            let mut datasets = version.datasets.clone();
+            // Such a version has its whole selection, and may leave tables out.
+            if record.pending().is_none_or(|pending| pending.deferred.is_none()) {
+                let current = state.current_migrations(record);
+                datasets.extend(current.flat_map(|one| one.datasets().map(|name| (name.clone(), one.target.clone()))));
+            }
             datasets.sort();
             datasets.dedup_by(|one, other| one.0 == other.0);
-            Some((core.parsed_version(version)?, record.generation, AppliedPolicy { datasets, ..version.clone() }))
+            let applied = AppliedPolicy { datasets, ..version.clone() };
+            Some((core.parsed_version(version)?, record.generation, record.base(), applied))
         };
         let missing = || {
             Problem::new(Code::NotFound, format!("policy {name}"), "there is none of this name", "list the policies")
         };
-        let (policy, generation, applied) = core.ledger.read(read).ok_or_else(missing)?;
-        Ok(Self { text: PolicyText::of(policy), generation, applied })
+        let (policy, generation, base, applied) = core.ledger.read(read).ok_or_else(missing)?;
+        Ok(Self { text: PolicyText::of(policy), generation, base, applied })
     }
 
     /// The policy after a change, as text and as the ledger would keep it.
@@ -131,11 +136,8 @@ pub async fn accept(
         }
         Acceptor::Policy => (super::ACTOR, format!("accepted at once, as the policy allows; {about}"), None),
     };
-    if let Some(seen) = seen.filter(|seen| *seen != present.generation) {
-        let why = format!("the policy has changed since generation {seen}");
-        return Err(Problem::new(Code::PlanChanged, format!("proposal {number}"), why, "read its diff again"));
-    }
+    let base = seen.or(Some(present.base));
     let accepts = Some(Acceptance { proposal: number, generation: present.generation, is_unattended });
-    let entry = Entry::PolicyApplied { policy, owner: core.node, key: None, reason, accepts, base: None };
+    let entry = Entry::PolicyApplied { policy, owner: core.node, key: None, reason, accepts, base };
     policies::record(core, made.policy.clone(), entry, actor).await
 }

@@ -19,7 +19,6 @@ use skein_policy::Policy;
 use crate::core::Core;
 use crate::lifecycle::FollowError;
 use crate::lifecycle::inputs::Subject;
-use crate::lifecycle::withheld::by_approved_tables;
 
 /// The tables of one policy.
 pub struct PolicyTables {
@@ -65,6 +64,7 @@ impl Workbench for PolicyTables {
         // Whether the names are free is for the migration to find out. They may be its own.
         inspection.target.occupied_by.take_if(|_| inspection.inputs.existing.is_none());
         inspection.inputs.rejects.iter_mut().for_each(|rejects| rejects.occupied_by = None);
+        let draft = policy.clone();
         let plan = move || {
             (
                 inspection.columns.clone(),
@@ -73,8 +73,11 @@ impl Workbench for PolicyTables {
         };
         let (columns, mut planned) = self.core.compute(plan).await.map_err(|error| failed(error.into()))?;
         if let Planned::Ready(plan) = &mut planned {
-            let withheld = by_approved_tables(&self.core, plan).await.map_err(|error| failed(error.into()))?;
-            withheld.hide_in_trial(plan);
+            let restricted = self.core.restricted(&draft, plan).await.map_err(|error| failed(error.into()))?;
+            if let Some(refusal) = restricted.refusal {
+                return Err(Failure::permanent(refusal));
+            }
+            restricted.withheld.hide_in_trial(plan);
         }
         Ok((columns, planned))
     }

@@ -13,6 +13,7 @@ mod outline_cache;
 mod pages;
 mod plans;
 mod poll_times;
+pub mod protection;
 mod readiness_cache;
 pub(crate) mod supervisor;
 mod surroundings;
@@ -88,7 +89,6 @@ pub struct Core {
     /// The last polls of followed tables.
     pub poll_times: poll_times::PollTimes,
     published_targets: surroundings::PublishedTargets,
-    protected_sources: tokio::sync::Mutex<skein_ledger::protection::SourceLocations>,
     /// How tables compare with their policies.
     pub(crate) drifts: drifts::DriftCache,
     pub(crate) drops: outages::drops::DropsInFlight,
@@ -196,7 +196,6 @@ impl Core {
             slot_meter: Default::default(),
             poll_times: Default::default(),
             published_targets: Default::default(),
-            protected_sources: Default::default(),
             drifts: Default::default(),
             drops: Default::default(),
             outlines: Default::default(),

@@ -1,20 +1,16 @@
 //! Applies the connections' rules to a policy's tables. They are checked again before each piece of work, so a change of the
-//! configuration also binds policies that were applied before it. Also finds the policies whose masks bind other readers of a source.
+//! configuration also binds policies that were applied before it.
 
-use std::collections::BTreeSet;
-
-use skein_ledger::{Migration, State};
 use skein_model::data_plane::{Failure, InspectRequest};
-use skein_model::ids::{ConnectionName, PolicyName, TableName};
+use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::original_name;
 use skein_model::note::NoteKind;
 use skein_model::omission::{Omission, OmissionKind};
-use skein_model::plan::{Plan, PlanSource};
 use skein_model::problem::Problem;
 use skein_policy::Policy;
 
-use super::{Core, DocumentError};
+use super::Core;
 
 impl Core {
     /// Refuses a policy that asks for less approval than its connections require.
@@ -35,55 +31,6 @@ impl Core {
     pub fn check_spark(&self, policy: &Policy, dataset: &TableName) -> Result<(), Problem> {
         let Some(spark) = policy.spec.spark_for(dataset) else { return Ok(()) };
         self.check_table(&policy.metadata.owner, &spark.connection, dataset)
-    }
-
-    /// The policies that mask or drop columns of these sources in an approved table, each with its own name for the source.
-    pub async fn protectors_of(
-        &self,
-        sources: &[PlanSource],
-    ) -> Result<BTreeSet<(PolicyName, TableName)>, DocumentError> {
-        let mut index = self.protected_sources.lock().await;
-        for hash in self.ledger.read(|state| index.unread_plans(state, |one| self.withholds_columns(state, one))) {
-            match self.document::<Plan>("the plan of an approved table", hash).await {
-                Ok(plan) => {
-                    for source in plan.sources() {
-                        index.insert(hash, plan.migration, source.dataset.clone(), &self.real_location(source));
-                    }
-                }
-                // One lost plan must not stop the work of all teams.
-                Err(DocumentError::Bad(problem)) => {
-                    tracing::info!(%problem, "an approved table's source is recognised only by its name");
-                    index.skip(hash);
-                }
-                Err(error) => return Err(error),
-            }
-        }
-        let mut found = BTreeSet::new();
-        for source in sources {
-            let location = self.real_location(source);
-            self.ledger.read(|state| {
-                for (migration, name) in index.protectors(state, &source.connection, &source.dataset, &location) {
-                    if self.withholds_columns(state, migration) {
-                        found.insert((migration.policy.clone(), name));
-                    }
-                }
-            });
-        }
-        Ok(found)
-    }
-
-    fn real_location(&self, source: &PlanSource) -> String {
-        self.resolved(&source.connection, &source.location).unwrap_or_else(|| source.location.clone())
-    }
-
-    fn withholds_columns(&self, state: &State, migration: &Migration) -> bool {
-        let Some(record) = state.record_of(migration) else { return false };
-        let withholds = |version| {
-            let Some(policy) = self.parsed_version(version) else { return true };
-            let mut rules = migration.datasets().map(|dataset| policy.spec.schema_of(dataset));
-            rules.any(|rules| !rules.mask.is_empty() || !rules.drop.is_empty())
-        };
-        record.policy.approval_required && (withholds(&record.policy) || withholds(record.newest()))
     }
 
     /// Inspects a table for `team`, if that may read it and write its target.

@@ -30,7 +30,9 @@ impl FailureLog {
     fn added_by<'a>(&mut self, entry: &Entry, phase: Phase, state: &'a State) -> Vec<&'a Migration> {
         let known = self.known.entry(phase).or_default();
         // Only a policy's new version can release some migrations and stop as many others.
-        if state.count(phase) == known.len() && !matches!(entry, Entry::PolicyApplied { .. }) {
+        if state.count(phase) == known.len()
+            && !matches!(entry, Entry::PolicyApplied { .. } | Entry::VersionDecided { .. })
+        {
             return Vec::new();
         }
         let before = std::mem::replace(known, state.ids_in_phase(phase).collect());

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures::stream::{self, StreamExt};
 use skein_decisions::lifecycle::TableIndex;
-use skein_decisions::lifecycle::drift::{PublishedTable, RulesEffect, RulesInForce};
+use skein_decisions::lifecycle::drift::{PublishedTable, RulesEffect, RulesInForce, newly_masked};
 use skein_ledger::{Migration, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
@@ -60,11 +60,41 @@ pub async fn plan_in_force(core: &Core, hash: Hash256) -> Result<Plan, DocumentE
     }
 }
 
-async fn try_compare(core: &Core, migration: Migration, policy: Arc<Policy>) -> Result<PublishedTable, DocumentError> {
-    let Some(first) = migration.first_plan().filter(|_| migration.is_settled()) else {
-        return Ok(PublishedTable::unchanged(&migration));
-    };
+/// The earlier copies of a table that had clear values of what `rules` mask, each with its plan.
+pub(crate) async fn clear_copies(
+    core: &Core,
+    migration: &Migration,
+    policy: &Policy,
+    rules: &Plan,
+) -> Result<Vec<(Migration, Plan)>, DocumentError> {
+    let mut copies = Vec::new();
+    for earlier in core.ledger.read(|state| state.earlier_copies(migration).cloned().collect::<Vec<_>>()) {
+        let Some(first) = earlier.first_plan() else { continue };
+        let first: Plan = core.document("the plan", first.hash).await?;
+        if !newly_masked(policy, &first, rules).is_empty() {
+            let plan = rules_in_force(core, &earlier, first).await?.plan;
+            copies.push((earlier, plan));
+        }
+    }
+    Ok(copies)
+}
+
+pub(crate) async fn try_compare(
+    core: &Core,
+    migration: Migration,
+    policy: Arc<Policy>,
+) -> Result<PublishedTable, DocumentError> {
+    let Some(first) = migration.first_plan() else { return Ok(PublishedTable::unchanged(&migration)) };
     let first: Plan = core.document("the plan", first.hash).await?;
+    if !migration.is_settled() {
+        let mut warnings = Vec::new();
+        if !clear_copies(core, &migration, &policy, &first).await?.is_empty() {
+            warnings.push(
+                "once it is published, Skein deletes the files of its earlier copy, which have clear values".to_owned(),
+            );
+        }
+        return Ok(PublishedTable { warnings, ..PublishedTable::unchanged(&migration) });
+    }
     let rules = rules_in_force(core, &migration, first).await?;
     let keys = core.config.masking_keys_of(&policy.metadata.owner);
     core.compute(move || rules.compare(&migration, &policy, keys)).await
@@ -97,7 +127,11 @@ pub async fn of_migration(core: &Core, id: MigrationId) -> Option<PublishedTable
         // Releases up to 0.6 have published tables without the masks that they inherit.
         let inherits =
             || policy.spec.schema_of(&migration.dataset) != policy.spec.written_schema_of(&migration.dataset);
-        let may_differ = migration.is_settled() && (migration.generation != migration.stands_for || inherits());
+        let may_differ = if migration.is_settled() {
+            migration.generation != migration.stands_for || inherits()
+        } else {
+            state.earlier_copies(migration).next().is_some()
+        };
         (may_differ && is_under(migration, &policy)).then(|| (migration.clone(), policy, version.hash))
     })?;
     let key = DriftKey::of(&migration, document);
@@ -125,9 +159,30 @@ pub async fn of_policy(core: &Core, name: &PolicyName, proposed: Option<&Arc<Pol
     all.into_iter().flatten().filter(|table| !table.warnings.is_empty()).collect()
 }
 
+/// The masked columns of a published table whose masking has not ended.
+fn masks_in_progress(core: &Core, state: &State, id: MigrationId) -> Option<Vec<String>> {
+    let table =
+        state.migration(id).filter(|one| one.mask_status.is_some() && one.is_published() && !one.is_handed_over())?;
+    let policy = core.policy_of(table, state)?;
+    Some(policy.spec.schema_of(&table.dataset).mask.iter().map(|mask| mask.column.clone()).collect())
+}
+
 /// Adds its warnings to a row. A table with old rules is not in step.
 pub async fn annotate(core: &Core, row: &mut MigrationRow) {
-    let Some(table) = Box::pin(of_migration(core, row.id)).await else { return };
+    let table = Box::pin(of_migration(core, row.id)).await;
+    row.generation = table.as_ref().map_or(row.generation, |table| table.generation);
+    let masks = core.ledger.read(|state| masks_in_progress(core, state, row.id));
+    if let Some(columns) = masks.filter(|_| table.as_ref().is_none_or(|table| table.effect == RulesEffect::Unchanged)) {
+        row.warnings.push(
+            "its earlier snapshots or files may have clear values until its masking is done; `skein sync` repeats that"
+                .to_owned(),
+        );
+        row.warnings.extend(table.into_iter().flat_map(|table| table.warnings));
+        row.unmasked = columns;
+        row.old_rules = Some("clear values may remain".to_owned());
+        return;
+    }
+    let Some(table) = table else { return };
     row.warnings.extend(table.warnings);
     row.unmasked = table.unmasked;
     let waits = core.ledger.read(|state| Some(state.policies().get(&row.policy)?.pending()?.tables.contains(&row.id)));

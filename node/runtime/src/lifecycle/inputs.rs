@@ -475,19 +475,22 @@ pub(super) async fn tried(
     for warning in warnings {
         plan.notes.push_front(warning);
     }
-    if core.config.packs_files && plan.strategy.spark.is_none() {
+    let restricted = core.restricted(&policy, &plan).await?;
+    let may_count = restricted.refusal.is_none();
+    if core.config.packs_files && plan.strategy.spark.is_none() && may_count {
         plan = with_prediction(core, &policy, plan).await?;
     }
-    let trials = trial::trials(&policy, &plan);
+    let mut trials = trial::trials(&policy, &plan);
+    // The number of rows that fail a rule, or that match a key of the target, can confirm a guess of a hidden value.
+    trials.retain(|trial| match trial {
+        Trial::Sample { .. } => may_count,
+        Trial::Touched => may_count && restricted.withheld.target.is_empty() || !deletes.is_empty(),
+        _ => true,
+    });
     if trials.is_empty() && policy.spec.examples.is_empty() {
         return Ok(Planned::Ready(plan));
     }
-    let mut copy = (*plan).clone();
-    // A plan that withholds any value quotes none in its errors.
-    if !plan.withholds_values() {
-        super::withheld::by_approved_tables(core, &plan).await?.hide_in_trial(&mut copy);
-    }
-    let shared = Arc::new(copy);
+    let shared = Arc::new((*plan).clone());
     let mut answers = Vec::new();
     for trial in trials {
         match core.act(|plane| plane.try_plan(shared.clone(), trial.clone(), memory_bytes(core, &policy))).await {

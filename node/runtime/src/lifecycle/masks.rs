@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use skein_ledger::State;
+use skein_ledger::protection::Concealment;
 use skein_model::data_plane::{Class, Failure, InspectRequest};
 use skein_model::expr::{quote_identifier, resolver};
 use skein_model::hash::Hash256;
@@ -15,7 +16,6 @@ use skein_model::lifecycle::PartitionScope;
 use skein_model::plan::{Origin, Plan, Refusal, TargetColumn};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::DescribedBy;
-use skein_policy::rules::MaskWith;
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::{MaskSearch, Policy, UnusedMask};
 use tokio::time::timeout;
@@ -194,16 +194,13 @@ fn is_computed_as_itself(policy: &Policy, plan: &Plan, name: &str) -> bool {
 struct ColumnMask {
     /// The path below the column, in lower case. The column itself may have another name in each policy.
     field: Vec<String>,
-    with: MaskWith,
-    /// The characters that stay in clear.
-    last: Option<u8>,
+    with: Concealment,
 }
 
 impl ColumnMask {
     /// Whether it hides all that `other` hides.
     fn covers(&self, other: &Self) -> bool {
-        let is_as_strong = self.with == MaskWith::Redact || self.with == other.with && self.last <= other.last;
-        is_as_strong && other.field.starts_with(&self.field)
+        self.with.covers(other.with) && other.field.starts_with(&self.field)
     }
 }
 
@@ -213,7 +210,7 @@ fn masks_of(policy: &Policy, plan: &Plan, column: &TargetColumn) -> Vec<ColumnMa
     for rule in &policy.spec.schema_of(&plan.source.dataset).mask {
         if is_part_of(&rule.column, name) {
             let field = rule.column.split('.').skip(name.split('.').count()).map(str::to_lowercase).collect();
-            masks.push(ColumnMask { field, with: rule.with, last: rule.last });
+            masks.push(ColumnMask { field, with: Concealment::of(rule) });
         }
     }
     masks

@@ -20,7 +20,6 @@ pub mod retirement;
 mod schedule;
 pub(crate) mod second_node;
 mod sweep;
-pub mod withheld;
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -104,6 +104,10 @@ impl Expectations {
         self.by_target.entry(target.clone()).or_default().push(expectation);
     }
 
+    pub(super) fn forget(&mut self, target: &TableName) {
+        self.by_target.remove(target);
+    }
+
     pub(super) fn written_by_owners(&mut self, target: &TableName, rows: &[Vec<Cell>]) {
         let all = self.of_owners.entry(target.clone()).or_default();
         all.extend_from_slice(rows);

@@ -13,11 +13,11 @@ use async_trait::async_trait;
 use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
-    CollectRequest, Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest, FolderContents,
-    FoundRows, InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest,
-    RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest,
-    StageRequest, StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest, TableReading,
-    TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
+    ClearRemains, CollectRequest, Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest,
+    FolderContents, FoundRows, InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest,
+    ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
+    SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey,
+    SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -380,6 +380,10 @@ impl<P: DataPlane> TargetStore for Faulty<P> {
 
     async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
         Ok(self.call(Call::ReadStaged, None, self.inner.check_table(request)).await?.0)
+    }
+
+    async fn purge(&self, request: PurgeRequest) -> Result<ClearRemains, Failure> {
+        Ok(self.call(Call::Collect, None, self.inner.purge(request)).await?.0)
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {

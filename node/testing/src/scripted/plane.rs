@@ -13,11 +13,11 @@ use skein_model::data_plane::activity::{Activity, ActivityGauge};
 use skein_model::data_plane::traffic::{StoreCounts, TrafficSide};
 use skein_model::data_plane::{
     BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
-    CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents, FoundRows,
-    InspectRequest, LoadedTable, ProbeRequest, ReadFilesRequest, ReadRequest, ReadRoundRequest, RegisterRequest,
-    Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
-    StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog,
-    TargetStore, TombstoneRequest, WitnessRequest,
+    ClearRemains, CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents,
+    FoundRows, InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest,
+    ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
+    SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey,
+    SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -475,6 +475,11 @@ impl TargetStore for ScriptedPlane {
     async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
         let dataset = request.plan.source.dataset.clone();
         self.call(Call::ReadStaged, Some(&dataset), |inner, _| Ok(checks::check(inner, request))).await
+    }
+
+    async fn purge(&self, request: PurgeRequest) -> Result<ClearRemains, Failure> {
+        self.call(Call::Collect, None, |inner, _| Ok(super::lifecycle::purge::purge(inner, self.machine, &request)))
+            .await
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {

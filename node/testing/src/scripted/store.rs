@@ -101,6 +101,8 @@ pub(super) struct History {
     /// Its properties that begin with `skein.`.
     pub(super) properties: BTreeMap<String, String>,
     pub(super) tags: BTreeMap<String, i64>,
+    /// The metadata files of its last few earlier snapshots, the oldest first.
+    pub(super) earlier: Vec<String>,
     /// The migration that wrote its current snapshot.
     pub(super) last_writer: Option<String>,
     /// The files of the last snapshot that each migration committed, until the owners expire it.

@@ -174,7 +174,7 @@ fn all_rules() -> Recipe {
         keep_one: true,
         add: vec![("note".to_owned(), None), ("origin".to_owned(), Some("legacy".to_owned()))],
         rename: vec![("name".to_owned(), "title".to_owned())],
-        rejects_below: None,
+        ..Recipe::default()
     }
 }
 

@@ -288,6 +288,12 @@ impl World {
         self.expect_as(Arrival::Alone, target, dataset, recipe);
     }
 
+    /// The same for a table whose rules change.
+    pub fn expect_from_now(&self, target: &TableName, dataset: &TableName, recipe: Recipe) {
+        self.lock().record.expectations.forget(target);
+        self.expect(target, dataset, recipe);
+    }
+
     /// The same of a dataset that may share its target with other datasets, or with the rows of the table's owners.
     pub fn expect_as(&self, arrival: Arrival, target: &TableName, dataset: &TableName, recipe: Recipe) {
         self.lock().record.expectations.add(target, Expectation { dataset: dataset.clone(), recipe, arrival });

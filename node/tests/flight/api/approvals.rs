@@ -85,6 +85,9 @@ fn a_plan_is_compared_with_the_one_that_was_approved_before() {
         site.until_phase("a", Phase::Quarantined).await;
 
         site.apply(&policy("  approval: { required: true }\n  schema: { add: [{ name: mood, type: string }] }")).await;
+        assert_eq!(site.phase("a"), Phase::Quarantined, "the change is not approved yet");
+        let decision = json!({ "approve": true, "versions": [{ "policy": "p", "generation": 2 }] });
+        site.post("/v1/decisions", decision.to_string()).await;
         site.until_phase("a", Phase::Approval).await;
         let difference = site.get(path).await;
         assert_eq!(difference["before"], before.to_string());

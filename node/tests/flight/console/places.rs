@@ -75,7 +75,8 @@ fn whoever_is_not_signed_in_is_led_to_where_one_does_and_learns_nothing() {
                 assert_guarded(&answer.headers, place.path);
                 if place.needs != Needs::Nothing {
                     assert_eq!(answer.status, StatusCode::SEE_OTHER, "{}", place.path);
-                    assert_eq!(answer.headers["location"], "/console/sign-in", "{}", place.path);
+                    let unsent = if place.method == "POST" { "?unsent=true" } else { "" };
+                    assert_eq!(answer.headers["location"], format!("/console/sign-in{unsent}"), "{}", place.path);
                     assert_eq!(answer.text, "", "{}", place.path);
                 }
                 let sets = answer.headers.get("set-cookie");

@@ -240,7 +240,11 @@ fn the_mapping_of_one_dataset_is_changed_without_the_others_before_its_approval(
         let plays = (0..20).find(|index| form.get(&format!("column-{index}")) == "plays").unwrap();
         form.set(&format!("name-{plays}"), "heard").set(&format!("doc-{plays}"), "how often");
         let answer = form.and("go", "preview").send(&olga, &path).await;
-        assert!(answer.text.contains("version 2 of") && answer.text.contains("+ "), "{}", answer.text);
+        assert!(
+            answer.text.contains("a new version of") && answer.text.contains("<b>spec.exceptions</b>"),
+            "{}",
+            answer.text
+        );
         assert!(answer.text.contains("The policy's other tables stay as they are."), "{}", answer.text);
         assert_eq!(site.node.read(|state| state.policies()[&"p".into()].generation.0), 1, "nothing is applied yet");
         let done = form_of(&answer.text).and("go", "apply").send(&olga, &path).await;
@@ -263,6 +267,50 @@ fn the_mapping_of_one_dataset_is_changed_without_the_others_before_its_approval(
             olga.get(&format!("/console/migrations/{}/mapping", site.id("a"))).await.status,
             StatusCode::CONFLICT
         );
+    });
+}
+
+#[test]
+fn a_stale_mapping_is_refused_with_the_other_change_and_merged_with_it() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 3).await;
+        site.apply(&policy("  approval: { required: true }")).await;
+        site.until_phase("a", Phase::Approval).await;
+        let olga = owner(&site).await;
+        let path = format!("/console/migrations/{}/mapping", site.id("a"));
+        let mut form = form_of(&olga.page(&path).await);
+        site.apply(&policy("  approval: { required: true }\n  schema: { rename: [{ from: id, to: key }] }")).await;
+
+        let plays = (0..20).find(|index| form.get(&format!("column-{index}")) == "plays").unwrap();
+        form.set(&format!("name-{plays}"), "heard");
+        let refused = form.and("go", "apply").send(&olga, &path).await.text;
+        assert!(refused.contains("{ from: id, to: key }"), "{refused}");
+        let mut form = form_of(&refused);
+        assert_eq!(form.get(&format!("name-{plays}")), "heard");
+        assert_eq!(site.get("/v1/policies/p").await["row"]["generation"], 2);
+
+        let merged = form.and("go", "merge").send(&olga, &path).await.text;
+        let done = form_of(&merged).and("go", "submit").send(&olga, "/console/new").await;
+        assert_eq!(done.status, StatusCode::SEE_OTHER, "{}", done.text);
+        let stored = parse(&site.get("/v1/policies/p").await["document"].to_string()).unwrap();
+        assert_eq!(stored.spec.schema_of(&table("a")).rename.len(), 2);
+    });
+}
+
+#[test]
+fn a_document_that_is_pasted_into_a_form_gets_the_base_of_that_form() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        site.apply(&policy("")).await;
+        let olga = owner(&site).await;
+        let pages = [olga.page("/console/new?policy=p").await, olga.page("/console/new").await];
+        site.apply(&policy("  run: { priority: 70 }")).await;
+        for (page, why) in pages.iter().zip(["70 (was: 50)", "a policy of this name exists"]) {
+            let (_, mut form) = form_of(page).and("go", "yaml").next(&olga).await;
+            let (page, _) = form.set("document", &policy("")).and("go", "submit").next(&olga).await;
+            assert!(page.contains(why), "{page}");
+        }
+        assert_eq!(site.get("/v1/policies/p").await["row"]["priority"], 70);
     });
 }
 

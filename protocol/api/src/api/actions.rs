@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::entry::Request;
 use skein_model::hash::Hash256;
-use skein_model::ids::MigrationId;
+use skein_model::ids::{Generation, MigrationId};
 use skein_model::loss::LossAnswer;
 use skein_model::problem::Problem;
 
@@ -69,6 +69,8 @@ pub struct AcceptLossRequest {
     /// The reason, for the audit log.
     #[serde(default)]
     pub reason: String,
+    /// The version of the policy that the caller has seen. The answer is refused if the policy has changed since.
+    pub generation: Option<Generation>,
 }
 
 /// A plan, approved or rejected by its hash.
@@ -90,7 +92,7 @@ pub struct DecisionRequest {
     /// The migrations, each with its plan.
     #[serde(default)]
     pub items: Vec<PlanDecision>,
-    /// The versions. Approving a plan of a pending version approves that version too, even if it is not named here.
+    /// The versions. They are decided before the plans, so a plan that an approved version replaces is refused.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub versions: Vec<VersionDecision>,
     /// The migrations as a preview saw them. Those that have changed since are refused.

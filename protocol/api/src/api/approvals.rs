@@ -38,6 +38,9 @@ pub struct ApprovalRow {
     pub team: String,
     /// The caller that applied the policy.
     pub submitted_by: String,
+    /// The reasons for the version in force, each as `author: reason`.
+    #[serde(default)]
+    pub reasons: Vec<String>,
     /// How many people must approve it.
     pub wanted: u8,
     /// The approvals so far.
@@ -56,7 +59,7 @@ pub struct ApprovalRow {
     pub diff: Option<PlanDiff>,
     /// How the plan differs from the one that was approved last; absent if there is none, or if the node cannot read it.
     pub since_approval: Option<PlanDiff>,
-    /// The pending version of the policy that an approval of this plan also approves.
+    /// The pending version that an approval of this plan also approves. Only a version that was applied with 0.6 has plans.
     pub version: Option<Generation>,
 }
 

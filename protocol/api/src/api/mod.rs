@@ -77,10 +77,13 @@ pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, Rea
 pub(crate) use next_step::is_plain_name;
 pub use next_step::{NextKind, NextStep};
 pub use policies::diff::{DiffGroup, DiffKind, DiffLine, DiffOverview, DiffSign, PlanDiff};
-pub use policies::versions::{DecidedVersion, PendingVersion, VersionDecision, version_summary};
+pub use policies::versions::{
+    AffectedTables, DecidedVersion, GenerationRow, PendingVersion, VersionDecision, policy_rejection, table_rejection,
+    version_summary,
+};
 pub use policies::{
-    ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, PlanFiles, PlanFilesQuery, PlanLine, PlanTotals,
-    PlannedDataset, PolicyDetail, PolicyFilter, PolicyRow, PreviewColumn, PreviewQuery, RowsPreview,
+    ApplyAnswer, ApplyQuery, EditConflict, LintAnswer, PlanFiles, PlanFilesQuery, PlanLine, PlanTotals, PlannedDataset,
+    PolicyDetail, PolicyFilter, PolicyRow, PreviewColumn, PreviewQuery, RowsPreview,
 };
 pub use proposals::{
     AgentRequest, MAX_WISH_CHARS, ModelExchange, ProposalBody, ProposalDecision, ProposalDetail, ProposalFilter,
@@ -134,6 +137,9 @@ pub struct ProblemDocument {
     /// Every error of a policy document.
     #[serde(default)]
     pub errors: Vec<PolicyError>,
+    /// The changes that a stale edit of a policy lacks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conflict: Option<Box<EditConflict>>,
 }
 
 /// A page of a list.
@@ -212,6 +218,9 @@ pub struct Status {
     pub pending_versions: u32,
     /// Policies whose newest version was rejected.
     pub rejected_versions: u32,
+    /// Who rejected those versions, or plans that are still rejected, and why. One text for each policy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub rejections: Vec<String>,
     /// The windows of partitions to which some of those migrations are limited.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub windows: BTreeSet<String>,

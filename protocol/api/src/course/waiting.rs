@@ -172,7 +172,7 @@ mod tests {
         assert_eq!(said(&scenario, first, 0), "an approval of its plan");
         assert_eq!(said(&scenario, second, 0), "all tables of first to be published");
         let plan = scenario.migration(first).plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
-        scenario.fact(Entry::Approved { items: vec![(first, plan)], reason: String::new() });
+        scenario.fact(Entry::Approved { items: vec![(first, plan)], reason: String::new(), teams: Vec::new() });
         assert_eq!(said(&scenario, first, 0), "a free slot");
         let (batch, attempt) = scenario.start(first, 0);
         assert_eq!(said(&scenario, first, 0), "", "it is at work");

@@ -243,10 +243,10 @@ impl<'a> Moment<'a> {
     fn request(&self, entry: &Entry) -> Option<Said<'a>> {
         let ids = |items: &[(MigrationId, _)]| items.iter().map(|(id, _)| *id).collect();
         Some(match entry {
-            Entry::Approved { items, reason } => {
+            Entry::Approved { items, reason, .. } => {
                 self.of_several(EventKind::Approved, ids(items), &with_reason("their plans were approved", reason))
             }
-            Entry::Rejected { items, reason } => {
+            Entry::Rejected { items, reason, .. } => {
                 self.of_several(EventKind::Rejected, ids(items), &with_reason("their plans were rejected", reason))
             }
             Entry::VersionDecided { policy, generation, approve, reason } => {
@@ -255,7 +255,8 @@ impl<'a> Moment<'a> {
                     if *approve { (EventKind::Approved, "approved") } else { (EventKind::Rejected, "rejected") };
                 let detail = with_reason(&format!("version {generation} of policy {name} was {verb}"), reason);
                 let tables = self.state.all_migrations_of(record);
-                let current = tables.filter(|table| !self.state.is_superseded(table)).map(|table| table.id);
+                let changed = tables.filter(|table| !self.state.is_superseded(table) || self.line(table.id).is_some());
+                let current = changed.map(|table| table.id);
                 Said { policy: Some(name), ..said(kind, current.collect(), detail) }
             }
             Entry::TaskRequested { migrations, task, reason } => self.of_several(

@@ -91,7 +91,8 @@ fn of_migrations(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
             Phase::Paused => Cause::Difference(code),
             _ => Cause::Quarantined(code),
         };
-        let team = state.record_of(migration).map(|record| record.policy.owner.as_str());
+        let protector = migration.open_review().and_then(|review| review.awaited.keys().next());
+        let team = protector.or(state.record_of(migration).map(|record| &record.policy.owner)).map(String::as_str);
         let (topic, since) = (Topic::Migration(migration.id), migration.changed_at);
         Some((cause, Incident { topic, since, team, migration: Some(migration) }))
     })

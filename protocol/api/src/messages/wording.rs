@@ -61,7 +61,7 @@ fn approval(state: &State, policy: &PolicyName, migrations: &[&Migration]) -> Me
         if migrations.iter().any(|one| one.is_proposed) {
             details.push(changed_keys(record));
         }
-        details.extend(people(record));
+        details.extend(people(record, record.submitter(), record.approval().ok()));
     }
     MessageText { title, details, next: "Read each plan, then approve or reject it.".to_owned(), page }
 }
@@ -70,7 +70,8 @@ fn version(state: &State, policy: &PolicyName) -> MessageText {
     let mut details = Vec::new();
     if let Some(record) = state.policies().get(policy) {
         details.push(changed_keys(record));
-        details.extend(people(record));
+        let authors = record.pending().map(|pending| pending.authors.join(", ")).unwrap_or_default();
+        details.extend(people(record, &authors, record.version_approval().ok()));
     }
     MessageText {
         title: format!("A change to policy {policy} waits for approval"),
@@ -87,11 +88,10 @@ fn changed_keys(record: &PolicyRecord) -> String {
 }
 
 /// Who asks for an approval, and who must give it.
-fn people(record: &PolicyRecord) -> Vec<String> {
+fn people(record: &PolicyRecord, authors: &str, rule: Option<skein_policy::Approval>) -> Vec<String> {
     let owner = &record.policy.owner;
-    let authors = record.pending().map_or_else(|| record.applied_by.clone(), |pending| pending.authors.join(", "));
     let mut lines = vec![format!("Policy {} of {owner}, submitted by {authors}", record.policy.name)];
-    lines.extend(record.approval().ok().map(|rule| {
+    lines.extend(rule.map(|rule| {
         let count = if rule.count == 1 { "1 approver".to_owned() } else { format!("{} approvers", rule.count) };
         let team = if rule.by == Approver::Owner { format!(" of {owner}") } else { String::new() };
         format!("Needs {count}{team}{}", if rule.not_by_submitter { ", other than the submitter" } else { "" })

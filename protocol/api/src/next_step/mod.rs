@@ -48,17 +48,12 @@ pub fn of_policies<'a>(
     let records = Vec::from_iter(records);
     let subjects = records.iter().filter_map(|record| most_urgent(&fixes, record, &record.migrations, now));
     let subject = subjects.min_by_key(|subject| subject.need)?;
-    // A version under which a table has failed needs a correction before it needs an approver.
-    if subject.need > Need::Approval
+    // A pending version may replace the waiting plans, or cure a problem. One under which a table has failed needs a correction.
+    if subject.need >= Need::Approval
         && !subject.first.is_proposed
         && let Some(record) = records.iter().find(|record| PendingVersion::waits_alone(state, record))
     {
         return Some(of_pending_version(record));
-    }
-    if subject.need > Need::Release
-        && let Some(record) = records.iter().find(|record| record.rejection().is_some())
-    {
-        return Some(wording::of_rejected_version(record));
     }
     Some(named(state, subject.step(Scope::Several)))
 }

@@ -240,10 +240,10 @@ impl<'a, 'f> PolicyNeeds<'a, 'f> {
     }
 }
 
-/// Whether the policy has changed since the table was published or last compared with its source.
+/// Whether a change of the policy has taken effect since the table was published or last compared with its source.
 pub(super) fn predates_policy(table: &Migration, record: &PolicyRecord) -> bool {
     let compared_at = table.following.as_ref().map_or(0, |following| following.lag.as_of);
-    table.generation != table.stands_for && compared_at.max(table.committed_at.unwrap_or(0)) < record.applied_at
+    record.changed_after(table.generation) > Some(compared_at.max(table.committed_at.unwrap_or(0)))
 }
 
 pub(super) fn is_paused_by_request(state: &State, table: &Migration) -> bool {

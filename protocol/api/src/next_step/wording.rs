@@ -14,7 +14,7 @@ use skein_model::shown;
 use super::confirmations::{confirmation, recent_readers, subject};
 use super::duties;
 use super::need::{Need, OpenFix, is_paused_by_request, predates_policy};
-use crate::api::{CutoverView, NextKind, NextStep, version_summary};
+use crate::api::{CutoverView, NextKind, NextStep, PendingVersion, version_summary};
 use crate::course;
 use crate::usage::UsageEvidence;
 
@@ -56,11 +56,6 @@ pub(crate) fn of_pending_version(record: &PolicyRecord) -> NextStep {
     plain(record, NextKind::Approve, "Review the change", version_summary(record), &command)
 }
 
-pub(super) fn of_rejected_version(record: &PolicyRecord) -> NextStep {
-    let summary = version_summary(record) + " Apply a corrected version, or the one in force again.";
-    plain(record, NextKind::Inspect, "See the version in force", summary, &["policies", "show", &record.policy.name.0])
-}
-
 fn plain(record: &PolicyRecord, kind: NextKind, label: &str, summary: String, command: &[&str]) -> NextStep {
     NextStep {
         kind,
@@ -95,6 +90,10 @@ impl StepSubject<'_> {
         }
         match self.need {
             Need::LateCopy => self.late_copy(),
+            // The approval tries such a table again.
+            Need::Help if !self.first.is_published() && PendingVersion::waits_alone(self.state, self.record) => {
+                of_pending_version(self.record)
+            }
             Need::UrgentHelp | Need::Help | Need::Fix(_) | Need::Approval | Need::Resume => self.stopped(scope),
             Need::Time | Need::Cutover(_) => self.wait(),
             Need::Release => self.release(),
@@ -215,7 +214,8 @@ impl StepSubject<'_> {
     }
 
     fn approval(&self) -> NextStep {
-        let summary = format!("{} for an approval.", self.says("waits", "wait"));
+        let why = self.first.open_review().map(|review| format!(": {}", review.question)).unwrap_or_default();
+        let summary = format!("{} for an approval{why}.", self.says("waits", "wait"));
         if self.tables.len() == 1 {
             self.make(NextKind::Approve, "Review the plan", summary, &["show", &self.id(), "--plan"])
         } else {

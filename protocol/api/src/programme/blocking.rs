@@ -122,7 +122,7 @@ mod tests {
         scenario.plan(id, 1, 1);
         assert_eq!(inbox(&scenario), ["1 plan waits for an approval, which blocks 3 other tables"]);
         let plan = scenario.migration(id).plan.as_ref().unwrap().hash;
-        scenario.fact(Entry::Rejected { items: vec![(id, plan)], reason: String::new() });
+        scenario.fact(Entry::Rejected { items: vec![(id, plan)], reason: String::new(), teams: Vec::new() });
         assert_eq!(inbox(&scenario), ["1 plan was rejected, which blocks 3 other tables"]);
         scenario.policy("first", &[], |_| ());
         assert!(inbox(&scenario).is_empty() && awaited(&scenario, "second").is_empty());

@@ -17,7 +17,7 @@ use skein_model::shown;
 
 use super::blocking::{self, BlockedTables, Dependants};
 use super::tables_of;
-use crate::api::{Filter, MissingRows, NextStep, PendingVersion};
+use crate::api::{Filter, MissingRows, NextStep, PendingVersion, policy_rejection};
 use crate::next_step::{self, OpenFixes};
 use crate::stage::PolicyScans;
 use crate::stage::is_counted;
@@ -41,6 +41,8 @@ pub enum InboxKind {
     Lagging,
     /// Plans need an approval. Without an example: a version of the policy needs one.
     Approval,
+    /// An approver has rejected the newest version of the policy.
+    Rejected,
     /// Policies cannot start, because they run after a rolled-back table, a rejected plan, or a policy that nobody has applied.
     Blocking,
     /// The agent has open proposals for wishes, or suggestions.
@@ -235,7 +237,7 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
         items.extend(of_unapplied_policies(state, record, &dependants));
         let cutovers = state.cutovers().values().filter(|one| !one.step.is_end() && one.policy == record.policy.name);
         items.extend(cutovers.filter_map(|cutover| of_cutover(state, record, cutover)));
-        items.extend(of_pending_version(state, record));
+        items.extend(of_newest_version(state, record));
         items.extend(of_proposals(state, record));
         items.extend(of_missing_documents(state, record));
         items.extend(of_stranded(state, record));
@@ -249,6 +251,17 @@ pub fn waiting(state: &State, policies: &[&PolicyRecord], now: u64) -> Vec<Inbox
     }
     items.iter_mut().filter_map(|item| item.next.as_mut()).for_each(|step| next_step::name_tables(state, step));
     items
+}
+
+/// Adds the items of plans that belong to other policies, and wait for the team that protects their sources.
+pub fn add_plans<'a>(state: &State, items: &mut Vec<InboxItem>, plans: impl Iterator<Item = &'a Migration>) {
+    let mut by_policy: BTreeMap<&PolicyName, Vec<Wait<'_>>> = BTreeMap::new();
+    for table in plans {
+        let wait = Wait { table, kind: InboxKind::Approval, since: table.changed_at, problem: None, outage: None };
+        by_policy.entry(&table.policy).or_default().push(wait);
+    }
+    items.extend(by_policy.iter().filter_map(|(name, waits)| of_tables(state.policies().get(*name)?, waits)));
+    items.sort_by_key(|item| (item.kind, item.since));
 }
 
 /// The tables for which [`wait_of`] can find something: the flagged ones, and those that a scan has found writers of.
@@ -333,7 +346,7 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
         InboxKind::Held => ("table has partitions that are rolled back", "tables have partitions that are rolled back"),
         InboxKind::Writers => ("table has writers that have not moved", "tables have writers that have not moved"),
         InboxKind::Retirement => ("table has ended its probation", "tables have ended their probation"),
-        InboxKind::Cutover | InboxKind::Proposal => ("table waits", "tables wait"),
+        InboxKind::Cutover | InboxKind::Proposal | InboxKind::Rejected => ("table waits", "tables wait"),
     };
     let mut filter = Filter { policy: Some(policy.to_owned()), ..Filter::default() };
     match kind {
@@ -355,6 +368,7 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
         _ => words(&["show", &table.id.to_string()]),
     };
     let why = missing.as_ref().map(|missing| &missing.summary).or(problem.map(|problem| &problem.why));
+    let why = why.or(table.open_review().map(|review| &review.question));
     let mut why = why.map(|why| shown::shortened(why, REASON_CHARS));
     if let Some(Problem { code: Code::SourceChanged | Code::FileDamaged, what, .. }) = problem {
         // Only the subject of these problems names the file.
@@ -482,7 +496,13 @@ fn of_stranded(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
     })
 }
 
-fn of_pending_version(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
+fn of_newest_version(state: &State, record: &PolicyRecord) -> Option<InboxItem> {
+    if let Some(rejection) = record.rejection() {
+        return Some(InboxItem {
+            command: words(&["policies", "show", &record.policy.name.0]),
+            ..of_policy(record, InboxKind::Rejected, policy_rejection(state, record)?, rejection.at_millis)
+        });
+    }
     if !PendingVersion::waits_alone(state, record) {
         return None;
     }

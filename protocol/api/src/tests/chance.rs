@@ -16,6 +16,7 @@ use skein_ledger::migration::{Migration, Phase};
 use skein_ledger::scenario::compared;
 use skein_ledger::state::State;
 use skein_ledger::tasks::{Comparison, Depth, Restore, Task, TaskEnd, Verified};
+use skein_ledger::versions::VersionEffect;
 use skein_model::data_plane::{Class, StagedTable};
 use skein_model::hash::Hash256;
 use skein_model::ids::{
@@ -156,6 +157,7 @@ fn plan(chance: &mut Random, migration: &Migration) -> PlanSummary {
         }),
         is_change: Default::default(),
         is_inference: false,
+        source: None,
         window: None,
         spark: None,
         without_rounds: Default::default(),
@@ -194,8 +196,14 @@ fn of_work(chance: &mut Random, migration: &Migration) -> Entry {
         Phase::Preparation if chance.one_in(12) => Entry::Postponed { fence, until: 1, why: "chance".to_owned() },
         Phase::Preparation | Phase::Validation | Phase::Commit if migration.round().is_some() && chance.one_in(3) => {
             let (record, is_committed) = (Hash256::of(b"evidence"), phase == Phase::Commit);
-            let recorded =
-                RecordedRound { record, index: None, table: TableState::default(), is_committed, window: None };
+            let recorded = RecordedRound {
+                record,
+                index: None,
+                table: TableState::default(),
+                is_committed,
+                window: None,
+                masking: None,
+            };
             Entry::RoundClosed { fence, recorded: Some(recorded).filter(|_| !chance.one_in(4)), behind: Some(0) }
         }
         Phase::Committed if chance.one_in(2) => match chance.below(3) {
@@ -218,8 +226,8 @@ fn of_work(chance: &mut Random, migration: &Migration) -> Entry {
             let hash = migration.plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
             let items = vec![(migration.id, if chance.one_in(5) { Hash256::of(b"another") } else { hash })];
             match chance.below(6) {
-                0 => Entry::Rejected { items, reason: "no".to_owned() },
-                _ => Entry::Approved { items, reason: "yes".to_owned() },
+                0 => Entry::Rejected { items, reason: "no".to_owned(), teams: Vec::new() },
+                _ => Entry::Approved { items, reason: "yes".to_owned(), teams: Vec::new() },
             }
         }
         Phase::Ready | Phase::Execution if open.is_none() && phase == migration.step() => {
@@ -293,6 +301,7 @@ fn task_end(chance: &mut Random, migration: &Migration) -> TaskEnd {
         Some(Task::Revert) => TaskEnd::Reverted,
         Some(Task::Retire) => TaskEnd::Retired { document, drops: chance.one_in(2) },
         Some(Task::DropEntry) => TaskEnd::Dropped,
+        Some(Task::Mask) => TaskEnd::Masked,
         _ => TaskEnd::Refused(problem(chance)),
     }
 }
@@ -565,22 +574,30 @@ fn of_versions(chance: &mut Random, state: &State) -> Entry {
 #[test]
 fn the_ledger_keeps_every_invariant_while_versions_wait_and_are_decided() {
     let mut has_proposed_round = false;
+    let mut has_spared_a_copy = false;
     for log in 1..=LOGS / 3 {
         let mut chance = Random(log);
         let mut follower = Follower::default();
         let mut state = State::default();
-        step(
-            1,
-            Entry::SessionOpened { node: NodeId(1), session: SessionNo(1), seat: seat() },
-            &mut state,
-            &mut follower,
-        );
+        let opened = |session, format| {
+            let seat = Seat { version: Seat::version_of("0", format), ..seat() };
+            Entry::SessionOpened { node: NodeId(1), session: SessionNo(session), seat }
+        };
+        // The upgrade meets the pending versions of format 10, which have plans of their own.
+        step(1, opened(1, Format(10)), &mut state, &mut follower);
         for index in 2..ENTRIES {
-            step(index, of_versions(&mut chance, &state), &mut state, &mut follower);
+            let entry = if index == ENTRIES / 2 { opened(2, Format::NEWEST) } else { of_versions(&mut chance, &state) };
+            step(index, entry, &mut state, &mut follower);
             has_proposed_round |= state.in_phase(Phase::Approval).any(|one| one.is_proposed && one.is_published());
+            has_spared_a_copy |= state
+                .policies()
+                .values()
+                .any(|record| state.effects_of(record).values().any(|effect| *effect == VersionEffect::Replanned));
         }
+        assert_eq!(follower.whole(), []);
     }
     assert!(has_proposed_round);
+    assert!(has_spared_a_copy);
 }
 
 fn step(index: u64, entry: Entry, state: &mut State, follower: &mut Follower) {

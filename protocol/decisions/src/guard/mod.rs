@@ -37,7 +37,7 @@ pub struct CommitOrder {
 pub enum OrderScope {
     /// Every partition: a first copy, or the release of held partitions.
     All,
-    /// Every partition that no rollback holds: a poll, a sync, a repair or a detachment.
+    /// Every partition that no rollback holds: a poll, a sync, a repair, a detachment or a new mask.
     NotHeld,
     /// No partition. The run may still compact data files.
     Nothing,
@@ -55,7 +55,7 @@ impl OrderScope {
     pub fn of(kind: &RunKind, records: &[RoundRecord]) -> Self {
         match kind {
             RunKind::First | RunKind::Task(Task::Release) => Self::All,
-            RunKind::Sync | RunKind::Task(Task::Repair(_) | Task::Detach) => Self::NotHeld,
+            RunKind::Sync | RunKind::Task(Task::Repair(_) | Task::Detach | Task::Mask) => Self::NotHeld,
             RunKind::Task(Task::Restore(restore)) if restore.round.is_some() => {
                 let of_round = records.iter().filter(|record| Some(record.number) == restore.round);
                 let changed = of_round.flat_map(|record| record.partitions.each());

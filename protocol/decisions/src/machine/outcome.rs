@@ -50,6 +50,7 @@ pub fn summary(plan: &Plan, hash: Hash256) -> PlanSummary {
         is_inference: plan.inference.is_some(),
         spark: plan.strategy.spark_role(),
         window: plan.source.reading.window.clone(),
+        source: None,
     }
 }
 

@@ -112,6 +112,7 @@ fn the_deadline_counts_from_the_approval_and_does_not_move() {
     fleet.fact(Entry::Approved {
         items: vec![(id, fleet.migration(id).plan.as_ref().unwrap().hash)],
         reason: String::new(),
+        teams: Vec::new(),
     });
     let after = |hours: u64| demand(&fleet.state, &settings(), (fleet.entries + hours * HOUR) * 1000).nodes;
     assert_eq!([after(0), after(2), after(3)], [4, 11, 50]);

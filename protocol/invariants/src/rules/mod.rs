@@ -6,6 +6,7 @@ pub(crate) mod failures;
 pub(crate) mod history;
 pub(crate) mod order;
 pub(crate) mod ownership;
+pub(crate) mod protection;
 pub(crate) mod publishing;
 pub(crate) mod requests;
 pub(crate) mod rounds;

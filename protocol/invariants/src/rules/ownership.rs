@@ -42,7 +42,7 @@ pub(crate) fn epochs_grow(step: &AppliedChange<'_>) -> Verdict {
     let may_move = match step.entry {
         Entry::Transferred { .. } => true,
         // A new version of a policy can need a connection that the owner lacks.
-        Entry::PolicyApplied { .. } => changed,
+        _ if step.brings_version() => changed,
         // Another host may have more space, or more rights.
         Entry::Outage(_, OutageChange::Met { cause, .. }) => {
             changed && (!cause.is_total || cause.resource == Resource::NodeDisk(before.owner))

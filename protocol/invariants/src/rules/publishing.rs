@@ -9,7 +9,7 @@ use skein_model::ids::TableUuid;
 
 use super::transitions::short;
 use crate::step::AppliedChange;
-use crate::view::BatchChange;
+use crate::view::{BatchChange, MigrationView};
 use crate::{Verdict, ensure};
 
 /// A tombstone goes when its time is over; clocks of different nodes differ by less than this, milliseconds.
@@ -69,6 +69,15 @@ pub(crate) fn proposals_wait(step: &AppliedChange<'_>) -> Verdict {
     ensure(!before.is_proposed || after.is_proposed || may_leave, || {
         format!("{} freed it from its pending version", short(step.entry))
     })
+}
+
+/// Submitting or rejecting a version creates no migration, and changes none of the version in force.
+pub(crate) fn unapproved_does_nothing(step: &AppliedChange<'_>) -> Verdict {
+    if !step.must_spare_tables || step.before.is_some_and(|before| before.is_proposed) {
+        return Ok(());
+    }
+    let carried = step.before.map(|before| MigrationView { generation: step.after.generation, ..before.clone() });
+    ensure(carried.as_ref() == Some(step.after), || format!("{} changed it without an approval", short(step.entry)))
 }
 
 /// A run has at most one intent, which says all that is ever registered for it, under names that no other run has.

@@ -14,7 +14,7 @@ use crate::{Verdict, ensure};
 pub(crate) fn legal_transitions(step: &AppliedChange<'_>) -> Verdict {
     let after = step.after.phase;
     let Some(before) = step.before else {
-        let made = matches!(step.entry, Entry::PolicyApplied { .. } | Entry::TablesFound { .. });
+        let made = step.brings_version() || matches!(step.entry, Entry::TablesFound { .. });
         return ensure(made && matches!(after, Phase::Queued | Phase::Quarantined | Phase::RolledBack), || {
             format!("it came into being in phase {after} by {}", short(step.entry))
         });
@@ -108,7 +108,7 @@ fn may_pass(step: &AppliedChange<'_>, from: Phase, to: Phase) -> bool {
         Entry::WithdrawRefused { .. } => (from, to) == (P::RollingBack, P::Committed),
         Entry::PolicyApplied { .. } if to == P::Queued => from != P::Paused && step.may_outdate_plan(),
         // A newer generation takes the place of what has published nothing and is not about to.
-        Entry::PolicyApplied { .. } => {
+        _ if step.brings_version() => {
             let unpublished = step.before.is_some_and(|before| before.intent.is_none());
             unpublished && !matches!(from, P::Committed | P::RolledBack | P::Cancelled) && to == P::Cancelled
         }
@@ -165,10 +165,8 @@ pub(crate) fn ends_absorb(step: &AppliedChange<'_>) -> Verdict {
     let asked = match step.entry {
         Entry::WrittenLate { .. } => before.has_handover,
         Entry::Requested { request: Request::Rollback | Request::Pause, .. } => before.is_published(),
-        Entry::PolicyApplied { .. } if before.phase == Phase::Compared => true,
-        Entry::Requested { request: Request::Cancel, .. } | Entry::PolicyApplied { .. } => {
-            before.phase == Phase::Quarantined
-        }
+        _ if step.brings_version() => matches!(before.phase, Phase::Compared | Phase::Quarantined),
+        Entry::Requested { request: Request::Cancel, .. } => before.phase == Phase::Quarantined,
         _ => step.rejects_first_copy(),
     };
     ensure(asked || after.phase == before.phase, || format!("{} moved it out of {}", short(step.entry), before.phase))?;

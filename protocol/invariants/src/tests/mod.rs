@@ -32,6 +32,7 @@ pub(super) struct Scene {
     passed_by: u64,
     inverted: u64,
     lacks_documents: bool,
+    must_spare_tables: bool,
 }
 
 fn fleet(scenario: &Scenario) -> Fleet {
@@ -60,6 +61,7 @@ impl Scene {
             passed_by: 0,
             inverted: 0,
             lacks_documents: scenario.state.lacks_essential_documents(migration),
+            must_spare_tables: false,
         }
     }
 
@@ -83,6 +85,7 @@ impl Scene {
             lacks_documents: self.lacks_documents,
             had_pending_version: false,
             decides_version: false,
+            must_spare_tables: self.must_spare_tables,
         };
         super::list::steps().filter(|(_, check)| check(&step).is_err()).map(|(name, _)| name).collect()
     }

@@ -37,6 +37,7 @@ fn planned(scenario: &mut Scenario, id: MigrationId) -> Scene {
         rules: None,
         is_change: Default::default(),
         is_inference: false,
+        source: None,
         window: None,
         spark: None,
         without_rounds: Default::default(),
@@ -311,13 +312,14 @@ fn a_stop_without_a_word_is_seen() {
 fn what_moves_without_the_approval_of_its_own_plan_is_seen() {
     let (mut scenario, id) = begun(|policy| policy.approval_required = true);
     planned(&mut scenario, id).breaks("approval-bound", |scene| scene.after.phase = Phase::Ready);
-    let other = Entry::Approved { items: vec![(id, Hash256::of(b"another plan"))], reason: String::new() };
+    let other =
+        Entry::Approved { items: vec![(id, Hash256::of(b"another plan"))], reason: String::new(), teams: Vec::new() };
     let refused = Scene::of(&mut scenario, id, other).holds();
     assert!(matches!(refused.answer, Answer::Refused(_)));
     let scene = Scene::of(
         &mut scenario,
         id,
-        Entry::Approved { items: vec![(id, Hash256::of(b"plan"))], reason: String::new() },
+        Entry::Approved { items: vec![(id, Hash256::of(b"plan"))], reason: String::new(), teams: Vec::new() },
     )
     .holds();
     assert_eq!(scene.after.phase, Phase::Ready);
@@ -338,6 +340,12 @@ fn a_run_that_does_not_wait_for_its_version_is_seen() {
         let (mut scenario, id) = begun(|_| ());
         planned(&mut scenario, id).breaks("proposals-wait", doctor);
     }
+}
+
+#[test]
+fn a_table_that_an_unapproved_version_changes_is_seen() {
+    let (mut scenario, id) = begun(|_| ());
+    planned(&mut scenario, id).holds().breaks("unapproved-does-nothing", |scene| scene.must_spare_tables = true);
 }
 
 #[test]

@@ -83,7 +83,7 @@ fn a_first_batch_may_pass_a_cancelled_table_but_not_a_rejected_plan() {
         });
         let plan = watched.scenario.migration(users).plan.as_ref().unwrap().hash;
         let end = if is_rejected {
-            Entry::Rejected { items: vec![(users, plan)], reason: String::new() }
+            Entry::Rejected { items: vec![(users, plan)], reason: String::new(), teams: Vec::new() }
         } else {
             Entry::Requested { migrations: vec![users], request: Request::Cancel, reason: String::new() }
         };

@@ -14,7 +14,6 @@ use crate::access::forbidden;
 use crate::entry::Request;
 use crate::fold::Fold;
 use crate::migration::{Migration, Phase};
-use crate::policies::PolicyRecord;
 use crate::state::{Claim, State};
 use crate::tasks::Task;
 
@@ -146,14 +145,7 @@ impl State {
         actor: &str,
     ) -> Result<(), Problem> {
         waits_for(migration, plan, "approval")?;
-        let is_author = |record: &PolicyRecord| {
-            if migration.is_proposed {
-                self.is_author(record, actor)
-            } else {
-                self.has_submitted(record, &record.authors, actor)
-            }
-        };
-        if rule.not_by_submitter && self.record_of(migration).is_some_and(is_author) {
+        if rule.not_by_submitter && self.is_author_of_plan(migration, actor) {
             let why = format!("{actor} applied the policy, which wants somebody else to approve its plans");
             return Err(another(migration, why));
         }
@@ -219,7 +211,7 @@ fn another(migration: &Migration, why: String) -> Problem {
     forbidden("approval of a plan", why, "let another approver look at it").of(&migration.dataset)
 }
 
-fn waits_for(migration: &Migration, hash: &Hash256, what: &str) -> Result<(), Problem> {
+pub(super) fn waits_for(migration: &Migration, hash: &Hash256, what: &str) -> Result<(), Problem> {
     if migration.phase != Phase::Approval {
         return Err(wrong_phase(migration, what));
     }
@@ -351,7 +343,8 @@ mod tests {
             ("cy", plan, false),
         ] {
             let said = scenario.state.allows_approval(scenario.migration(id), &hash, wants, actor);
-            let answer = scenario.apply_as(actor, Entry::Approved { items: vec![(id, hash)], reason: String::new() });
+            let answer = scenario
+                .apply_as(actor, Entry::Approved { items: vec![(id, hash)], reason: String::new(), teams: Vec::new() });
             assert_eq!((said.is_ok(), &answer), (taken, &said.map_or_else(Answer::Refused, |()| Answer::Applied)));
         }
     }

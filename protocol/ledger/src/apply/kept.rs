@@ -24,7 +24,7 @@ pub enum Kept {
     Unchanged,
 }
 
-fn read(version: &AppliedPolicy) -> Option<Policy> {
+pub(super) fn read(version: &AppliedPolicy) -> Option<Policy> {
     serde_json::from_str(&version.document).ok()
 }
 
@@ -94,13 +94,16 @@ impl State {
             return BTreeMap::new();
         };
         let revisions = Revisions::of(self, record, policy);
-        let current = self.all_migrations_of(record).filter(|one| one.stands_for == record.generation);
-        for migration in current {
+        for migration in self.current_migrations(record) {
             if revisions.leave(migration) || migration.phase.is_abandoned() {
                 kept.entry(migration.id).or_insert(Kept::Unchanged);
             }
         }
         kept
+    }
+
+    pub(super) fn staying(&self, policy: &AppliedPolicy, is_narrow: bool) -> BTreeMap<MigrationId, Kept> {
+        if is_narrow { self.kept_by_proposal(policy) } else { self.kept_by(policy) }
     }
 }
 
@@ -148,7 +151,7 @@ mod tests {
         let ids = applied(&mut scenario, "");
         ids.iter().for_each(|id| scenario.plan(*id, 2, 1));
         let plan = scenario.migration(ids[1]).plan.as_ref().map(|plan| plan.hash).unwrap_or_default();
-        scenario.fact(Entry::Approved { items: vec![(ids[1], plan)], reason: String::new() });
+        scenario.fact(Entry::Approved { items: vec![(ids[1], plan)], reason: String::new(), teams: Vec::new() });
         let started = scenario.start(ids[1], 0);
         scenario.finish(ids[1], started);
         scenario.start(ids[1], 1);

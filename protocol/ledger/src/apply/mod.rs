@@ -9,6 +9,7 @@ mod definitions;
 mod findings;
 mod joins;
 mod kept;
+mod masks;
 mod members;
 mod outages;
 mod outboxes;
@@ -16,6 +17,7 @@ mod ownership;
 mod policy;
 mod progress;
 mod proposals;
+mod protection;
 mod publish;
 mod requests;
 mod rounds;
@@ -112,9 +114,12 @@ pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -
     let stamp = Stamp { index, at_millis: proposal.at_millis, actor: &proposal.actor, format: state.format() };
     let repeated = audit::is_repeated(state, &proposal.entry);
     let ahead = (!state.exports.is_empty()).then(|| Milestone::ahead(state, &proposal.entry, stamp.at_millis));
+    let documents = masks::documents_before(state, stamp, &proposal.entry);
     let answer = audit::has_room(state, &proposal.entry).and_then(|()| fold(state, stamp, &proposal.entry));
     let answer = answer.unwrap_or_else(Answer::Refused);
+    masks::after_entry(state, stamp, &documents);
     definitions::after_entry(state, stamp, &proposal.entry);
+    protection::after_entry(state, stamp, &proposal.entry, &answer);
     if answer == Answer::Applied {
         versions::after_entry(state, stamp, &proposal.entry);
     }
@@ -203,8 +208,9 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::PreparationStarted(fences) => Ok(progress::preparation_started(state, stamp, fences)),
         Entry::Planned { fence, plan, kept } => progress::planned(state, stamp, *fence, plan, kept),
         Entry::Refused { fence, refusal, problem } => progress::refused(state, stamp, *fence, *refusal, problem),
-        Entry::Approved { items, reason } => Ok(requests::approved(state, stamp, items, reason)),
-        Entry::Rejected { items, reason } => Ok(requests::rejected(state, stamp, items, reason)),
+        Entry::Approved { items, reason, teams } => Ok(requests::approved(state, stamp, items, reason, teams)),
+        Entry::Rejected { items, reason, teams } => Ok(requests::rejected(state, stamp, items, reason, teams)),
+        Entry::SourcesFound(found) => Ok(protection::sources_found(state, stamp, found)),
         Entry::VersionDecided { policy, generation, approve, reason } => {
             versions::decided(state, stamp, policy, *generation, *approve, reason)
         }

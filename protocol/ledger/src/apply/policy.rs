@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, Epoch, Generation, MigrationId, NodeId, PolicyName, Run, TableName};
-use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::problem::{Code, Problem};
 use skein_wire::Format;
 
-use super::versions::{history, losses};
+use super::versions::{deferred, history, losses};
 use super::{Joining, Kept, Stamp, end_unpublished, joins, ownership, remember, rounds, versions};
 use crate::due::Place;
 use crate::entry::{Answer, AppliedPolicy, RequestKey};
 use crate::migration::history::HistoryEvent;
 use crate::migration::{Migration, Phase};
-use crate::policies::PolicyRecord;
+use crate::policies::{DeferredApply, PolicyRecord};
 use crate::proposals::Acceptance;
 use crate::state::{Claim, State, cycle_with};
 
@@ -92,8 +92,8 @@ fn apply(state: &mut State, stamp: Stamp<'_>, submission: Submission<'_>, is_pro
     if known.is_some_and(|record| record.generation == generation) {
         return Answer::Unchanged;
     }
-    if let Some(base) = base.filter(|base| *base != known.map(PolicyRecord::base).unwrap_or_default()) {
-        return Answer::Refused(stale_base(policy, base, known));
+    if let Some(Err(problem)) = base.map(|base| state.check_base(&policy.name, base)) {
+        return Answer::Refused(problem);
     }
     if known.is_some_and(|record| record.policy.compares != policy.compares) {
         return Answer::Refused(super::comparison::changes_kind(policy));
@@ -105,8 +105,43 @@ fn apply(state: &mut State, stamp: Stamp<'_>, submission: Submission<'_>, is_pro
         return Answer::Refused(problem);
     }
     let is_narrow = is_proposal || known.is_some_and(|record| losses::only_answers(record.newest(), policy));
+    // Applying the version in force again only withdraws the change.
+    let is_withdrawal = known.is_some_and(|record| record.is_deferred() && record.policy.hash == policy.hash);
     let mut record = versions::next_record(state, stamp, policy, generation);
     history::add(&mut record, known, stamp, reason);
+    if record.proposed.is_some() && stamp.format >= Format::DEFERRED_VERSIONS {
+        return deferred::submit(state, stamp, record, policy, DeferredApply { owner, is_narrow });
+    }
+    let is_pending = record.proposed.is_some();
+    let Replacement { created, superseded, kept } =
+        replace_migrations(state, stamp, record, policy, owner, is_narrow || is_withdrawal);
+    if !is_pending {
+        super::tasks::left_out::by_selection(state, stamp, policy, &kept);
+        for id in &kept {
+            losses::judge_again(state, stamp, *id);
+        }
+    }
+    kept.iter().for_each(|id| rounds::open_if_requested(state, stamp, *id));
+    Answer::PolicyApplied { generation, created, superseded, kept }
+}
+
+/// What a version has done to the migrations of its policy.
+pub(super) struct Replacement {
+    created: Vec<MigrationId>,
+    superseded: Vec<MigrationId>,
+    kept: Vec<MigrationId>,
+}
+
+/// Stores `record`, and gives each table of `policy` a migration under it, unless the table can keep its own.
+pub(super) fn replace_migrations(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    mut record: PolicyRecord,
+    policy: &AppliedPolicy,
+    owner: NodeId,
+    is_narrow: bool,
+) -> Replacement {
+    let generation = record.generation;
     record.migrations.iter().for_each(|id| state.migrations.mark_changed(*id));
     let (superseded, kept) = supersede(state, stamp, &record, policy, is_narrow);
     let kept_datasets: BTreeSet<TableName> =
@@ -142,14 +177,7 @@ fn apply(state: &mut State, stamp: Stamp<'_>, submission: Submission<'_>, is_pro
     ownership::spread(state, &created);
     // The new version may need a connection or a key that an owner lacks.
     ownership::leave_unfit_owners(state, stamp, Some(&kept));
-    if !is_pending {
-        super::tasks::left_out::by_selection(state, stamp, policy, &kept);
-        for id in &kept {
-            losses::judge_again(state, stamp, *id);
-        }
-    }
-    kept.iter().for_each(|id| rounds::open_if_requested(state, stamp, *id));
-    Answer::PolicyApplied { generation, created, superseded, kept }
+    Replacement { created, superseded, kept }
 }
 
 /// Makes migrations of tables that have appeared since the policy was applied.
@@ -170,7 +198,9 @@ pub(super) fn tables_found(
         ));
     };
     let (policy, mut known) = (record.policy.clone(), state.datasets_of(record));
-    let is_pending = record.pending().is_some();
+    let is_pending = record.planned_under().is_some();
+    // The pending version's number is reserved for the migrations that its approval creates.
+    let under = if record.is_deferred() { record.generation_in_force() } else { generation };
     let Some(owner) = state.active().map(|member| member.node).next() else { return Ok(Answer::Unchanged) };
     let new = datasets.iter().filter(|(dataset, _)| known.insert(dataset.clone())).cloned().collect();
     let policy = AppliedPolicy { datasets: new, ..policy };
@@ -188,8 +218,12 @@ pub(super) fn tables_found(
             }
             // Its plan would need an approver anyway. A search after the decision finds the table again.
             _ if is_pending => {}
+            // A change from before format 11 has cancelled that migration. The next version in force finds the table again.
+            _ if under != generation && state.migration(state.migration_id(name, under, dataset)).is_some() => {}
             Some(Joining::Later(_) | Joining::Never(_)) | None => {
-                created.push(create(state, stamp, &policy, generation, owner, (dataset, merged), target))
+                let id = create(state, stamp, &policy, under, owner, (dataset, merged), target);
+                deferred::stand_for(state, stamp, id, generation);
+                created.push(id);
             }
         }
     }
@@ -208,8 +242,12 @@ impl State {
     /// The datasets that have a migration under a policy's present generation.
     #[must_use]
     pub fn datasets_of(&self, record: &PolicyRecord) -> BTreeSet<TableName> {
-        let all = self.all_migrations_of(record);
-        all.filter(|one| one.stands_for == record.generation).flat_map(Migration::datasets).cloned().collect()
+        self.current_migrations(record).flat_map(Migration::datasets).cloned().collect()
+    }
+
+    /// The migrations of a policy that no later version has replaced.
+    pub fn current_migrations<'a>(&'a self, record: &'a PolicyRecord) -> impl Iterator<Item = &'a Migration> {
+        self.all_migrations_of(record).filter(|one| one.stands_for == record.generation)
     }
 }
 
@@ -218,20 +256,6 @@ fn is_postponed(migration: &Migration, stamp: Stamp<'_>) -> bool {
         && migration.work.not_before > stamp.at_millis
         && migration.work.failures == 0
         && migration.outage.is_none()
-}
-
-fn stale_base(policy: &AppliedPolicy, base: Generation, known: Option<&PolicyRecord>) -> Problem {
-    let newest = known.map(PolicyRecord::base).unwrap_or_default().0;
-    let (why, next) = match (base.0, newest) {
-        (0, _) => ("a policy of this name exists".to_owned(), "choose another name, or change that policy"),
-        (_, 0) => (format!("it is based on version {base}, but the policy does not exist"), "apply it as a new policy"),
-        _ => (
-            format!("it is based on version {base}, but the policy is now at version {newest}"),
-            "make your change again in that version",
-        ),
-    };
-    Problem::new(Code::PlanChanged, format!("policy {}", policy.name), why, next)
-        .with_kind(ProblemKind::StaleBase { newest })
 }
 
 fn in_a_circle(policy: &AppliedPolicy, circle: &[PolicyName]) -> Problem {
@@ -254,9 +278,13 @@ fn supersede(
     is_narrow: bool,
 ) -> (Vec<MigrationId>, Vec<MigrationId>) {
     let generation = next.generation;
-    let stays = if is_narrow { state.kept_by_proposal(policy) } else { state.kept_by(policy) };
+    let stays = state.staying(policy, is_narrow);
     let (mut superseded, mut kept) = (Vec::new(), Vec::new());
     for id in &next.migrations {
+        // While the version was pending, all tables stood for it.
+        if !stays.contains_key(id) && state.migration(*id).is_some_and(|one| one.stands_for == generation) {
+            deferred::stand_for(state, stamp, *id, Generation(generation.0 - 1));
+        }
         let Some(migration) = state.migrations.get(id) else { continue };
         if migration.phase.is_abandoned() && !stays.contains_key(id) {
             if migration.is_proposed {

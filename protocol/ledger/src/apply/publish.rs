@@ -5,7 +5,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::TableUuid;
 use skein_model::problem::{Code, Problem};
 
-use super::{Applied, Stamp, enter, rounds, wrong_phase};
+use super::{Applied, Stamp, enter, masks, rounds, wrong_phase};
 use crate::documents;
 use crate::entry::DocumentCheck;
 use crate::entry::{Answer, Fence};
@@ -80,6 +80,7 @@ pub(super) fn committed(state: &mut State, stamp: Stamp<'_>, fence: Fence, locat
         migration.uncollected |= migration.stages.len() > 1;
         Some(HistoryEvent::Published { target: migration.target.clone() })
     });
+    masks::published(state, stamp, fence.migration);
     Ok(Answer::Applied)
 }
 

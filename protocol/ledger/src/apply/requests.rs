@@ -10,7 +10,8 @@ use skein_policy::Approval;
 use skein_wire::Format;
 
 use super::{
-    Stamp, end_unpublished, enter, next_run, next_run_keeping, pause, progress, rounds, tasks, unknown, versions,
+    Stamp, end_unpublished, enter, next_run, next_run_keeping, pause, progress, protection, rounds, tasks, unknown,
+    versions,
 };
 use crate::access::Approval as Given;
 use crate::entry::{Answer, Request};
@@ -19,7 +20,13 @@ use crate::migration::{Migration, Phase, WithdrawReason};
 use crate::state::{Claim, State};
 use crate::tasks::Task;
 
-pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationId, Hash256)], reason: &str) -> Answer {
+pub(super) fn approved(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    items: &[(MigrationId, Hash256)],
+    reason: &str,
+    teams: &[String],
+) -> Answer {
     // Thousands of plans of one policy may be approved at once: what it wants is read once.
     let mut rules: BTreeMap<PolicyName, Approval> = BTreeMap::new();
     let answer = each(state, items, |state, (id, hash)| {
@@ -33,7 +40,15 @@ pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationI
                 rule
             }
         };
-        state.allows_approval(migration, hash, rule, stamp.actor)?;
+        let is_own = state.allows_approval_for(migration, hash, rule, stamp.actor, teams)?;
+        protection::approve(state, stamp, *id, teams);
+        if !is_own {
+            protection::settle(state, stamp, *id);
+            let wanted = if state.existing(*id)?.phase == Phase::Approval { 2 } else { 1 };
+            state.tell(*id, stamp, HistoryEvent::Approved { plan: *hash, given: 1, wanted, reason: reason.to_owned() });
+            return Ok(());
+        }
+        let migration = state.existing(*id)?;
         let policy = migration.policy.clone();
         let is_proposed = migration.is_proposed;
         let has_new_rules =
@@ -64,23 +79,33 @@ pub(super) fn approved(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationI
             }
             Some(HistoryEvent::Approved { plan: *hash, given, wanted, reason: reason.to_owned() })
         });
+        protection::settle(state, stamp, *id);
         Ok(())
     });
     // Only now, so that one rule judges all plans of the entry.
     for (policy, rule) in &rules {
-        versions::enact_if_approved(state, stamp, policy, rule.count);
+        if !state.policies[policy].is_deferred() {
+            versions::enact_if_approved(state, stamp, policy, rule.count);
+        }
     }
     answer
 }
 
 /// Rejecting a proposed round rejects its version, which would otherwise reach the table later. So does rejecting the last of
 /// the proposed first copies.
-pub(super) fn rejected(state: &mut State, stamp: Stamp<'_>, items: &[(MigrationId, Hash256)], reason: &str) -> Answer {
+pub(super) fn rejected(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    items: &[(MigrationId, Hash256)],
+    reason: &str,
+    teams: &[String],
+) -> Answer {
     let mut with_rounds = BTreeSet::new();
     let mut with_first_copies = BTreeSet::new();
     let answer = each(state, items, |state, (id, hash)| {
+        state.allows_rejection(state.existing(*id)?, hash)?;
+        protection::reject(state, stamp, *id, teams);
         let migration = state.existing(*id)?;
-        state.allows_rejection(migration, hash)?;
         if migration.is_proposed && migration.is_published() {
             with_rounds.insert(migration.policy.clone());
             return Ok(());
@@ -185,6 +210,7 @@ pub(super) fn requested(
 pub(super) fn sync_requested(state: &mut State, stamp: Stamp<'_>, migrations: &[MigrationId]) -> Answer {
     each(state, migrations, |state, id| {
         state.allows_sync(state.existing(*id)?)?;
+        versions::deferred::repeat_sync_after_approval(state, *id);
         state.change(*id, stamp, |migration| {
             rounds::request_sync(migration, stamp);
             None

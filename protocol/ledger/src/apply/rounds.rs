@@ -6,13 +6,13 @@ use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
 use skein_wire::Format;
 
-use super::{Applied, Stamp, close_batches, next_run, tasks, versions, wrong_phase};
+use super::{Applied, Stamp, close_batches, masks, next_run, tasks, versions, wrong_phase};
 use crate::entry::{Answer, Fence};
 use crate::following::{Lag, OpenRound, Publication, ROUNDS_KEPT, RecordedRound};
 use crate::migration::history::{HistoryEvent, TaskName};
 use crate::migration::{Migration, Phase};
 use crate::state::State;
-use crate::tasks::Task;
+use crate::tasks::{MaskStatus, Task};
 
 /// The priority of a round for which writers wait. It is above that of every policy.
 pub(super) const WRITERS_WAIT: u8 = u8::MAX;
@@ -48,6 +48,9 @@ pub(super) fn opened(state: &mut State, stamp: Stamp<'_>, fence: Fence, settled:
 }
 
 pub(super) fn request_sync(migration: &mut Migration, stamp: Stamp<'_>) {
+    if migration.task() != Some(&Task::Mask) {
+        migration.mask_status = migration.mask_status.and(Some(MaskStatus::Due));
+    }
     let following = migration.following.get_or_insert_default();
     following.syncs_requested += 1;
     stamp.actor.clone_into(&mut following.requested_by);
@@ -55,6 +58,7 @@ pub(super) fn request_sync(migration: &mut Migration, stamp: Stamp<'_>) {
 
 /// Opens the round that a task or a sync waits for, if one can begin now.
 pub(super) fn open_if_requested(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+    masks::begin_if_due(state, stamp, id);
     let is_due = state.migrations.get(&id).is_some_and(|migration| {
         let following = migration.following.as_ref();
         following
@@ -134,6 +138,10 @@ pub(super) fn closed(
                 if let Task::Repair(depth) = *task { Some(Task::Verify { depth, repair: false }) } else { None };
         }
         if let Some(recorded) = recorded {
+            if recorded.masking.is_some() || task == Some(Task::Mask) {
+                migration.mask_status = Some(MaskStatus::Due);
+            }
+            following.masking_round = recorded.masking.or(following.masking_round);
             following.rounds += 1;
             if following.records.len() >= ROUNDS_KEPT {
                 following.records.remove(0);
@@ -173,7 +181,7 @@ pub(super) fn closed(
         }
         None
     });
-    if let Some(task) = task.filter(|_| recorded.is_some()) {
+    if let Some(task) = task.filter(|task| recorded.is_some() && *task != Task::Mask) {
         state.tell(fence.migration, stamp, HistoryEvent::TaskDone { task: TaskName::from(&task) });
     }
     if proposes {

@@ -53,7 +53,9 @@ impl Entry {
             Self::TaskEnded { end, .. } => match &**end {
                 TaskEnd::Verified(verified, _) => vec![verified.document],
                 TaskEnd::Retired { document, .. } => vec![*document],
-                TaskEnd::Refused(_) | TaskEnd::HandedOver | TaskEnd::Reverted | TaskEnd::Dropped => Vec::new(),
+                TaskEnd::Refused(_) | TaskEnd::HandedOver | TaskEnd::Reverted | TaskEnd::Dropped | TaskEnd::Masked => {
+                    Vec::new()
+                }
             },
             Self::ProposalMade { proposal, .. } => proposal.body.into_iter().collect(),
             Self::ChecksPlanned(_, checks) => vec![checks.document],

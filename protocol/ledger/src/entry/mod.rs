@@ -21,7 +21,8 @@ mod answer;
 mod prose;
 
 pub use super::parts::{
-    AppliedPolicy, DocumentCheck, Fence, PlanSummary, Request, RequestKey, RulesApproval, TransferReason, Work,
+    AppliedPolicy, DocumentCheck, Fence, FoundSources, PlanSummary, Request, RequestKey, RulesApproval, TransferReason,
+    Work,
 };
 pub use answer::Answer;
 
@@ -79,6 +80,8 @@ pub enum Entry {
         /// Which.
         items: Vec<(MigrationId, Hash256)>,
         reason: String,
+        /// The teams for which the actor decides. If it is empty, the policy's own team, and none that protects a source.
+        teams: Vec<String>,
     },
     /// Plans were rejected.
     Rejected {
@@ -86,6 +89,8 @@ pub enum Entry {
         items: Vec<(MigrationId, Hash256)>,
         /// Why.
         reason: String,
+        /// As for an approval.
+        teams: Vec<String>,
     },
     /// A batch is handed out.
     BatchStarted {
@@ -579,4 +584,6 @@ pub enum Entry {
     VersionDecided { policy: PolicyName, generation: Generation, approve: bool, reason: String },
     /// The actor was given rows of a table.
     RowsRead { policy: Option<PolicyName>, subject: String },
+    /// A node has read the plans of migrations whose sources the ledger needs to know.
+    SourcesFound(Vec<FoundSources>),
 }

@@ -12,7 +12,7 @@ use skein_model::lifecycle::TargetVersion;
 use skein_model::plan::BatchTotals;
 use skein_model::problem::Problem;
 
-use super::tasks::{Handover, Task, Verified};
+use super::tasks::{Handover, MaskingRound, Task, Verified};
 use super::{Batches, Intent, Migration, Phase};
 use crate::parts::PlanSummary;
 
@@ -63,6 +63,8 @@ pub struct Following {
     /// The rows that the last recorded round took out of the table.
     #[serde(default)]
     pub removed_rows: u64,
+    /// The last round that masked published values.
+    pub masking_round: Option<MaskingRound>,
 }
 
 /// Why a published table is left out.
@@ -144,6 +146,8 @@ pub struct RecordedRound {
     pub is_committed: bool,
     /// The table's window of partitions afterwards.
     pub window: Option<String>,
+    /// Present if it has masked published values.
+    pub masking: Option<MaskingRound>,
 }
 
 /// An earlier run whose finished batches the present one may keep.

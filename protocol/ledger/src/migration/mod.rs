@@ -321,6 +321,10 @@ pub struct Migration {
     pub is_proposed: bool,
     /// The run in which a version with new rules for this table was approved, until a round has taken those rules.
     pub revised_in: Option<Run>,
+    /// Present once a plan has waited for a team that protects its source.
+    pub review: Option<Box<crate::protection::SourceReview>>,
+    /// Present from a new mask until the table has it and its clear history is gone.
+    pub mask_status: Option<tasks::MaskStatus>,
 }
 
 impl Migration {
@@ -395,7 +399,8 @@ impl Migration {
         if self.phase != Phase::Approval {
             return None;
         }
-        self.plan.as_ref()?.rules.as_ref()?.question.as_ref()
+        let of_rules = || self.plan.as_ref()?.rules.as_ref()?.question.as_ref();
+        self.open_review().map(|review| &review.question).or_else(of_rules)
     }
 
     /// Whether it changes a table that existed before.

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
-use skein_model::ids::TableName;
+use skein_model::ids::{Run, TableName};
 use skein_model::lifecycle::TargetVersion;
 use skein_model::problem::Problem;
 
@@ -44,13 +44,38 @@ pub enum Task {
     Unfollow,
     /// Undo that, also without a round.
     Follow,
+    /// Rewrite it with its policy's new masks, or remove its clear history once it has them.
+    Mask,
+}
+
+/// The state of a table's [`Task::Mask`], while the table may have clear values of a masked column.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MaskStatus {
+    /// It begins as soon as the table is free.
+    Due,
+    /// It has begun. If it was given up since, the next sync makes it due again.
+    Begun,
+}
+
+/// A round that has masked published values, and has announced that the history before it goes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MaskingRound {
+    /// Its run.
+    pub run: Run,
+    /// The target's sequence number before its snapshot; 0 if it has none.
+    pub target_base: i64,
+    /// The same for the table of rejects.
+    pub rejects_base: i64,
 }
 
 impl Task {
     /// Whether its round may add or remove rows.
     #[must_use]
     pub fn changes_rows(&self) -> bool {
-        matches!(self, Self::Repair(_) | Self::Restore(_) | Self::Release | Self::Detach | Self::CopyLate(_))
+        matches!(
+            self,
+            Self::Repair(_) | Self::Restore(_) | Self::Release | Self::Detach | Self::CopyLate(_) | Self::Mask
+        )
     }
 
     /// Whether a round of it may commit. The verification that begins a cut-over compacts the table first.
@@ -180,6 +205,8 @@ pub enum TaskEnd {
     },
     /// The source's entry is gone.
     Dropped,
+    /// The table has its policy's masks, and no clear history.
+    Masked,
 }
 
 impl Migration {
@@ -193,6 +220,12 @@ impl Migration {
     #[must_use]
     pub fn open_task(&self) -> Option<&Task> {
         self.task().filter(|_| self.round().is_some_and(|round| round.is_task))
+    }
+
+    /// The last round that masked published values.
+    #[must_use]
+    pub fn masking_round(&self) -> Option<MaskingRound> {
+        self.following.as_ref()?.masking_round
     }
 
     /// The last verification.

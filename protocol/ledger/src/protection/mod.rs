@@ -1,4 +1,4 @@
-//! Protects an approved table from other policies.
+//! Protects an approved table from other policies. `sources` does the same for the masked columns of a source.
 //!
 //! A table's *protector* is the first migration that published it under a policy that requires approval. Another policy may write
 //! the table only if it belongs to the same team and asks for at least the same approval. Its plans then go to the same people.
@@ -7,6 +7,9 @@
 //! with B's own approval, and so is one of team A with `count: 1`. If `p` rolls the table back, its name stays protected until an
 //! approved version of `p` gives it up. Otherwise an operator could replace the table in two steps.
 
+#[cfg(test)]
+mod source_tests;
+mod source_use;
 mod sources;
 #[cfg(test)]
 mod tests;
@@ -15,7 +18,7 @@ use std::collections::BTreeMap;
 
 use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 use skein_model::problem::Problem;
-use skein_policy::{Approval, Approver, Policy};
+use skein_policy::{Approval, Policy};
 use skein_wire::Format;
 
 use crate::access::forbidden;
@@ -25,7 +28,8 @@ use crate::migration::Migration;
 use crate::parts::AppliedPolicy;
 use crate::policies::PolicyRecord;
 use crate::state::State;
-pub use sources::SourceLocations;
+pub use source_use::{ColumnTreatment, Concealment, HiddenColumn, SourceTable, SourceUse};
+pub use sources::{Approvers, Protection, Protections, ProtectorApproval, Restriction, SourceReader, SourceReview};
 
 /// A policy that is about to write a table.
 #[derive(Debug, Clone, Copy)]
@@ -180,13 +184,7 @@ fn judge(writer: WritingPolicy<'_>, protector: WritingPolicy<'_>, table: &TableN
         let why = "it is an approved table of another team, and only that team can approve a change to it";
         return Err(forbidden(&what, why, "choose another target, or ask that team to apply the policy as its own"));
     }
-    let asked = writer.approval;
-    let least = protector.approval;
-    if asked.required
-        && asked.count >= least.count
-        && (asked.not_by_submitter || !least.not_by_submitter)
-        && (asked.by == Approver::Owner || least.by == Approver::Any)
-    {
+    if writer.approval.required && Approvers::from(writer.approval).covers(protector.approval.into()) {
         return Ok(());
     }
     let why = format!("it is an approved table of policy {}, and this policy asks for less approval", protector.name);

@@ -1,81 +1,339 @@
-//! Finds the approved migrations of a source, whatever name it is read under.
+//! The protected sources, and the one function that decides who may get their values: [`State::restrictions`].
+//!
+//! For example, policy `p` of team A masks `email` in `crm.people`. When its plan starts to run, the ledger records a
+//! [`Protection`], which nothing removes. From then on:
+//!
+//! * `p` continues unasked while it keeps the mask. A version that lifts it, or filters by `email`, waits for an approver of A.
+//! * Every other policy that reads the table, or a folder in or around it, waits for an approver of A. Its previews hide `email`.
+//! * If team B masks the table too, A still decides alone about the policies of A and of third teams.
 
-use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
-use skein_model::ids::{ConnectionName, MigrationId, TableName};
-use skein_model::lifecycle::{LocationKey, original_name};
+use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
+use skein_policy::rules::exception::is_part_of;
+use skein_policy::{Approval, Approver};
 
-use crate::changes::ChangeCursor;
-use crate::migration::Migration;
+use super::{ColumnTreatment, Concealment, HiddenColumn, SourceTable, SourceUse};
+use crate::migration::{Migration, Phase};
 use crate::state::State;
 
-/// The sources of approved migrations by location. Only plans have locations, so each node fills this index from them.
-#[derive(Debug, Default)]
-pub struct SourceLocations {
-    cursor: ChangeCursor,
-    unread_plans: BTreeSet<Hash256>,
-    read_plans: BTreeSet<Hash256>,
-    sources: BTreeMap<LocationKey, BTreeSet<(MigrationId, TableName)>>,
+/// A team has hidden columns of a source, or has rejected a plan that reads it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Protection {
+    /// The table.
+    pub source: SourceTable,
+    /// The team whose approvers decide.
+    pub team: String,
+    /// The policy with the masks, or with the rejected plan.
+    pub policy: PolicyName,
+    /// The policy's rules for the columns. `None` for a rejection.
+    pub columns: Option<ColumnTreatment>,
+    /// The approvals that another reader needs.
+    pub approvers: Approvers,
+    /// When it was recorded, milliseconds since 1970.
+    pub at_millis: u64,
 }
 
-impl SourceLocations {
-    /// The plans of `wanted` migrations that the index lacks.
-    pub fn unread_plans(&mut self, state: &State, wanted: impl Fn(&Migration) -> bool) -> Vec<Hash256> {
-        for migration in state.migrations().changed_since(&mut self.cursor) {
-            if let Some(plan) = migration.first_plan()
-                && !self.read_plans.contains(&plan.hash)
-                && (migration.is_settled() || migration.approved.is_some())
-                && wanted(migration)
-            {
-                self.unread_plans.insert(plan.hash);
-            }
-        }
-        self.unread_plans.iter().copied().collect()
+impl Protection {
+    fn hidden(&self) -> &[HiddenColumn] {
+        self.columns.as_ref().map_or(&[], |columns| &columns.hidden)
     }
 
-    /// Adds one source of a plan.
-    pub fn insert(&mut self, plan: Hash256, migration: MigrationId, dataset: TableName, location: &str) {
-        self.unread_plans.remove(&plan);
-        self.read_plans.insert(plan);
-        self.sources.entry(LocationKey::of(location)).or_default().insert((migration, dataset));
+    fn has_masks(&self) -> bool {
+        self.hidden().iter().any(HiddenColumn::is_masked)
     }
 
-    /// Leaves out a plan that is lost, until its migration changes.
-    pub fn skip(&mut self, plan: Hash256) {
-        self.unread_plans.remove(&plan);
+    fn overlaps(&self, other: &Self) -> bool {
+        let (one, other) = (&self.source, &other.source);
+        let locations = one.location.as_ref().zip(other.location.as_ref());
+        one.connection == other.connection && one.dataset == other.dataset
+            || locations.is_some_and(|(one, other)| one.starts_with(other) || other.starts_with(one))
     }
+}
 
-    /// The migrations that [protect](State::protects) a source of this name, or one in, at or around this location. Each comes with
-    /// its own name for that source.
+/// The stored form of a policy's rule for approvals.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Approvers {
+    /// How many people must approve.
+    pub count: u8,
+    /// Whether the authors of the reading policy are barred.
+    pub not_by_submitter: bool,
+    /// Whether an approver of all teams counts too.
+    pub admits_any: bool,
+}
+
+impl From<Approval> for Approvers {
+    fn from(rule: Approval) -> Self {
+        Self { count: rule.count, not_by_submitter: rule.not_by_submitter, admits_any: rule.by == Approver::Any }
+    }
+}
+
+impl Approvers {
+    /// Whether it asks for at least as much as `least`.
+    pub(super) fn covers(self, least: Self) -> bool {
+        self.count >= least.count
+            && self.not_by_submitter >= least.not_by_submitter
+            && self.admits_any <= least.admits_any
+    }
+}
+
+/// All protections. Each has its position as its number, so an earlier one has a lower number.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Protections {
+    all: Vec<Protection>,
+    by_name: BTreeMap<(ConnectionName, TableName), BTreeSet<u32>>,
+    /// A table that has moved is found at all of its locations.
+    by_location: BTreeMap<String, BTreeSet<u32>>,
+    /// Migrations whose sources only their plans name. No node reads a table until `SourcesFound` has supplied them.
+    pub(crate) unread: BTreeSet<MigrationId>,
+    /// The version of each policy whose masks are in `all` or `unread`.
+    pub(crate) versions: BTreeMap<PolicyName, Hash256>,
+}
+
+impl Protections {
+    /// All of them, the oldest first.
     #[must_use]
-    pub fn protectors<'a>(
-        &self,
-        state: &'a State,
-        connection: &ConnectionName,
-        dataset: &TableName,
-        location: &str,
-    ) -> Vec<(&'a Migration, TableName)> {
-        let key = LocationKey::of(location);
-        let path: &str = key.borrow();
-        let around = path.match_indices('/').filter_map(|(end, _)| self.sources.get(&path[..=end]));
-        let mut found: BTreeSet<(MigrationId, TableName)> = around.flatten().cloned().collect();
-        for (inner, sources) in self.sources.range::<LocationKey, _>(&key..) {
-            let inner: &str = inner.borrow();
-            if !inner.starts_with(path) {
-                break;
-            }
-            found.extend(sources.iter().cloned());
-        }
-        let name = original_name(dataset);
-        for migration in state.named(&name) {
-            let source = state.record_of(migration).map(|record| &record.policy.source_connection);
-            if source == Some(connection) && migration.datasets().any(|one| *one == name) {
-                found.insert((migration.id, name.clone()));
-            }
-        }
-        let found = found.into_iter().filter_map(|(id, name)| Some((state.migration(id)?, name)));
-        found.filter(|(migration, _)| state.protects(migration)).collect()
+    pub fn all(&self) -> &[Protection] {
+        &self.all
     }
+
+    /// The migrations whose plans must be read before any table is.
+    #[must_use]
+    pub fn unread(&self) -> &BTreeSet<MigrationId> {
+        &self.unread
+    }
+
+    /// Those of a table with this name, or in, at or around its location.
+    fn of(&self, table: &SourceTable) -> BTreeMap<u32, &Protection> {
+        let mut found = Vec::from_iter(self.by_name.get(&(table.connection.clone(), table.dataset.clone())));
+        if let Some(path) = &table.location {
+            found.extend(path.match_indices('/').filter_map(|(end, _)| self.by_location.get(&path[..=end])));
+            let inner = self.by_location.range(path.clone()..).take_while(|(inner, _)| inner.starts_with(path));
+            found.extend(inner.map(|(_, numbers)| numbers));
+        }
+        found.into_iter().flatten().map(|number| (*number, &self.all[*number as usize])).collect()
+    }
+
+    /// The numbers of the protections that a policy's rules have given to a table of this name.
+    fn of_policy(&self, policy: &PolicyName, table: &SourceTable) -> Vec<u32> {
+        let named = self.by_name.get(&(table.connection.clone(), table.dataset.clone()));
+        named.into_iter().flatten().copied().filter(|number| self.all[*number as usize].policy == *policy).collect()
+    }
+
+    /// Whether it is recorded that a policy hides these columns.
+    pub(crate) fn has(&self, policy: &PolicyName, table: &SourceTable, columns: &[HiddenColumn]) -> bool {
+        let own = self.of_policy(policy, table);
+        columns.iter().all(|column| {
+            let mut known = own.iter().flat_map(|number| self.all[*number as usize].hidden());
+            known.any(|one| one.path == column.path && one.with == column.with && one.is_present >= column.is_present)
+        })
+    }
+
+    /// Records a protection, and returns true, unless it only repeats earlier ones. These then get its location too.
+    pub(crate) fn add(&mut self, protection: Protection) -> bool {
+        let SourceTable { connection, dataset, location } = protection.source.clone();
+        let mut numbers = self.of_policy(&protection.policy, &protection.source);
+        let is_new =
+            protection.columns.is_none() || !self.has(&protection.policy, &protection.source, protection.hidden());
+        if is_new {
+            let number = u32::try_from(self.all.len()).expect("there are fewer protections than migrations' runs");
+            self.all.push(protection);
+            self.by_name.entry((connection, dataset)).or_default().insert(number);
+            numbers.push(number);
+        }
+        if let Some(location) = location {
+            self.by_location.entry(location).or_default().extend(numbers);
+        }
+        is_new
+    }
+}
+
+/// A protecting team's approval of a migration's rules.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProtectorApproval {
+    /// The protection's number.
+    pub protection: u32,
+    /// The approved [`SourceUse::key`].
+    pub key: Hash256,
+    /// The approver.
+    pub actor: String,
+}
+
+/// What a migration has asked of protecting teams, and what they have approved.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct SourceReview {
+    /// The teams that its plan waits for, each with whether an approver of all teams counts too.
+    pub awaited: BTreeMap<String, bool>,
+    /// Why it waits for them.
+    pub question: String,
+    /// Whether the plan needs no further approval under its own policy.
+    pub is_approved: bool,
+    /// The approvals of all its runs.
+    pub approvals: Vec<ProtectorApproval>,
+    /// The teams that it has ever waited for. They can look at it.
+    pub reviewers: BTreeSet<String>,
+}
+
+impl Migration {
+    /// Its review, while its plan waits for a protecting team.
+    #[must_use]
+    pub fn open_review(&self) -> Option<&SourceReview> {
+        self.review.as_deref().filter(|review| self.phase == Phase::Approval && !review.awaited.is_empty())
+    }
+
+    /// Whether its plan is a round with the rules and columns that its table has already.
+    pub(crate) fn repeats_published_rules(&self) -> bool {
+        let Some(plan) = self.plan.as_ref().filter(|_| self.is_published()) else { return false };
+        plan.rules.as_ref().is_some_and(|rules| !rules.are_new)
+            && plan.source.as_ref().is_some_and(|source| !source.changes_schema)
+    }
+
+    pub(crate) fn protector_approvals(&self, protection: u32, key: Hash256) -> impl Iterator<Item = &str> {
+        let all = self.review.iter().flat_map(|review| &review.approvals);
+        all.filter(move |given| given.protection == protection && given.key == key).map(|given| given.actor.as_str())
+    }
+}
+
+/// A policy that wants to read sources.
+#[derive(Debug, Clone, Copy)]
+pub struct SourceReader<'a> {
+    /// Its name.
+    pub policy: &'a PolicyName,
+    /// Its team.
+    pub team: &'a str,
+    /// What it reads, and how.
+    pub source: &'a SourceUse,
+    /// The migration whose approvals count for it. A draft has none.
+    pub migration: Option<&'a Migration>,
+}
+
+/// What one protection keeps from a reader.
+#[derive(Debug, Clone)]
+pub struct Restriction<'a> {
+    /// The protection's number.
+    pub number: u32,
+    /// The protection.
+    pub protection: &'a Protection,
+    /// The reader's name for the table.
+    pub dataset: &'a TableName,
+    /// The hidden columns of which the reader's rules would reveal more than the protecting ones.
+    pub exposed: Vec<&'a HiddenColumn>,
+    /// Whether the rules can test one of them for a value, so that even the fate of a row must stay unknown.
+    pub is_probed: bool,
+    /// Whether the reader's plan must wait for the protecting team.
+    pub needs_approval: bool,
+}
+
+impl State {
+    /// The protected sources.
+    #[must_use]
+    pub fn protections(&self) -> &Protections {
+        &self.protections
+    }
+
+    /// The protections that bind a reader, and that it has no approval to pass.
+    #[must_use]
+    pub fn restrictions<'a>(&'a self, reader: SourceReader<'a>) -> Vec<Restriction<'a>> {
+        let mut all = Vec::new();
+        for table in &reader.source.tables {
+            let found = self.protections.of(table);
+            let is_protector = found.values().any(|one| one.policy == *reader.policy && one.has_masks());
+            for (&number, &protection) in &found {
+                let deciding = deciding_team(&found, protection);
+                let is_own = protection.team == reader.team;
+                if !is_own && deciding == Some(reader.team) || self.is_approved_for(reader, number, protection) {
+                    continue;
+                }
+                let mut restriction = Restriction {
+                    number,
+                    protection,
+                    dataset: &table.dataset,
+                    exposed: Vec::new(),
+                    is_probed: false,
+                    needs_approval: is_own || deciding == Some(protection.team.as_str()),
+                };
+                restriction.needs_approval &= match &protection.columns {
+                    Some(columns) => {
+                        let weakens = restriction.compare(&reader.source.columns, columns);
+                        let is_trusted = is_protector && (is_own || protection.policy == *reader.policy);
+                        protection.has_masks() && (weakens || !is_trusted)
+                    }
+                    None => !reader.migration.is_some_and(|migration| outlasts_rejection(migration, protection)),
+                };
+                all.push(restriction);
+            }
+        }
+        all
+    }
+
+    /// Whether the protecting team has approved the reader's rules: for this protection, or in the ordinary course of its own policy.
+    fn is_approved_for(&self, reader: SourceReader<'_>, number: u32, protection: &Protection) -> bool {
+        let Some(migration) = reader.migration else { return false };
+        if migration.protector_approvals(number, reader.source.key).count() >= protection.approvers.count.into() {
+            return true;
+        }
+        // A version that has only just added its demand for approvals is in force without one.
+        let Some(record) = self.record_of(migration).filter(|record| !record.approvals.is_empty()) else {
+            return false;
+        };
+        if reader.team != protection.team || !migration.approval_required || !record.policy.approval_required {
+            return false;
+        }
+        let is_strict_enough =
+            || record.approval().is_ok_and(|rule| Approvers::from(rule).covers(protection.approvers));
+        protection.policy == *reader.policy
+            || migration.approved.as_ref().is_some_and(|given| given.2 >= protection.at_millis) && is_strict_enough()
+    }
+}
+
+impl<'a> Restriction<'a> {
+    /// Finds the exposed columns, and returns whether `own` rules lift or weaken a mask of the `protecting` ones.
+    fn compare(&mut self, own: &ColumnTreatment, protecting: &'a ColumnTreatment) -> bool {
+        let has_other_names = own.names != protecting.names;
+        let mut weakens = false;
+        for column in &protecting.hidden {
+            let is_bare = has_other_names || !own.covers(column);
+            let has_new_use = own.has_new_use(column, protecting);
+            let is_checked = own.checked.iter().any(|name| is_part_of(&column.path, name));
+            self.is_probed |= has_new_use || is_bare && is_checked;
+            if is_bare || has_new_use {
+                self.exposed.push(column);
+            }
+            weakens |= column.is_masked() && (has_new_use || is_bare && column.with != Concealment::Input);
+        }
+        weakens
+    }
+
+    /// Why the plan of `policy` waits, and for whom.
+    pub(crate) fn question(&self, policy: &PolicyName) -> String {
+        let Protection { team, approvers, .. } = self.protection;
+        let masked = self.protection.hidden().iter().filter(|column| column.is_masked());
+        let masked = Vec::from_iter(BTreeSet::from_iter(masked.map(|column| column.path.as_str()))).join(", ");
+        let table = self.dataset;
+        let people =
+            if approvers.count == 1 { "an approver".to_owned() } else { format!("{} approvers", approvers.count) };
+        if self.protection.columns.is_none() {
+            format!("team {team} has rejected a plan for {table}, so {people} of {team} must approve this one")
+        } else if self.protection.policy == *policy {
+            format!("{table} has been copied with masks ({masked}), and these rules reveal more of those columns")
+        } else {
+            format!("team {team} masks columns of {table} ({masked}), so {people} of {team} must approve this plan")
+        }
+    }
+}
+
+/// The team that was the first to mask a protection's table, or else the first to reject a plan for it.
+fn deciding_team<'a>(found: &BTreeMap<u32, &'a Protection>, protection: &Protection) -> Option<&'a str> {
+    let overlapping = || found.values().copied().filter(|other| other.overlaps(protection));
+    let first = overlapping().find(|other| other.has_masks());
+    Some(&first.or_else(|| overlapping().find(|other| other.columns.is_none()))?.team)
+}
+
+/// A rejection stops no table that continues under its published rules, if it is the policy's own or a person has approved it.
+fn outlasts_rejection(migration: &Migration, rejection: &Protection) -> bool {
+    let was_approved =
+        migration.approved.is_some() || migration.review.as_ref().is_some_and(|review| !review.approvals.is_empty());
+    migration.repeats_published_rules() && (was_approved || migration.policy == rejection.policy)
 }

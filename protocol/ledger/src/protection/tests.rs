@@ -31,7 +31,8 @@ fn publish(scenario: &mut Scenario) -> MigrationId {
     scenario.plan(id, 1, 1);
     let plan = scenario.migration(id).plan.as_ref().unwrap().hash;
     for approver in ["ann", "bo"] {
-        scenario.apply_as(approver, Entry::Approved { items: vec![(id, plan)], reason: String::new() });
+        scenario
+            .apply_as(approver, Entry::Approved { items: vec![(id, plan)], reason: String::new(), teams: Vec::new() });
     }
     finish(scenario, id);
     id
@@ -170,25 +171,4 @@ fn a_collision_names_neither_the_source_nor_the_policy_of_another_team() {
     publish(&mut scenario);
     let id = rival(&mut scenario, false);
     assert_eq!(scenario.migration(id).problem.as_ref().unwrap().why, "it belongs to a migration of another team");
-}
-
-#[test]
-fn a_source_is_recognised_by_its_name_or_its_location() {
-    let mut scenario = node();
-    let id = publish(&mut scenario);
-    let mut index = SourceLocations::default();
-    let plans = index.unread_plans(&scenario.state, |_| true);
-    assert_eq!(index.unread_plans(&scenario.state, |_| true), plans, "a caller may have been interrupted");
-    index.insert(plans[0], id, TableName::new("d", "t"), "s3://old/d/t");
-    assert!(index.unread_plans(&scenario.state, |_| true).is_empty());
-    for (connection, name, location, count) in [
-        ("legacy", "t", "s3://moved/t", 1),
-        ("other", "alias", "s3a://old/d/t/", 1),
-        ("other", "day", "s3://old/d/t/dt=1", 1),
-        ("other", "all", "s3://old/d", 1),
-        ("other", "t", "s3://old/d/t2", 0),
-    ] {
-        let found = index.protectors(&scenario.state, &connection.into(), &TableName::new("d", name), location);
-        assert_eq!(found.len(), count, "{location}");
-    }
 }

@@ -154,6 +154,7 @@ impl Scenario {
             rules: None,
             is_change: Default::default(),
             is_inference: false,
+            source: None,
             window: None,
             spark: None,
             without_rounds: Default::default(),

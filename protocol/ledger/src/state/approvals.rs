@@ -84,11 +84,23 @@ impl State {
     /// Whether `actor` has written some of a policy's newest version, or has applied it.
     #[must_use]
     pub fn is_author(&self, record: &PolicyRecord, actor: &str) -> bool {
-        self.has_submitted(record, record.pending().map_or(&record.authors, |pending| &pending.authors), actor)
+        let authors = record.pending().map_or(&record.authors, |pending| &pending.authors);
+        self.is_among(authors, &record.applied_by, actor)
     }
 
-    pub(crate) fn has_submitted(&self, record: &PolicyRecord, authors: &[String], actor: &str) -> bool {
-        authors.iter().chain([&record.applied_by]).any(|author| self.is_same_person(author, actor))
+    /// The same for the version under which a migration is planned.
+    pub(crate) fn is_author_of_plan(&self, migration: &Migration, actor: &str) -> bool {
+        self.record_of(migration).is_some_and(|record| {
+            if migration.is_proposed {
+                self.is_author(record, actor)
+            } else {
+                self.is_among(&record.authors, record.submitter(), actor)
+            }
+        })
+    }
+
+    fn is_among(&self, authors: &[String], submitter: &str, actor: &str) -> bool {
+        authors.iter().map(String::as_str).chain([submitter]).any(|author| self.is_same_person(author, actor))
     }
 
     pub(crate) fn has_approved(&self, approvals: &[Approval], actor: &str) -> bool {
@@ -101,7 +113,7 @@ impl State {
     /// `WRONG_PHASE`, or `FORBIDDEN` where it must be somebody else.
     pub fn allows_version_approval(&self, record: &PolicyRecord, actor: &str) -> Result<(), Problem> {
         let pending = record.require_pending()?;
-        let rule = record.readable_approval()?;
+        let rule = record.version_approval()?;
         let why = if rule.not_by_submitter && self.is_author(record, actor) {
             format!("{actor} is one of its authors, and the policy wants somebody else to approve it")
         } else if self.has_approved(&pending.approvals, actor) {

@@ -38,6 +38,7 @@ use crate::definitions::Definitions;
 use crate::exports::ExportQueue;
 use crate::fold::Fold;
 use crate::logs::StoredLogs;
+use crate::protection::Protections;
 use crate::usage::UsageImport;
 pub use waits::{cycle, cycle_with};
 
@@ -99,6 +100,8 @@ pub struct State {
     pub(super) identity: Option<Hash256>,
     /// The fleet's connections and masking keys.
     pub(super) definitions: Definitions,
+    /// The sources that masks and rejections protect.
+    pub(super) protections: Protections,
     /// Counts and indexes. They follow from the migrations and have no stored form.
     #[serde(skip)]
     pub(super) tally: Tally,

@@ -46,13 +46,18 @@ impl State {
         &self.proposals
     }
 
-    /// The stuck migrations that no open or dismissed proposal is about, by policy and cause.
+    /// The stuck migrations that need a proposal, by policy and cause. An open or dismissed one rules that out, and so does an
+    /// accepted one whose version has not taken effect.
     #[must_use]
     pub fn unhelped(&self) -> BTreeMap<(PolicyName, String), Vec<&Migration>> {
-        let standing = self
-            .proposals
-            .values()
-            .filter(|record| matches!(record.state(self), ProposalState::Open | ProposalState::Dismissed));
+        let standing = self.proposals.values().filter(|record| match record.state(self) {
+            ProposalState::Open | ProposalState::Dismissed => true,
+            ProposalState::Accepted => self
+                .policies
+                .get(&record.made.policy)
+                .is_some_and(|policy| policy.is_deferred() && record.generation > Some(policy.generation_in_force())),
+            _ => false,
+        });
         let covered: BTreeSet<_> = standing
             .flat_map(|record| {
                 record.made.tables.iter().map(|table| (&record.made.policy, record.made.cause.as_str(), table))

@@ -9,6 +9,7 @@ mod check_batches;
 mod checks;
 mod delta;
 mod placed;
+mod purge;
 mod reading;
 mod sketch;
 mod spark;
@@ -36,6 +37,7 @@ pub use check_batches::{CheckPiece, CheckResult, CheckTask, CheckedFiles, HashFi
 pub use checks::{Aggregates, CheckAnswer, CheckFile, CheckPart, CheckRequest, PartialChecks, TableView};
 pub use delta::FileDelta;
 pub use placed::{Placement, Reservation, ReserveRequest, is_placed, placed_location};
+pub use purge::{ClearRemains, ClearSnapshot, PurgeRequest};
 pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRows, ReadFilesRequest};
 pub use sketch::RowSketch;
 pub use spark::{SparkExport, SparkRequest, StagingId, StagingScope, StagingTable};

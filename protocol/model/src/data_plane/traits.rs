@@ -11,8 +11,9 @@ use super::{
 };
 use crate::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use crate::data_plane::{
-    CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles, CommitRequest, FileReadings, FindRowsRequest,
-    FoundRows, ReadFilesRequest, ReadRoundRequest, StageRoundRequest, StagedRound, Survey, SurveyRequest,
+    CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles, ClearRemains, CommitRequest, FileReadings,
+    FindRowsRequest, FoundRows, PurgeRequest, ReadFilesRequest, ReadRoundRequest, StageRoundRequest, StagedRound,
+    Survey, SurveyRequest,
 };
 use crate::evidence::testimonies::testimony::Answer;
 use crate::ids::{ConnectionName, MigrationId, TableName};
@@ -157,6 +158,9 @@ pub trait TargetStore: Send + Sync + 'static {
 
     /// Removes staged files that nothing refers to.
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure>;
+
+    /// Deletes the files with clear values that no snapshot lists, and reports what is left.
+    async fn purge(&self, request: PurgeRequest) -> Result<ClearRemains, Failure>;
 }
 
 /// Reads and changes what the names of targets point at. Every change is conditional.
@@ -194,6 +198,6 @@ pub trait TargetCatalog: Send + Sync + 'static {
     /// Fails with `STAGED_FILE_CHANGED`, and sends nothing, if a file of the snapshot is gone.
     async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure>;
 
-    /// Sends a conditional commit of properties and a tag. Only the table tells whether it was applied.
+    /// Sends a conditional commit of properties, a tag or an expiry. Only the table tells whether it was applied.
     async fn tag(&self, request: TagRequest) -> Result<(), Failure>;
 }

@@ -34,7 +34,7 @@ pub fn handover_property(guest: Option<MigrationId>) -> String {
     guest.map_or_else(|| HANDOVER_PROPERTY.to_owned(), |migration| format!("{HANDOVER_PROPERTY}.{migration}"))
 }
 
-/// Asks to set properties and a tag, if the table's name still points at `base`.
+/// Asks for a commit without a new snapshot, if the table's name still points at `base`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TagRequest {
     /// Target connection.
@@ -47,6 +47,10 @@ pub struct TagRequest {
     pub properties: BTreeMap<String, String>,
     /// The tag's name and snapshot.
     pub tag: Option<(String, i64)>,
+    /// Snapshots to expire.
+    pub expired: Vec<i64>,
+    /// Whether [`HANDOVER_TAG`] is removed, because it is on one of them.
+    pub removes_tag: bool,
 }
 
 /// Asks about a source table's entry in its metastore, or changes it. No file is touched.

@@ -47,6 +47,12 @@ impl Notes {
         self.kinds().any(|known| known == kind)
     }
 
+    /// Whether they announce that the table's earlier snapshots are removed after the round.
+    #[must_use]
+    pub fn removes_history(&self) -> bool {
+        self.kinds().any(|kind| matches!(kind, NoteKind::Warning(super::Warning::HistoryRemoved { .. })))
+    }
+
     /// The stored sentences.
     #[must_use]
     pub fn sentences(&self) -> Vec<String> {

@@ -123,6 +123,7 @@ codes! {
     /** No reachable node has a plan or evidence that the ledger refers to. */ DocumentMissing = "DOCUMENT_MISSING",
     /** A value depends on a setting that is not given, such as the encoding or the writer's time zone. */ SettingNeeded = "SETTING_NEEDED",
     /** Reading loses data, and nobody has accepted that. */ LossNotAccepted = "LOSS_NOT_ACCEPTED",
+    /** A masked table has clear values that Skein may not remove. */ ClearValuesRemain = "CLEAR_VALUES_REMAIN",
 }
 
 impl Code {

@@ -7,7 +7,7 @@ use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::plan::{Origin, Plan, TargetColumn};
 use skein_policy::rules::exception::is_part_of;
-use skein_policy::{IfMissing, Policy, SchemaRules};
+use skein_policy::{Policy, SchemaRules};
 
 use super::columns::{Columns, same_name};
 use super::revised::as_copied;
@@ -22,7 +22,7 @@ pub struct Withheld {
 }
 
 impl Withheld {
-    /// Applies the rules that `policy` has for its table `dataset` to a plan, which may be of another version or policy.
+    /// Applies the rules of one version of a policy to a plan, which may be of another version.
     ///
     /// Take a policy that computes `contact` as `lower(email)`, hashes it, and drops `email`. It withholds the source column
     /// `email` of every plan. Its own plan may show `contact`. A plan that lacks the hash may not.
@@ -30,26 +30,42 @@ impl Withheld {
     pub fn by(policy: &Policy, dataset: &TableName, plan: &Plan) -> Self {
         let rules = policy.spec.schema_of(dataset);
         let paths = withheld_paths(&rules);
-        let names = plan.source.columns.iter().map(|column| &column.name);
-        if !paths.is_empty() && has_other_names(policy, dataset, plan) {
-            let target = plan.target.columns.iter().map(|column| column.name.clone()).collect();
-            return Self { source: names.cloned().collect(), target };
+        if !paths.is_empty() && policy.spec.source.reading_of(dataset).names != plan.source.reading.names {
+            return Self::everything(plan);
         }
-        let source = names.filter(|name| paths.iter().any(|path| is_part_of(path, name))).cloned().collect();
-        let mut withheld = Self { source, target: BTreeSet::new() };
-        let readers: Vec<&TargetColumn> = plan.target.columns.iter().filter(|one| withheld.is_read_by(one)).collect();
-        if readers.is_empty() {
+        let mut withheld = Self::of_paths(&paths, plan);
+        if withheld.target.is_empty() {
             return withheld;
         }
         let inspection = Inspection { dataset: dataset.clone(), ..as_copied(plan, plan.masking.keys.clone()) };
         let allowed = Columns::of(policy, &inspection).target;
-        for column in readers {
-            let is_copy = matches!(column.origin, Origin::Source { .. });
-            if is_copy || !allowed.iter().any(|one| one.origin == column.origin) {
-                withheld.target.insert(column.name.clone());
+        for column in &plan.target.columns {
+            if !matches!(column.origin, Origin::Source { .. }) && allowed.iter().any(|one| one.origin == column.origin)
+            {
+                withheld.target.remove(&column.name);
             }
         }
         withheld
+    }
+
+    /// The source columns that have these paths, and every target column that is made from them.
+    #[must_use]
+    pub fn of_paths(paths: &[&str], plan: &Plan) -> Self {
+        let names = plan.source.columns.iter().map(|column| &column.name);
+        let source = names.filter(|name| paths.iter().any(|path| is_part_of(path, name))).cloned().collect();
+        let mut withheld = Self { source, target: BTreeSet::new() };
+        let readers = plan.target.columns.iter().filter(|column| withheld.is_read_by(column));
+        withheld.target = readers.map(|column| column.name.clone()).collect();
+        withheld
+    }
+
+    /// All columns, for a plan that reads hidden ones under unknown names.
+    #[must_use]
+    pub fn everything(plan: &Plan) -> Self {
+        Self {
+            source: plan.source.columns.iter().map(|column| column.name.clone()).collect(),
+            target: plan.target.columns.iter().map(|column| column.name.clone()).collect(),
+        }
     }
 
     /// Whether every value may be shown.
@@ -87,28 +103,6 @@ impl Withheld {
             }
         }
     }
-}
-
-/// Whether the plan may read the table's columns under other names than the policy's rules use.
-fn has_other_names(policy: &Policy, dataset: &TableName, plan: &Plan) -> bool {
-    let source = &policy.spec.source;
-    if source.reading_of(dataset).names != plan.source.reading.names {
-        return true;
-    }
-    if source.connection == plan.source.connection && *dataset == plan.source.dataset {
-        return false;
-    }
-    // Another table over the same files has its own column names.
-    let rules = policy.spec.schema_of(dataset);
-    let is_optional = |path: &str| {
-        let mut all = rules.all().into_iter();
-        all.any(|listed| listed.rule.column() == path && listed.rule.if_missing() == IfMissing::Skip)
-    };
-    let columns = plan.source.columns.iter().map(|column| &column.name);
-    let known: Vec<&String> = columns.chain(rules.compute.iter().map(|rule| &rule.name)).collect();
-    withheld_paths(&rules)
-        .into_iter()
-        .any(|path| !is_optional(path) && !known.iter().any(|name| is_part_of(path, name)))
 }
 
 /// Whether `other` may write a row that `policy` keeps out of its tables.
@@ -178,7 +172,6 @@ mod tests {
         let own = plan.source.dataset.clone();
         assert!(Withheld::by(&protecting, &own, &plan).is_empty());
         let all = plan.target.columns.len();
-        assert_eq!(Withheld::by(&protecting, &TableName::new("music", "alias"), &plan).target.len(), all);
         plan.source.reading.names.insert("email".to_owned(), "c".to_owned());
         assert_eq!(Withheld::by(&protecting, &own, &plan).target.len(), all);
     }

@@ -7,6 +7,9 @@ mod change;
 #[cfg(test)]
 mod change_tests;
 mod choice;
+mod compare;
+#[cfg(test)]
+mod compare_tests;
 mod edit;
 mod exceptions;
 mod fields;
@@ -24,6 +27,7 @@ use super::yaml::scalar::Meaning;
 use super::yaml::tree::{self, Node, Value};
 pub use change::{ChangedPolicy, EditScope, PolicyChange};
 pub use choice::{Looked, Selection};
+pub use compare::{MergedEdit, WrittenChange, written_changes};
 pub use edit::{PolicyEdit, Tolerance};
 pub use fields::{Field, Moved, Shape};
 pub use mapping::{Addition, ColumnWish, GENERAL_RULES};
@@ -48,7 +52,7 @@ enum Part {
 
 /// Keys in the order in which documents have them; others go behind them.
 const ORDER: &str = "\
-apiVersion kind metadata spec datasets extends without connection name owner labels description source target strategy spark filter clean schema \
+apiVersion kind metadata spec datasets extends without connection name baseVersion owner labels description source target strategy spark filter clean schema \
 exceptions validate rejects examples follow verify cutover agent approval run include exclude read partitioning sortBy formatVersion fileSize \
 zstdLevel distinctCounts tableProperties add rename drop cast describe compute types in out from to rule column transform direction nulls type format \
 default doc key orderBy eachBatch final checks rows sql tolerances onDifference ifExists upsert ifMissing required by count notBySubmitter \

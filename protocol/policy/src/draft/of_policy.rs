@@ -17,7 +17,7 @@ const USUAL: [(&str, &str); 8] = [
     ("onDifference", "pause"),
 ];
 /// Lists that say something by being empty.
-const SAYING: [&str; 3] = ["orderBy", "eachBatch", "require"];
+pub(super) const SAYING: [&str; 3] = ["orderBy", "eachBatch", "require"];
 /// Mappings whose keys are people's own.
 const NAMED: [&str; 4] = ["labels", "tableProperties", "in", "out"];
 /// Sections of which a blank document has everything that is meant where nothing is said.
@@ -29,22 +29,29 @@ impl Draft {
     /// # Errors
     /// When the policy cannot be written as JSON, which no parsed one is.
     pub fn of(policy: &Policy) -> Result<Self, serde_json::Error> {
-        let mut document = serde_json::to_value(policy)?;
-        let blank = serde_json::to_value(<Policy as crate::yaml::decode::Decode>::blank())?;
-        let inherited = serde_json::json!({ "types": policy.spec.schema.types });
-        for section in SECTIONS {
-            without(&mut document["spec"][section], &blank["spec"][section]);
-        }
-        for exception in document["spec"]["exceptions"].as_array_mut().into_iter().flatten() {
-            let usual = if exception["extends"] == true { &inherited } else { &blank["spec"]["schema"] };
-            without(&mut exception["schema"], usual);
-        }
+        let mut document = written(policy)?;
+        document["metadata"]["baseVersion"] = policy.metadata.base_version.into();
         Ok(Self { root: part(&document, false).unwrap_or(Part::Map(Vec::new())) })
     }
 }
 
+/// A policy's JSON without the defaults of its sections.
+pub(super) fn written(policy: &Policy) -> Result<Json, serde_json::Error> {
+    let mut document = serde_json::to_value(policy)?;
+    let blank = serde_json::to_value(<Policy as crate::yaml::decode::Decode>::blank())?;
+    let inherited = serde_json::json!({ "types": policy.spec.schema.types });
+    for section in SECTIONS {
+        without(&mut document["spec"][section], &blank["spec"][section]);
+    }
+    for exception in document["spec"]["exceptions"].as_array_mut().into_iter().flatten() {
+        let usual = if exception["extends"] == true { &inherited } else { &blank["spec"]["schema"] };
+        without(&mut exception["schema"], usual);
+    }
+    Ok(document)
+}
+
 /// Takes out what is as in `usual`.
-fn without(value: &mut Json, usual: &Json) {
+pub(super) fn without(value: &mut Json, usual: &Json) {
     let (Json::Object(members), Json::Object(usual)) = (value, usual) else { return };
     members.retain(|key, member| usual.get(key) != Some(member));
     for (key, member) in members {
@@ -55,7 +62,7 @@ fn without(value: &mut Json, usual: &Json) {
 }
 
 /// The part that a value is; none for what is left out. `named`: its keys are people's own, as those of labels are.
-fn part(value: &Json, named: bool) -> Option<Part> {
+pub(super) fn part(value: &Json, named: bool) -> Option<Part> {
     Some(match value {
         Json::Null => return None,
         Json::Bool(truth) => Part::Value { text: truth.to_string(), bare: true },

@@ -69,6 +69,8 @@ fn the_complete_examples_use_every_key_of_the_schema() {
     for key in ["wave", "tier", "gc.enabled", "domain", "title", "country", "plays"] {
         used.remove(key);
     }
+    // No policy is written with the base of an edit.
+    assert!(known.remove("baseVersion"));
     assert_eq!(used, known);
     let missing: Vec<_> = known.iter().filter(|key| !text.contains(&format!("{key}:"))).collect();
     assert!(missing.is_empty(), "the example in docs/reference/policy.md does not show {missing:?}");

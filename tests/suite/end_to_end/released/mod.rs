@@ -123,6 +123,20 @@ fn what_a_released_node_stored_opens_and_work_goes_on() {
     }
 }
 
+#[test]
+fn the_masks_of_release_0_6_protect_their_sources_from_the_first_request_on() {
+    let folders = Folders::unpacked("e04003f0", "one-node.tar.zst");
+    let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
+    let clear = skein_tests::policy("clear", "rejecting.t0", "approval: { required: false }")
+        .replace("connection: lake", "connection: lake, name: scratch.t0");
+    let preview = node.cli.run_with(&["preview", "-"], &clear).ended_with(0).stdout;
+    assert!(preview.lines().any(|line| line.contains("name") && line.contains("(masked)")), "{preview}");
+    node.cli.apply(&clear);
+    node.cli.expect("scratch.t0", "approval", "");
+    assert_eq!(node.cli.show("scratch.t0")["row"]["awaitedTeams"], json!(["team-a"]));
+    node.stop();
+}
+
 /// Leaves a watched table's row what polls cannot change. Its unpacked source has other files than it had.
 fn without_live_state(row: &mut Value) {
     if let Some(follow) = row.get("follow").filter(|follow| follow.is_object()) {

@@ -3,7 +3,7 @@
 use serde_json::json;
 use skein_tests::{Cli, Options, World, contents, policy, until};
 
-use super::{PEOPLE, applied, into, people, rows};
+use super::{PEOPLE, applied, approved, into, people, rows};
 
 const MASK: &str = "schema: { mask: [{ column: ssn, with: hash }] }\naccept: [unkeyedHashes]";
 
@@ -45,35 +45,26 @@ fn an_exception_keeps_a_mask_unless_it_lifts_it_and_the_plan_says_so() {
 }
 
 #[test]
-fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain() {
+fn a_mask_that_is_added_later_names_the_rewrite_and_the_loss_of_the_history() {
     let world = people();
     let node = world.start();
     let cli = &node.cli;
-    for (name, more, effect) in [
-        ("followed", "follow: { every: 7d, settle: 1s }", "to be rewritten"),
-        ("once", "", "with the old rules until a sync"),
-        ("rejecting", "rejects: { maxPercent: 1 }", "with the old rules until a sync"),
-    ] {
+    for (name, more) in
+        [("followed", "follow: { every: 7d, settle: 1s }"), ("once", ""), ("rejecting", "rejects: { maxPercent: 1 }")]
+    {
         let table = format!("{name}.people");
         let more = format!("{more}\nvalidate: {{ final: [count, checksum, minmax] }}");
         let document = |rules: &str| into(name, "crm.people", &format!("name: {table}"), &format!("{more}\n{rules}"));
-        let id = applied(cli, &document(""), "committed", "");
+        // The first policy's mask protects the source from the later ones.
+        let submit = if name == "followed" { applied } else { approved };
+        let id = submit(cli, &document(""), "committed", "");
         cli.run_with(&["plan", "-"], &document("")).ended_with(0);
         cli.run_with(&["plan", "-"], &document("run: { priority: 9 }")).ended_with(2);
 
         let masked = document(MASK);
-        let expected = [effect, "~ ssn  string, masked with hash", "earlier snapshots", "expire_snapshots"];
+        let expected = ["to be rewritten", "~ ssn  string, masked with hash", "readers see ssn in clear", "Time travel"];
         assert_has(&cli.run_with(&["plan", "-"], &masked).ended_with(2).stdout, &expected);
-        assert_has(&said(cli, &["apply", "-"], &masked), &expected);
-        if name != "followed" {
-            assert_has(&said(cli, &["list", "--policy", name], ""), &["rules changed"]);
-            assert_has(&cli.run_with(&["plan", "-"], &masked).ended_with(0).stdout, &["readers see ssn in clear"]);
-        }
-        if name == "once" {
-            assert_has(&cli.run(&["verify", &id, "--quick"]).ended_with(3).stdout, &["rules changed"]);
-        }
-        cli.run(&["sync", &id, "--wait"]).ended_with(0);
-        cli.expect(&id, "committed", "");
+        cli.apply(&masked);
         cli.run(&["wait", name]).ended_with(0);
         assert!(!said(cli, &["list", "--policy", name], "").contains("rules changed"));
         let preview = cli.document(&["show", &id, "--rows"]);
@@ -83,7 +74,8 @@ fn a_mask_that_is_added_later_names_the_rewrite_and_the_clear_values_that_remain
         }
         assert_has(&said(cli, &["show", &id, "--script"], ""), &["generation 2", "sha2"]);
         assert_has(&report["strategy"].to_string(), &["transform"]);
-        assert_has(&report["notes"][0].to_string(), &["clear values of ssn", "remove_orphan_files"]);
+        assert!(!report["notes"].to_string().contains("remove_orphan_files"), "{}", report["notes"]);
+        assert_eq!(world.tables()[&table]["snapshots"], 1);
     }
 }
 
@@ -132,7 +124,7 @@ fn a_malformed_line_discloses_no_masked_value() {
         all += &node.cli.run_with(&["preview", "-", "--rows", "100", "-o", "json"], &unchecked).ended_with(0).stdout;
     }
     let dropping = "schema: { drop: [ssn] }\naccept: [nulledValues]";
-    applied(&node.cli, &into("dropped", "crm.one", "name: lake.dropped", dropping), "committed", "");
+    approved(&node.cli, &into("dropped", "crm.one", "name: lake.dropped", dropping), "committed", "");
     let proposal = until("the agent has answered", || {
         let newest = &node.cli.document(&["proposals", "--policy", "all", "--all"])[0];
         newest["number"].as_u64().filter(|_| newest["state"] == "answered")

@@ -5,7 +5,7 @@ use std::process::Command;
 use serde_json::json;
 use skein_tests::{Options, contents};
 
-use super::{PEOPLE, applied, id_of, into, people, rows};
+use super::{PEOPLE, applied, approved, id_of, into, people, rows};
 
 const KEY: &str = "0123456789abcdef0123456789abcdef";
 const MASKS: &str = "mask:
@@ -47,7 +47,8 @@ validate: {{ final: [count, checksum, nulls, minmax, spark64] }}"
     let mut said = String::new();
     for (name, rules, phase, code) in policies {
         let policy = into(name, "crm.people", &target(name), &rules);
-        let id = applied(&node.cli, &policy, phase, code);
+        let submit = if name == "good" { applied } else { approved };
+        let id = submit(&node.cli, &policy, phase, code);
         let bundle = world.root().join(format!("node/{name}.tar.gz"));
         node.cli.run(&["bundle", &id, "--file", bundle.to_str().expect("a string")]).ended_with(0);
         said +=

@@ -6,8 +6,11 @@ mod bad_input;
 mod changing;
 mod computing;
 mod disclosing;
+mod edits;
 mod masking;
 mod merging;
+mod protecting;
+mod purging;
 mod reviewing;
 mod versions;
 
@@ -38,6 +41,15 @@ fn id_of(cli: &Cli, policy: &str) -> String {
 #[track_caller]
 fn applied(cli: &Cli, policy: &str, phase: &str, code: &str) -> String {
     let id = id_of(cli, cli.apply(policy)["policy"].as_str().expect("it has a name"));
+    cli.expect(&id, phase, code);
+    id
+}
+
+/// The same for a policy that reads a protected source, and so needs an approval although it asks for none.
+#[track_caller]
+fn approved(cli: &Cli, policy: &str, phase: &str, code: &str) -> String {
+    let id = applied(cli, policy, "approval", "");
+    cli.approve(&id);
     cli.expect(&id, phase, code);
     id
 }

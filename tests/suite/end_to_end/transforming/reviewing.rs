@@ -34,16 +34,16 @@ fn the_author_and_the_approver_see_the_same_diff() {
         Plan: 5 tables to migrate (4,900 rows, [SIZE]).
 
         4 tables: sales.orders_de, sales.orders_fr and 2 more (400 source rows)
-          - dropDuplicates  removes exact duplicates
+          - exact duplicates
 
         sales.customers (4,500 source rows)
-          + source_system   string = "erp"
-          ~ email           masked (hash)
-          ~ phone           masked (keepLast)
-          - fax             string, dropped
-          - dropDuplicates  removes exact duplicates
-          ! omitted         Hidden files or folders, whose names begin with _ or ., are
-                            not migrated: "_old/".
+          + source_system  string = "erp"
+          ~ email          masked (hash)
+          ~ phone          masked (keepLast)
+          - fax            string, dropped
+          - exact duplicates
+          ! omitted        Hidden files or folders, whose names begin with _ or ., are
+                           not migrated: "_old/".
         next: submit the policy
           skein apply sales.yaml --wait
     "#]]

@@ -38,9 +38,15 @@ fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_remova
     }
     author.run(&APPROVE).ended_with(1);
     world.write(&[("crm.db/people/day=2/a", PERSON)]);
-    sync(3);
-    approver.run(&["reject", "--policy", "crm", "--yes"]).ended_with(0);
+    sync(0);
+    approver.run(&["reject", "--policy", "crm", "--yes", "--reason", "keep the mask"]).ended_with(0);
     assert_eq!(outcome(), "ended");
+    for (command, code) in [(&["wait", "crm"][..], 3), (&["show", TABLE], 0), (&["inbox"], 0)] {
+        let shown = Vec::from_iter(author.run(command).ended_with(code).stdout.split_whitespace().map(str::to_owned));
+        assert!(shown.join(" ").contains("rejected by bea (keep the mask)"), "{command:?}: {shown:?}");
+    }
+    assert_ne!(author.document(&["policies", "show", "crm"])["next"]["kind"], "sync");
+    sync(0);
     assert_eq!(clear_rows(), [false, false], "the approved version has copied the new day");
 
     apply("notBySubmitter: true, maxRemovedPercent: 90", MASK);
@@ -55,6 +61,13 @@ fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_remova
     let notes = author.document(&["report", TABLE])["notes"].to_string();
     assert!(!notes.contains("is masked"), "{notes}");
     assert_eq!(reported_approver(), "bea");
+    assert_eq!(author.show(TABLE)["row"]["generation"], 4);
+    let history = author.document(&["policies", "show", "crm"])["generations"].take();
+    let history = history.as_array().unwrap().iter().map(|one| json!([one["outcome"], one["approvedBy"][0]["by"]]));
+    assert_eq!(
+        Value::from_iter(history),
+        json!([["approved", "bea"], ["approved", "bea"], ["rejected", null], ["immediate", "bea"]])
+    );
 
     apply("required: false", "schema: { drop: [id] }");
     sync(0);
@@ -62,11 +75,34 @@ fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_remova
 
     apply("required: true", "");
     apply("required: true", MASK);
-    for (command, code) in [(&APPROVE[..], 0), (&["wait", "crm"], 3)] {
-        let said = approver.run(command).ended_with(code).stderr;
-        assert!(said.contains("readers see email in clear"), "{command:?}: {said}");
-    }
-    assert_eq!(outcome(), "unmasked");
+    approver.run(&APPROVE).ended_with(0);
+    assert_eq!(outcome(), "committed");
+    assert_eq!(clear_rows(), [false, false]);
+}
+
+#[test]
+fn a_decision_on_a_change_decides_no_plan_that_lacks_it() {
+    let world = World::with(&[("crm.db/people/day=1/a", PERSON)]);
+    let node = world.start();
+    let author = &node.cli;
+    let token = author.document(&["token", "create", "bea", "--role", "approver", "--team", "team-music"]);
+    std::fs::write(world.root().join("bea"), token["token"].as_str().unwrap()).unwrap();
+    let approver = &Cli { token_file: Some(world.root().join("bea")), ..author.clone() };
+    let apply =
+        |rules: &str| author.apply(&policy("crm", TABLE, &format!("approval: {{ notBySubmitter: true }}\n{rules}")));
+    apply("");
+    author.rest();
+    let plan = author.show(TABLE)["row"]["plan"].take();
+
+    apply("schema: { drop: [id] }");
+    approver.run(&["reject", "--policy", "crm", "--yes"]).ended_with(0);
+    assert_eq!(author.phase(TABLE), "approval");
+    assert_eq!(author.show(TABLE)["row"]["plan"], plan);
+
+    apply(MASK);
+    approver.run(&APPROVE).ended_with(0);
+    author.run(&["wait", "crm"]).ended_with(0);
+    assert_ne!(rows(&world, TABLE)[0][1], "secret");
 }
 
 #[test]

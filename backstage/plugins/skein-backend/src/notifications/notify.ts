@@ -130,7 +130,8 @@ async function notificationOf(
   const { role, severity, title, description } = TOPICS[phase];
   const all = await fleet.readAll<MigrationRow>('/v1/migrations', { policy, phase });
   const rows = all.filter(({ problem }) => problem !== 'BY_REQUEST');
-  const entityRef = rows.length > 0 ? groupsWithRole(rules, rows[0].team, role) : [];
+  const teams = new Set(rows.flatMap(row => row.awaitedTeams ?? [row.team]));
+  const entityRef = [...new Set([...teams].flatMap(team => groupsWithRole(rules, team, role)))];
   if (entityRef.length === 0) return undefined;
   const link = withQuery(settings.pagePath, { policy, phase });
   return {

@@ -1,8 +1,8 @@
-import { ConflictError, InputError } from '@backstage/errors';
+import { InputError } from '@backstage/errors';
 import { createTemplateAction, type ScaffolderActionsExtensionPoint } from '@backstage/plugin-scaffolder-node';
 import { counted, skeinApplyPermission, withQuery } from '@skein/backstage-plugin-common';
 import type { People } from '../skein/People';
-import { applyPolicy, identifyPolicy, planPolicy } from '../skein/policies';
+import { applyPolicy, planPolicy } from '../skein/policies';
 
 const POLICY = 'A MigrationPolicy, as an object or as YAML';
 
@@ -23,6 +23,7 @@ export function addActions(actions: ScaffolderActionsExtensionPoint, people: Peo
         },
         output: {
           document: z => z.string().describe('The policy, for skein:apply'),
+          baseVersion: z => z.number().describe('The version that it was planned against, for skein:apply'),
           ready: z => z.number().describe('Tables that can be migrated'),
           refused: z => z.number().describe('Tables that cannot be migrated'),
           bytes: z => z.number().describe('Bytes of the sources'),
@@ -31,7 +32,7 @@ export function addActions(actions: ScaffolderActionsExtensionPoint, people: Peo
       async handler(ctx) {
         const call = await people.caller(await ctx.getInitiatorCredentials(), skeinApplyPermission);
         const document = documentOf(ctx.input.policy);
-        const { plans, refusals, totals } = await planPolicy(call, document);
+        const { plans, refusals, totals, version } = await planPolicy(call, document);
         for (const { source, target, strategy, notes } of plans) {
           ctx.logger.info([`${source.dataset} → ${target.name}: ${strategy.kind}`, ...notes].join('\n  '));
         }
@@ -46,6 +47,7 @@ export function addActions(actions: ScaffolderActionsExtensionPoint, people: Peo
           );
         }
         ctx.output('document', document);
+        ctx.output('baseVersion', version);
         ctx.output('ready', totals.ready);
         ctx.output('refused', totals.refused);
         ctx.output('bytes', totals.bytes);
@@ -57,8 +59,9 @@ export function addActions(actions: ScaffolderActionsExtensionPoint, people: Peo
       schema: {
         input: {
           policy: z => z.union([z.string(), z.record(z.string(), z.any())]).describe(POLICY),
-          reason: z => z.string().optional().describe("The reason, for Skein's audit log"),
+          reason: z => z.string().optional().describe("The reason, for the approvers and Skein's audit log"),
           replace: z => z.boolean().optional().describe('Replace a policy of the same name'),
+          baseVersion: z => z.number().optional().describe('With replace: fail if that would undo a later change'),
         },
         output: {
           policy: z => z.string().describe("The policy's name"),
@@ -69,17 +72,10 @@ export function addActions(actions: ScaffolderActionsExtensionPoint, people: Peo
       async handler(ctx) {
         const call = await people.caller(await ctx.getInitiatorCredentials(), skeinApplyPermission);
         const document = documentOf(ctx.input.policy);
+        const { reason, replace, baseVersion } = ctx.input;
         const { policy, created, pending } = await ctx.checkpoint({
           key: 'apply',
-          async fn() {
-            const known = await identifyPolicy(call, document);
-            if (known.replaces && !ctx.input.replace) {
-              throw new ConflictError(
-                `The policy ${known.policy} exists. Choose another name, or set replace to true.`,
-              );
-            }
-            return applyPolicy(call, document, ctx.input.reason);
-          },
+          fn: () => applyPolicy(call, document, { reason, baseVersion: replace ? baseVersion : 0 }),
         });
         ctx.logger.info(`Applied ${policy}, which created ${counted(created, 'migration')}`);
         if (pending) ctx.logger.warn('The new version takes effect once it is approved');

@@ -2,6 +2,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import {
   type ApplyAnswer,
+  baseVersionOf,
   groupByDiff,
   type PlanDiff,
   type PlannedDataset,
@@ -26,18 +27,18 @@ type Line = {
   failed?: Problem;
   end?: PlanTotals;
 };
-type PolicyIdentity = Pick<PolicyPreview, 'policy' | 'replaces' | 'amends'>;
+type PolicyIdentity = Pick<PolicyPreview, 'policy' | 'version'>;
 type Plans = Omit<PolicyPreview, keyof PolicyIdentity>;
 
-/** The name of a policy, and whether one of that name exists. An invalid document has an empty name. */
-export async function identifyPolicy(call: Caller, body: string): Promise<PolicyIdentity> {
+/** The name of a policy, and the newest version under that name. An invalid document has an empty name. */
+async function identifyPolicy(call: Caller, body: string): Promise<PolicyIdentity> {
   const { policy } = await call<{ policy: string | null }>({ path: '/v1/lint', body });
-  if (!policy) return { policy: '', replaces: false };
+  if (!policy) return { policy: '', version: 0 };
   try {
-    const { pending } = await call<PolicyDetail>({ path: `/v1/policies/${encodeURIComponent(policy)}?current=true` });
-    return { policy, replaces: true, amends: pending?.generation };
+    const detail = await call<PolicyDetail>({ path: `/v1/policies/${encodeURIComponent(policy)}?current=true` });
+    return { policy, version: baseVersionOf(detail) };
   } catch (error) {
-    if (error instanceof SkeinError && error.problem.status === 404) return { policy, replaces: false };
+    if (error instanceof SkeinError && error.problem.status === 404) return { policy, version: 0 };
     throw error;
   }
 }
@@ -49,8 +50,13 @@ export async function planPolicy(call: Caller, body: string): Promise<PolicyPrev
   };
 }
 
-export function applyPolicy(call: Caller, body: string, reason?: string): Promise<ApplyAnswer> {
-  return call({ path: withQuery('/v1/policies', { reason }), body });
+/** Skein refuses a document that would undo a change after `baseVersion`, and with 0 one whose name is taken. */
+export function applyPolicy(
+  call: Caller,
+  body: string,
+  { reason, baseVersion }: { reason?: string; baseVersion?: number },
+): Promise<ApplyAnswer> {
+  return call({ path: withQuery('/v1/policies', { reason, baseVersion }), body });
 }
 
 function warningsOf({ warnings = [], published = [] }: Selected): string[] {

@@ -46,7 +46,7 @@ export function Actions({ detail: { row, allowed, withoutRounds, next } }: { det
   if (approval && !approval.refused) decisions.push('approve');
   if (approval?.mayReject) decisions.push('reject');
   const actions = [...decisions, ...allowed]
-    .filter(action => action in ACTIONS && rights.may(action, row.team))
+    .filter(action => action in ACTIONS && rights.may(action, decisions.includes(action) ? undefined : row.team))
     // The step's button only links to a plan, and an open cut-over is given up in its own tab.
     .filter(action => action === 'approve' || action !== next?.kind)
     .filter(action => action !== 'rollback' || !next?.cutover);
@@ -98,7 +98,7 @@ export function Actions({ detail: { row, allowed, withoutRounds, next } }: { det
 }
 
 function Turn({
-  approval: { submittedBy, wanted, given, refused },
+  approval: { submittedBy, reasons = [], wanted, given, refused },
   mine,
 }: {
   approval: ApprovalRow;
@@ -112,6 +112,7 @@ function Turn({
       description={withNames(
         [
           `${submittedBy} submitted it. It has ${given.length} of ${counted(wanted, 'approval')}.`,
+          ...reasons.map(reason => sentence(`Reason of ${reason}`)),
           ...given.map(({ by }) => `${by} has approved it.`),
           refused ? `Skein would refuse yours: ${sentence(refused.why)}` : '',
         ].join(' '),

@@ -1,5 +1,6 @@
 import { Text } from '@backstage/ui';
-import type { MigrationDetail } from '@skein/backstage-plugin-common';
+import { baseVersionOf, type MigrationDetail, type PolicyDetail } from '@skein/backstage-plugin-common';
+import { useRead } from '../api/hooks';
 import { useRights } from '../api/rights';
 import { Ask } from '../lifecycle/Confirm';
 import styles from '../parts/styles.module.css';
@@ -8,16 +9,18 @@ import styles from '../parts/styles.module.css';
 export function Losses({ detail: { row, problem } }: { detail: MigrationDetail }): JSX.Element | null {
   const rights = useRights();
   const kind = problem?.kind;
-  if (typeof kind !== 'object' || !kind || !('losses' in kind)) return null;
+  const questions = typeof kind === 'object' && kind && 'losses' in kind ? kind.losses.questions : undefined;
+  const policy = useRead<PolicyDetail>(questions && `/policies/${row.policy}`, { live: true }).value;
+  if (!questions || !policy) return null;
   if (!rights.mayApply || !rights.may('resume', row.team)) return null;
   return (
     <div className={styles.wrap}>
-      {kind.losses.questions.map(({ answer }) => (
+      {questions.map(({ answer }) => (
         <Ask
           key={answer}
           verb={`Accept ${answer}`}
           path={`/policies/${row.policy}/accept`}
-          body={{ answer }}
+          body={{ answer, generation: baseVersionOf(policy) }}
           destructive
         >
           <Text as="p">

@@ -1,7 +1,7 @@
 import { useRouteRef } from '@backstage/core-plugin-api';
 import { Alert, Link, Text } from '@backstage/ui';
 import { type MigrationDetail, type Problem, withQuery } from '@skein/backstage-plugin-common';
-import { bytes, duration, number, rowsNow, time } from '../parts/format';
+import { bytes, duration, number, rowsNow, time, withNames } from '../parts/format';
 import { Facts, Prose } from '../parts/layout';
 import { PhaseLabel, Progress } from '../parts/phases';
 import { ProblemAlert, Warnings } from '../parts/problems';
@@ -41,6 +41,7 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
       {problemsOf(detail).map((problem, index) => (
         <ProblemAlert key={index} problem={problem} />
       ))}
+      {detail.rejection && <Alert icon status="warning" title={withNames(detail.rejection)} />}
       <Losses detail={detail} />
       {row.follow?.question && (
         <Alert icon status="warning" title={`The next round needs an approval: ${row.follow.question}.`} />
@@ -58,6 +59,7 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
           [`Source, in ${row.sourceConnection}`]: row.dataset,
           [`Target, in ${row.targetConnection}`]: row.follow?.handover?.name ?? row.target,
           Policy: <Link href={withQuery(root, { policy: row.policy })}>{row.policy}</Link>,
+          'Version of the policy': row.generation,
           Team: <Link href={withQuery(root, { team: row.team })}>{row.team}</Link>,
           Window: detail.window,
           Engine: detail.engine,

@@ -1,10 +1,12 @@
 import { useRouteRef } from '@backstage/core-plugin-api';
-import { Link, Text } from '@backstage/ui';
+import { Alert, Link, Text } from '@backstage/ui';
 import type { PolicyDetail } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
 import { withNames } from '../parts/format';
-import { Section } from '../parts/layout';
+import { Disclosure, Section } from '../parts/layout';
 import { Version } from '../plan/Version';
+import { VersionHistory } from '../plan/VersionHistory';
+import { ChangeLink } from '../policy/ChangeLink';
 import { Bottleneck } from '../programme/Bottleneck';
 import { rootRouteRef } from '../routes';
 import { NextStepBox } from './NextStepBox';
@@ -17,18 +19,20 @@ export function PolicyStep({ policy }: { policy: string }): JSX.Element | null {
     <>
       <Section title={`Policy ${policy}`}>
         {detail.next && <NextStepBox step={detail.next} team={detail.row.owner} />}
+        {detail.rejection && <Alert icon status="warning" title={withNames(detail.rejection)} />}
         <NewestVersion detail={detail} />
+        <ChangeLink policy={detail.row} />
+        <Disclosure title="All versions">
+          <VersionHistory versions={detail.generations} />
+        </Disclosure>
       </Section>
       <Bottleneck policy={policy} />
     </>
   );
 }
 
-function NewestVersion({
-  detail: { row, next, pending, rejection, approvedBy },
-}: {
-  detail: PolicyDetail;
-}): JSX.Element | null {
+function NewestVersion({ detail }: { detail: PolicyDetail }): JSX.Element | null {
+  const { row, pending, generations, approvedBy } = detail;
   const root = useRouteRef(rootRouteRef)();
   if (pending)
     return (
@@ -37,14 +41,11 @@ function NewestVersion({
         <Link href={`${root}/approvals/${encodeURIComponent(row.name)}`}>Review version {pending.generation}</Link>
       </>
     );
-  if (rejection) {
-    const isNextStep = next?.kind === 'inspect' && !next.migration;
-    return isNextStep ? null : <Text as="p">{withNames(rejection)}</Text>;
-  }
+  const inForce = generations.find(({ isInForce }) => isInForce)?.generation ?? row.generation;
   const approvers = approvedBy?.map(({ by }) => withNames(by)).join(', ');
   return (
     <Text as="p" color="secondary">
-      Version {row.generation} is in force{approvers && `, approved by ${approvers}`}.
+      Version {inForce} is in force{approvers && `, approved by ${approvers}`}.
     </Text>
   );
 }

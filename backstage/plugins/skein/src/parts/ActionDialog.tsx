@@ -89,9 +89,7 @@ export function ActionDialog({
                     <Stack key={version.policy}>
                       <Version version={version} />
                       <Text as="p">
-                        {action === 'approve'
-                          ? 'Approving one of its plans also approves this version.'
-                          : 'Rejecting its last plan, or that of a published table, also rejects this version. Published tables then continue under the version in force.'}
+                        A decision on a plan of version {version.replaces} leaves version {version.generation} pending.
                       </Text>
                     </Stack>
                   ))

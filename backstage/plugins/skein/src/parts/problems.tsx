@@ -2,6 +2,7 @@ import { Alert, Skeleton } from '@backstage/ui';
 import { PORTAL_FORBIDDEN, type Problem, type ProblemDocument, UNREACHABLE } from '@skein/backstage-plugin-common';
 import type { ReactNode } from 'react';
 import type { Loaded } from '../api/hooks';
+import { DiffLines } from '../plan/Diff';
 import { sentence } from './format';
 import { Prose } from './layout';
 
@@ -58,6 +59,9 @@ export function RequestAlert({ problem, stale }: { problem?: ProblemDocument; st
           <div>
             <strong>Cause:</strong> {problem.title}: {sentence(problem.detail)}
           </div>
+          {problem.conflict && (
+            <DiffLines label="Changes since your edit began" lines={problem.conflict.changes.lines} />
+          )}
           {problem.errors?.map(({ path, message, hint }) => (
             <div key={path + message}>
               <code>{path}</code>: {sentence(message)} {hint}

@@ -20,7 +20,7 @@ import { SampleRows } from '../parts/SampleRows';
 import styles from '../parts/styles.module.css';
 import { rootRouteRef } from '../routes';
 import { Diff, groupTitle, SinceApproval, TableNames } from './Diff';
-import { ChangedKeys, usePendingVersions, Version } from './Version';
+import { ChangedKeys, Reasons, usePendingVersions, Version } from './Version';
 
 /** A policy's pending version and waiting plans. The page is not live, so that a person approves what they have read. */
 export function ApprovalsPage(): JSX.Element {
@@ -37,13 +37,13 @@ export function ApprovalsPage(): JSX.Element {
             {page => (
               <>
                 <Await loaded={versions}>
-                  {([version]) =>
-                    page.items.length === 0 && !version ? (
-                      <Text>Nothing waits for an approval.</Text>
-                    ) : (
-                      <Decision page={page} version={version} list={list} />
-                    )
-                  }
+                  {([version]) => (
+                    <>
+                      {version && <VersionDecision version={version} list={list} />}
+                      {page.items.length > 0 && <PlansDecision page={page} list={list} />}
+                      {page.items.length === 0 && !version && <Text>Nothing waits for an approval.</Text>}
+                    </>
+                  )}
                 </Await>
                 {groupByDiff(page.items).map((group, index) => (
                   <Group key={group[0].row.id} approvals={group} showsSample={index === 0} />
@@ -57,80 +57,77 @@ export function ApprovalsPage(): JSX.Element {
   );
 }
 
-/** For example "version 2 and 3 plans". */
-function subjectOf(version: PendingVersion | undefined, plans: number): string {
-  if (!version) return counted(plans, 'plan');
-  return `version ${version.generation}${plans > 0 ? ` and ${counted(plans, 'plan')}` : ''}`;
-}
-
-function versionsOf({ policy, generation }: PendingVersion): object {
-  return { versions: [{ policy, generation }] };
-}
-
-type DecisionProps = { page: Page<ApprovalRow>; version?: PendingVersion; list: string };
-
-function Decision({ page: { items, total }, version, list }: DecisionProps): JSX.Element {
+/** A version is decided apart from the plans, which are those of the version in force. */
+function VersionDecision({ version, list }: { version: PendingVersion; list: string }): JSX.Element {
   const navigate = useNavigate();
-  const mayDecide = useRights().may('approve', (version ?? items[0]).team);
+  const { policy, generation, replaces, team, refused, mayReject, diff } = version;
+  const mayDecide = useRights().may('approve', team);
+  const versions = [{ policy, generation }];
+  return (
+    <Section title={`Awaiting approval: version ${generation}`}>
+      <Version version={version} />
+      {refused && <Text as="p">You cannot approve this version: {sentence(withNames(refused.why))}</Text>}
+      <div className={styles.wrap}>
+        {mayDecide && !refused && (
+          <Ask
+            isPrimary
+            verb={`Approve version ${generation}`}
+            path="/decisions"
+            body={{ approve: true, versions }}
+            onDone={() => navigate(list)}
+          >
+            <Text as="p">
+              The version takes effect once it has all its approvals. Published tables then take its rules, and new
+              plans need an approval of their own.
+            </Text>
+            <ChangedKeys diff={diff} />
+          </Ask>
+        )}
+        {mayDecide && mayReject && (
+          <Ask
+            destructive
+            verb={`Reject version ${generation}`}
+            path="/decisions"
+            body={{ approve: false, versions }}
+            onDone={() => navigate(list)}
+          >
+            <Text as="p">All tables continue under version {replaces}.</Text>
+          </Ask>
+        )}
+      </div>
+    </Section>
+  );
+}
+
+function PlansDecision({ page: { items, total }, list }: { page: Page<ApprovalRow>; list: string }): JSX.Element {
+  const navigate = useNavigate();
+  // The node says who may approve each plan: that can be the team that protects its source.
+  const mayDecide = useRights().may('approve');
   const rows = items.filter(({ refused, diff }) => diff && !refused).map(({ row }) => row);
   const refusal = items.find(({ refused }) => refused)?.refused;
-  const approvable = version?.refused ? undefined : version;
   return (
-    <Section title={`Awaiting approval: ${subjectOf(version, total)}`}>
-      {version && <Version version={version} />}
-      {version?.refused && (
-        <Text as="p">You cannot approve this version: {sentence(withNames(version.refused.why))}</Text>
-      )}
-      {items.length > 0 && (
-        <Text as="p">
-          Submitted by {withNames(items[0].submittedBy)}. Open a table to see its notes and SQL, or to reject its plan.
-          {total > items.length && ` This page has the first ${number(items.length)} plans.`}
-        </Text>
-      )}
+    <Section title={`Awaiting approval: ${counted(total, 'plan')}`}>
+      <Text as="p">
+        Submitted by {withNames(items[0].submittedBy)}. Open a table to see its notes and SQL, or to reject its plan.
+        {total > items.length && ` This page has the first ${number(items.length)} plans.`}
+      </Text>
+      <Reasons reasons={items[0].reasons} />
       {refusal && (
         <Text as="p">
           You cannot approve {counted(items.length - rows.length, 'plan')}: {sentence(withNames(refusal.why))}
         </Text>
       )}
       <div className={styles.wrap}>
-        {mayDecide && (approvable || rows.length > 0) && (
+        {mayDecide && rows.length > 0 && (
           <Ask
             isPrimary
-            verb={`Approve ${subjectOf(approvable, rows.length)}`}
+            verb={`Approve ${counted(rows.length, 'plan')}`}
             path="/decisions"
-            body={{
-              approve: true,
-              items: rows.map(({ id, plan }) => ({ migration: id, plan })),
-              ...(approvable && versionsOf(approvable)),
-            }}
+            body={{ approve: true, items: rows.map(({ id, plan }) => ({ migration: id, plan })) }}
             onDone={() => navigate(list)}
           >
-            {approvable && (
-              <>
-                <Text as="p">
-                  The version takes effect once it has all its approvals. Published tables then take its rules without
-                  another approval.
-                </Text>
-                <ChangedKeys diff={approvable.diff} />
-              </>
-            )}
-            {rows.length > 0 && (
-              <>
-                <Text as="p">Once a plan has all its approvals, Skein runs it and checks the result.</Text>
-                <TableNames names={rows.map(({ dataset }) => dataset)} />
-              </>
-            )}
-          </Ask>
-        )}
-        {mayDecide && version?.mayReject && (
-          <Ask
-            destructive
-            verb={`Reject version ${version.generation}`}
-            path="/decisions"
-            body={{ approve: false, ...versionsOf(version) }}
-            onDone={() => navigate(list)}
-          >
-            <Text as="p">Its plans are cancelled, and published tables continue under version {version.replaces}.</Text>
+            <Text as="p">Once a plan has all its approvals, Skein runs it and checks the result.</Text>
+            <TableNames names={rows.map(({ dataset }) => dataset)} />
           </Ask>
         )}
       </div>
@@ -146,7 +143,7 @@ function Group({ approvals, showsSample }: { approvals: ApprovalRow[]; showsSamp
   const warnings = rows.flatMap(row => [
     ...(row.warnings ?? []),
     ...(row.question
-      ? [`The ${row.follow ? 'next round' : 'load'} of ${row.dataset} needs an approval: ${row.question}.`]
+      ? [`The ${row.follow ? 'next round' : 'plan'} of ${row.dataset} needs an approval: ${row.question}.`]
       : []),
   ]);
   return (

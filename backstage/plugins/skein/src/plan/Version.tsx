@@ -4,7 +4,7 @@ import { counted, type PendingVersion, type PlanDiff, withQuery } from '@skein/b
 import { type Loaded, useRead } from '../api/hooks';
 import { withNames } from '../parts/format';
 import { Await } from '../parts/problems';
-import { DiffLines, TableNames } from './Diff';
+import { DiffLines } from './Diff';
 
 /** Enable it once the plans are loaded, so that no plan on the screen belongs to a newer version than the one shown. */
 export function usePendingVersions(isEnabled: boolean, policy?: string): Loaded<PendingVersion[]> {
@@ -13,13 +13,26 @@ export function usePendingVersions(isEnabled: boolean, policy?: string): Loaded<
   return loaded.problem?.status === 404 ? { value: [] } : loaded;
 }
 
+/** Why the authors have applied a version. */
+export function Reasons({ reasons = [] }: { reasons?: string[] }): JSX.Element {
+  return (
+    <>
+      {reasons.map((reason, index) => (
+        <Text as="p" key={index}>
+          Reason of {withNames(reason)}
+        </Text>
+      ))}
+    </>
+  );
+}
+
 export function ChangedKeys({ diff: { lines } }: { diff: PlanDiff }): JSX.Element {
   if (lines.length === 0) return <Text as="p">The document is unchanged.</Text>;
   return <DiffLines label="Changes to the policy" lines={lines} />;
 }
 
 export function Version({ version }: { version: PendingVersion }): JSX.Element {
-  const { policy, generation, replaces, authors, given, wanted, diff, tables, planning } = version;
+  const { policy, generation, replaces, authors, given, wanted, diff, effects } = version;
   return (
     <>
       <Text as="p">
@@ -31,20 +44,17 @@ export function Version({ version }: { version: PendingVersion }): JSX.Element {
         {replaces}, which is in force:
       </Text>
       <ChangedKeys diff={diff} />
-      {tables.length > 0 && (
-        <>
-          <Text as="p">It changes the rules of {counted(tables.length, 'published table')}:</Text>
-          <TableNames names={tables} />
-        </>
-      )}
-      {planning > 0 && (
-        <Text as="p">{counted(planning, 'plan is', 'plans are')} still being made, and will need an approval too.</Text>
-      )}
+      <Reasons reasons={version.reasons} />
+      {effects.map(({ effect, summary }) => (
+        <Text as="p" key={effect}>
+          {summary}.
+        </Text>
+      ))}
     </>
   );
 }
 
-/** The version under which a waiting plan was made. */
+/** The pending version under which a waiting plan was made. Only one that was applied with 0.6 has plans. */
 export function VersionOfPlan({ policy }: { policy: string }): JSX.Element {
   return (
     <Await loaded={usePendingVersions(true, policy)}>{([version]) => version && <Version version={version} />}</Await>

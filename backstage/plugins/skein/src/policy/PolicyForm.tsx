@@ -1,4 +1,4 @@
-import { Button, Checkbox, Select, Text, TextAreaField, TextField } from '@backstage/ui';
+import { Button, Checkbox, Select, Text, TextField } from '@backstage/ui';
 import type { ConnectionRow, Rights } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { Section } from '../parts/layout';
@@ -7,6 +7,7 @@ import { ColumnRules } from './ColumnRules';
 import { type Draft, emptyDraft, toYaml } from './draft';
 import { Review } from './Review';
 import { TablePicker } from './TablePicker';
+import { YamlField } from './YamlField';
 
 function only(values: string[]): string {
   return values.length === 1 ? values[0] : '';
@@ -53,13 +54,7 @@ export function PolicyForm({ connections, grants }: { connections: ConnectionRow
     return (
       <>
         <Section title="Policy">
-          <TextAreaField
-            label="YAML"
-            description="To read about every key, run: skein docs policy"
-            rows={20}
-            value={yaml}
-            onChange={setYaml}
-          />
+          <YamlField value={yaml} onChange={setYaml} />
           <div>
             <Button variant="tertiary" onPress={() => setYaml(undefined)}>
               Discard these edits and go back to the form

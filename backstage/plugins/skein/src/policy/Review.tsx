@@ -1,5 +1,5 @@
 import { useRouteRef } from '@backstage/core-plugin-api';
-import { Alert, Button, Text, TextField } from '@backstage/ui';
+import { Alert, Button, Link, Text, TextField } from '@backstage/ui';
 import { type ApplyAnswer, counted, type PolicyPreview, withQuery } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { useNavigate } from 'react-router-dom';
@@ -15,19 +15,47 @@ import { PlanView } from '../plan/PlanView';
 import { ChangedKeys } from '../plan/Version';
 import { rootRouteRef } from '../routes';
 
-/** Only a policy whose plans are on the screen can be submitted. */
-export function Review({ policy, missing }: { policy: string; missing: string[] }): JSX.Element {
+/** The stored version that a draft changes. */
+export type EditBase = {
+  policy: string;
+  version: number;
+  /** Replaces the draft with one that has the later changes, and names their version as its base. */
+  onMerge: (merged: string) => void;
+};
+
+type ReviewProps = { policy: string; missing: string[]; base?: EditBase };
+
+/** Only a policy whose plans are on the screen can be submitted. Without a base, or under another name, it must be new. */
+export function Review({ policy, missing, base }: ReviewProps): JSX.Element {
   const root = useRouteRef(rootRouteRef)();
   const navigate = useNavigate();
   const plan = useWrite<PolicyPreview>();
   const apply = useWrite<ApplyAnswer>();
   const [planned, setPlanned] = useState<string>();
   const [tried, setTried] = useState<string>();
+  const [submitted, setSubmitted] = useState<string>();
   const [reason, setReason] = useState('');
   const preview = planned === policy ? plan.value : undefined;
+  const baseVersion = base && base.policy === preview?.policy ? base.version : 0;
+  const isTaken = baseVersion === 0 && Boolean(preview?.version);
+  // A refusal, and the merged document in it, belong to the draft that was sent.
+  const refusal = submitted === policy ? apply.problem : undefined;
+  const conflict = refusal?.conflict;
+
+  function showPlans(document: string): void {
+    setPlanned(document);
+    void plan.send('/plan', { policy: document });
+  }
+
+  function merge(): void {
+    if (!conflict?.merged) return;
+    base?.onMerge(conflict.merged);
+    showPlans(conflict.merged);
+  }
 
   async function submit(): Promise<void> {
-    const answer = await apply.send('/policies', { policy, reason });
+    setSubmitted(policy);
+    const answer = await apply.send('/policies', { policy, reason, baseVersion });
     if (answer) navigate(withQuery(root, { policy: answer.policy }));
   }
 
@@ -38,10 +66,7 @@ export function Review({ policy, missing }: { policy: string; missing: string[] 
           variant={preview ? 'secondary' : 'primary'}
           isDisabled={missing.length > 0}
           isPending={plan.pending}
-          onPress={() => {
-            setPlanned(policy);
-            void plan.send('/plan', { policy });
-          }}
+          onPress={() => showPlans(policy)}
         >
           Show plans
         </Button>
@@ -60,16 +85,44 @@ export function Review({ policy, missing }: { policy: string; missing: string[] 
       {preview && (
         <>
           <Warnings warnings={preview.warnings} />
-          <Plans preview={preview} document={policy} />
+          {!isTaken && <Plans preview={preview} document={policy} />}
+          {isTaken && (
+            <Alert
+              icon
+              status="danger"
+              title={`The policy ${preview.policy} exists`}
+              description={
+                <>
+                  Choose another name, or{' '}
+                  <Link href={`${root}/policies/${preview.policy}/change`}>change that policy</Link>.
+                </>
+              }
+            />
+          )}
           <div className={styles.fields}>
-            <TextField label="Reason" secondaryLabel="for the audit log" value={reason} onChange={setReason} />
+            <TextField
+              label="Reason"
+              secondaryLabel="for the approvers and the audit log"
+              value={reason}
+              onChange={setReason}
+            />
             <div>
-              <Button destructive={preview.replaces} isPending={apply.pending} onPress={submit}>
-                {preview.replaces ? 'Replace the policy' : 'Submit'}
+              <Button
+                variant={conflict ? 'secondary' : 'primary'}
+                isDisabled={isTaken}
+                isPending={apply.pending}
+                onPress={submit}
+              >
+                Submit
               </Button>
             </div>
           </div>
-          <RequestAlert problem={apply.problem} />
+          <RequestAlert problem={refusal} />
+          {conflict?.merged && (
+            <div>
+              <Button onPress={merge}>Add these changes to my draft</Button>
+            </div>
+          )}
           {preview.plans.length > 0 && (
             <Disclosure
               title={`Notes, columns and SQL of ${counted(preview.plans.length, 'table')}`}
@@ -102,7 +155,7 @@ function summaryOf({ totals, plans, groups, refusals, warnings }: PolicyPreview)
 }
 
 function Plans({ preview, document }: { preview: PolicyPreview; document: string }): JSX.Element {
-  const { policy, replaces, amends, pending, groups, published, readiness, refusals } = preview;
+  const { pending, groups, published, readiness, refusals } = preview;
   return (
     <>
       {refusals.flatMap(({ dataset, problems }) =>
@@ -135,18 +188,6 @@ function Plans({ preview, document }: { preview: PolicyPreview; document: string
           </Text>
           <ChangedKeys diff={pending} />
         </>
-      )}
-      {replaces && (
-        <Alert
-          icon
-          status="warning"
-          title={
-            amends
-              ? `This replaces version ${amends} of ${policy}, which waits for an approval`
-              : `The policy ${policy} exists`
-          }
-          description="Replacing it cancels its unpublished migrations that change or are not chosen here. To keep it, choose another name."
-        />
       )}
     </>
   );

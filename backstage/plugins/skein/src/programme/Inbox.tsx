@@ -3,7 +3,7 @@ import { Container, Header, Link, Tab, TabList, TabPanel, Tabs } from '@backstag
 import type { InboxItem } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
 import { pageOf } from '../next/kinds';
-import { duration } from '../parts/format';
+import { duration, withNames } from '../parts/format';
 import { Detail, Prose, Rows, Section } from '../parts/layout';
 import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
@@ -78,7 +78,7 @@ export function InboxRows({ title, root, items }: { title: string; root: string;
       heads={['What', 'Next step', 'Policy', 'Team', 'Age', 'Problem']}
       rows={items.map(item => [
         <>
-          <Link href={addressOf(root, item)}>{item.summary}</Link>
+          <Link href={addressOf(root, item)}>{withNames(item.summary)}</Link>
           <Detail>{item.blocks && <Prose>{item.blocks.advice}</Prose>}</Detail>
         </>,
         ...[<NextLink root={root} item={item} />, item.policy, item.team, duration(Date.now() - item.since)].map(

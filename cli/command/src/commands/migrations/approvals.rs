@@ -96,20 +96,17 @@ pub(crate) fn of_version(version: &PendingVersion) -> String {
     let mut text = output::fitted(&format!(
         "\nVersion {generation} of policy {policy}, by {authors}, changes version {replaces}:\n"
     ));
+    text += &reasons(&version.reasons);
     text += &output::diff::lines(&version.diff);
-    if !version.tables.is_empty() {
-        let tables = output::some_of(&version.tables);
-        text += &output::fitted(&format!("Published tables that get new rules: {tables}\n"));
+    for affected in &version.effects {
+        text += &output::fitted(&format!("{}\n", output::one_line(&affected.summary)));
     }
     if *wanted > 1 {
-        let given = if version.given.is_empty() { "nobody".to_owned() } else { names(&version.given) };
+        let given = if version.given.is_empty() { "nobody".to_owned() } else { GivenApproval::names(&version.given) };
+        let given = output::one_line(&given);
         text += &output::fitted(&format!("It needs {wanted} approvals. Approved so far by {given}.\n"));
     }
     text
-}
-
-pub(crate) fn names(approvals: &[GivenApproval]) -> String {
-    approvals.iter().map(|approval| output::one_line(&approval.by)).join(", ")
 }
 
 fn waiting_cutovers(client: &Client, wanted: &ApprovalArgs) -> Result<Vec<CutoverView>> {
@@ -124,11 +121,11 @@ fn waiting_cutovers(client: &Client, wanted: &ApprovalArgs) -> Result<Vec<Cutove
 
 fn suggest(plans: &[ApprovalRow], versions: &[PendingVersion], cutovers: &[CutoverView], wanted: &ApprovalArgs) {
     let cutover = cutovers.iter().find(|cutover| cutover.allowed.contains(&CutoverDecision::Approve));
-    if let Some(first) = plans.iter().find(|waiting| waiting.refused.is_none()) {
+    if let Some(PendingVersion { policy, .. }) = versions.iter().find(|version| version.refused.is_none()) {
+        output::next(&format!("approve the change to {policy}"), &["approve", "--policy", &policy.0]);
+    } else if let Some(first) = plans.iter().find(|waiting| waiting.refused.is_none()) {
         let policy = &first.row.policy.0;
         output::next(&format!("approve the plans of {policy}"), &["approve", "--policy", policy]);
-    } else if let Some(PendingVersion { policy, .. }) = versions.iter().find(|version| version.refused.is_none()) {
-        output::next(&format!("approve the change to {policy}"), &["approve", "--policy", &policy.0]);
     } else if let Some(cutover) = cutover
         && let Some(table) = cutover.tables.first()
     {
@@ -142,12 +139,17 @@ fn suggest(plans: &[ApprovalRow], versions: &[PendingVersion], cutovers: &[Cutov
     }
 }
 
+fn reasons(all: &[String]) -> String {
+    all.iter().map(|reason| output::hanging("  Reason of ", reason)).collect()
+}
+
 /// The waiting plans of one policy.
 pub(super) fn of_policy(plans: &[ApprovalRow]) -> String {
     let Some(first) = plans.first() else { return String::new() };
     let needed = if first.wanted > 1 { format!("; each plan needs {} approvals", first.wanted) } else { String::new() };
     let mut text =
         output::fitted(&format!("\nPolicy {}, submitted by {}{needed}:\n", first.row.policy, first.submitted_by));
+    text += &reasons(&first.reasons);
     text += &output::diff::grouped(plans.iter().filter_map(ApprovalRow::changes), PlanDiff::UNCHANGED);
     let since =
         output::diff::grouped(plans.iter().filter_map(ApprovalRow::changes_since_approval), PlanDiff::AS_APPROVED);

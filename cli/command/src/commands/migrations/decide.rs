@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, bail};
 use skein_ledger::Phase;
+use skein_ledger::versions::VersionEffect;
 use skein_model::hash::Hash256;
 use skein_protocol::api::{
     ActionAnswer, ApprovalRow, DecisionRequest, MigrationRow, Page, PendingVersion, PlanDecision, split_values,
@@ -15,7 +16,7 @@ use super::selection::{Selection, filter_of, is_published};
 use super::{approvals, attention};
 use crate::args::Choice;
 use crate::client::Client;
-use crate::commands::warnings;
+use crate::commands::{status, wait, warnings};
 use crate::exit::Exit;
 use crate::input::{confirm, is_dialogue};
 use crate::{next_step, output};
@@ -35,13 +36,36 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
     };
     let none = "no plan waits for approval there\nnext: `skein approvals --all` lists those that do";
     let mut selection = Selection::read(client, choice, why_skipped)?;
-    let skipped = selection.skipped.clone();
     // Versions are read after the plans, so that no plan belongs to a later version than the one that is shown.
-    let pending = approvals::pending_versions(client, None, None)?;
+    let mut pending = approvals::pending_versions(client, None, None)?;
     let mut versions = Vec::new();
     if options.plan.is_none() && !pending.is_empty() {
-        versions = chosen_versions(client, choice, &pending, &mut selection.tables, options.approve)?;
+        versions = chosen_versions(client, choice, &pending, &selection.tables)?;
     }
+    let verb = if options.approve { "approve" } else { "reject" };
+    let asks = options.plan.is_none() && !options.yes;
+    let declined = || if options.then == Then::Continue { Ok(Exit::NotCommitted) } else { bail!("nothing was done") };
+
+    let mut answer = ActionAnswer::default();
+    if !versions.is_empty() {
+        versions.iter().for_each(show_version);
+        if asks && !confirm(&format!("{verb} {}?", output::counted(versions.len() as u64, "policy change")), false)? {
+            return declined();
+        }
+        answer = decide_versions(client, &versions, options)?;
+        let seen = BTreeSet::from_iter(selection.tables.iter().map(|row| row.plan));
+        selection = Selection::read(client, choice, why_skipped)?;
+        pending = approvals::pending_versions(client, None, None)?;
+        // Rejecting a change rejects no plan. Approving one means neither the plans that it will replace, nor a question that a
+        // published table asks because of it.
+        selection.tables.retain(|row| {
+            let is_of_version = versions.iter().any(|version| version.policy == row.policy);
+            let is_replaced = pending.iter().any(|version| affects(version, row));
+            let is_new_round = is_published(row) && !seen.contains(&row.plan);
+            !is_of_version || options.approve && row.phase == Phase::Approval && !is_replaced && !is_new_round
+        });
+    }
+    let skipped = selection.skipped.clone();
     let has_plans = selection.tables.iter().any(|row| row.phase == Phase::Approval);
     let may_mean_cutover = options.approve && options.plan.is_none() && options.then != Then::Continue;
     if may_mean_cutover
@@ -66,7 +90,6 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
         selection.skipped.retain(|table| table.lacks_rows || !table.is_at_rest);
     }
     let rows = if selection.tables.is_empty() && !is_empty { Vec::new() } else { selection.announced(none)?.tables };
-    let verb = if options.approve { "approve" } else { "reject" };
     let mut items = items(&rows)?;
     if let Some(wanted) = options.plan {
         let [item] = items.as_mut_slice() else {
@@ -80,47 +103,25 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
     if options.approve {
         output::tell(&warnings::of_rows(&rows));
     }
-    let asks = options.plan.is_none() && !options.yes;
     let shows_plans = options.approve && asks && output::is_text();
     let may_approve_version =
         options.approve && pending.iter().any(|version| rows.iter().any(|row| row.policy == version.policy));
     let waiting = if shows_plans || may_approve_version { waiting_plans(client, &rows)? } else { Vec::new() };
-    for version in &pending {
-        if versions.contains(version) || approvals::is_approved_with(version, &waiting) {
-            output::tell(&format!("{}\n", approvals::of_version(version).trim_start()));
-        }
-    }
+    pending.iter().filter(|version| approvals::is_approved_with(version, &waiting)).for_each(show_version);
     if shows_plans {
         for plans in waiting.chunk_by(|one, other| one.row.policy == other.row.policy) {
             output::print(&format!("{}\n", approvals::of_policy(plans).trim_start()))?;
         }
     }
-    if asks && !confirm(&question(verb, &rows, &versions), false)? {
-        if options.then == Then::Continue {
-            return Ok(Exit::NotCommitted);
-        }
-        bail!("nothing was done");
+    let size = output::bytes(rows.iter().map(|row| row.bytes).sum());
+    let question = format!("{verb} {} ({size})?", output::counted(rows.len() as u64, "plan"));
+    if !asks || rows.is_empty() || confirm(&question, false)? {
+        answer.add(send(client, options.approve, &items, options.reason)?);
+    } else if versions.is_empty() {
+        return declined();
     }
-
-    let mut answer = send(client, options.approve, &items, options.reason)?;
-    for version in &versions {
-        let request = DecisionRequest {
-            approve: options.approve,
-            items: Vec::new(),
-            versions: vec![version.decision()],
-            seen: Vec::new(),
-            reason: options.reason.to_owned(),
-        };
-        answer.add(client.post("/v1/decisions", &request)?);
-    }
-    for version in &pending {
-        let is_approved =
-            options.approve && (versions.contains(version) || approvals::is_approved_with(version, &waiting));
-        // The warnings of the tables with plans were shown above.
-        let planned: BTreeSet<_> = rows.iter().map(|row| &row.dataset).collect();
-        if is_approved && version.tables.iter().any(|table| !planned.contains(table)) {
-            attention::tell_old_rules(client, &version.policy.0);
-        }
+    for version in versions.iter().filter(|version| options.approve && !version.tables.is_empty()) {
+        attention::tell_old_rules(client, &version.policy.0);
     }
     let exit = finish(&answer, verb, options.then, &rows, &skipped)?;
     if let ([], [version], Exit::Success) = (rows.as_slice(), versions.as_slice(), exit)
@@ -133,14 +134,12 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
     Ok(exit)
 }
 
-/// The versions that a command decides by itself: those of whole policies, and those of named published tables that have no
-/// waiting plan. Such tables are removed from `tables`.
+/// The versions that a command decides: those of whole policies, and those that change a named table without a waiting plan.
 fn chosen_versions(
     client: &Client,
     choice: &Choice,
     pending: &[PendingVersion],
-    tables: &mut Vec<MigrationRow>,
-    approve: bool,
+    tables: &[MigrationRow],
 ) -> Result<Vec<PendingVersion>> {
     let mut policies = BTreeSet::new();
     if filter_of(choice).is_some() && choice.code.is_none() && choice.text.is_none() {
@@ -148,43 +147,46 @@ fn chosen_versions(
             values.is_none_or(|values| split_values(values).iter().any(|one| one == name))
         };
         for version in approvals::pending_versions(client, None, choice.label.as_deref())? {
-            if !allows(choice.policy.as_deref(), &version.policy.0) || !allows(choice.team.as_deref(), &version.team) {
-                continue;
-            }
-            if !approve || version.planning == 0 {
+            if allows(choice.policy.as_deref(), &version.policy.0) && allows(choice.team.as_deref(), &version.team) {
                 policies.insert(version.policy);
-            } else if !tables.iter().any(|row| row.policy == version.policy) {
-                let PendingVersion { policy, generation, .. } = version;
-                output::note!(
-                    "Version {generation} of policy {policy} is not approved, because its plans are still being made. Run \
-                     `skein wait {policy}` first, or approve it without them by naming a published table that it changes."
-                );
             }
         }
     }
-    tables.retain(|row| {
-        let changes_it = |version: &PendingVersion| {
-            version.policy == row.policy && (version.tables.is_empty() || version.tables.contains(&row.dataset))
-        };
-        let means_version = row.phase != Phase::Approval && is_published(row) && pending.iter().any(changes_it);
-        if means_version {
-            policies.insert(row.policy.clone());
-        }
-        !means_version
-    });
-    Ok(pending.iter().filter(|version| policies.contains(&version.policy)).cloned().collect())
+    let is_chosen = |version: &&PendingVersion| {
+        let mut named = tables.iter().filter(|row| row.phase != Phase::Approval && row.policy == version.policy);
+        policies.contains(&version.policy) || named.any(|row| version.effects.is_empty() || affects(version, row))
+    };
+    Ok(pending.iter().filter(is_chosen).cloned().collect())
 }
 
-fn question(verb: &str, rows: &[MigrationRow], versions: &[PendingVersion]) -> String {
-    let mut parts = Vec::new();
-    if !versions.is_empty() {
-        parts.push(output::counted(versions.len() as u64, "policy change"));
+fn affects(version: &PendingVersion, row: &MigrationRow) -> bool {
+    version.policy == row.policy && version.effects.iter().any(|affected| affected.tables.contains(&row.dataset))
+}
+
+fn show_version(version: &PendingVersion) {
+    output::tell(&format!("{}\n", approvals::of_version(version).trim_start()));
+}
+
+/// Sends the decisions, and waits for the plans that the approved versions lead to.
+fn decide_versions(client: &Client, versions: &[PendingVersion], options: &Options<'_>) -> Result<ActionAnswer> {
+    let mut answer = ActionAnswer::default();
+    for version in versions {
+        let request = DecisionRequest {
+            approve: options.approve,
+            items: Vec::new(),
+            versions: vec![version.decision()],
+            seen: Vec::new(),
+            reason: options.reason.to_owned(),
+        };
+        answer.add(client.post("/v1/decisions", &request)?);
+        let mut effects = version.effects.iter().map(|affected| affected.effect);
+        if options.approve && effects.any(|effect| matches!(effect, VersionEffect::Added | VersionEffect::Replanned)) {
+            wait::until(client, &version.policy.0, |now| {
+                now.trouble.is_some() || status::count(now, &[Phase::Queued, Phase::Preparation]) == 0
+            })?;
+        }
     }
-    if !rows.is_empty() {
-        let bytes = output::bytes(rows.iter().map(|row| row.bytes).sum());
-        parts.push(format!("{} ({bytes})", output::counted(rows.len() as u64, "plan")));
-    }
-    format!("{verb} {}?", parts.join(" and "))
+    Ok(answer)
 }
 
 /// The waiting plans of these tables, by policy.

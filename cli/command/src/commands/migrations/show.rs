@@ -106,6 +106,7 @@ fn text(detail: &MigrationDetail) -> String {
     }
     line("target", &row.present_name().to_string());
     line("policy", &row.policy.0);
+    detail.rejection.iter().for_each(|rejection| line("rejected", rejection));
     detail.window.iter().for_each(|window| line("window", window));
     row.rows_text().iter().for_each(|rows| line("rows", rows));
     detail.engine.iter().for_each(|engine| line("engine", engine));

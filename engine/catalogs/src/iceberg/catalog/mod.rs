@@ -294,6 +294,10 @@ pub(super) fn send_updates(
 ) -> Result<(), Failure> {
     let metadata = metadata_at(files, base)?;
     let next = updated(&metadata, base, updates)?.metadata;
-    let body = json!({"requirements": [{"type": "assert-table-uuid", "uuid": metadata.uuid()}], "updates": updates});
+    let requirements = json!([
+        {"type": "assert-table-uuid", "uuid": metadata.uuid()},
+        {"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": metadata.current_snapshot_id()},
+    ]);
+    let body = json!({"requirements": requirements, "updates": updates});
     catalog.commit(&TableCommit { name, base, request: body, files, next: &next }).map(drop)
 }

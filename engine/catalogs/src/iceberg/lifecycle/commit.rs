@@ -8,10 +8,10 @@ use serde_json::{Value, json};
 use skein_engine_storage::failure::of_io;
 use skein_engine_storage::files::{Files, MetadataSource, table_bucket, try_side_by_side};
 use skein_model::data_plane::{Class, CommitRequest, Failure, SnapshotExpiry};
-use skein_model::lifecycle::TagRequest;
+use skein_model::lifecycle::{HANDOVER_TAG, TagRequest};
 use skein_model::problem::{Code, Problem};
 
-use super::{Head, retention};
+use super::{Head, is_gc_disabled, retention};
 use crate::iceberg::catalog::{Catalog, TableCommit, send_updates};
 use crate::iceberg::table::{manifests_of, metadata_at, parse, read, spelt, updated};
 
@@ -42,10 +42,7 @@ pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> 
         }
     }
     let expired = request.expiry.map(|expiry| expired_snapshots(&metadata, &head, expiry)).unwrap_or_default();
-    let with_statistics = expired.iter().filter(|id| metadata.statistics_for_snapshot(**id).is_some());
-    updates.extend(with_statistics.map(|id| json!({"action": "remove-statistics", "snapshot-id": id})));
-    // One update for each: Java's catalogs take no more.
-    updates.extend(expired.iter().map(|id| json!({"action": "remove-snapshots", "snapshot-ids": [id]})));
+    updates.extend(expiring(&metadata, &expired));
     let next = updated(&metadata, &base, &updates).map_err(|failure| unsendable(failure.problem.why))?;
     check_files(files, request, &next.metadata)?;
     let version = staged.base.version;
@@ -61,7 +58,14 @@ pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> 
     catalog.commit(&commit).map(drop)
 }
 
-/// Sets properties and a tag, if the table is still as the request has it. A catalog that refuses the tag gets the properties alone.
+/// The updates that expire snapshots. Each snapshot has its own, because Java's catalogs take no more.
+fn expiring(metadata: &TableMetadata, expired: &[i64]) -> Vec<Value> {
+    let with_statistics = expired.iter().filter(|id| metadata.statistics_for_snapshot(**id).is_some());
+    let statistics = with_statistics.map(|id| json!({"action": "remove-statistics", "snapshot-id": id}));
+    statistics.chain(expired.iter().map(|id| json!({"action": "remove-snapshots", "snapshot-ids": [id]}))).collect()
+}
+
+/// Expires snapshots, or sets properties and a tag, if the table is still as the request has it. A catalog that refuses the tag gets the properties alone.
 ///
 /// # Errors
 /// When the snapshot is gone, the catalog refuses, or nobody knows whether it applied the commit.
@@ -71,6 +75,13 @@ pub fn tag(files: &Files, catalog: &dyn Catalog, request: &TagRequest) -> Result
         return Ok(());
     }
     let metadata = metadata_at(&files.with_metadata_from(MetadataSource::Cache), base)?;
+    if !request.expired.is_empty() {
+        let mut updates = expiring(&metadata, &request.expired);
+        if request.removes_tag {
+            updates.insert(0, json!({"action": "remove-snapshot-ref", "ref-name": HANDOVER_TAG}));
+        }
+        return send_updates(files, catalog, name, base, &updates);
+    }
     let properties = json!({"action": "set-properties", "updates": request.properties});
     if let Some((tag, snapshot)) = &request.tag {
         if metadata.snapshot_by_id(*snapshot).is_none() {
@@ -116,7 +127,7 @@ fn check_files(files: &Files, request: &CommitRequest, next: &TableMetadata) -> 
 
 /// The snapshots that a commit expires.
 fn expired_snapshots(metadata: &TableMetadata, head: &Head, expiry: SnapshotExpiry) -> Vec<i64> {
-    if metadata.properties().get("gc.enabled").is_some_and(|enabled| enabled.eq_ignore_ascii_case("false")) {
+    if is_gc_disabled(metadata) {
         return Vec::new();
     }
     let expire_before = expiry.now.saturating_sub(expiry.keep_millis);

@@ -5,6 +5,7 @@ mod edits;
 mod existing;
 mod history;
 mod live;
+mod purge;
 mod reading;
 mod referenced;
 mod retention;
@@ -29,6 +30,7 @@ use super::table::{parse, read_decoded};
 pub use commit::{commit, tag};
 pub use existing::existing_table;
 pub use live::{Snapshots, live_table, visit_locations};
+pub use purge::purge;
 pub use reading::{DataFileReader, find_rows, read_files, reading_data_files};
 pub use referenced::referenced_files;
 pub use stage::stage_round;
@@ -91,6 +93,11 @@ pub fn head(files: &Files, catalog: &dyn Catalog, name: &TableName) -> Result<Op
     let Some(table) = catalog.load_from(name, MetadataSource::Cache)? else { return Ok(None) };
     let location = &table.metadata_location;
     Ok(Some(read_decoded(files, location, |bytes| parse::<Head>(location, bytes))?.of(&table)))
+}
+
+/// Whether the table's files may be shared, so that nobody may expire its snapshots.
+fn is_gc_disabled(metadata: &iceberg::spec::TableMetadata) -> bool {
+    metadata.properties().get("gc.enabled").is_some_and(|enabled| enabled.eq_ignore_ascii_case("false"))
 }
 
 /// Loads a table within a call whose other waits count for the store.

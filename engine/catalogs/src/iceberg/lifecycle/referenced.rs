@@ -7,16 +7,21 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 
-use iceberg::spec::TableMetadata;
+use iceberg::spec::{Snapshot, TableMetadata};
 use skein_engine_storage::failure::OrFailure;
 use skein_engine_storage::files::Files;
 use skein_model::data_plane::{CollectRequest, Failure};
+use uuid::Uuid;
 
 use super::ask_catalog;
 use crate::iceberg::catalog::Catalog;
 use crate::iceberg::folder::{is_metadata, names_in, version_of};
+use crate::iceberg::metadata::TOMBSTONE_PROPERTY;
 use crate::iceberg::names::{METADATA_FOLDER, table_place};
 use crate::iceberg::table::{entries_of, manifests_of, metadata_for_reading, spelt};
+
+/// Names the migration in the properties of a table that Skein has created, and in the summary of its snapshots.
+pub(super) const SKEIN_MIGRATION: &str = "skein.migration";
 
 /// The locations of the files in all snapshots of the request's table, and of the other tables in its folder. `None` if the
 /// folder has metadata that cannot be read, and that may therefore refer to any file.
@@ -36,7 +41,7 @@ pub fn referenced_files(
         }
     }
     // A damaged file that no catalog points at must not stop the table's rounds.
-    if let Err(failure) = references.add_folder(files, &request.table_location) {
+    if let Err(failure) = references.add_folder(files, &request.table_location, |_, _| true) {
         tracing::warn!(table = %request.name, why = failure.problem.why, "metadata in the table's folder cannot be read");
         return Ok(None);
     }
@@ -44,10 +49,12 @@ pub fn referenced_files(
 }
 
 #[derive(Default)]
-struct References {
+pub(super) struct References {
     files: BTreeSet<String>,
-    /// The manifest lists and manifests that have been read.
+    /// The manifest lists and manifests that have been read, and the statistics files.
     visited: BTreeSet<String>,
+    /// Whether an entry that marks a file as deleted is no reference to it.
+    skips_deleted: bool,
 }
 
 /// The place of a metadata file in the log of a later one.
@@ -59,8 +66,47 @@ enum Logged {
 }
 
 impl References {
-    /// Adds the newest metadata file of each line.
-    fn add_folder(&mut self, files: &Files, table_location: &str) -> Result<(), Failure> {
+    pub(super) fn of_live_files() -> Self {
+        Self { skips_deleted: true, ..Self::default() }
+    }
+
+    /// The data files and the metadata that the snapshots refer to.
+    pub(super) fn locations(&self) -> impl Iterator<Item = &str> {
+        self.files.iter().chain(&self.visited).map(String::as_str)
+    }
+
+    /// Adds the tables in a folder other than the `known` one, and than those that Skein has rolled back.
+    ///
+    /// A rollback covers the folder with a tombstone only if it has found the table under its name, so a renamed table counts.
+    /// A further line of the known table is a failed commit, or an earlier state that the catalog has not logged. Any line counts
+    /// if another writer has continued it, perhaps in another catalog.
+    pub(super) fn add_other_tables(
+        &mut self,
+        files: &Files,
+        table_location: &str,
+        known: Option<Uuid>,
+    ) -> Result<(), Failure> {
+        let mut rolled_back = BTreeSet::new();
+        self.add_folder(files, table_location, |name, metadata| {
+            let creator = metadata.properties().get(SKEIN_MIGRATION).cloned();
+            // The tombstone in the catalog has version 0, and a cover is above the table that it covers.
+            if metadata.properties().contains_key(TOMBSTONE_PROPERTY) && version_of(name) > Some(0) {
+                rolled_back.extend(creator.clone());
+            }
+            let current = metadata.current_snapshot();
+            let is_skeins = current.is_none_or(|one| one.summary().additional_properties.contains_key(SKEIN_MIGRATION));
+            let is_obsolete = known == Some(metadata.uuid()) || creator.is_some_and(|one| rolled_back.contains(&one));
+            !(is_skeins && is_obsolete)
+        })
+    }
+
+    /// Adds the newest metadata file of each line that `counts`. They are offered from the highest version to the lowest.
+    fn add_folder(
+        &mut self,
+        files: &Files,
+        table_location: &str,
+        mut counts: impl FnMut(&str, &TableMetadata) -> bool,
+    ) -> Result<(), Failure> {
         let folder = format!("{}/{METADATA_FOLDER}", table_place(table_location)?);
         let mut names = match names_in(files, &folder) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
@@ -75,8 +121,8 @@ impl References {
                 continue;
             }
             let metadata = metadata_for_reading(files, &format!("{folder}/{name}"))?;
-            if place.is_none() {
-                self.add_table(files, &metadata)?;
+            if place.is_none() && counts(&name, &metadata) {
+                self.add_snapshots(files, &metadata, None)?;
             }
             for (position, entry) in metadata.metadata_log().iter().enumerate() {
                 let earlier = entry.metadata_file.rsplit('/').next().unwrap_or_default();
@@ -87,24 +133,39 @@ impl References {
     }
 
     /// Adds all snapshots, because branches, tags and time travel need their files too.
-    fn add_table(&mut self, files: &Files, metadata: &TableMetadata) -> Result<(), Failure> {
+    pub(super) fn add_table(&mut self, files: &Files, metadata: &TableMetadata) -> Result<(), Failure> {
+        self.add_snapshots(files, metadata, metadata.current_snapshot_id())
+    }
+
+    fn add_snapshots(&mut self, files: &Files, metadata: &TableMetadata, required: Option<i64>) -> Result<(), Failure> {
         let is_gone =
             |list: &str| files.length(&spelt(files, list)).is_err_and(|error| error.kind() == ErrorKind::NotFound);
+        self.visited.extend(metadata.statistics_iter().map(|file| file.statistics_path.clone()));
         for snapshot in metadata.snapshots() {
-            if !self.visited.insert(snapshot.manifest_list().to_owned()) {
-                continue;
-            }
-            let id = Some(snapshot.snapshot_id());
-            let manifests = match manifests_of(files, metadata, id) {
+            match self.add_snapshot(files, metadata, snapshot) {
                 // Nobody can read that snapshot any more, and waiting for it would stop the table's rounds.
-                Err(_) if id != metadata.current_snapshot_id() && is_gone(snapshot.manifest_list()) => continue,
-                manifests => manifests?,
-            };
-            for manifest in manifests {
-                if self.visited.insert(manifest.manifest_path.clone()) {
-                    let entries = entries_of(files, metadata, &manifest)?;
-                    self.files.extend(entries.iter().map(|entry| entry.file_path().to_owned()));
-                }
+                Err(_) if Some(snapshot.snapshot_id()) != required && is_gone(snapshot.manifest_list()) => {}
+                added => added?,
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn add_snapshot(
+        &mut self,
+        files: &Files,
+        metadata: &TableMetadata,
+        snapshot: &Snapshot,
+    ) -> Result<(), Failure> {
+        if !self.visited.insert(snapshot.manifest_list().to_owned()) {
+            return Ok(());
+        }
+        for manifest in manifests_of(files, metadata, Some(snapshot.snapshot_id()))? {
+            if !self.visited.contains(&manifest.manifest_path) {
+                let entries = entries_of(files, metadata, &manifest)?;
+                let listed = entries.iter().filter(|entry| entry.is_alive() || !self.skips_deleted);
+                self.files.extend(listed.map(|entry| entry.file_path().to_owned()));
+                self.visited.insert(manifest.manifest_path);
             }
         }
         Ok(())
@@ -125,7 +186,7 @@ mod tests {
         let plan = Arc::new(fixture::plan(fixture::target(&[("a", "int")]), lake.path()));
         let referenced = || {
             let mut references = References::default();
-            references.add_folder(&files, &plan.target.location).map(|()| references.files.len())
+            references.add_folder(&files, &plan.target.location, |_, _| true).map(|()| references.files.len())
         };
         assert_eq!(referenced().unwrap(), 0);
 

@@ -9,8 +9,9 @@ use skein_engine_storage::files::Files;
 use skein_model::data_plane::{CheckedFiles, Failure, StageRoundRequest, StagedRound, StagedTable};
 use skein_model::hash::Hash256;
 use skein_model::lifecycle::{TargetFile, TargetVersion};
-use skein_model::plan::PlanKind;
+use skein_model::partitioning::PartitionField;
 use skein_model::plan::write_properties::WriteProperties;
+use skein_model::plan::{Origin, PlanKind};
 
 use super::edits::BOUNDS;
 use super::{MARKER, edits};
@@ -36,6 +37,8 @@ struct Snapshot<'a> {
     pending: Pending<'a>,
     manifests: Vec<ManifestFile>,
     next_row_id: u64,
+    /// Whether the partition values of the files that it deletes are clear values of a column that it masks.
+    hides_partitions: bool,
 }
 
 impl Snapshot<'_> {
@@ -67,6 +70,9 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<(Staged
         first_row_id: metadata.next_row_id(),
     };
     let (shape, most) = (TableShape::of(&plan.target)?, stage::entries_per_manifest(plan));
+    let is_computed = |field: &PartitionField| {
+        plan.target.columns.iter().any(|one| one.name == field.column && matches!(one.origin, Origin::Computed { .. }))
+    };
     let mut snapshot = Snapshot {
         shape,
         names,
@@ -74,6 +80,7 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<(Staged
         pending: Pending::new(files),
         manifests: Vec::new(),
         next_row_id: header.first_row_id,
+        hides_partitions: plan.notes.removes_history() && plan.target.partitioning.iter().any(is_computed),
     };
     let mut in_force: BTreeMap<String, String> = metadata.properties().clone().into_iter().collect();
     in_force.extend(
@@ -188,7 +195,11 @@ fn rewrite(
         let mut carried = Vec::new();
         for entry in entries.iter().filter(|entry| entry.is_alive()) {
             let is_deleted = wanted.remove(&spelt(files, entry.file_path()));
-            carried.push(carry(entry, &manifest, is_deleted, &mut next_row_id)?);
+            let mut entry = carry(entry, &manifest, is_deleted, &mut next_row_id)?;
+            if is_deleted && snapshot.hides_partitions {
+                entry.partition.fill(None);
+            }
+            carried.push(entry);
         }
         if !is_merged && wanted.len() == before {
             reused.push(manifest);
@@ -336,6 +347,7 @@ mod tests {
             pending: Pending::new(&files),
             manifests: Vec::new(),
             next_row_id: 0,
+            hides_partitions: false,
         };
         let reused = rewrite(&files, &metadata, &[], (256, true), &mut snapshot).unwrap();
         assert_eq!(reused, others);

@@ -47,6 +47,17 @@ pub fn read_manifest(bytes: &[u8], table: &TableMetadata, listed: &ManifestFile)
     Ok(Manifest { spec, entries })
 }
 
+/// The locations in all entries of a manifest. It needs no table, so the manifest's snapshot may be gone.
+///
+/// # Errors
+/// The reason why the bytes are no manifest.
+pub fn read_locations(bytes: &[u8]) -> Result<Vec<String>, String> {
+    AvroFile::open(bytes)?.records(|record| {
+        let file: Fields<'_> = Fields(record).required(2, "data_file")?;
+        file.required(100, "file_path")
+    })
+}
+
 fn manifest_file(fields: Fields<'_>) -> Result<ManifestFile, String> {
     let content: i32 = fields.optional(517, "content")?.unwrap_or(0);
     let summaries: Option<Vec<Fields<'_>>> = fields.optional(507, "partitions")?;

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use skein_decisions::machine::publishing::empty_until;
-use skein_ledger::access::Permission;
+use skein_ledger::access::{Permission, forbidden};
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Answer, Entry, Migration};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::Problem;
 use skein_node_runtime::fleet::view::source;
-use skein_policy::Approval;
+use skein_policy::{Approval, Approver};
 use skein_protocol::api::{ActionAnswer, ActionRequest, DecisionRequest, RefusedAction, Seen, SyncRequest};
 
 use super::versions;
@@ -105,23 +105,15 @@ pub async fn decide_on(api: &Api, caller: &Caller, mut request: DecisionRequest)
         let why = format!("it names {} versions", request.versions.len());
         return Err(ApiError::invalid("the request", why, format!("name at most {MAX_VERSIONS}")));
     }
-    let approve = request.approve;
     let reason = reason(&request.reason)?;
     source::read_current(&api.core).await?;
-    // Rights are checked first, because the plans' approval can put a version with another team in force.
+    // Versions come first, so that no plan starts without a mask that is approved together with it.
     let mut answer = ActionAnswer::default();
-    let mut allowed = Vec::new();
     for version in std::mem::take(&mut request.versions) {
-        match api.core.ledger.read(|state| versions::check(state, caller, &version)) {
-            Ok(()) => allowed.push(version),
-            Err(problem) => answer.versions.push(versions::refused(version, problem)),
-        }
+        answer.versions.push(versions::decide(api, caller, version, request.approve, reason.clone()).await?);
     }
     if !request.items.is_empty() || !request.seen.is_empty() {
         answer.add(decide_plans(api, caller, request).await?);
-    }
-    for version in allowed {
-        answer.versions.push(versions::decide(api, caller, version, approve, reason.clone()).await?);
     }
     Ok(answer)
 }
@@ -130,13 +122,31 @@ async fn decide_plans(api: &Api, caller: &Caller, request: DecisionRequest) -> R
     let named = request.items.into_iter().map(|item| (item.migration, item.plan, None));
     let asked = named.chain(request.seen.into_iter().map(seen)).collect();
     let mut rules = Rules::default();
+    let mut deciding = BTreeMap::new();
     let may = |record: &PolicyRecord, migration: &Migration| {
-        rules.check(caller, record, migration, request.approve).map(|_| ())
+        let rule = rules.of(record)?;
+        deciding.insert(migration.id, deciding_teams(caller, record, rule, migration, request.approve)?);
+        Ok(())
     };
     let (asked, refused) = choose(api, caller, asked, may).await?;
-    let (items, reason) = (asked.iter().map(|(id, plan, _)| (*id, *plan)).collect(), reason(&request.reason)?);
-    let entry = if request.approve { Entry::Approved { items, reason } } else { Entry::Rejected { items, reason } };
-    carry_out(api, caller, entry, &asked, refused).await
+    refused.iter().for_each(|one| crate::refusals::note(&one.problem));
+    let mut by_teams: BTreeMap<Vec<String>, Vec<Asked>> = BTreeMap::new();
+    for one in asked {
+        by_teams.entry(deciding.get(&one.0).cloned().unwrap_or_default()).or_default().push(one);
+    }
+    let reason = reason(&request.reason)?;
+    let mut answer = ActionAnswer { refused, ..ActionAnswer::default() };
+    for (teams, asked) in by_teams {
+        let items = asked.iter().map(|(id, plan, _)| (*id, *plan)).collect();
+        let reason = reason.clone();
+        let entry = if request.approve {
+            Entry::Approved { items, reason, teams }
+        } else {
+            Entry::Rejected { items, reason, teams }
+        };
+        answer.add(carry_out(api, caller, entry, &asked, Vec::new()).await?);
+    }
+    Ok(answer)
 }
 
 fn seen(seen: Seen) -> Asked {
@@ -170,54 +180,59 @@ async fn choose(
 pub(crate) struct Rules(BTreeMap<PolicyName, Approval>);
 
 impl Rules {
-    /// Refuses a decision that the caller's rights do not allow; what the policy wants of approvals.
-    pub(crate) fn check(
-        &mut self,
-        caller: &Caller,
-        record: &PolicyRecord,
-        migration: &Migration,
-        approve: bool,
-    ) -> Result<Approval, Problem> {
-        let rule = match self.0.get(&migration.policy) {
+    pub(crate) fn of(&mut self, record: &PolicyRecord) -> Result<Approval, Problem> {
+        Ok(match self.0.get(&record.policy.name) {
             Some(rule) => *rule,
-            None => *self.0.entry(migration.policy.clone()).or_insert(rule(record)?),
-        };
-        let what = if approve { "approval of a plan" } else { "rejection of a plan" };
-        let mut allowed = check_decision(caller, record, rule, what);
-        if approve {
-            allowed = allowed.and_then(|()| check_new_owner(caller, record, migration, rule));
-        }
-        allowed.map(|()| rule).map_err(|problem| problem.of(&migration.dataset))
+            None => *self.0.entry(record.policy.name.clone()).or_insert(record.readable_approval()?),
+        })
     }
+}
+
+/// The teams for which the caller decides about a plan, as [`Entry::Approved`] names them.
+///
+/// # Errors
+/// When the caller's rights allow the decision for no team.
+pub(super) fn deciding_teams(
+    caller: &Caller,
+    record: &PolicyRecord,
+    rule: Approval,
+    migration: &Migration,
+    approve: bool,
+) -> Result<Vec<String>, Problem> {
+    let what = if approve { "approval of a plan" } else { "rejection of a plan" };
+    let owner = &record.policy.owner;
+    let mut own = check_team(caller, owner, rule.by, what);
+    if approve {
+        // A plan of a version that gives the policy to another team also needs that team's approval.
+        own = own.and_then(|()| check_team(caller, &record.version_of(migration).owner, rule.by, what));
+    }
+    let Some(review) = migration.open_review() else {
+        return own.map(|()| Vec::new()).map_err(|problem| problem.of(&migration.dataset));
+    };
+    let mut teams = Vec::new();
+    for (team, admits_any) in &review.awaited {
+        let by = if *admits_any { Approver::Any } else { Approver::Owner };
+        if check_team(caller, team, by, what).is_ok() && (team != owner || own.is_ok()) {
+            teams.push(team.clone());
+        }
+    }
+    if own.is_ok() && !review.awaited.contains_key(owner) {
+        teams.push(owner.clone());
+    }
+    if teams.is_empty() {
+        let next = format!("ask an approver of {}", Vec::from_iter(review.awaited.keys().cloned()).join(" and "));
+        return Err(forbidden(what, &review.question, &next).of(&migration.dataset));
+    }
+    Ok(teams)
+}
+
+fn check_team(caller: &Caller, team: &str, by: Approver, what: &str) -> Result<(), Problem> {
+    caller.rights_in(team, Permission::Decide, what)?.check_decision(team, by, what)
 }
 
 /// Refuses a caller who may not decide about a policy's plans.
 pub fn check_decision(caller: &Caller, record: &PolicyRecord, rule: Approval, what: &str) -> Result<(), Problem> {
-    let team = &record.policy.owner;
-    caller.rights_in(team, Permission::Decide, what)?.check_decision(team, rule.by, what)
-}
-
-/// The rule for approvals in a policy.
-pub fn rule(record: &PolicyRecord) -> Result<Approval, Problem> {
-    record.approval().map_err(|error| {
-        let what = format!("the document of policy {}", record.policy.name);
-        Problem::bug(what, error.to_string())
-    })
-}
-
-/// A plan of a version that gives the policy to another team also needs that team's approval.
-pub(super) fn check_new_owner(
-    caller: &Caller,
-    record: &PolicyRecord,
-    migration: &Migration,
-    rule: Approval,
-) -> Result<(), Problem> {
-    let team = &record.version_of(migration).owner;
-    if *team == record.policy.owner {
-        return Ok(());
-    }
-    let what = "approval of a plan";
-    caller.rights_in(team, Permission::Decide, what)?.check_decision(team, rule.by, what)
+    check_team(caller, &record.policy.owner, rule.by, what)
 }
 
 /// Records what is allowed, and tells of what was refused here or by the ledger. `entry` names the migrations of `asked`.

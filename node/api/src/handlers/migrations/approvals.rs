@@ -19,7 +19,7 @@ use skein_planner::difference::PlanDifference;
 use skein_policy::Approval;
 use skein_protocol::api::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval, Page, PendingVersion};
 
-use super::actions::{check_decision, check_new_owner, rule};
+use super::actions::{Rules, deciding_teams};
 use super::versions;
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
@@ -29,11 +29,8 @@ use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, Params};
 use crate::request::paging;
-use crate::request::visibility::visible_policy;
+use crate::request::visibility::{awaits, sees_policy, visible_policy};
 use crate::rows::migration_row;
-
-/// What refusals are about.
-const APPROVAL: &str = "approval of a plan";
 
 /// The waiting plans of one policy.
 pub struct Waiting<'a> {
@@ -55,7 +52,9 @@ pub fn waiting<'a>(
         let Some(record) = state.record_of(migration) else { continue };
         let waiting = match all.entry(&migration.policy) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(free) => free.insert(Waiting { record, rule: rule(record)?, plans: Vec::new() }),
+            Entry::Vacant(free) => {
+                free.insert(Waiting { record, rule: record.readable_approval()?, plans: Vec::new() })
+            }
         };
         let refused = refusal(state, caller, (record, waiting.rule), migration);
         if filter.mine.is_none_or(|mine| mine == refused.is_none()) {
@@ -70,16 +69,13 @@ pub fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize {
     if !caller.rights.has(Permission::Decide) {
         return 0;
     }
-    let mut rules: BTreeMap<&PolicyName, Option<(&PolicyRecord, Approval)>> = BTreeMap::new();
+    let mut rules = Rules::default();
     let alone = state.policies().values().filter(|record| PendingVersion::waits_alone(state, record));
     let mut count = alone.filter(|record| versions::may_approve(state, caller, record).is_ok()).count();
     for migration in state.in_phase(Phase::Approval) {
-        let known = rules.entry(&migration.policy).or_insert_with(|| {
-            let record = state.record_of(migration)?;
-            let rule = rule(record).ok()?;
-            // Of most policies nobody but their own team decides: their migrations need not be looked at.
-            check_decision(caller, record, rule, APPROVAL).is_ok().then_some((record, rule))
-        });
+        let record = state.record_of(migration);
+        let record = record.filter(|record| sees_policy(&caller.rights, record) || awaits(&caller.rights, migration));
+        let known = record.and_then(|record| Some((record, rules.of(record).ok()?)));
         count += usize::from(known.is_some_and(|known| refusal(state, caller, known, migration).is_none()));
         if count >= most {
             break;
@@ -90,30 +86,26 @@ pub fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize {
 
 /// Whether the caller may approve one of these plans of a policy or, without any, its pending version.
 pub(super) fn may_approve_any(state: &LedgerState, caller: &Caller, policy: &PolicyName, ids: &[MigrationId]) -> bool {
-    let Some((record, Ok(rule))) = state.policies().get(policy).map(|record| (record, rule(record))) else {
+    let Some((record, Ok(rule))) = state.policies().get(policy).map(|record| (record, record.readable_approval()))
+    else {
         return false;
     };
     if ids.is_empty() {
         return versions::may_approve(state, caller, record).is_ok();
     }
-    check_decision(caller, record, rule, APPROVAL).is_ok()
-        && ids
-            .iter()
-            .filter_map(|id| state.migration(*id))
-            .any(|one| refusal(state, caller, (record, rule), one).is_none())
+    ids.iter().filter_map(|id| state.migration(*id)).any(|one| refusal(state, caller, (record, rule), one).is_none())
 }
 
 /// Why the caller may not approve the present plan of a migration.
-fn refusal(
+pub(super) fn refusal(
     state: &LedgerState,
     caller: &Caller,
     (record, rule): (&PolicyRecord, Approval),
     migration: &Migration,
 ) -> Option<Problem> {
     let plan = migration.plan_hash().unwrap_or_default();
-    let allowed = check_decision(caller, record, rule, APPROVAL);
-    let allowed = allowed.and_then(|()| check_new_owner(caller, record, migration, rule));
-    let allowed = allowed.and_then(|()| state.allows_approval(migration, &plan, rule, &caller.name));
+    let teams = deciding_teams(caller, record, rule, migration, true);
+    let allowed = teams.and_then(|teams| state.allows_approval_for(migration, &plan, rule, &caller.name, &teams));
     allowed.err().map(|problem| problem.of(&migration.dataset))
 }
 
@@ -160,11 +152,12 @@ pub fn row(
     ApprovalRow {
         row: migration_row(state, migration),
         team: waiting.record.policy.owner.clone(),
-        submitted_by: waiting.record.applied_by.clone(),
+        submitted_by: waiting.record.submitter().to_owned(),
         wanted: waiting.rule.count,
         given: given.map(GivenApproval::from).collect(),
         refused: refused.clone(),
-        may_reject: check_decision(caller, waiting.record, waiting.rule, APPROVAL).is_ok(),
+        may_reject: deciding_teams(caller, waiting.record, waiting.rule, migration, false).is_ok(),
+        reasons: waiting.record.reasons(waiting.record.generation_in_force()),
         approved_before: state.approved_before(migration),
         notes: plan.map_or(0, |plan| plan.notes),
         diff: None,
@@ -178,7 +171,7 @@ pub fn one(state: &LedgerState, caller: &Caller, id: MigrationId) -> Result<Opti
     let waits = |migration: &&Migration| migration.phase == Phase::Approval;
     let Some(migration) = state.migration(id).filter(waits) else { return Ok(None) };
     let Some(record) = state.record_of(migration) else { return Ok(None) };
-    let waiting = Waiting { record, rule: rule(record)?, plans: Vec::new() };
+    let waiting = Waiting { record, rule: record.readable_approval()?, plans: Vec::new() };
     let refused = refusal(state, caller, (record, waiting.rule), migration);
     Ok(Some(row(state, caller, &waiting, &(migration, refused))))
 }

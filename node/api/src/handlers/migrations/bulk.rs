@@ -22,7 +22,7 @@ use crate::error::{ApiError, JsonResult};
 use crate::lists::listing::Wanted;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody};
-use crate::request::visibility::sees_policy;
+use crate::request::visibility::{awaits, sees_policy};
 
 /// Datasets that a preview names: a few screens.
 const MAX_DATASETS: usize = 200;
@@ -82,8 +82,12 @@ impl Examination<'_> {
         let mut refused = BTreeMap::new();
         for id in ids {
             let policies = self.state.policies();
+            let rights = &self.caller.rights;
+            let is_seen = |&(migration, record): &(&Migration, &PolicyRecord)| {
+                sees_policy(rights, record) || awaits(rights, migration)
+            };
             let found = self.state.migration(*id).and_then(|found| Some((found, policies.get(&found.policy)?)));
-            let Some((migration, record)) = found.filter(|(_, record)| sees_policy(&self.caller.rights, record)) else {
+            let Some((migration, record)) = found.filter(is_seen) else {
                 let problem =
                     Problem::new(Code::NotFound, "a migration", "no migration has this id", "list the migrations");
                 refuse(&mut refused, problem, None);
@@ -116,7 +120,9 @@ impl Examination<'_> {
 
     fn check(&mut self, record: &PolicyRecord, migration: &Migration) -> Result<(), Problem> {
         let (state, caller) = (self.state, self.caller);
-        caller.rights_in(&record.policy.owner, self.action.permission(), self.action.as_str())?;
+        if self.action.action().is_some() {
+            caller.rights_in(&record.policy.owner, self.action.permission(), self.action.as_str())?;
+        }
         let plan = migration.plan_hash().unwrap_or_default();
         match (self.action, self.action.action()) {
             (BulkAction::Replay, _) if migration.phase != Phase::Quarantined => {
@@ -125,11 +131,11 @@ impl Examination<'_> {
             }
             (_, Some(action)) => state.allows(migration, Request::from(action)),
             (BulkAction::Approve, None) => {
-                let rule = self.rules.check(caller, record, migration, true)?;
-                state.allows_approval(migration, &plan, rule, &self.caller.name)
+                super::approvals::refusal(state, caller, (record, self.rules.of(record)?), migration)
+                    .map_or(Ok(()), Err)
             }
             (_, None) => {
-                self.rules.check(caller, record, migration, false)?;
+                super::actions::deciding_teams(caller, record, self.rules.of(record)?, migration, false)?;
                 state.allows_rejection(migration, &plan)
             }
         }

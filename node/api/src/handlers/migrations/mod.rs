@@ -39,7 +39,7 @@ use crate::lists::listing::Wanted;
 use crate::report::report;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, Params};
-use crate::request::visibility::sees;
+use crate::request::visibility::{awaits, reviews, sees};
 use crate::rows::{migration_detail, migration_row};
 
 pub(crate) async fn list(Call(api, caller): Call, Params(filter): Params<Filter>) -> JsonResult<Page<MigrationRow>> {
@@ -158,18 +158,19 @@ pub(crate) fn find_among(
     is_among: impl Fn(&Migration) -> bool,
 ) -> Result<MigrationId, ApiError> {
     if let Ok(id) = name.parse::<MigrationId>() {
-        let found = state.migration(id).filter(|migration| sees(state, rights, migration));
+        let found =
+            state.migration(id).filter(|migration| sees(state, rights, migration) || reviews(rights, migration));
         return found.map(|migration| migration.id).ok_or_else(|| none(name));
     }
     let Ok(table) = name.parse::<TableName>() else {
         let why = "it is neither an id nor database.table";
         return Err(ApiError::invalid(format!("migration {name}"), why, "list the migrations"));
     };
-    let named: Vec<&Migration> = state
-        .named(&table)
-        .filter(|migration| is_among(migration))
-        .filter(|migration| sees(state, rights, migration))
-        .collect();
+    let candidates = || state.named(&table).filter(|migration| is_among(migration));
+    let mut named: Vec<&Migration> = candidates().filter(|migration| sees(state, rights, migration)).collect();
+    if named.is_empty() {
+        named.extend(candidates().filter(|migration| awaits(rights, migration)));
+    }
     // One that was refused before it had a plan, or that ended, is not what people mean while another stands.
     let standing = |migration: &&&Migration| {
         let refused = migration.phase == Phase::Quarantined && migration.plan.is_none() && !migration.is_published();

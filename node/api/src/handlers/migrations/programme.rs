@@ -2,10 +2,10 @@
 
 use axum::Json;
 use axum::extract::Path;
-use skein_ledger::State as LedgerState;
 use skein_ledger::access::Permission;
 use skein_ledger::cutover::CutoverDecision;
 use skein_ledger::policies::PolicyRecord;
+use skein_ledger::{Phase, State as LedgerState};
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_protocol::programme::{self, InboxItem, InboxKind, ProgrammeOverview};
 use skein_protocol::readiness::ReadinessItem;
@@ -13,7 +13,7 @@ use skein_protocol::readiness::ReadinessItem;
 use super::{Api, ApiError, Caller, approvals, cutovers, find};
 use crate::error::JsonResult;
 use crate::request::extract::Call;
-use crate::request::visibility::visible_policies;
+use crate::request::visibility::{awaits, sees, visible_policies};
 
 pub(crate) async fn show(Call(api, caller): Call) -> Json<ProgrammeOverview> {
     Json(overview(&api, &caller))
@@ -44,6 +44,9 @@ pub fn overview(api: &Api, caller: &Caller) -> ProgrammeOverview {
 pub fn inbox(api: &Api, caller: &Caller) -> Vec<InboxItem> {
     api.core.ledger.read(|state| {
         let mut items = programme::waiting(state, &seen(state, caller), api.core.now());
+        let rights = &caller.rights;
+        let foreign = state.in_phase(Phase::Approval).filter(|one| awaits(rights, one) && !sees(state, rights, one));
+        programme::add_plans(state, &mut items, foreign);
         items.iter_mut().for_each(|item| item.is_mine = is_mine(state, caller, item));
         items
     })

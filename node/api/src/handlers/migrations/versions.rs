@@ -2,13 +2,15 @@
 
 use axum::Json;
 use skein_ledger::policies::PolicyRecord;
+use skein_ledger::versions::VersionEffect;
 use skein_ledger::{Answer, Entry, State as LedgerState};
 use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{
-    ApprovalFilter, DecidedVersion, GivenApproval, PendingVersion, PlanDiff, VersionDecision, version_summary,
+    AffectedTables, ApprovalFilter, DecidedVersion, GivenApproval, PendingVersion, PlanDiff, VersionDecision,
+    version_summary,
 };
 
-use super::actions::{check_decision, rule};
+use super::actions::check_decision;
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
 use crate::lists::in_phase::InPhase;
@@ -38,33 +40,35 @@ pub fn waiting(state: &LedgerState, caller: &Caller, filter: &ApprovalFilter) ->
 
 /// The pending version of a policy that the caller sees.
 pub fn of_policy(state: &LedgerState, caller: &Caller, record: &PolicyRecord) -> Option<PendingVersion> {
-    let pending = record.pending()?;
-    let published = pending.tables.iter().filter_map(|id| state.migration(*id));
-    let mut names = Vec::from_iter(published.map(|table| table.dataset.clone()));
-    names.sort();
+    let pending = record.pending().filter(|_| caller.rights.cover(&record.policy.owner))?;
+    let effects = AffectedTables::of(state, record);
+    let revised = effects.iter().find(|one| one.effect == VersionEffect::NewRules);
     Some(PendingVersion {
         policy: record.policy.name.clone(),
         team: record.policy.owner.clone(),
         generation: record.generation,
         replaces: pending.replaces,
         authors: pending.authors.clone(),
+        reasons: record.reasons(record.generation),
         applied_at: record.applied_at,
         // `refused` tells of a rule that cannot be read.
-        wanted: rule(record).unwrap_or_default().count,
+        wanted: record.version_approval().unwrap_or_default().count,
         given: pending.approvals.iter().map(GivenApproval::from).collect(),
         refused: may_approve(state, caller, record).err(),
         may_reject: may_decide(caller, record).is_ok(),
         diff: PlanDiff::of_versions(&record.policy.document, &pending.policy.document),
-        tables: names,
-        planning: state
-            .all_migrations_of(record)
-            .map(|table| u32::from(table.is_proposed && table.phase.is_active()))
-            .sum(),
+        tables: revised.map(|one| one.tables.clone()).unwrap_or_default(),
+        effects,
     })
 }
 
 fn may_decide(caller: &Caller, record: &PolicyRecord) -> Result<(), Problem> {
-    check_decision(caller, record, rule(record)?, &format!("the decision on policy {}", record.policy.name))
+    check_decision(
+        caller,
+        record,
+        record.version_approval()?,
+        &format!("the decision on policy {}", record.policy.name),
+    )
 }
 
 pub(super) fn may_approve(state: &LedgerState, caller: &Caller, record: &PolicyRecord) -> Result<(), Problem> {
@@ -73,7 +77,7 @@ pub(super) fn may_approve(state: &LedgerState, caller: &Caller, record: &PolicyR
 }
 
 /// Refuses a decision that the caller's rights do not allow.
-pub(super) fn check(state: &LedgerState, caller: &Caller, version: &VersionDecision) -> Result<(), Problem> {
+fn check(state: &LedgerState, caller: &Caller, version: &VersionDecision) -> Result<(), Problem> {
     let seen = visible_policy(state, &caller.rights, &version.policy);
     match seen {
         // A later version could have another team or rule than the one that is checked here.
@@ -85,14 +89,14 @@ pub(super) fn check(state: &LedgerState, caller: &Caller, version: &VersionDecis
     }
 }
 
-pub(super) fn refused(version: VersionDecision, problem: Problem) -> DecidedVersion {
+fn refused(version: VersionDecision, problem: Problem) -> DecidedVersion {
     crate::refusals::note(&problem);
     let VersionDecision { policy, generation } = version;
     let summary = format!("The decision on version {generation} of policy {policy} was refused.");
     DecidedVersion { policy, generation, refused: Some(problem.shown()), summary }
 }
 
-/// Records a decision that has passed [`check`].
+/// Records a decision, if the caller may take it.
 pub(super) async fn decide(
     api: &Api,
     caller: &Caller,
@@ -100,6 +104,9 @@ pub(super) async fn decide(
     approve: bool,
     reason: String,
 ) -> Result<DecidedVersion, ApiError> {
+    if let Err(problem) = api.core.ledger.read(|state| check(state, caller, &version)) {
+        return Ok(refused(version, problem));
+    }
     let VersionDecision { policy, generation } = version.clone();
     let entry = Entry::VersionDecided { policy: policy.clone(), generation, approve, reason };
     if let (_, Answer::Refused(problem)) = api.core.ledger.propose(entry, &caller.name).await? {

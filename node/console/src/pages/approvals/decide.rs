@@ -26,8 +26,9 @@ use crate::parts::notice::Done;
 use crate::parts::page::{explained, inside, policy_address, refusals};
 use crate::{Reply, Visit, Visitor};
 
-const APPROVES_VERSION: &str = "The version takes effect once it has all its approvals. Published tables then take its rules without another approval.";
-const REJECTS_VERSION: &str = "Its plans are cancelled, and published tables continue under the version in force.";
+const APPROVES_VERSION: &str = "The version takes effect once it has all its approvals. Published tables then take its rules, and \
+                                new plans need an approval of their own.";
+const REJECTS_VERSION: &str = "All tables continue under the version in force.";
 
 /// A decision as a form says it.
 struct Decision {
@@ -36,7 +37,7 @@ struct Decision {
     all: Option<Hash256>,
     policy: PolicyName,
     chosen: Vec<PlanDecision>,
-    /// The pending version that the visitor saw, if the decision includes it.
+    /// The pending version that the visitor saw, if the decision is about that.
     version: Option<Generation>,
     reason: String,
 }
@@ -45,13 +46,10 @@ impl Decision {
     fn read(fields: &Fields) -> Result<Self, ApiError> {
         fields.only(&["policy", "seen", "chosen", "version", "reason", "verb", BACK, CONFIRMED])?;
         let (approve, all) = match fields.one("verb") {
-            "approve" => (true, false),
-            "reject" => (false, false),
+            "approve" | "approve-version" => (true, false),
+            "reject" | "reject-version" => (false, false),
             "approve-all" => (true, true),
             "reject-all" => (false, true),
-            "approve-version" => (true, fields.has("seen")),
-            // The ledger ends the version's own plans. Those of the version in force keep waiting.
-            "reject-version" => (false, false),
             other => return Err(invalid(format!("{other:?} is not a decision"))),
         };
         let version = match fields.one("verb") {
@@ -149,10 +147,14 @@ pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Reply 
         Some(version) => versions::describe(version),
         None => versions::of_plans(&api, &visitor, action, items.iter().map(|item| item.migration)),
     };
+    let subject = match &version {
+        Some(version) => format!("version {}", version.generation),
+        None => shown::counted(asked as u64, "plan"),
+    };
     let question = Question {
         at: AT,
         address: AT,
-        title: format!("{} {}?", words.button, subject(version.as_ref(), asked)),
+        title: format!("{} {subject}?", words.button),
         does,
         button: words.button,
         ends: words.ends,
@@ -162,10 +164,8 @@ pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Reply 
         return Ok(page.into_response());
     }
     let mut answer = ActionAnswer::default();
-    // The version goes with the last plans, because it can change the approval rule.
-    let (earlier, last) = items.split_at(asked.saturating_sub(MAX_ITEMS));
-    let mut parts = Vec::from_iter(earlier.chunks(MAX_ITEMS).map(|part| (part, Vec::new())));
-    parts.push((last, Vec::from_iter(version.as_ref().map(PendingVersion::decision))));
+    let plans = items.chunks(MAX_ITEMS).map(|part| (part, Vec::new()));
+    let parts = Vec::from_iter(plans.chain(version.map(|version| (&items[..0], vec![version.decision()]))));
     for (part, versions) in parts {
         let request =
             DecisionRequest { approve, items: part.to_vec(), versions, seen: Vec::new(), reason: reason.clone() };
@@ -181,16 +181,6 @@ pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Reply 
         false => "Rejected",
     };
     Ok(inside(&visitor, AT, title, outcome(&answer, asked, next, back)).into_response())
-}
-
-/// For example "version 2 and 3 plans".
-pub(super) fn subject(version: Option<&PendingVersion>, plans: usize) -> String {
-    let counted = shown::counted(plans as u64, "plan");
-    match version {
-        Some(version) if plans == 0 => format!("version {}", version.generation),
-        Some(version) => format!("version {} and {counted}", version.generation),
-        None => counted,
-    }
 }
 
 /// The way to what waits next: of the same policy, or of any.

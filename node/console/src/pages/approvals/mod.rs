@@ -18,9 +18,10 @@ use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::approvals::{self, waiting};
-use skein_node_api::handlers::migrations::versions::{of_policy as pending_version, waiting as waiting_versions};
+use skein_node_api::handlers::migrations::versions::waiting as waiting_versions;
 use skein_node_api::handlers::plans::diffs;
 use skein_node_api::request::extract::Params;
+use skein_node_api::request::visibility::visible_policy;
 use skein_node_runtime::lifecycle::{drift, readiness};
 use skein_policy::{Approval, Approver};
 use skein_protocol::api::{ApprovalFilter, ApprovalRow, BulkAction, PendingVersion, PlanDiff};
@@ -35,7 +36,7 @@ use crate::parts::table::Table;
 use crate::parts::{back, diff};
 use crate::{Page, Visit, Visitor, place};
 pub(crate) use decide::decide;
-use decide::{hash_of, items, next_plan, subject};
+use decide::{hash_of, items, next_plan};
 
 /// Where the page stands in the navigation.
 pub(crate) const AT: &str = place::APPROVALS;
@@ -54,7 +55,6 @@ struct Group {
     team: String,
     submitted_by: String,
     rule: Approval,
-    version: Option<PendingVersion>,
     /// The plans whose diffs are grouped.
     rows: Vec<ApprovalRow>,
     /// How many of them are listed.
@@ -80,9 +80,8 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Appr
                 Group {
                     policy: waiting.record.policy.name.clone(),
                     team: waiting.record.policy.owner.clone(),
-                    submitted_by: waiting.record.applied_by.clone(),
+                    submitted_by: waiting.record.submitter().to_owned(),
                     rule: waiting.rule,
-                    version: pending_version(state, &visitor.caller, waiting.record),
                     count: waiting.plans.len(),
                     bytes: waiting
                         .plans
@@ -114,12 +113,16 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Appr
         sample = sample_beside_plan(&api, &visitor, example.row.id).await;
     }
     let back = match &filter.policy {
-        Some(policy) => policy_address(policy),
-        None => uri.to_string(),
+        // The team that protects a source may decide about a policy that it cannot open.
+        Some(policy)
+            if api.core.ledger.read(|state| visible_policy(state, &visitor.caller.rights, policy).is_some()) =>
+        {
+            policy_address(policy)
+        }
+        _ => uri.to_string(),
     };
     let layout = CardLayout { mine, is_alone: only.is_some(), back, advice, sample };
     let count: usize = groups.iter().map(|group| group.count).sum();
-    let without_plans = pending.iter().filter(|version| groups.iter().all(|group| group.policy != version.policy));
     let content = html! {
         (choice(&filter, decides, mine))
         p role="status" {
@@ -132,7 +135,7 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Appr
             @if mine { "Nothing waits for you. A plan comes here when a policy wants an approval and you may give it." }
             @else { "No plan waits here." }
         } } }
-        @for version in without_plans { (version_card(&visitor, version, &layout.back)) }
+        @for version in &pending { (version_card(&visitor, version, &layout.back)) }
         @for group in &groups { (card(&visitor, group, &layout)) }
     };
     Ok(inside(&visitor, AT, "Approvals", content))
@@ -238,10 +241,10 @@ fn grouped_diffs(group: &Group) -> Markup {
     }
 }
 
-/// A pending version whose policy has no plan on this page.
+/// A version is decided apart from the plans, which are those of the version in force.
 fn version_card(visitor: &Visitor, version: &PendingVersion, back: &str) -> Markup {
     let policy = &version.policy;
-    html! { section.card.waiting aria-label={ "Policy " (policy) } {
+    html! { section.card.waiting aria-label={ "Change of policy " (policy) } {
         h2 { (policy_link(policy)) }
         (versions::describe(version))
         @if let Some(refused) = &version.refused { p.hint { "You cannot approve it: " (refused.why) "." } }
@@ -250,7 +253,13 @@ fn version_card(visitor: &Visitor, version: &PendingVersion, back: &str) -> Mark
             (hidden("policy", policy))
             (back::field(back))
             (ask_for_comment())
-            (buttons_for_version(version, 0))
+            div.row.decide {
+                (hidden("version", version.generation))
+                @if version.refused.is_none() {
+                    button.primary type="submit" name="verb" value="approve-version" { "Approve version " (version.generation) }
+                }
+                button.danger type="submit" name="verb" value="reject-version" { "Reject version " (version.generation) }
+            }
         } }
     } }
 }
@@ -258,17 +267,16 @@ fn version_card(visitor: &Visitor, version: &PendingVersion, back: &str) -> Mark
 fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
     let Group { policy, count, .. } = group;
     let mine = layout.mine;
-    let own_version = group.version.as_ref().filter(|version| mine && version.refused.is_none());
-    let is_ticked = *count == 1 && own_version.is_none();
+    let is_ticked = *count == 1;
     let rows = &group.rows[..group.listed];
     let all = shown::number(*count as u64);
     let alone = format!("{AT}?mine={mine}&policy={}", encoded(&policy.0));
     html! {
         section.card.waiting aria-label={ "Policy " (policy) } {
             h2 { (policy_link(policy)) }
-            @if let Some(version) = &group.version { (versions::describe(version)) }
             p { (shown::counted(*count as u64, "plan")) ", " (shown::bytes(group.bytes)) "." }
-            p.hint { "Submitted by " (group.submitted_by) ". " (who_approves(group.rule, &group.team, Some(&group.submitted_by))) }
+            p.hint { "Submitted by " (group.submitted_by) ". " @if group.rule.required { (who_approves(group.rule, &group.team, Some(&group.submitted_by))) } }
+            @if let Some(first) = rows.first() { (versions::reasons(&first.reasons)) }
             (grouped_diffs(group))
             (layout.advice)
             form.ticks method="post" action=(AT) {
@@ -276,8 +284,7 @@ fn card(visitor: &Visitor, group: &Group, layout: &CardLayout) -> Markup {
                 (hidden("policy", policy))
                 (hidden("seen", group.seen))
                 (back::field(&layout.back))
-                @if let Some(version) = own_version { (buttons_for_version(version, *count)) }
-                @else if mine && *count > 1 { (buttons_for_all(&all, layout.is_alone)) }
+                @if mine && *count > 1 { (buttons_for_all(&all, layout.is_alone)) }
                 (layout.sample)
                 h3 { "Plans" }
                 (plans(policy, rows, mine, is_ticked))
@@ -327,16 +334,6 @@ fn given(waiting: &ApprovalRow) -> Markup {
     }
 }
 
-fn buttons_for_version(version: &PendingVersion, plans: usize) -> Markup {
-    html! { div.row.decide.for-all {
-        (hidden("version", version.generation))
-        @if version.refused.is_none() {
-            button.unless-ticked.primary type="submit" name="verb" value="approve-version" { "Approve " (subject(Some(version), plans)) }
-        }
-        button.danger.unless-ticked type="submit" name="verb" value="reject-version" { "Reject version " (version.generation) }
-    } }
-}
-
 fn buttons_for_all(all: &str, is_next_step: bool) -> Markup {
     html! { div.row.decide.for-all {
         button.unless-ticked.primary[is_next_step] type="submit" name="verb" value="approve-all" { "Approve all " (all) }
@@ -381,8 +378,9 @@ pub(crate) async fn review(Visit(api, visitor): Visit, Path(name): Path<String>)
         section.card aria-label="Decide" {
             (warnings(&row.warnings))
             p { "Plan " code { (present.short()) } " of policy " (policy_link(&row.policy)) ", applied by " (waiting.submitted_by) "." }
-            @if let Some(question) = &row.question { p.notice { @if row.follow.is_some() { "It is a round of a published table: " } @else { "It loads into an existing table: " } (question) "." } }
+            @if let Some(question) = &row.question { p.notice { @if row.follow.is_some() { "It is a round of a published table: " } @else { "It needs an approval: " } (question) "." } }
             @if difference.is_none() { p { "This is the first plan of the table." } }
+            (versions::reasons(&waiting.reasons))
             (advice)
             p { "Approvals: " (given(&waiting)) }
             (versions::of_plans(&api, &visitor, BulkAction::Approve, [row.id]))

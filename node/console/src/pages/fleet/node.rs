@@ -109,7 +109,7 @@ fn change(visitor: &Visitor, row: &NodeRow) -> Markup {
                 (visitor.form_start())
                 h2 { "Before a long shutdown" }
                 div.row {
-                    div { (reason_input("Reason")) }
+                    div { (reason_input("Reason", "")) }
                     @if row.draining {
                         button type="submit" name="cancel" value="true" { "Take work again" }
                     } @else {

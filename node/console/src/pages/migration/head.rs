@@ -38,11 +38,12 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
         section.card.standing aria-label="Where it is" {
             (warnings(&row.warnings))
             p.verdict role="status" { (table_badge(row)) " " (standing(detail)) }
+            @if let Some(rejection) = &detail.rejection { p.notice { (rejection) } }
             @if row.batches > 0 && !row.phase.is_success() {
                 p { (progress(u64::from(row.batches_done), u64::from(row.batches), "batches")) " batches" (pace(detail)) }
             }
             @if let Some(follow) = &row.follow { (lag(follow, problem.is_some())) }
-            @if let Some(problem) = problem { (problem_box(problem, (!has_fix).then_some(problem.next.as_str()))) (super::losses::buttons(visitor, row, problem)) }
+            @if let Some(problem) = problem { (problem_box(problem, (!has_fix).then_some(problem.next.as_str()))) (super::losses::buttons(visitor, row, problem, subject.base)) }
             @if let Some(next) = next { @if !is_repetition { (next.render()) } }
             (actions(visitor, subject, tab))
         }

@@ -18,6 +18,8 @@ mod timeline;
 
 use axum::extract::Path;
 use maud::{Markup, html};
+use skein_ledger::policies::PolicyRecord;
+use skein_model::ids::Generation;
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
@@ -60,6 +62,8 @@ pub(crate) struct Subject {
     pub(crate) waiting: Option<ApprovalRow>,
     /// Whether the visitor may approve that plan or, without one, the policy's pending version.
     may_approve: bool,
+    /// The version of its policy that an answer to a loss would change.
+    base: Generation,
 }
 
 impl Subject {
@@ -71,7 +75,8 @@ impl Subject {
             Some(plan) => plan.refused.is_none(),
             None => versions::pending(api, visitor, &detail.row.policy).is_some_and(|one| one.refused.is_none()),
         };
-        Ok(Self { detail, waiting, may_approve })
+        let base = api.core.ledger.read(|state| state.policies().get(&detail.row.policy).map(PolicyRecord::base));
+        Ok(Self { detail, waiting, may_approve, base: base.unwrap_or_default() })
     }
 
     fn next_kind(&self) -> Option<NextKind> {

@@ -7,69 +7,64 @@ use std::sync::Arc;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
+use serde_json::json;
 use skein_ledger::access::Permission;
 use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::data_plane::InspectRequest;
-use skein_model::ids::{Generation, MigrationId, TableName};
+use skein_model::ids::{MigrationId, TableName};
 use skein_model::inspection::Inspection;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::plans::Planning;
-use skein_node_api::handlers::{migrations, policies};
+use skein_node_api::handlers::{edits, migrations, policies};
 use skein_node_api::request::extract::reason;
-use skein_policy::diff::{self, ChangeTag};
-use skein_policy::{Addition, ColumnWish, Draft, GENERAL_RULES};
+use skein_policy::{Addition, ColumnWish, Draft, GENERAL_RULES, Policy};
+use skein_protocol::api::PlanDiff;
 
-use super::preview;
 use super::sheet::Sheet;
+use super::{EditBase, REASON, Turn, preview};
+use crate::pages::policies::versions;
 use crate::parts::form::{Fields, hidden, invalid, reason_input};
-use crate::parts::highlight;
-use crate::parts::page::{explained, inside, warnings};
+use crate::parts::page::{ErrorPage, explained, inside, warnings};
 use crate::{Page, Reply, Visit, Visitor};
 
 /// Rows for new columns: more are added by applying these, or in the policy itself.
 const NEW_COLUMNS: usize = 2;
-/// Lines that are shown before and after changed ones.
-const CONTEXT: usize = 3;
 
 /// A migration whose columns are looked at.
 struct Subject {
     migration: Migration,
-    /// The policy's document as it is, without what is meant anyway.
+    /// The version of the policy that the form was opened on. Its fields are wishes only where they differ from this.
+    policy: Policy,
+    /// The same as YAML.
     text: String,
-    generation: Generation,
     inspection: Inspection,
 }
 
 impl Subject {
-    async fn find(api: &Arc<Api>, visitor: &Visitor, name: &str) -> Result<Self, ApiError> {
-        let found = api.core.ledger.read(|state| {
-            let migration = migrations::named(state, &visitor.caller.rights, name)?.clone();
-            let record = state.record_of(&migration).ok_or_else(|| migrations::none(name))?;
-            Ok::<_, ApiError>((migration, record.generation))
-        });
-        let (migration, generation) = found?;
+    async fn find(api: &Arc<Api>, visitor: &Visitor, name: &str, version: Option<u32>) -> Result<Self, ApiError> {
+        let migration =
+            api.core.ledger.read(|state| migrations::named(state, &visitor.caller.rights, name).cloned())?;
         if migration.is_settled() {
             let (what, why) =
                 (format!("the mapping of {}", migration.dataset), "the table is published, or about to be");
             return Err(Problem::new(Code::WrongPhase, what, why, "roll the migration back first").into());
         }
         api.core.require_applied(&migration.policy).await?;
-        let text = super::document(api, visitor, &migration.policy)?;
-        let sheet = Sheet::new(text.clone());
+        let policy = edits::start(&api.core, &visitor.caller, &migration.policy, version)?;
         let request = InspectRequest {
-            connection: sheet.shown("spec.source.connection").as_str().into(),
+            connection: policy.spec.source.connection.clone(),
             dataset: migration.dataset.clone(),
             target_connection: migration.target_connection.clone(),
             target: migration.target.clone(),
             scope: Default::default(),
-            reading: sheet.reading_of(&migration.dataset),
+            reading: policy.spec.reading_of(&migration.dataset),
         };
         let inspection =
-            api.core.inspect_for(&sheet.shown("metadata.owner"), request).await.map_err(|failure| failure.problem)?;
-        Ok(Self { migration, text, generation, inspection })
+            api.core.inspect_for(&policy.metadata.owner, request).await.map_err(|failure| failure.problem)?;
+        Ok(Self { migration, text: edits::yaml(&policy)?, policy, inspection })
     }
 
     /// What the rules say of each column of the source.
@@ -101,9 +96,8 @@ impl Subject {
                 .filter(|addition| !known.contains(addition))
                 .for_each(|one| draft.add(place, one, !form.alone));
         }
-        let before = Draft::read(&self.text).map_err(ApiError::policy)?;
         // Rules of its own that are those of all are no change.
-        Ok(if draft == unedited { before.write() } else { draft.write() })
+        Ok(if draft == unedited { self.text.clone() } else { draft.write() })
     }
 }
 
@@ -155,28 +149,31 @@ impl Form {
 
 pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
     let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
-    let subject = Subject::find(&api, &visitor, &name).await?;
+    let subject = Subject::find(&api, &visitor, &name, None).await?;
     Ok(page(&visitor, &subject, &Form::of(&subject), html! {}))
 }
 
 pub(crate) async fn change(Visit(api, visitor): Visit, Path(name): Path<String>, fields: Fields) -> Reply {
     let visitor = visitor.authorized(Permission::Operate, "a change of a mapping")?;
-    let subject = Subject::find(&api, &visitor, &name).await?;
+    let subject = Subject::find(&api, &visitor, &name, fields.one("base").parse().ok()).await?;
     let form = Form::read(&fields, &subject)?;
     let sheet = Sheet::new(subject.changed(&form)?);
-    let seen = fields.one("generation") == subject.generation.to_string();
-    let outcome = match &sheet.policy {
-        Some(policy) if fields.one("go") == "apply" && seen => {
+    let refusal = match (&sheet.policy, fields.one("go")) {
+        (_, "merge") => {
+            let base = EditBase::of(&sheet);
+            return Ok(Turn { api: &api, visitor: &visitor, fields, base }.merge(sheet).await?.into_response());
+        }
+        (Some(policy), "apply") => {
             let why = reason(fields.one("reason"))?;
             match policies::apply_for(&api, &visitor.caller, policy, None, why).await {
                 Ok(_) => {
                     let id = api.core.ledger.read(|state| newest(state, &subject.migration));
                     return Ok(Redirect::to(&format!("/console/migrations/{id}")).into_response());
                 }
-                Err(error) => explained(&error.into_problem()),
+                Err(error) => Some(error),
             }
         }
-        _ => html! {},
+        (policy, _) => policy.as_ref().and_then(|policy| edits::check(&api.core, &visitor.caller, policy).err()),
     };
     let explain = |error: ApiError| explained(&error.into_problem());
     let (others, plan) = match &sheet.policy {
@@ -194,9 +191,8 @@ pub(crate) async fn change(Visit(api, visitor): Visit, Path(name): Path<String>,
         _ => (html! {}, html! {}),
     };
     let content = html! {
-        (outcome)
-        @if !seen { p.notice role="status" { "Somebody changed the policy in the meantime. This is the result of your changes on top of theirs." } }
-        (consequences(&subject, &sheet, &others))
+        @if let Some(error) = refusal { (ErrorPage::from(error).content()) }
+        (consequences(&subject, &sheet, &others, fields.one("reason")))
         (plan)
     };
     Ok(page(&visitor, &subject, &form, content).into_response())
@@ -208,7 +204,7 @@ fn page(visitor: &Visitor, subject: &Subject, form: &Form, outcome: Markup) -> M
         p { a href={ "/console/migrations/" (migration.id) } { "Back to the migration" } }
         form.mapping-form method="post" action={ "/console/migrations/" (migration.id) "/mapping" } autocomplete="off" {
             (visitor.csrf_input())
-            (hidden("generation", subject.generation))
+            (hidden("base", subject.policy.metadata.base_version.unwrap_or_default()))
             (columns(subject, form))
             (scope(subject, form))
             div.row { button type="submit" name="go" value="preview" { "Show what changes" } }
@@ -287,43 +283,25 @@ fn others(api: &Api, migration: &Migration, planning: &Planning, published: &[St
 }
 
 /// What the policy would say, and what becomes of its tables.
-fn consequences(subject: &Subject, sheet: &Sheet, others: &Markup) -> Markup {
+fn consequences(subject: &Subject, sheet: &Sheet, others: &Markup, reason: &str) -> Markup {
     let policy = &subject.migration.policy;
     html! {
         h2 { "What changes in the policy" }
         @if sheet.text == subject.text { p role="status" { "Nothing." } } @else {
-            (difference(&subject.text, &sheet.text))
             @for error in &sheet.errors {
                 div.problem role="alert" { p { strong { (error.code) } " " (error.message) } @if let Some(hint) = &error.hint { p.next { (hint) } } }
             }
-            @if sheet.policy.is_some() {
+            @if let Some(changed) = &sheet.policy {
+                (versions::changed_keys(&PlanDiff::of_versions(&json!(subject.policy).to_string(), &json!(changed).to_string())))
                 div.notice {
-                    p { "This makes version " (subject.generation.next()) " of " strong { (policy) } ". The table gets a new plan, which has to be approved." }
+                    p { "This makes a new version of " strong { (policy) } ". The table gets a new plan, which has to be approved." }
                     (others)
                 }
                 div.row {
-                    div.grows { (reason_input("Reason, for the history")) }
+                    div.grows { (reason_input(REASON, reason)) }
                     button.primary type="submit" name="go" value="apply" { "Apply" }
                 }
             }
         }
-    }
-}
-
-fn difference(before: &str, after: &str) -> Markup {
-    let diff = diff::lines(before, after);
-    html! {
-        pre.script tabindex="0" role="region" aria-label="Changed lines of the policy" { code {
-            @for (number, part) in diff.grouped_ops(CONTEXT).iter().enumerate() {
-                @if number > 0 { "…\n" }
-                @for change in part.iter().flat_map(|op| diff.iter_changes(op)) {
-                    @match change.tag() {
-                        ChangeTag::Equal => { "  " (highlight::yaml(change.value())) }
-                        ChangeTag::Delete => { span.del { "- " (change.value()) } }
-                        ChangeTag::Insert => { span.add { "+ " (change.value()) } }
-                    }
-                }
-            }
-        } }
     }
 }

@@ -15,23 +15,22 @@ mod tables;
 use std::sync::Arc;
 
 use axum::http::HeaderMap;
+use axum::http::header::CACHE_CONTROL;
 use axum::response::IntoResponse;
 use maud::{Markup, html};
 use serde::Deserialize;
 use skein_ledger::access::Permission;
 use skein_model::ids::{PolicyName, TableName};
-use skein_model::problem::Problem;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
-use skein_node_api::handlers::{assessments, connections, policies};
+use skein_node_api::handlers::{assessments, connections, edits, policies};
 use skein_node_api::request::extract::{Params, reason};
-use skein_node_api::request::visibility::visible_policy;
-use skein_policy::Draft;
+use skein_policy::{Draft, Policy};
 
 use crate::pages::policies::versions;
 use crate::parts::form::{Fields, hidden};
 use crate::parts::notice::{Done, Notice};
-use crate::parts::page::{explained, inside, policy_address};
+use crate::parts::page::{ErrorPage, explained, inside, policy_address};
 use crate::{Page, Reply, Visit, Visitor};
 use rules::Known;
 use sheet::Sheet;
@@ -39,6 +38,7 @@ use tables::Tables;
 
 /// Where this is in the navigation.
 const AT: &str = "/console/new";
+const REASON: &str = "Reason, for the approvers and the history";
 
 /// What the person looks at.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -86,8 +86,9 @@ pub(crate) async fn open(Visit(api, visitor): Visit, Params(begin): Params<Begin
         (Some(name), None) => (WizardPage::Tables, document(&api, &visitor, &name)?),
         (None, _) => (WizardPage::Tables, begun(&api, &visitor).write()),
     };
-    let form = Turn { api: &api, visitor: &visitor, fields: Fields::default() };
-    form.page(step, Sheet::new(text), None).await
+    let sheet = Sheet::new(text);
+    let base = EditBase::of(&sheet);
+    Turn { api: &api, visitor: &visitor, fields: Fields::default(), base }.page(step, sheet, None).await
 }
 
 /// The document of a wave's policy. Once it is applied, the proposed one would drop the rules that were added to it.
@@ -121,22 +122,23 @@ fn begun(api: &Api, visitor: &Visitor) -> Draft {
     draft
 }
 
-/// The document that an edit starts from: the pending version, or else the one in force.
+/// The document that an edit starts from, as YAML.
 fn document(api: &Api, visitor: &Visitor, name: &PolicyName) -> Result<String, ApiError> {
-    let rights = &visitor.caller.rights;
-    let found = api.core.ledger.read(|state| {
-        let seen = visible_policy(state, rights, name);
-        seen.map(|record| record.newest().document.clone())
-    });
-    let text = found.ok_or_else(|| ApiError::not_found(format!("policy {name}"), "list the policies"))?;
-    without_defaults(name, &text)
+    Ok(edits::yaml(&edits::start(&api.core, &visitor.caller, name, None)?)?)
 }
 
-/// A stored document as YAML.
-pub(super) fn without_defaults(name: &PolicyName, stored: &str) -> Result<String, ApiError> {
-    let policy = skein_policy::parse(stored).map_err(ApiError::policy)?;
-    let draft = Draft::of(&policy).map_err(|error| Problem::bug(format!("policy {name}"), error.to_string()))?;
-    Ok(draft.write())
+/// The stored version that a form changes. It travels beside the document, so it also protects one that is pasted over it.
+/// A new migration has no name here, and the version 0.
+struct EditBase {
+    policy: String,
+    version: u32,
+}
+
+impl EditBase {
+    fn of(sheet: &Sheet) -> Self {
+        let version = sheet.policy.as_ref().and_then(|policy| policy.metadata.base_version).unwrap_or(0);
+        Self { policy: if version == 0 { String::new() } else { sheet.shown("metadata.name") }, version }
+    }
 }
 
 /// A form was sent: by a button, or by a script while somebody types, which wants what changed and nothing else.
@@ -144,17 +146,23 @@ pub(crate) async fn turn(Visit(api, visitor): Visit, headers: HeaderMap, fields:
     let visitor = visitor.authorized(Permission::Operate, "a new migration")?;
     let mut sheet = Sheet::read(&fields)?;
     let step = WizardPage::read(fields.one("step")).unwrap_or(WizardPage::Tables);
-    let turn = Turn { api: &api, visitor: &visitor, fields };
+    let base = EditBase { policy: fields.one("edited").to_owned(), version: fields.one("base").parse().unwrap_or(0) };
+    let turn = Turn { api: &api, visitor: &visitor, fields, base };
     if step == WizardPage::Tables {
         turn.choose(&mut sheet).await;
     }
     if headers.contains_key("hx-request") {
         return Ok(turn.part(step, &sheet).await.into_response());
     }
-    match turn.fields.one("go") {
-        "submit" => turn.submit(sheet).await,
-        go => turn.page(WizardPage::read(go).unwrap_or(step), sheet, None).await.map(IntoResponse::into_response),
-    }
+    // Back cannot return to the answer of a form unless the browser may keep it. Sample rows must stay off its disk.
+    let has_rows = turn.fields.has("look") || turn.fields.has("try");
+    let caching = [(CACHE_CONTROL, if has_rows { "no-store" } else { "private, no-cache" })];
+    let page = match turn.fields.one("go") {
+        "submit" => return Ok((caching, turn.submit(sheet).await?).into_response()),
+        "merge" => turn.merge(sheet).await?,
+        go => turn.page(WizardPage::read(go).unwrap_or(step), sheet, None).await?,
+    };
+    Ok((caching, page).into_response())
 }
 
 /// One request about a document.
@@ -162,9 +170,28 @@ struct Turn<'a> {
     api: &'a Arc<Api>,
     visitor: &'a Visitor,
     fields: Fields,
+    base: EditBase,
 }
 
 impl Turn<'_> {
+    /// The sheet's policy with its base. Under another name than the one that was opened, it is a new policy.
+    fn edit(&self, sheet: &Sheet) -> Option<Policy> {
+        let policy = sheet.policy.clone()?;
+        let version = if policy.metadata.name.0 == self.base.policy { self.base.version } else { 0 };
+        Some(policy.based_on(version))
+    }
+
+    /// Why the sheet would be refused as stale.
+    fn staleness(&self, sheet: &Sheet) -> Option<ApiError> {
+        edits::check(&self.api.core, &self.visitor.caller, &self.edit(sheet)?).err()
+    }
+
+    /// Takes the changes of others into the draft, and shows the result before it is submitted.
+    async fn merge(&self, sheet: Sheet) -> Page {
+        let merged = self.staleness(&sheet).and_then(|error| error.conflict?.merged);
+        self.page(WizardPage::Preview, merged.map_or(sheet, Sheet::new), None).await
+    }
+
     /// Turns what was ticked into patterns, and gives a migration without a name one.
     async fn choose(&self, sheet: &mut Sheet) {
         let tables = Tables::new(self.api, self.visitor, sheet, &self.fields).await;
@@ -192,11 +219,11 @@ impl Turn<'_> {
 
     /// Applies the policy. Whatever hinders that is told with the document still there.
     async fn submit(&self, sheet: Sheet) -> Reply {
-        let Some(policy) = &sheet.policy else {
+        let Some(policy) = self.edit(&sheet) else {
             return self.page(WizardPage::Preview, sheet, None).await.map(IntoResponse::into_response);
         };
         let why = reason(self.fields.one("reason"))?;
-        match policies::apply_for(self.api, &self.visitor.caller, policy, None, why).await {
+        match policies::apply_for(self.api, &self.visitor.caller, &policy, None, why).await {
             Ok(answer) => {
                 let done = match answer.pending {
                     Some(_) => Done::VersionPending,
@@ -206,15 +233,14 @@ impl Turn<'_> {
                 let notice = Notice { count: answer.created, ..done.once() };
                 Ok(notice.at(&policy_address(&answer.policy)))
             }
-            Err(error) => {
-                let problem = error.into_problem();
-                self.page(WizardPage::Preview, sheet, Some(&problem)).await.map(IntoResponse::into_response)
-            }
+            Err(error) => self.page(WizardPage::Preview, sheet, Some(error)).await.map(IntoResponse::into_response),
         }
     }
 
     /// A page with the form.
-    async fn page(&self, wanted: WizardPage, sheet: Sheet, problem: Option<&Problem>) -> Page {
+    async fn page(&self, wanted: WizardPage, sheet: Sheet, refusal: Option<ApiError>) -> Page {
+        let stale = if wanted == WizardPage::Preview { self.staleness(&sheet) } else { None };
+        let is_name_taken = stale.as_ref().is_some_and(|error| error.conflict.is_none());
         // A form shows no document that it could not give back as it is; a plan needs one without errors.
         let step = match wanted {
             WizardPage::Tables | WizardPage::Rules | WizardPage::Preview if sheet.draft.is_none() => WizardPage::Yaml,
@@ -223,10 +249,10 @@ impl Turn<'_> {
             {
                 WizardPage::Tables
             }
-            WizardPage::Preview if sheet.policy.is_none() => WizardPage::Rules,
+            WizardPage::Preview if sheet.policy.is_none() || is_name_taken => WizardPage::Rules,
             step => step,
         };
-        let held_up = step != wanted;
+        let held_up = step != wanted && !is_name_taken;
         let content = match step {
             WizardPage::Tables => {
                 let tables = Tables::new(self.api, self.visitor, &sheet, &self.fields).await;
@@ -236,19 +262,23 @@ impl Turn<'_> {
             WizardPage::Preview => self.preview(&sheet).await,
             WizardPage::Yaml => yaml(&sheet),
         };
-        let pending = versions::pending(self.api, self.visitor, &PolicyName(sheet.shown("metadata.name")));
+        let pending = versions::pending(self.api, self.visitor, &PolicyName(self.base.policy.clone()));
         let content = html! {
-            @if let Some(pending) = pending { p.notice {
+            @if let Some(pending) = pending.filter(|pending| pending.generation.0 == EditBase::of(&sheet).version) { p.notice {
                 "You are changing version " (pending.generation) " by " (pending.authors.join(", ")) ", which waits for an approval. "
                 "Version " (pending.replaces) " is in force."
             } }
             @if held_up { div.problem role="alert" {
                 p { strong { "The document has errors." } " Each is shown below its line; correct them, then continue." }
             } }
-            @if let Some(problem) = problem { (explained(problem)) }
+            @if let Some(error) = stale.or(refusal) { (ErrorPage::from(error).content()) }
             (content)
         };
-        Ok(inside(self.visitor, AT, "New migration", self.frame(step, &sheet, content)))
+        let form = self.frame(step, &sheet, content);
+        Ok(match self.base.version {
+            0 => inside(self.visitor, AT, "New migration", form),
+            _ => inside(self.visitor, "/console/policies", &format!("Change policy {}", self.base.policy), form),
+        })
     }
 
     fn frame(&self, step: WizardPage, sheet: &Sheet, content: Markup) -> Markup {
@@ -259,9 +289,12 @@ impl Turn<'_> {
         };
         let named = |wanted: WizardPage| STEPS.iter().find(|(step, ..)| *step == wanted);
         html! {
-            form #sheet method="post" action=(AT) autocomplete="off" {
+            form #sheet method="post" action=(AT) {
                 (self.visitor.csrf_input())
                 (hidden("step", step.as_str()))
+                (hidden("edited", &self.base.policy))
+                (hidden("base", self.base.version))
+                @if step != WizardPage::Preview { (hidden("reason", self.fields.one("reason"))) }
                 @if step != WizardPage::Yaml { (carried(sheet)) }
                 // The first button is the one that the return key presses.
                 button.unseen type="submit" tabindex="-1" { "Check" }
@@ -325,7 +358,7 @@ impl Turn<'_> {
                 } else {
                     html! {}
                 };
-                preview::step(&found, policy, self.slots(), plan)
+                preview::step(&found, policy, self.slots(), plan, self.fields.one("reason"))
             }
             Err(error) => explained(&error.into_problem()),
         }

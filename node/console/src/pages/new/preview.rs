@@ -21,6 +21,7 @@ use skein_policy::Policy;
 use skein_protocol::api::{DiffGroup, PlanDiff, PlanTotals, PlannedDataset, PreviewQuery};
 use skein_protocol::readiness::StoredTimes;
 
+use super::REASON;
 use super::sheet::Sheet;
 use crate::Visitor;
 use crate::pages::approvals::who_approves;
@@ -285,7 +286,7 @@ pub(super) fn progress(found: &Found, slots: u32) -> Markup {
 }
 
 /// The whole step.
-pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup) -> Markup {
+pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup, reason: &str) -> Markup {
     html! {
         section.card { h2 { "What would happen" } div #plans { (progress(found, slots)) } }
         section.card {
@@ -297,7 +298,7 @@ pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup) -> 
                 p { "Each table gets a plan of its own, and the source is never changed. " (who_approves(policy.spec.approval, &policy.metadata.owner, None)) }
             }
             div.row {
-                div.grows { (reason_input("Reason, for the history")) }
+                div.grows { (reason_input(REASON, reason)) }
                 button.primary type="submit" name="go" value="submit" { "Submit" }
             }
         }

@@ -8,9 +8,10 @@ use axum::extract::Path;
 use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_ledger::access::Permission;
+use skein_ledger::policies::PolicyRecord;
 use skein_model::ids::{Generation, PolicyName};
 use skein_model::shown;
-use skein_node_api::handlers::policies;
+use skein_node_api::handlers::{edits, policies};
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
     GenerationRow, GivenApproval, Page as Rows, PendingVersion, PolicyDetail, PolicyFilter, PolicyRow,
@@ -19,7 +20,6 @@ use skein_protocol::api::{
 use crate::live::{About, live};
 use crate::parts::confirm::ask_for_comment;
 use crate::parts::form::hidden;
-use crate::parts::next_step::is_about_rejected_version;
 use crate::parts::page::{badge, encoded, facts, inside, policy_link, script, stage_badge, time};
 use crate::parts::table::Table;
 use crate::parts::with_query;
@@ -110,16 +110,11 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -
     let detail = policies::detail(&api.core, &visitor.caller.rights, &PolicyName(name));
     let PolicyDetail { row, generations, next: step, rejection, approved_by, .. } = detail?;
     let pending = versions::pending(&api, &visitor, &row.name);
-    let in_force = api.core.ledger.read(|state| {
-        state.policies().get(&row.name).map(|record| (record.generation_in_force(), record.policy.document.clone()))
-    });
-    let (in_force, stored) = in_force.unwrap_or_default();
-    let newest_state = if rejection.is_some() { "rejected" } else { "pending" };
-    // The next step tells of a rejection, unless something else is more urgent.
-    let rejection = rejection.filter(|_| !step.as_ref().is_some_and(is_about_rejected_version));
+    let in_force = api.core.ledger.read(|state| state.policies().get(&row.name).map(PolicyRecord::generation_in_force));
+    let in_force = in_force.unwrap_or_default();
     let stages = StageCounts::of(&api, &row.name);
     let next = next::card(&api, &visitor, &row, step.as_ref(), &stages)?;
-    let document = super::new::without_defaults(&row.name, &stored)?;
+    let document = edits::yaml(&edits::start(&api.core, &visitor.caller, &row.name, Some(in_force.0))?)?;
     let content = html! {
         @if let Some(rejection) = &rejection { p.notice { (rejection) } }
         (next)
@@ -135,7 +130,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -
                 }
             }
         }
-        (history(&generations, in_force, newest_state))
+        (history(&generations))
         h2 { "Document" @if in_force != row.generation { " in force (version " (in_force) ")" } }
         @if visitor.may_in(&row.owner, Permission::Operate) { p { a.button href={ "/console/new?policy=" (encoded(&row.name.0)) } {
             @if pending.is_some() { "Change the pending version" } @else { "Change it" }
@@ -158,7 +153,7 @@ fn pending_card(version: &PendingVersion) -> Markup {
 }
 
 fn summary(row: &PolicyRow, in_force: Generation, approvals: &[GivenApproval]) -> Markup {
-    let approvers = Vec::from_iter(approvals.iter().map(|one| one.by.as_str())).join(", ");
+    let approvers = GivenApproval::names(approvals);
     facts(vec![
         ("Team", html! { (row.owner) }),
         ("Version in force", html! { (in_force) @if !approvers.is_empty() { ", approved by " (approvers) } }),
@@ -214,18 +209,17 @@ fn finish(visitor: &Visitor, row: &PolicyRow) -> Markup {
     } }
 }
 
-/// The newest version comes first, and has `newest_state` unless it is in force.
-fn history(generations: &[GenerationRow], in_force: Generation, newest_state: &str) -> Markup {
+fn history(versions: &[GenerationRow]) -> Markup {
     html! {
         h2 { "Versions" }
-        (Table::new("Versions", generations.iter().enumerate())
-            .heading("Version", |(position, row)| html! {
-                (row.generation) " "
-                @if row.generation == in_force { span.badge.good { "in force" } }
-                @else if position == 0 { span.badge.asks { (newest_state) } }
+        (Table::new("Versions", versions)
+            .heading("Version", |row| row.generation.0)
+            .wrapped("State", |row| &row.summary)
+            .column("Applied", |row| html! {
+                @if let Some(author) = &row.applied_by { (time(row.applied_at)) " by " (author) } @else { "not recorded" }
             })
-            .column("Applied", |(_, row)| time(row.applied_at))
-            .column("By", |(_, row)| row.applied_by.as_deref().unwrap_or("not known any more"))
-            .number("New migrations", |(_, row)| shown::number(u64::from(row.created))))
+            .wrapped("Reason", |row| &row.reason)
+            .column("Approved by", |row| GivenApproval::names(&row.approved_by))
+            .number("New migrations", |row| shown::number(u64::from(row.created))))
     }
 }

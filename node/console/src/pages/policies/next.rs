@@ -8,7 +8,7 @@ use skein_model::ids::PolicyName;
 use skein_model::problem::Problem;
 use skein_model::shown::counted_as;
 use skein_node_api::Api;
-use skein_node_api::handlers::migrations::actions::{self, check_decision};
+use skein_node_api::handlers::migrations::actions::check_decision;
 use skein_policy::Approval;
 use skein_protocol::api::{NextStep, PolicyRow};
 use skein_protocol::stage::{PolicyScans, TableStage};
@@ -69,7 +69,7 @@ pub(super) fn card(
 ) -> Result<Markup, Problem> {
     let (rule, may_approve) = api.core.ledger.read(|state| {
         let Some(record) = state.policies().get(&row.name) else { return Ok::<_, Problem>(Default::default()) };
-        let rule = actions::rule(record)?;
+        let rule = record.readable_approval()?;
         let decides = check_decision(&visitor.caller, record, rule, "approval of a plan").is_ok();
         let is_barred = match record.pending() {
             Some(_) => state.allows_version_approval(record, &visitor.caller.name).is_err(),

@@ -184,7 +184,7 @@ fn whole(
                 @if replanned > 0 { " " strong { (counted_as(replanned.into(), "other table is", "other tables are")) " planned again." } }
             } }
             div.row.decide {
-                div.grows { (reason_input("Reason, for the audit log")) }
+                div.grows { (reason_input("Reason, for the approvers and the audit log", "")) }
                 @if generation.is_some() { button.primary[row.effect != Some(ProposalEffect::Loses)].danger[row.effect == Some(ProposalEffect::Loses)] type="submit" name="verb" value="accept" { "Accept" } }
                 button type="submit" name="verb" value="dismiss" { "Dismiss" }
             }

@@ -4,14 +4,13 @@ use std::collections::BTreeSet;
 
 use maud::{Markup, html};
 use skein_model::ids::{MigrationId, PolicyName};
-use skein_model::shown::{counted, counted_as};
 use skein_node_api::Api;
 use skein_node_api::handlers::migrations::versions::of_policy;
 use skein_node_api::request::visibility::visible_policy;
 use skein_protocol::api::{BulkAction, PendingVersion, PlanDiff};
 
 use crate::Visitor;
-use crate::parts::diff::{self, NAMED_TABLES};
+use crate::parts::diff;
 use crate::parts::page::time;
 
 /// The pending version of a policy, if the visitor sees that policy.
@@ -22,37 +21,35 @@ pub(crate) fn pending(api: &Api, visitor: &Visitor, policy: &PolicyName) -> Opti
     })
 }
 
+/// Why the authors have applied a version.
+pub(crate) fn reasons(all: &[String]) -> Markup {
+    html! { @for reason in all { p { "Reason of " (reason) } } }
+}
+
 /// The keys in which a version differs from the one in force.
 pub(crate) fn changed_keys(keys: &PlanDiff) -> Markup {
     diff::lines(keys, "The document is unchanged.")
 }
 
-/// A version's authors, difference and approvals.
+/// A version's authors, difference, approvals and effects.
 pub(crate) fn describe(version: &PendingVersion) -> Markup {
-    let named = Vec::from_iter(version.tables.iter().take(NAMED_TABLES).map(ToString::to_string));
-    let unnamed = version.tables.len() - named.len();
     html! { div {
         p {
             strong { "Version " (version.generation) " of " (version.policy) }
             " is pending. These are its changes to version " (version.replaces) ", which is in force."
         }
+        (reasons(&version.reasons))
         p.hint {
             "Changed by " (version.authors.join(", ")) ", " (time(version.applied_at)) ". "
             "Approvals: " (version.given.len()) " of " (version.wanted)
             @for one in &version.given { ", " (one.by) } "."
         }
         (changed_keys(&version.diff))
-        @if !named.is_empty() { p {
-            "It changes the rules of " (counted(version.tables.len() as u64, "published table")) ": " (named.join(", "))
-            @if unnamed > 0 { " and " (unnamed) " more" } "."
-        } }
-        @if version.planning > 0 { p {
-            (counted_as(version.planning.into(), "plan is", "plans are")) " still being made, and will need an approval too."
-        } }
+        @for affected in &version.effects { p { (affected.summary) "." } }
     } }
 }
 
-/// The versions that are decided together with the plans of these migrations.
+/// The versions that are decided together with the plans of these migrations. Only those that were applied with 0.6 have plans.
 pub(crate) fn of_plans(
     api: &Api,
     visitor: &Visitor,

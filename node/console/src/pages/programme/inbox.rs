@@ -32,6 +32,7 @@ pub(super) fn line(item: &InboxItem) -> Markup {
         InboxKind::Lagging if item.is_about_outage() => ("bad", "outage"),
         InboxKind::Lagging => ("bad", "lagging"),
         InboxKind::Approval => ("asks", "approval"),
+        InboxKind::Rejected => ("bad", "rejected"),
         InboxKind::Blocking => ("held", "blocking"),
         InboxKind::Proposal => ("asks", "proposal"),
         InboxKind::Held => ("held", "held"),
@@ -45,7 +46,7 @@ pub(super) fn line(item: &InboxItem) -> Markup {
         (_, InboxKind::Approval) if item.example.is_none() => {
             format!("{}?policy={}&mine=false", place::APPROVALS, encoded(&item.policy.0))
         }
-        (_, InboxKind::Retirement) => policy_address(&item.policy),
+        (_, InboxKind::Retirement | InboxKind::Rejected) => policy_address(&item.policy),
         _ => format!("/console/migrations?{}", item.query),
     };
     let tab = if item.kind == InboxKind::Writers { "/consumers" } else { "" };

@@ -13,7 +13,7 @@ use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_api::error::ApiError;
-use skein_protocol::api::{MigrationRow, RefusedAction};
+use skein_protocol::api::{EditConflict, MigrationRow, RefusedAction};
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 use skein_protocol::stage::TableStage;
 
@@ -71,19 +71,32 @@ fn frame(title: &str, body: Markup) -> Markup {
 pub(crate) struct ErrorPage {
     status: StatusCode,
     problem: Box<Problem>,
+    conflict: Option<Box<EditConflict>>,
 }
 
 impl<E: Into<ApiError>> From<E> for ErrorPage {
     fn from(error: E) -> Self {
-        let error = error.into();
-        Self { status: error.status, problem: Box::new(error.into_problem()) }
+        let mut error = error.into();
+        Self { status: error.status, conflict: error.conflict.take(), problem: Box::new(error.into_problem()) }
     }
 }
 
 impl ErrorPage {
     /// The page for a visitor who is signed in.
     pub(crate) fn shown_to(&self, visitor: &Visitor) -> Response {
-        (self.status, inside(visitor, "", &self.title(), explained(&self.problem))).into_response()
+        (self.status, inside(visitor, "", &self.title(), self.content())).into_response()
+    }
+
+    /// The problem, and for a stale edit the changes that it lacks. A form with a draft gets the button that merges them.
+    pub(crate) fn content(&self) -> Markup {
+        let Some(conflict) = &self.conflict else { return explained(&self.problem) };
+        html! { section.card.stack aria-label="Changes since your edit began" {
+            (problem_box(&self.problem, conflict.merged.is_none().then_some(&self.problem.next)))
+            (super::diff::lines(&conflict.changes, "The document is unchanged."))
+            @if conflict.merged.is_some() { p {
+                button.primary type="submit" name="go" value="merge" { "Add these changes to my draft" }
+            } }
+        } }
     }
 
     fn title(&self) -> String {

@@ -11,7 +11,7 @@ use skein_ledger::tasks::Task;
 use skein_model::data_plane::Survey;
 use skein_model::lifecycle::{PartitionScope, TargetVersion};
 use skein_model::plan::Plan;
-use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::problem::Problem;
 
 use super::{WorkError, Worker, defect};
 use crate::lifecycle::list_all;
@@ -64,33 +64,6 @@ impl Worker {
             .clone_into(&mut problem.next);
         let problem = problem.of(&self.context.dataset);
         Ok(Some(Entry::Differs { fence: self.context.fence, batch: None, problem, evidence }))
-    }
-
-    /// Removes the details of a failed rule or check, which can quote a value, if another policy withholds columns of the source
-    /// or row samples are off.
-    pub(super) async fn hide_protected_values(&self, problem: &mut Problem) {
-        if !matches!(problem.code, Code::CastFailed | Code::CheckFailed | Code::ExpressionFailed)
-            || self.context.plan.is_none()
-        {
-            return;
-        }
-        // Without samples, the engine itself hides the values of failed rules.
-        let may_quote = self.core.config.row_samples || problem.code != Code::CheckFailed;
-        // A source counts as protected while the plans cannot be read.
-        if may_quote
-            && let Ok(plan) = self.load_plan().await
-            && let Ok(protectors) = self.core.protectors_of(plan.sources()).await
-            && protectors.iter().all(|(policy, _)| *policy == plan.policy)
-        {
-            return;
-        }
-        let subject = match problem.kind() {
-            Some(ProblemKind::ColumnFails { column }) => format!("column {column}"),
-            _ => "a rule or a check".to_owned(),
-        };
-        problem.why = format!(
-            "{subject} fails; the details could show a value that another policy or `node.rowSamples` withholds"
-        );
     }
 
     async fn ask_guard(

@@ -292,12 +292,7 @@ impl Worker {
     }
 
     /// Records the outcome of work that is not a batch.
-    async fn finish(&self, work: Work, mut outcome: Result<Entry, WorkError>) -> Result<End, JobError> {
-        if let Ok(Entry::Differs { problem, .. } | Entry::Compared { problem: Some(problem), .. })
-        | Err(WorkError::Failed(Failure { problem, .. })) = &mut outcome
-        {
-            Box::pin(self.hide_protected_values(problem)).await;
-        }
+    async fn finish(&self, work: Work, outcome: Result<Entry, WorkError>) -> Result<End, JobError> {
         if outcome.is_ok()
             && let Err(gone) = self.core.require_lake(&self.context.target_connection).await
         {

@@ -8,6 +8,7 @@ use skein_ledger::{Entry, Migration};
 use skein_model::inspection::Inspection;
 use skein_model::plan::Planned;
 use skein_planner::{carry, inference};
+use skein_policy::Policy;
 
 use super::WorkError;
 use super::{Worker, defect};
@@ -62,8 +63,10 @@ impl Worker {
         if !must_wait || !migration.inferred.is_empty() {
             subject.inferred = Some(migration.inferred.clone());
         }
-        match first::plan(&self.core, policy, (&subject, generation), Some(migration.changed_at)).await? {
-            FirstPlan::Made(planned, approval, _) => self.planned(migration, planned, approval).await,
+        match first::plan(&self.core, policy.clone(), (&subject, generation), Some(migration.changed_at)).await? {
+            FirstPlan::Made(planned, approval, _) => {
+                self.planned_from_source(migration, &policy, planned, approval).await
+            }
             FirstPlan::Wait(until, why) => {
                 // A version of the policy that was applied during the listing may have a shorter `settle`.
                 let newest = self.core.ledger.read(|state| Some(state.generation_for(state.migration(migration.id)?)));
@@ -71,6 +74,23 @@ impl Worker {
                 Ok(Entry::Postponed { fence: self.context.fence, until, why })
             }
         }
+    }
+
+    /// Stores a plan that copies or compares rows of the source, and tells the ledger which. `policy` is the version that it was
+    /// made under, which may no longer be the newest.
+    pub(super) async fn planned_from_source(
+        &self,
+        migration: &Migration,
+        policy: &Policy,
+        planned: Planned,
+        approval: Option<RulesApproval>,
+    ) -> Result<Entry, WorkError> {
+        let source = if let Planned::Ready(plan) = &planned { Some(self.core.source_use(policy, plan)) } else { None };
+        let mut entry = self.planned(migration, planned, approval).await?;
+        if let Entry::Planned { plan, .. } = &mut entry {
+            plan.source = source.map(Box::new);
+        }
+        Ok(entry)
     }
 
     /// Stores a plan, with the batches that it can keep of the run before, or a refusal. A plan's blob has the plan's hash.

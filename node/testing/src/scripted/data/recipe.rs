@@ -34,6 +34,8 @@ pub struct Recipe {
     pub rename: Vec<(String, String)>,
     /// Rows with fewer plays go to the table of rejects. It does not combine with `add` and `rename`.
     pub rejects_below: Option<u64>,
+    /// Names are masked with `redact`.
+    pub masks_names: bool,
 }
 
 impl Recipe {
@@ -60,8 +62,9 @@ impl Recipe {
         });
         let rename = self.rename.iter().map(|(from, to)| format!("{{ from: {from}, to: {to} }}"));
         let (add, rename) = (add.collect::<Vec<_>>().join(", "), rename.collect::<Vec<_>>().join(", "));
-        if !self.add.is_empty() || !self.rename.is_empty() {
-            lines.push_str(&format!("  schema: {{ add: [{add}], rename: [{rename}] }}\n"));
+        let mask = if self.masks_names { ", mask: [{ column: name, with: redact }]" } else { "" };
+        if !self.add.is_empty() || !self.rename.is_empty() || self.masks_names {
+            lines.push_str(&format!("  schema: {{ add: [{add}], rename: [{rename}]{mask} }}\n"));
         }
         if let Some(least) = self.rejects_below {
             lines.push_str(&format!("  validate: {{ rows: [{{ name: heard, sql: plays >= {least} }}] }}\n"));
@@ -107,6 +110,11 @@ impl Recipe {
         let (mut rejected, mut kept): (Vec<_>, Vec<_>) = kept.into_iter().partition(is_rejected);
         rejected.sort_unstable();
         for row in &mut kept {
+            if self.masks_names
+                && let Some(name) = &mut row[place("name")]
+            {
+                "***".clone_into(name);
+            }
             row.extend(self.add.iter().map(|(_, value)| value.clone()));
         }
         kept.sort_unstable();

@@ -296,6 +296,13 @@ fn moved(plan: &Plan, row: &Row) -> Result<Moved, Failure> {
         let cell = match &column.origin {
             Origin::Constant { value } => value.clone(),
             Origin::Source { column } => source[Columns(plan).place(column)?].clone(),
+            // The mask `redact` on a number.
+            Origin::Computed { sql, .. } if sql.starts_with("CASE WHEN FALSE") => None,
+            Origin::Computed { sql, replaces: Some(column) }
+                if plan.masking.name_of(column, sql).as_deref() == Some("redact") =>
+            {
+                source[Columns(plan).place(column)?].as_ref().map(|_| "***".to_owned())
+            }
             Origin::Computed { .. } | Origin::Table => {
                 return Err(refuse(Code::RuleInapplicable, &column.name, "scripted rows have no computed columns"));
             }

@@ -5,4 +5,5 @@ pub(super) mod entries;
 pub(super) mod existing;
 pub(super) mod footprints;
 pub(super) mod owners;
+pub(super) mod purge;
 pub(super) mod rounds;

@@ -22,6 +22,8 @@ use crate::scripted::plane::list;
 use crate::scripted::store::{self, Commit, History, Metadata, Object, Purpose};
 use crate::scripted::tables;
 
+/// Each commit expires the earlier snapshots beyond these.
+const SNAPSHOTS_KEPT: usize = 4;
 /// A time at which no sign of a job is old, whatever a node's clock says.
 const ALWAYS_RECENT: u64 = u64::MAX / 2;
 
@@ -122,7 +124,10 @@ pub(in crate::scripted) fn prepare_mark(
     next.history.commit = Commit::Mark;
     next.history.properties.extend(request.properties.clone());
     next.history.tags.extend(request.tag.clone());
-    if request.properties.values().all(|value| value != HANDOVER_REVERTED) {
+    next.history.earlier.retain(|earlier| snapshot_id(earlier).is_none_or(|id| !request.expired.contains(&id)));
+    if !request.expired.is_empty() {
+        inner.record.mark("clear snapshots expired");
+    } else if request.properties.values().all(|value| value != HANDOVER_REVERTED) {
         inner.record.mark("snapshot tagged");
         let live = inner.reachable(&name);
         inner.store.handed_over_rotten.extend(live.intersection(&inner.store.rotten).cloned());
@@ -203,8 +208,12 @@ pub(in crate::scripted) fn prepare_commit(
     let files: Vec<_> = kept.chain(&added.files).cloned().collect();
     let mut committed = base.history.committed.clone();
     committed.extend(added.author.map(|author| (author.migration, files.clone())));
+    let mut earlier = base.history.earlier.clone();
+    earlier.push(head.metadata_location.clone());
+    earlier.drain(..earlier.len().saturating_sub(SNAPSHOTS_KEPT));
     let history = History {
         committed,
+        earlier,
         version: staged.version,
         sequence: head.sequence + 1,
         marker: (base.purpose != Purpose::Existing).then(|| staged.marker.clone()),

@@ -88,6 +88,9 @@ pub struct MigrationRow {
     /// The change that waits for an approval whatever the policy requires, such as a removal of rows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub question: Option<String>,
+    /// The teams that protect its source, and whose approval its plan lacks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub awaited_teams: Vec<String>,
     /// In a few words, that its published table lacks the policy's present rules.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_rules: Option<String>,
@@ -164,6 +167,9 @@ pub struct MigrationDetail {
     /// The window of partitions that the table has, or is planned to have. Absent if it has the whole source.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub window: Option<String>,
+    /// Who rejected its plan, or the newest version of its policy, and why.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejection: Option<String>,
     /// Its history.
     pub history: Vec<HistoryItem>,
     /// The entries of its history that matter to the table's owners, oldest first. Absent in reports.

@@ -229,12 +229,24 @@ pub struct PlanTotals {
     pub adoptable_bytes: u64,
 }
 
-/// Why a policy is applied; the query of `POST /v1/policies`.
+/// The query of `POST /v1/policies`.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct ApplyQuery {
-    /// The reason, for the audit log.
+    /// The reason, for the approvers and the audit log.
     pub reason: String,
+    /// The base of a document without `metadata.baseVersion`. With 0, any document is refused if its name is taken.
+    pub base_version: Option<u32>,
+}
+
+/// The changes that others have made to a policy since an edit of it began.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct EditConflict {
+    /// The changes, and a warning for each value that the edit changes too.
+    pub changes: diff::PlanDiff,
+    /// The edit with these changes and the present version as its base, in YAML. Where both changed a value, it has the edit's.
+    pub merged: Option<String>,
 }
 
 /// The answer to an apply.
@@ -314,33 +326,20 @@ pub struct PolicyRow {
 pub struct PolicyDetail {
     /// The policy's row.
     pub row: PolicyRow,
-    /// Its generations that made migrations, and the present one; the newest first.
-    pub generations: Vec<GenerationRow>,
-    /// The document with all defaults: that of the pending version, or else that of the version in force.
+    /// All its versions, the newest first.
+    pub generations: Vec<versions::GenerationRow>,
+    /// The document with all defaults: that of the pending version, or else that of the version in force. Its
+    /// `metadata.baseVersion` protects an edit of it against the changes of others.
     pub document: serde_json::Value,
     /// The version that waits for an approval.
     pub pending: Option<versions::PendingVersion>,
-    /// Who rejected the newest version and why, in sentences.
+    /// Who rejected the newest version, or else a plan, and why, in sentences.
     pub rejection: Option<String>,
-    /// The approvals of the version in force. Releases before 0.6 recorded only those of plans.
+    /// The approvals that were given for the version in force itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub approved_by: Vec<super::GivenApproval>,
     /// The most urgent next step of its tables.
     pub next: Option<super::NextStep>,
-}
-
-/// A generation of a policy.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct GenerationRow {
-    /// The generation.
-    pub generation: Generation,
-    /// The caller that applied it; absent if the histories no longer say.
-    pub applied_by: Option<String>,
-    /// When, milliseconds since 1970.
-    pub applied_at: u64,
-    /// Migrations that it created.
-    pub created: u32,
 }
 
 /// A filter of policies. All given conditions must hold.

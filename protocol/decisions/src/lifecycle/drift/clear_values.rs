@@ -1,23 +1,41 @@
-//! Where the clear values of a column remain when it gets its mask after publication, and how to remove them.
+//! Finds the columns that get a new or stronger mask after their publication.
 
 use std::collections::BTreeSet;
 
 use skein_model::expr::{quote_identifier, quote_text};
 use skein_model::ids::TableName;
 use skein_model::note::Warning;
-use skein_model::plan::{Plan, StrategyKind, TargetColumn};
+use skein_model::plan::{Origin, Plan, StrategyKind, TargetColumn};
 use skein_planner::name_in_rules;
 use skein_policy::Policy;
 use skein_policy::rules::exception::is_part_of;
 
-/// The columns that `before` publishes without a mask, or with masks of some fields only, and that `after` makes in another way.
+/// The columns that `before` publishes in clear or with a weaker mask, and that `after` makes in another way.
 pub(crate) fn replaced_columns(before: &Plan, after: &Plan) -> BTreeSet<String> {
     let is_replaced = |old: &&TargetColumn| {
         let name = name_in_rules(old);
+        let new = || after.target.columns.iter().filter(|new| name_in_rules(new) == name);
         let was_masked = before.masking.hides(name) && old.data_type.is_primitive();
-        !was_masked && !after.target.columns.iter().any(|new| name_in_rules(new) == name && new.origin == old.origin)
+        let is_weaker = |new: &TargetColumn| match (kept_characters(before, old), kept_characters(after, new)) {
+            (Some(was), Some(is)) => was > is,
+            (was, _) => after.masking.hides(name) && was != Some(0),
+        };
+        !new().any(|new| new.origin == old.origin) && (!was_masked || new().any(is_weaker))
     };
     before.target.columns.iter().filter(is_replaced).map(|column| name_in_rules(column).to_owned()).collect()
+}
+
+/// How many characters a column's mask leaves readable. `None` for a hash, which cannot be ranked.
+fn kept_characters(plan: &Plan, column: &TargetColumn) -> Option<u8> {
+    let Origin::Computed { sql, .. } = &column.origin else { return None };
+    let mask = plan.masking.name_of(name_in_rules(column), sql)?;
+    if mask == "redact" { Some(0) } else { mask.strip_prefix("keepLast ")?.parse().ok() }
+}
+
+/// The columns that `after` masks as `policy` says, and that `before` has in clear or with a weaker mask.
+#[must_use]
+pub fn newly_masked(policy: &Policy, before: &Plan, after: &Plan) -> Vec<String> {
+    masked_among(policy, before, &replaced_columns(before, after))
 }
 
 /// Those of `columns` that the policy masks, in whole or in part.
@@ -26,7 +44,7 @@ pub(crate) fn masked_among(policy: &Policy, plan: &Plan, columns: &BTreeSet<Stri
     columns.iter().filter(|column| rules.mask.iter().any(|mask| is_part_of(&mask.column, column))).cloned().collect()
 }
 
-/// The warning that a table keeps clear values of `columns` after it is rewritten.
+/// The warning for a history that Skein does not remove: the table is cut over, or was masked by 0.6.
 pub(crate) fn in_history(published: &Plan, table: &TableName, columns: &[String]) -> Warning {
     let name = quote_text(&format!("{}.{}", quote_identifier(&table.database), quote_identifier(&table.table)));
     Warning::ClearValuesRemain {

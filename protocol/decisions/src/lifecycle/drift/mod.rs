@@ -7,7 +7,7 @@ mod round;
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::{Migration, Phase};
-use skein_model::note::RoundNote;
+use skein_model::note::{RoundNote, Warning};
 use skein_model::plan::{Plan, PlanSource};
 use skein_planner::difference;
 use skein_planner::revised::{RevisedRules, revise};
@@ -17,6 +17,7 @@ use skein_policy::Policy;
 use super::TableIndex;
 use super::rules;
 use super::rules_change::{self, Outdated};
+pub use clear_values::newly_masked;
 pub use published::{PublishedTable, RulesEffect};
 pub use round::round_difference;
 
@@ -78,6 +79,7 @@ impl RulesInForce {
     ) -> PublishedTable {
         let revised = revise(policy, &self.plan, masking_keys);
         let mut table = PublishedTable::unchanged(migration);
+        table.generation = self.plan.generation;
         table.changes = difference::changes(&self.plan, &revised.plan);
         let is_outdated = !table.changes.is_empty()
             || !revised.problems.is_empty()
@@ -85,35 +87,41 @@ impl RulesInForce {
             || self.plan.source.reading != revised.plan.source.reading
             || self.plan.rejects.is_some() != policy.spec.rejects.is_some()
             || self.plan.change.is_some() && self.plan.change_mode() != policy.spec.target.change_mode();
+        let unmasked = newly_masked(policy, &self.plan, &revised.plan);
         if is_outdated {
-            let (effect, how) = self.effect(migration, policy, &revised);
+            let (effect, how) = self.effect(migration, policy, &revised, !unmasked.is_empty());
             table.effect = effect;
             table.warnings.push(format!("the rules have changed since it was published; {how}"));
         }
-        let mut replaced = clear_values::replaced_columns(&self.plan, &revised.plan);
-        let unmasked = clear_values::masked_among(policy, &self.plan, &replaced);
+        let replaced = self.replaced_columns.iter().chain(&unmasked).cloned().collect();
+        table.masked_late = clear_values::masked_among(policy, &self.plan, &replaced);
         if !unmasked.is_empty() {
             table
                 .warnings
                 .push(format!("readers see {} in clear until the table has the new mask", unmasked.join(", ")));
         }
-        // No command of Skein can change a retired table, so nothing should wait for its mask.
-        if migration.handover().is_none_or(|handover| handover.retired.is_none()) {
-            table.unmasked = unmasked;
-        }
-        replaced.extend(self.replaced_columns.iter().cloned());
-        table.masked_late = clear_values::masked_among(policy, &self.plan, &replaced);
-        if !table.masked_late.is_empty() {
-            let is_renamed = migration.is_renamed();
-            let name = if is_renamed { &migration.dataset } else { &migration.target };
+        if !unmasked.is_empty() && !migration.is_handed_over() {
+            table.warnings.push(Warning::HistoryRemoved { columns: unmasked.clone() }.to_string());
+        } else if !unmasked.is_empty() || !table.masked_late.is_empty() && migration.masking_round().is_none() {
+            let name = if migration.is_renamed() { &migration.dataset } else { &migration.target };
             table.warnings.push(clear_values::in_history(&self.plan, name, &table.masked_late).to_string());
+        }
+        // No command of Skein can change a retired table, so nothing should wait for its mask.
+        if !migration.has_retired_source() {
+            table.unmasked = unmasked;
         }
         table.warnings.extend(other_target(migration, policy));
         table
     }
 
     /// Whether and how a table with old rules gets the new ones.
-    fn effect(&self, migration: &Migration, policy: &Policy, revised: &RevisedRules) -> (RulesEffect, String) {
+    fn effect(
+        &self,
+        migration: &Migration,
+        policy: &Policy,
+        revised: &RevisedRules,
+        adds_masks: bool,
+    ) -> (RulesEffect, String) {
         let id = migration.id;
         let keeps = |why: String| (RulesEffect::KeepsOldRules, format!("it keeps the old rules: {why}"));
         let again =
@@ -155,6 +163,12 @@ impl RulesInForce {
             how.push_str(&format!(
                 ". The table is paused or has held partitions, and may need `skein resume {id}` first"
             ));
+        }
+        if adds_masks {
+            return (
+                RulesEffect::Rewritten,
+                format!("the approved masks start a round, as `skein sync` does, and {how}"),
+            );
         }
         if policy.spec.follow.is_none() {
             let sync = format!("it keeps the old rules until `skein sync {}` applies the new ones", migration.dataset);

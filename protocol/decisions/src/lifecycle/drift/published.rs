@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::Migration;
-use skein_model::ids::TableName;
+use skein_model::ids::{Generation, TableName};
 use skein_planner::difference::PlanChange;
 
 /// What a version of a policy means for a table that is published, or about to be.
@@ -12,6 +12,8 @@ use skein_planner::difference::PlanChange;
 pub struct PublishedTable {
     /// The source table; of a merge, the first.
     pub dataset: TableName,
+    /// The version of the policy whose rules made its present rows.
+    pub generation: Generation,
     /// Whether and how it gets the policy's rules.
     pub effect: RulesEffect,
     /// How they differ from the rules that made its rows.
@@ -31,6 +33,7 @@ impl PublishedTable {
     pub fn unchanged(migration: &Migration) -> Self {
         Self {
             dataset: migration.dataset.clone(),
+            generation: migration.generation,
             effect: RulesEffect::Unchanged,
             changes: Vec::new(),
             masked_late: Vec::new(),
@@ -46,7 +49,7 @@ impl PublishedTable {
 pub enum RulesEffect {
     /// It has them.
     Unchanged,
-    /// It is followed, and its next round copies it again.
+    /// It is followed or gets a new mask, and its next round copies it again.
     Rewritten,
     /// It is followed, and its next round takes them without copying a row.
     Updated,

@@ -118,6 +118,9 @@ impl Rewind {
     /// Undoes one more round, and returns the partitions that it had added, changed or dropped.
     fn undo(&mut self, record: &RoundRecord) -> Result<BTreeSet<Partition>, String> {
         let number = record.number;
+        if record.notes.removes_history() {
+            return Err(format!("round {number} masked the table, and its earlier rows have clear values"));
+        }
         let undo =
             record.undo.as_ref().ok_or_else(|| format!("round {number} changed the table's columns or rules since"))?;
         for change in undo {

@@ -13,6 +13,7 @@ mod verification;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use skein_ledger::Migration;
 use skein_ledger::entry::RulesApproval;
 use skein_model::data_plane::Survey;
 use skein_model::hash::Hash256;
@@ -22,7 +23,7 @@ use skein_model::lifecycle::{
     FileId, Fingerprint, GroupChange, GroupId, Output, Partition, PartitionChanges, PartitionFiles, PartitionScope,
     PlannedRound, SourceListing, TargetHead, partition_name,
 };
-use skein_model::note::{IdentifierLoss, RoundNote};
+use skein_model::note::{IdentifierLoss, RoundNote, Warning};
 use skein_model::plan::change::ExistingTable;
 use skein_model::plan::{Plan, PlanTarget, Planned, Refusal, StrategyKind};
 use skein_model::problem::{Code, Problem};
@@ -290,11 +291,9 @@ impl RoundPlanner {
         plan.notes.extend(question.clone().map(|question| RoundNote::Question { question }));
         if is_rewritten {
             plan.notes.push(RoundNote::CopiesEveryPartition);
-            let replaced = super::drift::clear_values::replaced_columns(&self.index.rules, &plan);
-            let masked = super::drift::clear_values::masked_among(&self.policy, &plan, &replaced);
-            if !masked.is_empty() {
-                let warning = super::drift::clear_values::in_history(&self.index.rules, &plan.target.name, &masked);
-                plan.notes.push_front(warning);
+            let columns = super::drift::newly_masked(&self.policy, &self.index.rules, &plan);
+            if !columns.is_empty() {
+                plan.notes.push_front(Warning::HistoryRemoved { columns });
             }
         }
         rules::into_round(&mut plan, round);
@@ -305,6 +304,32 @@ impl RoundPlanner {
             approval.key = Hash256::of(&[approval.key.0, Revision::key(&self.policy, &plan.source.dataset).0].concat());
         }
         RoundPlanning::Ready(plan, approval)
+    }
+
+    /// Makes a round that removes the table's history wait for a person, if the approval of its masks does not cover it.
+    pub fn ask_before_purge(
+        &self,
+        migration: &Migration,
+        is_followed: bool,
+        plan: &mut Plan,
+        approval: &mut RulesApproval,
+    ) {
+        if !plan.notes.removes_history() {
+            return;
+        }
+        let read: BTreeSet<FileId> = plan.source.files.iter().map(|file| file.id()).collect();
+        let mut copied = self.index.groups.loaded().iter().flat_map(|group| &group.sources).flat_map(|one| &one.files);
+        // A followed table loses such rows anyway, within its limits.
+        let question = if !is_followed && copied.any(|file| !read.contains(file)) {
+            "source files have changed or are gone since they were copied, so their published rows would be lost for good"
+        } else if migration.mask_status.is_none() {
+            "the mask was approved under a release that kept the table's earlier snapshots, which are now removed"
+        } else {
+            return;
+        };
+        plan.notes.push(RoundNote::Question { question: question.to_owned() });
+        let all = approval.question.take().map_or_else(|| question.to_owned(), |other| format!("{other}; {question}"));
+        *approval = rules::approval(plan, approval.are_new, Some(all));
     }
 
     /// The outcome of a round that needs every partition while some are blocked.

@@ -9,8 +9,8 @@ use skein_model::ids::Run;
 use skein_model::plan::{Plan, Planned};
 use skein_planner::samples::{inspection, planned, policy, ready};
 
-use crate::lifecycle::TableIndex;
 use crate::lifecycle::drift::{PublishedTable, RulesEffect, RulesInForce};
+use crate::lifecycle::{TableIndex, purge};
 
 const MASK: &str = "  schema: { mask: [{ column: c, with: hash }] }\n";
 
@@ -33,7 +33,8 @@ fn a_changed_policy_says_whether_and_how_a_published_table_gets_its_rules() {
         ("  schema: { mask: [{ column: none, with: hash, ifMissing: skip }] }\n", Unchanged, ""),
         ("  follow: {}\n  filter: i < 10\n", Rewritten, "every partition is copied again"),
         ("  follow: {}\n  validate: { checks: [{ sql: count(*) > 0 }] }\n", Updated, "no row is copied"),
-        (MASK, NeedsSync, "skein sync music.plays"),
+        ("  filter: i < 10\n", NeedsSync, "skein sync music.plays"),
+        (MASK, Rewritten, "expires its earlier snapshots"),
         ("  schema: { drop: [none] }\n", KeepsOldRules, "do not fit"),
         ("  rejects: { maxPercent: 1 }\n", NeedsSync, "no row is copied"),
         ("  target: { connection: lake, partitioning: none }\n", KeepsOldRules, "another partitioning"),
@@ -75,7 +76,7 @@ fn a_published_table_that_is_handed_over_keeps_its_clear_values() {
 }
 
 #[test]
-fn clear_values_of_a_published_table_are_named_after_its_rewrite_too() {
+fn the_clear_history_of_a_table_that_0_6_has_masked_is_named_and_stays() {
     let renamed = "  schema: { rename: [{ from: c, to: d }] }\n";
     let dropped = "  schema: { drop: [c] }\n";
     let redacted = MASK.replace("hash", "redact");
@@ -85,6 +86,22 @@ fn clear_values_of_a_published_table_are_named_after_its_rewrite_too() {
         let table = rules.compare(&migration(), &policy(MASK), BTreeMap::new());
         assert_eq!(table.effect, RulesEffect::Unchanged, "{first}");
         assert_eq!(table.warnings.concat().contains("expire_snapshots"), was_clear, "{first}");
+        assert_eq!(purge::requests(&migration(), &rules.plan), [], "{first}");
         assert!(rules.plan.script.contains("sha2"), "{first}");
     }
+}
+
+#[test]
+fn only_a_mask_that_may_hide_more_removes_the_history() {
+    for (before, after, removes) in [
+        ("keepLast, last: 4", "keepLast, last: 2", true),
+        ("keepLast, last: 4", "hash", true),
+        ("hash", "redact", true),
+        ("keepLast, last: 2", "keepLast, last: 4", false),
+        ("redact", "hash", false),
+    ] {
+        let table = compared(ready(&MASK.replace("hash", before)), &migration(), &MASK.replace("hash", after));
+        assert_eq!(!table.unmasked.is_empty(), removes, "{before} to {after}");
+    }
+    assert_eq!(compared(ready(MASK), &migration(), "").unmasked, [""; 0]);
 }

@@ -149,10 +149,10 @@ fn changes<'a>(state: &State, stamp: Stamp<'_>, entry: &'a Entry, answer: &Answe
     let of_all = |action, ids: &[MigrationId]| of_migrations(state, action, ids.iter().copied(), answer);
     let (change, reason) = match entry {
         Entry::PolicyApplied { policy, reason, .. } => (of_policy(state, &policy.name, answer), reason.as_str()),
-        Entry::Approved { items, reason } => {
+        Entry::Approved { items, reason, .. } => {
             return (of_migrations(state, Action::PlansApproved, items.iter().map(|item| item.0), answer), reason);
         }
-        Entry::Rejected { items, reason } => {
+        Entry::Rejected { items, reason, .. } => {
             return (of_migrations(state, Action::PlansRejected, items.iter().map(|item| item.0), answer), reason);
         }
         Entry::VersionDecided { policy, generation, approve, reason } => {
@@ -299,6 +299,7 @@ fn changes<'a>(state: &State, stamp: Stamp<'_>, entry: &'a Entry, answer: &Answe
         | Entry::SyncRequested { .. }
         | Entry::LagChanged { .. }
         | Entry::IndexStored(..)
+        | Entry::SourcesFound(_)
         | Entry::Outage(..)
         | Entry::Replanned { .. }
         | Entry::Postponed { .. }

@@ -16,7 +16,7 @@ use crate::late_files::LateFiles;
 use crate::migration::history::{HistoryEvent, TaskName};
 use crate::migration::{Migration, Phase};
 use crate::state::State;
-use crate::tasks::{Comparison, Depth, Handover, Task, TaskEnd};
+use crate::tasks::{Comparison, Depth, Handover, MaskStatus, Task, TaskEnd};
 
 impl State {
     /// Refuses a task that a table does not allow at `now`.
@@ -62,7 +62,8 @@ impl State {
                 | Task::Repair(_)
                 | Task::Release
                 | Task::HandOver
-                | Task::DropEntry,
+                | Task::DropEntry
+                | Task::Mask,
                 _,
             ) => refuse("only Skein begins it".to_owned(), "report this bug"),
             // Neither a retirement nor the end of a round may be possible without the documents.
@@ -208,6 +209,7 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
         (Some(_), TaskEnd::Refused(_))
         | (Some(Task::HandOver), TaskEnd::HandedOver)
         | (Some(Task::Revert), TaskEnd::Reverted)
+        | (Some(Task::Mask), TaskEnd::Masked)
         | (Some(Task::DropEntry), TaskEnd::Dropped) => None,
         _ => return Err(wrong_phase(migration, "end of a task")),
     };
@@ -253,6 +255,7 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
             }
             TaskEnd::Reverted => {
                 following.handover = None;
+                migration.mask_status = migration.mask_status.and(Some(MaskStatus::Due));
                 HistoryEvent::Reverted
             }
             TaskEnd::Retired { document, .. } => {
@@ -265,6 +268,11 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
             TaskEnd::Dropped => {
                 following.handover.iter_mut().for_each(|handover| handover.is_dropped = true);
                 HistoryEvent::EntryDropped
+            }
+            TaskEnd::Masked => {
+                // A further version may have come while the task ran.
+                migration.mask_status.take_if(|status| *status == MaskStatus::Begun);
+                HistoryEvent::TaskDone { task: name }
             }
         });
         None

@@ -1,9 +1,14 @@
 //! Versions of a policy wait for their approval, take effect, or are rejected.
 //!
-//! Suppose that generation 1 is approved, and an operator removes a mask. Generation 2 is then pending, and polls go on with the
-//! mask. A sync first catches up under generation 1, and then makes a *proposed* plan under generation 2, which cannot run. The
-//! approval of that plan also approves generation 2, which the policy's other tables then take without a further question.
+//! Suppose that generation 1 is approved, and an operator removes a mask. Generation 2 is then pending, and all tables go on with
+//! the mask ([`deferred`]). Its approval replaces the unpublished migrations that it changes, and the published tables take its
+//! rules without a further question.
+//!
+//! Before format 11, the apply itself replaced those migrations with *proposed* ones, and a sync planned a proposed round. A
+//! proposed plan cannot run, and its approval also approves its version. The code for them replays such logs, and finishes the
+//! versions that were pending at the upgrade.
 
+pub(super) mod deferred;
 pub(super) mod history;
 pub(super) mod losses;
 
@@ -84,6 +89,7 @@ fn proposed_version(state: &State, stamp: Stamp<'_>, known: &PolicyRecord, polic
         approvals,
         due: BTreeSet::new(),
         rejection: None,
+        deferred: None,
     }
 }
 
@@ -156,7 +162,7 @@ fn paused_by_person(migration: &Migration) -> Option<Problem> {
 
 /// Whether a pending version changes the rules of a table, which is free to get a plan under that version.
 pub(super) fn may_propose(state: &State, migration: &Migration) -> bool {
-    let pending = state.policies.get(&migration.policy).and_then(PolicyRecord::pending);
+    let pending = state.policies.get(&migration.policy).and_then(PolicyRecord::planned_under);
     pending.is_some_and(|pending| pending.tables.contains(&migration.id))
         && migration.task().is_none()
         && !migration.is_handed_over()
@@ -226,7 +232,7 @@ pub(super) fn decided(
     }
     if approve {
         state.allows_version_approval(record, stamp.actor)?;
-        let wanted = record.readable_approval()?.count;
+        let wanted = record.version_approval()?.count;
         count_approval(state, stamp, name, &[]);
         enact_if_approved(state, stamp, name, wanted);
     } else {
@@ -269,11 +275,13 @@ pub(super) fn plan_approved(state: &mut State, stamp: Stamp<'_>, name: &PolicyNa
 
 /// Puts the pending version in force, if it has the `wanted` number of approvals.
 pub(super) fn enact_if_approved(state: &mut State, stamp: Stamp<'_>, name: &PolicyName, wanted: u8) {
+    let pending = state.policies.get(name).and_then(PolicyRecord::pending);
+    if pending.is_none_or(|version| version.approvals.len() < usize::from(wanted)) {
+        return;
+    }
+    deferred::carry_out(state, stamp, name);
     let Some(record) = state.policies.get_mut(name) else { return };
-    let is_approved = |version: &mut Box<ProposedVersion>| {
-        version.rejection.is_none() && version.approvals.len() >= usize::from(wanted)
-    };
-    let Some(version) = record.proposed.take_if(is_approved) else { return };
+    let Some(version) = record.proposed.take() else { return };
     let ProposedVersion { policy, authors, approvals, tables, replaces, .. } = *version;
     // The approvers have seen only the difference from the replaced version, so the table must have needed nothing under that one.
     let was_approved = !record.approvals.is_empty();
@@ -378,6 +386,9 @@ pub(super) fn reject(state: &mut State, stamp: Stamp<'_>, name: &PolicyName, rea
 
 /// Whether this entry has approved or rejected a change of the policy.
 pub(super) fn is_decided_by(record: &PolicyRecord, stamp: Stamp<'_>) -> bool {
+    if record.is_deferred() {
+        return false;
+    }
     if let Some(rejection) = record.rejection() {
         return rejection.by == stamp.actor && rejection.at_millis == stamp.at_millis;
     }
@@ -398,7 +409,7 @@ fn is_open_proposal(migration: &Migration) -> bool {
 /// The migrations that stand for a policy's newest generation.
 fn current_migrations(state: &State, name: &PolicyName) -> Vec<MigrationId> {
     let Some(record) = state.policies.get(name) else { return Vec::new() };
-    state.all_migrations_of(record).filter(|one| one.stands_for == record.generation).map(|one| one.id).collect()
+    state.current_migrations(record).map(|one| one.id).collect()
 }
 
 #[cfg(test)]

@@ -207,6 +207,8 @@ pub enum TaskName {
     Revert,
     /// The source is listed a last time, and its entry may be dropped.
     Retirement,
+    /// The table gets new masks, and loses its clear history.
+    Masking,
 }
 
 impl From<&Task> for TaskName {
@@ -223,6 +225,7 @@ impl From<&Task> for TaskName {
             Task::HandOver => Self::HandOver,
             Task::Revert => Self::Revert,
             Task::Retire | Task::DropEntry => Self::Retirement,
+            Task::Mask => Self::Masking,
         }
     }
 }

@@ -162,6 +162,7 @@ impl TaskName {
             Self::HandOver => "hand-over",
             Self::Revert => "revert",
             Self::Retirement => "retirement",
+            Self::Masking => "masking",
         }
     }
 }

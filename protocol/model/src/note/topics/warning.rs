@@ -55,18 +55,17 @@ sentences! {
             is_adopted: bool,
             rejects: Option<TableName>,
         } => (
-            "clear values of {} remain in the earlier snapshots of {table} and their data files until its owners \
-             remove them: Skein never deletes a published file, and does not check whether they have. Once the \
-             table has the mask, run in Spark: CALL system.expire_snapshots(table => {table_in_sql}, older_than => \
-             TIMESTAMP '2999-01-01 00:00:00', retain_last => 1); and three days later, for the files of snapshots \
-             that were gone already: CALL system.remove_orphan_files(table => {table_in_sql});{}{} Tags, branches \
-             and earlier evidence keep values too: see `skein docs mask`",
+            "clear values of {} remain in the earlier snapshots of {table}{} until its owners remove them. Once the table has \
+             the mask, run in Spark: CALL system.expire_snapshots(table => {table_in_sql}, older_than => TIMESTAMP \
+             '2999-01-01 00:00:00', retain_last => 1), and three days later system.remove_orphan_files.{} See `skein docs mask`",
             columns.join(", "),
-            optional(
-                *is_adopted,
-                " Both need gc.enabled=true, and then delete the adopted files of the source: retire that first.",
-            ),
-            rejects.as_ref().map(|rejects| format!(" Do the same for {rejects}.")).unwrap_or_default(),
+            rejects.as_ref().map(|rejects| format!(" and {rejects}")).unwrap_or_default(),
+            optional(*is_adopted, " With gc.enabled=true, both delete the adopted files of the source: retire that first."),
+        ),
+        HistoryRemoved { columns: Vec<String> } => (
+            "to remove the clear values of {}, Skein expires its earlier snapshots of the table and its rejects once the rows \
+             are masked, and deletes the files that it wrote for them. Time travel and rollbacks to before the mask end",
+            columns.join(", "),
         ),
         FolderNotListed { folder: String } => (
             "Skein may not list {folder}, so it cannot tell whether that folder has another table's data. Readers that open \

@@ -46,7 +46,8 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()
     match shown.iter().min_by_key(|item| urgency(item)) {
         Some(InboxItem { next: Some(step), .. }) => next_step::print(Some(step), None),
         Some(item) => {
-            let label = if item.kind == InboxKind::Blocking { "see the details" } else { item.summary.as_str() };
+            let is_long = matches!(item.kind, InboxKind::Blocking | InboxKind::Rejected);
+            let label = if is_long { "see the details" } else { item.summary.as_str() };
             output::next(label, &item.command);
         }
         None if others.is_empty() => next_step::of_scope(client, policy),

@@ -25,8 +25,7 @@ use crate::lifecycle::inputs::check_folders;
 impl Worker {
     pub(super) async fn batch(&self, batch: BatchId) -> Result<End, JobError> {
         let result = match self.run_batch(batch).await {
-            Err(BatchError::Failed(mut failure)) => {
-                Box::pin(self.hide_protected_values(&mut failure.problem)).await;
+            Err(BatchError::Failed(failure)) => {
                 match self.wait_out(BlockedJob::Batch(batch, self.attempt), failure).await {
                     ControlFlow::Break(end) => return end,
                     ControlFlow::Continue(failure) => Err(BatchError::Failed(failure)),

@@ -51,6 +51,8 @@ impl Goal for Marked<'_> {
             base: head.metadata_location,
             properties,
             tag,
+            expired: Vec::new(),
+            removes_tag: false,
         };
         Ok(Verdict::Send(Effect::Tag(request)))
     }

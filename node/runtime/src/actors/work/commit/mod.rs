@@ -6,6 +6,7 @@ mod confirm;
 mod drops;
 mod mark;
 mod publish;
+mod purge;
 #[cfg(debug_assertions)]
 mod rebase;
 mod rejects;

@@ -41,11 +41,12 @@ impl Worker {
         }
         let wanted = planner.settled.as_ref().map_or(0, |partitions| partitions.len());
         let is_whole = |round: &PlannedRound| round.partitions.count() == wanted;
+        let policy = planner.policy.clone();
         let problem = match self.plan_from_source(migration, published, planner).await? {
             RoundPlanning::Ready(plan, approval) if plan.round().is_some_and(is_whole) => {
                 match late::beyond_late_rows(&plan, &approval) {
                     Some(problem) => problem,
-                    None => return self.planned(migration, Planned::Ready(plan), Some(approval)).await,
+                    None => return self.planned_from_source(migration, &policy, Planned::Ready(plan), Some(approval)).await,
                 }
             }
             RoundPlanning::Refused(mut refusal) => refusal.problems.swap_remove(0),

@@ -5,6 +5,7 @@ mod compare;
 mod handover;
 mod inspect;
 mod late;
+mod mask;
 mod others;
 mod prepare;
 mod restore;
@@ -19,8 +20,9 @@ use futures::future::BoxFuture;
 use skein_decisions::lifecycle::RoundRecord;
 use skein_ledger::following::RecordedRound;
 use skein_ledger::migration::RoundTrigger;
-use skein_ledger::tasks::{Task, TaskEnd};
+use skein_ledger::tasks::{MaskingRound, Task, TaskEnd};
 use skein_ledger::{Entry, Migration};
+use skein_model::data_plane::StagedRound;
 use skein_model::hash::Hash256;
 use skein_model::problem::Problem;
 
@@ -50,6 +52,7 @@ impl Worker {
             Some(Task::Unfollow | Task::Follow) => {
                 return Err(defect("its task needs no round").into());
             }
+            Some(Task::Mask) => Box::pin(self.apply_masks(migration, published)),
             Some(Task::HandOver) => Box::pin(self.hand_over(migration, published)),
             Some(Task::Revert) => Box::pin(self.revert(migration, published)),
             Some(Task::Retire) => Box::pin(self.retire(migration, published)),
@@ -71,8 +74,20 @@ impl Worker {
             Some(rules) => rules.source.reading.window.clone(),
             None => migration.published_window().map(str::to_owned),
         };
-        let recorded =
-            RecordedRound { record: blob, index, table: record.table, is_committed: record.staged.is_some(), window };
+        let base = |staged: Option<&StagedRound>| staged.map_or(0, |staged| staged.base.sequence);
+        let masking = record.notes.removes_history().then(|| MaskingRound {
+            run: migration.run,
+            target_base: base(record.staged.as_ref()),
+            rejects_base: base(record.staged_rejects.as_ref()),
+        });
+        let recorded = RecordedRound {
+            record: blob,
+            index,
+            table: record.table,
+            is_committed: record.staged.is_some(),
+            window,
+            masking,
+        };
         let behind = if self.needs_next_round(&migration, record).await? { None } else { Some(record.postponed) };
         Ok(Entry::RoundClosed { fence: self.context.fence, recorded: Some(recorded), behind })
     }

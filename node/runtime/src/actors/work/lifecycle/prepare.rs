@@ -24,6 +24,9 @@ use crate::lifecycle::published::Published;
 use crate::lifecycle::published::pages::with_sections;
 use crate::lifecycle::second_node::SecondView;
 
+/// A table that is not followed has no poll that would notice the end of a write.
+const MASK_RETRY_MILLIS: u64 = 10_000;
+
 impl Worker {
     pub(super) async fn plan_round(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
         let task = migration.open_task();
@@ -78,6 +81,7 @@ impl Worker {
             return refused("the table shares no file with its source", "nothing");
         }
         let base = planner.base.clone();
+        let policy = planner.policy.clone();
         let planning = match self.plan_from_source(migration, published, planner).await {
             Err(WorkError::Failed(failure)) if self.awaits_source(migration, &failure) => {
                 let known = migration.following.as_ref().map(|following| following.lag.clone()).unwrap_or_default();
@@ -92,13 +96,19 @@ impl Worker {
             outcome => outcome?,
         };
         match planning {
-            RoundPlanning::Ready(plan, approval) => self.planned(migration, Planned::Ready(plan), Some(approval)).await,
+            RoundPlanning::Ready(plan, approval) => {
+                self.planned_from_source(migration, &policy, Planned::Ready(plan), Some(approval)).await
+            }
             RoundPlanning::Refused(refusal) => self.planned(migration, Planned::Refused(refusal), None).await,
             RoundPlanning::Nothing(_) | RoundPlanning::Paused(Problem { code: Code::Lagging, .. }) if detaches => {
                 refused(
                     "a partition with shared files is held or being written",
                     "resume the table, or wait for the writer",
                 )
+            }
+            RoundPlanning::Nothing(_) if task == Some(&Task::Mask) => {
+                let why = "a job is writing the source, and the new mask needs every partition".to_owned();
+                Ok(Entry::Postponed { fence: self.context.fence, until: self.core.now() + MASK_RETRY_MILLIS, why })
             }
             RoundPlanning::Nothing(behind) => {
                 // A round that commits reads its new metadata file back instead.
@@ -179,7 +189,9 @@ impl Worker {
             }
             match self.with(&planner, move |planner| guarded_plan(planner, &narrowed, inspection, is_complete)).await? {
                 RoundPlanning::NeedsAll if !is_complete => is_complete = true,
-                RoundPlanning::Ready(plan, approval) => {
+                RoundPlanning::Ready(mut plan, mut approval) => {
+                    let is_followed = self.core.ledger.read(|state| state.follows(migration));
+                    planner.ask_before_purge(migration, is_followed, &mut plan, &mut approval);
                     if let Some(refusal) = Box::pin(masks::missing_in_round(&self.core, &planner.policy, &plan)).await?
                     {
                         return Ok(RoundPlanning::Refused(refusal));

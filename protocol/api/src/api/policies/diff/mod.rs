@@ -105,6 +105,12 @@ impl DiffLine {
         Self { sign, kind, name: name.to_owned(), text: text.into(), type_before: None, type_after: None, sql: None }
     }
 
+    /// A warning about a key of a policy, or with an empty name about all of it.
+    #[must_use]
+    pub fn warning(name: &str, text: impl Into<String>) -> Self {
+        Self::new(DiffSign::Warning, DiffKind::Other, name, text)
+    }
+
     fn of_change(change: &PlanChange) -> Option<Self> {
         let (kind, prefix) = match change.part {
             PlanPart::Setting => (DiffKind::Table, ""),
@@ -114,12 +120,18 @@ impl DiffLine {
             PlanPart::Check => (DiffKind::Check, "check: "),
             PlanPart::Note => return None,
         };
-        let (sign, text) = match (&change.before, &change.after) {
+        let mut line = Self::between(kind, &change.name, change.before.clone(), change.after.clone())?;
+        line.text.insert_str(0, prefix);
+        Some(line)
+    }
+
+    fn between(kind: DiffKind, name: &str, before: Option<String>, after: Option<String>) -> Option<Self> {
+        let (sign, text) = match (before, after) {
             (Some(before), Some(after)) => (DiffSign::Changed, format!("{after} (was: {before})")),
             (Some(before), None) => (DiffSign::Removed, format!("removed (was: {before})")),
-            (None, after) => (DiffSign::Added, after.clone()?),
+            (None, after) => (DiffSign::Added, after?),
         };
-        Some(Self::new(sign, kind, &change.name, format!("{prefix}{text}")))
+        Some(Self::new(sign, kind, name, text))
     }
 }
 

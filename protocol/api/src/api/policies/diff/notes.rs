@@ -26,8 +26,8 @@ fn quoted(note: &Note) -> Option<DiffLine> {
         NoteKind::Warning(Warning::MaskLifted { column }) => {
             Some(DiffLine::new(DiffSign::Warning, DiffKind::Mask, column, "published in clear: its mask is lifted"))
         }
-        // The first is among the warnings of the table's row, and the second only affects speed.
-        NoteKind::Warning(Warning::ClearValuesRemain { .. } | Warning::TinyPartitions { .. }) => None,
+        // The first two are among the warnings of the table's row, and the last only affects speed.
+        NoteKind::Warning(Warning::ClearValuesRemain { .. } | Warning::HistoryRemoved { .. } | Warning::TinyPartitions { .. }) => None,
         // An unknown kind may be a warning of another release.
         NoteKind::Warning(_)
         | NoteKind::Unknown(_)

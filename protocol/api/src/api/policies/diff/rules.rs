@@ -14,7 +14,7 @@ pub(super) fn lines(plan: &Plan) -> Vec<DiffLine> {
     let mut lines: Vec<DiffLine> = plan.rules.iter().map(|planned| of_rule(&planned.rule)).collect();
     if let Some(rejects) = &plan.rejects {
         let text = format!("rows that break a rule go to a table of rejects, at most {} %", rejects.max_percent);
-        lines.push(DiffLine::new(DiffSign::Removed, DiffKind::Rows, "rejects", text));
+        lines.push(DiffLine::new(DiffSign::Added, DiffKind::Rows, "rejects", text));
     }
     lines.extend(plan.change_mode().and_then(of_existing_table));
     lines.extend(strategy(plan));
@@ -92,18 +92,21 @@ fn of_table(name: &str, text: impl Into<String>) -> DiffLine {
     DiffLine::new(DiffSign::Changed, DiffKind::Table, name, text)
 }
 
+/// The line is about the rows. With the rule's name after its minus, it would read as the removal of that rule.
 fn of_rule(rule: &Rule) -> DiffLine {
     let winner = |terms: &[OrderBy]| match terms {
         [] => String::new(),
         terms => format!(", keeping the first by {}", order(terms)),
     };
     let text = match rule {
-        Rule::Filter { sql } => format!("removes rows unless {sql}"),
-        Rule::DropExactDuplicates => "removes exact duplicates".to_owned(),
-        Rule::KeepOne { key, order } => format!("removes rows with a duplicate {}{}", key.join(", "), winner(order)),
-        Rule::Upsert { key, order } => format!("replaces rows with the same {}{}", key.join(", "), winner(order)),
+        Rule::Filter { sql } => format!("rows that fail the filter {sql}"),
+        Rule::DropExactDuplicates => "exact duplicates".to_owned(),
+        Rule::KeepOne { key, order } => format!("rows with a duplicate {}{}", key.join(", "), winner(order)),
+        Rule::Upsert { key, order } => {
+            format!("rows that an upsert replaces, with the same {}{}", key.join(", "), winner(order))
+        }
     };
-    DiffLine::new(DiffSign::Removed, DiffKind::Rows, rule.name(), text)
+    DiffLine::new(DiffSign::Removed, DiffKind::Rows, "", text)
 }
 
 fn order(terms: &[OrderBy]) -> String {

@@ -45,14 +45,20 @@ fn each_rule_has_one_line_and_no_note_repeats_it() {
         ("validate: { final: [count] }", "! validate: checksums of the whole table are not compared"),
         (MASK, "~ email: masked (hash)"),
         ("schema: { mask: [{ column: id, with: hash }] }", "~ id: int -> string, masked (hash)"),
-        ("clean: [{ dropDuplicates: exact }]", "- dropDuplicates: removes exact duplicates"),
-        ("filter: id > 1", "- filter: removes rows unless `id` > 1"),
+        ("clean: [{ dropDuplicates: exact }]", "- : exact duplicates"),
+        ("filter: id > 1", "- : rows that fail the filter `id` > 1"),
         ("target: { connection: lake, partitioning: [{ column: id }] }", "~ partitioning: dt -> id"),
     ] {
         let plan = plan(spec);
         assert_eq!(said(&PlanDiff::of(&plan)), [line]);
         assert_eq!(PlanDiff::further_notes(&plan, true), [""; 0], "{spec}");
     }
+}
+
+#[test]
+fn a_table_of_rejects_is_an_addition() {
+    let lines = said(&PlanDiff::of(&plan("rejects: { maxPercent: 5 }")));
+    assert_eq!(lines[0], "+ rejects: rows that break a rule go to a table of rejects, at most 5 %");
 }
 
 #[test]

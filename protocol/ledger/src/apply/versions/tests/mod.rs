@@ -9,6 +9,8 @@ use crate::entry::{PlanSummary, Request, RulesApproval};
 use crate::following::Lag;
 use crate::scenario::{NODE, Scenario, hosts};
 
+mod deferred;
+
 /// A fleet with the policy `p`, which follows its tables and demands a second person.
 struct Team {
     scenario: Scenario,
@@ -45,7 +47,17 @@ impl Team {
 
     /// Olga has applied the policy, and Ann has approved both tables.
     fn published() -> Self {
+        Self::published_in(Format::NEWEST)
+    }
+
+    fn in_format(format: Format) -> Self {
         let mut team = Self::new(hosts::fleet());
+        team.scenario.state.raised_to = Some(format);
+        team
+    }
+
+    fn published_in(format: Format) -> Self {
+        let mut team = Self::in_format(format);
         team.apply("olga", masks("email"));
         team.publish("a");
         team.publish("b");
@@ -115,6 +127,7 @@ impl Team {
             is_change: false,
             spark: None,
             is_inference: false,
+            source: None,
             window: None,
         };
         self.scenario.fact(Entry::Planned { fence, plan, kept: Vec::new() });
@@ -145,11 +158,12 @@ impl Team {
     }
 
     fn approve(&mut self, actor: &str, table: &str) -> Answer {
-        self.scenario.apply_as(actor, Entry::Approved { items: self.items(table), reason: String::new() })
+        self.scenario
+            .apply_as(actor, Entry::Approved { items: self.items(table), reason: String::new(), teams: Vec::new() })
     }
 
     fn reject(&mut self, table: &str) {
-        self.scenario.fact(Entry::Rejected { items: self.items(table), reason: String::new() });
+        self.scenario.fact(Entry::Rejected { items: self.items(table), reason: String::new(), teams: Vec::new() });
     }
 
     fn decide(&mut self, actor: &str, generation: u32, approve: bool) -> Answer {
@@ -207,8 +221,8 @@ fn every_key_of_the_schema_waits_for_an_approval_or_is_exempt() {
 }
 
 #[test]
-fn the_rule_in_force_judges_its_own_removal() {
-    let mut team = Team::published();
+fn in_format_10_the_rule_in_force_judges_its_own_removal() {
+    let mut team = Team::published_in(Format(10));
     team.apply("olga", json!({ "schema": {}, "approval": { "required": false } }));
     assert_eq!(team.apply("olga", json!({})), Answer::Unchanged);
     team.propose("a");
@@ -267,8 +281,8 @@ fn an_approved_version_answers_for_its_rules_once_and_never_for_the_source() {
 }
 
 #[test]
-fn a_plan_that_was_left_out_of_the_approval_can_still_be_rejected() {
-    let mut team = Team::published();
+fn in_format_10_a_plan_that_was_left_out_of_the_approval_can_still_be_rejected() {
+    let mut team = Team::published_in(Format(10));
     team.apply("olga", masks("phone"));
     team.propose("a");
     team.propose("b");
@@ -293,8 +307,8 @@ fn a_waiting_drop_and_a_higher_limit_are_separate_decisions() {
 }
 
 #[test]
-fn a_question_about_the_source_is_asked_under_the_version_that_answers_it() {
-    let mut team = Team::published();
+fn in_format_10_a_question_about_the_source_is_asked_under_the_version_that_answers_it() {
+    let mut team = Team::published_in(Format(10));
     team.sync("a");
     team.plan("a", false, Some("the source has new columns: ssn"));
     team.apply("olga", masks("ssn"));
@@ -306,8 +320,8 @@ fn a_question_about_the_source_is_asked_under_the_version_that_answers_it() {
 }
 
 #[test]
-fn nobody_approves_an_amendment_that_they_have_not_seen() {
-    let mut team = Team::published();
+fn in_format_10_nobody_approves_an_amendment_that_they_have_not_seen() {
+    let mut team = Team::published_in(Format(10));
     team.tables.push("c");
     team.apply("olga", json!({ "approval": { "count": 2 } }));
     team.plan("c", true, None);
@@ -315,7 +329,10 @@ fn nobody_approves_an_amendment_that_they_have_not_seen() {
     assert_eq!(team.approve("ann", "c"), Answer::Applied);
     team.apply("olga", drops(100));
     team.plan("c", true, None);
-    assert_eq!(code(team.scenario.apply_as("bo", Entry::Approved { items, reason: String::new() })), Code::PlanChanged);
+    assert_eq!(
+        code(team.scenario.apply_as("bo", Entry::Approved { items, reason: String::new(), teams: Vec::new() })),
+        Code::PlanChanged
+    );
     assert_eq!(code(team.decide("bo", 2, true)), Code::PlanChanged);
     assert_eq!(team.decide("bo", 3, true), Answer::Applied);
     assert_eq!(team.approve("bo", "c"), Answer::Applied);
@@ -350,8 +367,8 @@ fn no_author_is_the_second_person_even_under_a_new_name() {
 }
 
 #[test]
-fn a_rejected_version_leaves_the_approved_one_and_cannot_be_retried() {
-    let mut team = Team::published();
+fn in_format_10_a_rejected_version_leaves_the_approved_one_and_cannot_be_retried() {
+    let mut team = Team::published_in(Format(10));
     team.tables.push("c");
     team.apply("olga", masks("phone"));
     team.propose("a");
@@ -371,8 +388,8 @@ fn a_rejected_version_leaves_the_approved_one_and_cannot_be_retried() {
 }
 
 #[test]
-fn a_rollback_does_not_end_the_protection() {
-    let mut team = Team::published();
+fn in_format_10_a_rollback_does_not_end_the_protection() {
+    let mut team = Team::published_in(Format(10));
     team.apply("olga", json!({ "schema": {}, "approval": { "required": false } }));
     let id = team.table("a").id;
     team.scenario.request(id, Request::Rollback);
@@ -397,9 +414,9 @@ fn a_draft_changes_freely_until_an_approver_has_decided() {
 }
 
 #[test]
-fn a_draft_cannot_shed_its_approvers() {
+fn in_format_10_a_draft_cannot_shed_its_approvers() {
     for approval in [json!({ "required": false }), json!({ "by": "any" })] {
-        let mut team = Team::new(hosts::fleet());
+        let mut team = Team::in_format(Format(10));
         team.apply("olga", json!({ "approval": {} }));
         team.plan("a", true, None);
         team.apply("olga", json!({ "approval": approval }));

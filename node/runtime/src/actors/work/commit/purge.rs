@@ -1,0 +1,30 @@
+//! Expires a table's clear snapshots, and deletes the files that only they had.
+
+use skein_decisions::lifecycle::purge;
+use skein_model::data_plane::PurgeRequest;
+use skein_model::problem::Problem;
+
+use super::{Effect, Goal, Sent, Verdict};
+use crate::actors::work::{WorkError, Worker};
+
+impl Worker {
+    /// Returns the problem if clear values remain.
+    pub(in crate::actors::work) async fn purge(&self, request: PurgeRequest) -> Result<Option<Problem>, WorkError> {
+        self.commit(Purged(request)).await
+    }
+}
+
+struct Purged(PurgeRequest);
+
+impl Goal for Purged {
+    type End = Option<Problem>;
+
+    /// Each reading deletes the files that no snapshot needs any more, so it also completes an expiry that a crash interrupted.
+    async fn judge(&mut self, worker: &Worker, _: &Sent) -> Result<Verdict<Self::End>, WorkError> {
+        let remains = worker.core.act(|plane| plane.purge(self.0.clone())).await?;
+        Ok(match purge::expiry(&self.0, &remains) {
+            Some(expiry) => Verdict::Send(Effect::Tag(expiry)),
+            None => Verdict::End(purge::problem(&self.0, &remains)),
+        })
+    }
+}

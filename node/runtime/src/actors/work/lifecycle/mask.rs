@@ -1,0 +1,51 @@
+//! Brings a published table to its policy's masks: one round rewrites it, and the next one removes its clear history.
+
+use skein_decisions::lifecycle::drift::RulesEffect;
+use skein_decisions::lifecycle::others::problems::target_modified;
+use skein_decisions::lifecycle::purge;
+use skein_ledger::tasks::TaskEnd;
+use skein_ledger::{Entry, Migration};
+use skein_model::data_plane::is_placed;
+
+use crate::actors::work::{WorkError, Worker, defect};
+use crate::lifecycle::drift;
+use crate::lifecycle::published::Published;
+
+impl Worker {
+    pub(super) async fn apply_masks(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
+        let core = &self.core;
+        let policy = core.ledger.read(|state| core.policy_of(migration, state));
+        let policy = policy.ok_or_else(|| defect("its policy does not read back"))?;
+        let table = drift::try_compare(core, migration.clone(), policy.clone()).await?;
+        // Masks that do not fit the published columns may fit the source. If not, the round says why.
+        if !table.unmasked.is_empty() || table.effect == RulesEffect::KeepsOldRules {
+            return self.plan_round(migration, published).await;
+        }
+        let first = migration.first_plan().ok_or_else(|| defect("it has published nothing"))?;
+        let first = core.executable_root(first.hash).await?;
+        let mut rules = drift::rules_in_force(core, migration, first.clone()).await?.plan;
+        rules.change = first.change;
+
+        let mut requests = purge::requests(migration, &rules);
+        for (earlier, plan) in drift::clear_copies(core, migration, &policy, &rules).await? {
+            // A catalog that chooses locations has dropped that table, and its folder is the catalog's to clean.
+            requests.extend(purge::requests(&earlier, &plan).into_iter().filter(|one| !is_placed(&one.table_location)));
+        }
+        if !requests.is_empty() {
+            let head = published.head(core).await?.filter(|head| head.uuid == published.uuid && !head.is_misreported);
+            let Some(head) = head else {
+                return Ok(
+                    self.paused(target_modified(&published.name, "the catalog no longer has it as it was published"))
+                );
+            };
+            if let Some(problem) = published.forgotten_handover(core, &head) {
+                return Ok(self.paused(problem));
+            }
+        }
+        let mut problem = None;
+        for request in requests {
+            problem = problem.or(self.purge(request).await?);
+        }
+        Ok(problem.map_or_else(|| self.task_ended(TaskEnd::Masked), |problem| self.paused(problem)))
+    }
+}

@@ -1,0 +1,114 @@
+//! Gives a published table the task of applying its policy's masks, once a version with new ones is in force.
+//!
+//! The ledger only notices that the masks may have changed. The table's owner compares the plans, and ends the task at once if
+//! the table has them already.
+
+use std::collections::BTreeMap;
+
+use skein_model::ids::{MigrationId, PolicyName};
+use skein_policy::Policy;
+use skein_wire::Format;
+
+use super::{Stamp, rounds, tasks};
+use crate::entry::Entry;
+use crate::migration::Migration;
+use crate::state::State;
+use crate::tasks::{MaskStatus, Task};
+
+/// The documents in force of the policies that `entry` may give another version.
+pub(super) fn documents_before(state: &State, stamp: Stamp<'_>, entry: &Entry) -> BTreeMap<PolicyName, String> {
+    let mut names = match entry {
+        _ if stamp.format < Format::LATE_MASKS => Vec::new(),
+        Entry::PolicyApplied { policy, .. } => vec![&policy.name],
+        Entry::VersionDecided { policy, .. } => vec![policy],
+        Entry::Approved { items, .. } => {
+            items.iter().filter_map(|(id, _)| Some(&state.migration(*id)?.policy)).collect()
+        }
+        _ => Vec::new(),
+    };
+    names.dedup();
+    names
+        .into_iter()
+        .filter_map(|name| Some((name.clone(), state.policies.get(name)?.policy.document.clone())))
+        .collect()
+}
+
+/// Marks the tables that have masks, and other column rules than under the documents `before` the entry.
+pub(super) fn after_entry(state: &mut State, stamp: Stamp<'_>, before: &BTreeMap<PolicyName, String>) {
+    for (name, document) in before {
+        let Some(record) = state.policies.get(name).filter(|record| record.policy.document != *document) else {
+            continue;
+        };
+        let Some((before, after)) = read(document).zip(read(&record.policy.document)) else { continue };
+        let has_new_rules = |table: &&Migration| {
+            table.datasets().filter(|dataset| after.spec.source.selects(dataset)).any(|dataset| {
+                let rules = after.spec.schema_of(dataset);
+                // A table that was not selected has missed the versions in between.
+                !rules.mask.is_empty()
+                    && (rules != before.spec.schema_of(dataset) || !before.spec.source.selects(dataset))
+            })
+        };
+        let settled = state.all_migrations_of(record).filter(|table| table.is_settled());
+        for id in settled.filter(has_new_rules).map(|table| table.id).collect::<Vec<_>>() {
+            make_due(state, stamp, id);
+        }
+    }
+}
+
+/// After a first publication, the table may lack the masks of a version that came during its commit. It may also have them,
+/// while the files of an earlier copy do not.
+pub(super) fn published(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+    let Some(table) = state.migration(id).filter(|_| stamp.format >= Format::LATE_MASKS) else { return };
+    let has_masks = || {
+        let policy = state.record_of(table).and_then(|record| read(&record.policy.document));
+        policy.is_some_and(|policy| !policy.spec.schema_of(&table.dataset).mask.is_empty())
+    };
+    if table.mask_status.is_some() || state.earlier_copies(table).next().is_some() && has_masks() {
+        // The end of the collection opens the round, so that the entry of a publication does nothing else.
+        state.change(id, stamp, |migration| {
+            migration.uncollected = true;
+            None
+        });
+        make_due(state, stamp, id);
+    }
+}
+
+fn read(document: &str) -> Option<Policy> {
+    serde_json::from_str(document).ok()
+}
+
+fn make_due(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+    state.change(id, stamp, |migration| {
+        migration.mask_status = Some(MaskStatus::Due);
+        None
+    });
+    rounds::open_if_requested(state, stamp, id);
+}
+
+/// Begins the task if it is due, and the table is free for it.
+pub(super) fn begin_if_due(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+    let is_free = |table: &Migration| table.is_published() && table.task().is_none() && !state.is_frozen(table);
+    if state.migration(id).is_some_and(|table| table.mask_status == Some(MaskStatus::Due) && is_free(table)) {
+        state.change(id, stamp, |migration| {
+            migration.mask_status = Some(MaskStatus::Begun);
+            tasks::begin(migration, stamp, Task::Mask);
+            None
+        });
+    }
+}
+
+impl State {
+    /// The migrations that have written files for this table's source or target, and were rolled back or cancelled.
+    pub fn earlier_copies<'a>(&'a self, table: &'a Migration) -> impl Iterator<Item = &'a Migration> {
+        self.named(&table.dataset).filter(move |other| {
+            let has_same_target =
+                (&other.target_connection, &other.target) == (&table.target_connection, &table.target);
+            other.dataset == table.dataset
+                && (other.policy == table.policy || has_same_target)
+                && other.phase.is_abandoned()
+                && (other.first_intent().is_some() || other.batch_counts().0 > 0)
+                && !other.is_change()
+                && !other.compares
+        })
+    }
+}

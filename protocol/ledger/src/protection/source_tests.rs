@@ -1,0 +1,300 @@
+use skein_model::hash::Hash256;
+use skein_model::ids::{MigrationId, SessionNo, TableName};
+use skein_model::problem::Code;
+use skein_policy::Policy;
+use skein_wire::Format;
+
+use super::{SourceReader, SourceTable, SourceUse};
+use crate::entry::{Answer, AppliedPolicy, Entry, FoundSources, PlanSummary, Request, RulesApproval};
+use crate::members::Seat;
+use crate::migration::Phase;
+use crate::scenario::{NODE, Scenario, opened};
+
+const MASK: &str = "schema: { mask: [{ column: email, with: keepLast, last: 4 }] }";
+const PEOPLE: &str = "s3:old/d/t/";
+
+fn policy(name: &str, team: &str, rules: &str) -> Policy {
+    let approval = if rules.contains("approval:") { "" } else { "approval: { required: false }," };
+    let text = format!(
+        "{{ apiVersion: skein/v1, kind: MigrationPolicy, metadata: {{ name: {name}, owner: {team} }}, spec: {{ \
+         source: {{ connection: legacy, include: ['d.*'] }}, target: {{ connection: lake }}, {approval} {rules} }} }}"
+    );
+    skein_policy::parse(&text).unwrap_or_else(|errors| panic!("{text}: {errors:?}"))
+}
+
+fn source(policy: &Policy, tables: &[(&str, &str)]) -> SourceUse {
+    let table = |(name, location): &(&str, &str)| SourceTable {
+        connection: "legacy".into(),
+        dataset: TableName::new("d", *name),
+        location: Some((*location).to_owned()),
+    };
+    let tables = tables.iter().map(table).collect();
+    SourceUse::new(policy, &TableName::new("d", "t"), tables, Some(&["id", "email", "city"]))
+}
+
+struct Lake(Scenario);
+
+impl Lake {
+    fn new() -> Self {
+        let mut scenario = Scenario::default();
+        scenario.state.raised_to = Some(Format::NEWEST);
+        scenario.fact(opened(1));
+        Self(scenario)
+    }
+
+    fn apply(&mut self, policy: &Policy) -> MigrationId {
+        let name = &policy.metadata.name;
+        let datasets = vec![(TableName::new("d", "t"), TableName::new(name.0.as_str(), "t"))];
+        let applied = AppliedPolicy::of(policy, 1 << 20, datasets).unwrap();
+        self.0.policy(&name.0, &["t"], |one| *one = applied);
+        self.0.state.migrations_of_policy(name).last().unwrap().id
+    }
+
+    fn plan(&mut self, id: MigrationId, source: Option<SourceUse>, rules: Option<RulesApproval>) {
+        let fence = self.0.fence(id);
+        self.0.fact(Entry::PreparationStarted(vec![fence]));
+        let plan = PlanSummary {
+            hash: Hash256::of(&self.0.entries.to_le_bytes()),
+            strategy: "copy".to_owned(),
+            batches: vec![1],
+            rows: None,
+            bytes: 0,
+            seconds: 1,
+            files: 1,
+            notes: 0,
+            rules: rules.map(Box::new),
+            without_rounds: None,
+            is_change: false,
+            spark: None,
+            is_inference: false,
+            window: None,
+            source: source.map(Box::new),
+        };
+        self.0.fact(Entry::Planned { fence, plan, kept: Vec::new() });
+    }
+
+    fn submit_over(&mut self, name: &str, team: &str, rules: &str, tables: &[(&str, &str)]) -> MigrationId {
+        let policy = policy(name, team, rules);
+        let id = self.apply(&policy);
+        self.plan(id, Some(source(&policy, tables)), None);
+        id
+    }
+
+    fn submit(&mut self, name: &str, team: &str, rules: &str) -> MigrationId {
+        self.submit_over(name, team, rules, &[("t", PEOPLE)])
+    }
+
+    fn publish(&mut self, id: MigrationId) {
+        let started = self.0.start(id, 0);
+        self.0.finish(id, started);
+        let metadata_location = self.0.intend(id).metadata_location;
+        self.0.fact(Entry::Committed { fence: self.0.fence(id), metadata_location });
+    }
+
+    /// Plans a sync of a published table under `policy`, in place of its open round.
+    fn sync(&mut self, id: MigrationId, policy: &Policy, are_new: bool) {
+        if self.0.migration(id).round().is_some() {
+            self.0.request(id, Request::Pause);
+            self.0.request(id, Request::Cancel);
+        }
+        self.0.fact(Entry::SyncRequested { migrations: vec![id] });
+        let source = source(policy, &[("t", PEOPLE)]);
+        let rules = RulesApproval { key: source.key, are_new, question: None };
+        self.plan(id, Some(source), Some(rules));
+    }
+
+    fn decide(&mut self, id: MigrationId, actor: &str, teams: &[&str], approve: bool) -> Answer {
+        let items = vec![(id, self.0.migration(id).plan_hash().unwrap())];
+        let teams = teams.iter().map(|team| (*team).to_owned()).collect();
+        let reason = String::new();
+        let entry =
+            if approve { Entry::Approved { items, reason, teams } } else { Entry::Rejected { items, reason, teams } };
+        self.0.apply_as(actor, entry)
+    }
+
+    fn approve(&mut self, id: MigrationId, team: &str) {
+        assert_eq!(self.decide(id, &format!("approver of {team}"), &[team], true), Answer::Applied);
+    }
+
+    fn awaited(&self, id: MigrationId) -> Vec<&str> {
+        self.0.migration(id).open_review().iter().flat_map(|review| review.awaited.keys()).map(String::as_str).collect()
+    }
+
+    fn step(&self, id: MigrationId) -> Phase {
+        self.0.migration(id).step()
+    }
+}
+
+fn is_forbidden(answer: &Answer) -> bool {
+    matches!(answer, Answer::Refused(problem) if problem.code == Code::Forbidden)
+}
+
+#[test]
+fn a_mask_protects_its_source_under_every_name_and_outlives_its_migration() {
+    let mut lake = Lake::new();
+    let masked = lake.submit("p", "a", MASK);
+    assert_eq!(lake.step(masked), Phase::Ready);
+    lake.0.request(masked, Request::Cancel);
+    let cases: [(&[(&str, &str)], bool); 6] = [
+        (&[("t", "s3:moved/t/")], true),
+        (&[("alias", PEOPLE)], true),
+        (&[("day", "s3:old/d/t/dt=1/")], true),
+        (&[("all", "s3:old/d/")], true),
+        (&[("other", "s3:old/d/t2/"), ("alias", PEOPLE)], true),
+        (&[("other", "s3:old/d/t2/")], false),
+    ];
+    for (number, (tables, waits)) in cases.into_iter().enumerate() {
+        let id = lake.submit_over(&format!("q{number}"), "b", "", tables);
+        assert_eq!(lake.awaited(id), if waits { vec!["a"] } else { Vec::new() }, "{tables:?}");
+    }
+}
+
+#[test]
+fn a_plan_needs_its_own_approval_and_the_protecting_teams_in_any_order() {
+    for order in [["a", "b"], ["b", "a"]] {
+        let mut lake = Lake::new();
+        lake.submit("p", "a", MASK);
+        let id = lake.submit("q", "b", "approval: { by: any }");
+        lake.approve(id, order[0]);
+        assert_eq!(lake.step(id), Phase::Approval);
+        assert!(is_forbidden(&lake.decide(id, "a colleague", &[order[0]], true)), "{order:?}");
+        lake.approve(id, order[1]);
+        assert_eq!(lake.step(id), Phase::Ready);
+    }
+}
+
+#[test]
+fn the_protecting_policys_rule_for_approvals_binds_other_readers() {
+    let mut lake = Lake::new();
+    let masked = lake.submit("p", "a", &format!("{MASK}, approval: {{ count: 2, notBySubmitter: true }}"));
+    lake.decide(masked, "ann", &[], true);
+    lake.decide(masked, "bo", &[], true);
+    let id = lake.submit("q", "a", "");
+    assert!(is_forbidden(&lake.decide(id, "test", &["a"], true)), "its author");
+    assert!(is_forbidden(&lake.decide(id, "ann", &[], true)), "the node has not checked her team");
+    lake.decide(id, "ann", &["a"], true);
+    assert!(is_forbidden(&lake.decide(id, "ann", &["a"], true)));
+    assert_eq!(lake.step(id), Phase::Approval);
+    lake.decide(id, "bo", &["a"], true);
+    assert_eq!(lake.step(id), Phase::Ready);
+}
+
+#[test]
+fn a_second_team_that_masks_a_source_neither_takes_it_over_nor_locks_the_first_out() {
+    let mut lake = Lake::new();
+    let first = lake.submit("p", "a", MASK);
+    lake.publish(first);
+    let second = lake.submit("q", "b", "schema: { mask: [{ column: city, with: redact }] }");
+    lake.approve(second, "a");
+    lake.sync(first, &policy("p", "a", MASK), false);
+    assert_eq!(lake.step(first), Phase::Ready);
+    for (name, team, awaited) in [("r", "a", vec!["a"]), ("s", "b", vec!["a", "b"]), ("u", "c", vec!["a"])] {
+        let id = lake.submit(name, team, "");
+        assert_eq!(lake.awaited(id), awaited, "team {team}");
+    }
+}
+
+#[test]
+fn the_protecting_policy_is_asked_only_if_it_reveals_more() {
+    for (rules, waits) in [
+        (MASK.to_owned(), false),
+        (format!("{MASK}, filter: id > 0"), false),
+        (format!("{MASK}, validate: {{ rows: [{{ sql: length(email) > 0 }}] }}"), false),
+        (MASK.replace('4', "2"), false),
+        ("schema: { drop: [email] }".to_owned(), false),
+        (MASK.replace('4', "9"), true),
+        (format!("{MASK}, filter: email > 'm'"), true),
+        (MASK.replace("schema: {", "schema: { compute: [{ name: login, sql: reverse(email) }],"), true),
+        (String::new(), true),
+    ] {
+        let mut lake = Lake::new();
+        let id = lake.submit("p", "a", MASK);
+        lake.publish(id);
+        lake.sync(id, &policy("p", "a", &rules), true);
+        assert_eq!(lake.step(id) == Phase::Approval, waits, "{rules}");
+    }
+}
+
+#[test]
+fn a_new_mask_stops_running_readers_and_an_approval_lasts_while_their_rules_do() {
+    let mut lake = Lake::new();
+    let follower = lake.submit("q", "b", "");
+    lake.publish(follower);
+    let running = lake.submit("r", "b", "");
+    lake.0.start(running, 0);
+    let paused = lake.submit("s", "b", "");
+    lake.0.request(paused, Request::Pause);
+    lake.submit("p", "a", MASK);
+    assert_eq!(lake.awaited(running), ["a"]);
+    assert_eq!(lake.0.migration(running).running(), 0);
+    lake.0.request(paused, Request::Resume);
+    assert_eq!(lake.awaited(paused), ["a"]);
+
+    let clear = policy("q", "b", "");
+    lake.sync(follower, &clear, false);
+    assert_eq!(lake.awaited(follower), ["a"]);
+    lake.approve(follower, "a");
+    lake.sync(follower, &clear, false);
+    assert_eq!(lake.step(follower), Phase::Ready);
+    lake.sync(follower, &policy("q", "b", "filter: id > 0"), true);
+    assert_eq!(lake.awaited(follower), ["a"]);
+}
+
+#[test]
+fn a_rejected_plan_needs_an_approver_under_any_name() {
+    let mut lake = Lake::new();
+    let rejected = lake.submit("p", "a", "approval: {}");
+    lake.decide(rejected, "ann", &[], false);
+    for (name, team) in [("q", "a"), ("r", "b")] {
+        let id = lake.submit(name, team, "");
+        assert_eq!(lake.awaited(id), ["a"]);
+        assert!(lake.0.migration(id).question().unwrap().contains("team a has rejected a plan for d.t"));
+    }
+}
+
+#[test]
+fn a_draft_may_not_test_a_hidden_column_for_values() {
+    let mut lake = Lake::new();
+    lake.submit("p", "a", MASK);
+    for (rules, is_probed) in [
+        ("filter: city = 'Oslo'", false),
+        ("filter: email LIKE 'a%'", true),
+        ("schema: { rename: [{ from: email, to: e }] }, validate: { rows: [{ sql: e > 'm' }] }", true),
+        ("clean: [{ keepOne: { key: [city], orderBy: [{ column: email }] } }]", true),
+    ] {
+        let draft = policy("q", "b", rules);
+        let source = source(&draft, &[("t", PEOPLE)]);
+        let reader = SourceReader { policy: &draft.metadata.name, team: "b", source: &source, migration: None };
+        let restrictions = lake.0.state.restrictions(reader);
+        assert_eq!(restrictions[0].exposed[0].path, "email");
+        assert_eq!(restrictions[0].is_probed, is_probed, "{rules}");
+    }
+}
+
+#[test]
+fn an_upgrade_asks_for_the_sources_of_masked_tables_and_of_open_plans() {
+    let mut lake = Lake::new();
+    lake.0.state.raised_to = Some(Format::POLICY_VERSIONS);
+    let policies = [policy("p", "a", MASK), policy("q", "b", ""), policy("r", "b", "")];
+    let ids = policies.each_ref().map(|policy| lake.apply(policy));
+    ids.iter().for_each(|id| lake.plan(*id, None, None));
+    let [masked, open, published] = ids;
+    lake.publish(masked);
+    lake.publish(published);
+    assert!(lake.0.state.protections().unread().is_empty());
+
+    let mut seat = lake.0.state.member(NODE).unwrap().seat.clone();
+    seat.version = Seat::version_of("0.7.0", Format::NEWEST);
+    lake.0.fact(Entry::SessionOpened { node: NODE, session: SessionNo(2), seat });
+    assert_eq!(lake.0.state.protections().unread(), &[masked, open].into());
+    let found = |(id, policy): (MigrationId, &Policy)| FoundSources {
+        migration: id,
+        version: lake.0.state.policies()[&policy.metadata.name].policy.hash,
+        in_force: Some(source(policy, &[("t", PEOPLE)])),
+        planned: Some(source(policy, &[("t", PEOPLE)])),
+    };
+    let found = [(open, &policies[1]), (masked, &policies[0])].map(found).to_vec();
+    lake.0.fact(Entry::SourcesFound(found));
+    assert!(lake.0.state.protections().unread().is_empty());
+    assert_eq!(lake.awaited(open), ["a"]);
+}

@@ -1,0 +1,136 @@
+//! A mask that is approved after publication leaves no clear value in the target, and deletes no file that is needed.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use skein_tests::{Cli, World, contents, policy};
+
+use super::rows;
+
+const MASK: &str = "schema: { mask: [{ column: ssn, with: redact }] }";
+/// Every row of every snapshot.
+const TIME_TRAVEL: &str =
+    "[table.scan(snapshot_id=one.snapshot_id).to_arrow().to_pylist() for one in table.snapshots()]";
+
+fn people(ids: &str) -> String {
+    format!("SELECT i AS id, 'secret-' || i AS ssn FROM range({ids}) t(i)")
+}
+
+/// Applies a new version of the policy `crm`, approves it, and expects this exit code of `wait`.
+#[track_caller]
+fn approve_and_wait(cli: &Cli, document: &str, code: i32) {
+    cli.apply(document);
+    cli.run(&["approve", "--policy", "crm", "--yes"]).ended_with(0);
+    cli.run(&["wait", "crm"]).ended_with(code);
+}
+
+/// Asserts that no snapshot has a clear value, and that the table's folder has only the data files and manifests that it lists.
+#[track_caller]
+fn assert_purged(world: &World, table: &str) {
+    let history = world.outside(&["eval", table, TIME_TRAVEL]).to_string();
+    assert!(!history.contains("secret-"), "{history}");
+    let described = &world.tables()[table];
+    let metadata = PathBuf::from(described["metadata"].as_str().expect("it has a metadata file"));
+    let listed = described["files"].as_array().expect("it lists files").iter();
+    let mut listed: BTreeSet<PathBuf> = listed.filter_map(|file| file.as_str()).map(PathBuf::from).collect();
+    listed.remove(&metadata);
+    let mut stored = contents(metadata.ancestors().nth(2).expect("it is in the table's folder"));
+    for (path, bytes) in &stored {
+        assert!(!String::from_utf8_lossy(bytes).contains("secret-"), "{}", path.display());
+    }
+    stored.retain(|path, _| path.extension().is_some_and(|kind| kind == "parquet" || kind == "avro"));
+    assert_eq!(BTreeSet::from_iter(stored.into_keys()), listed);
+}
+
+#[test]
+fn an_approved_mask_rewrites_every_table_and_removes_only_skeins_clear_history() {
+    let tables = ["plain", "tagged", "compacted", "held", "shrunk"];
+    let world = World::empty();
+    for table in tables {
+        let day = |number: u8| format!("crm.db/{table}/day={number}/a");
+        world.write(&[(&day(1), &people("0, 5")), (&day(2), &people("5, 10"))]);
+    }
+    let node = world.start();
+    let cli = &node.cli;
+    let rules = "approval: { maxRemovedPercent: 100 }\nrejects: { maxPercent: 50 }\n\
+                 validate: { rows: [{ name: known, sql: id <> 3 }] }";
+    cli.migrate(&policy("crm", "crm.*", rules));
+
+    world.write(&[("crm.db/plain/day=2/a", &people("5, 12"))]);
+    world.outside(&["compact", "crm.compacted"]);
+    cli.run(&["sync", "crm.plain", "crm.compacted", "--wait"]).ended_with(0);
+    let tag = "table.manage_snapshots().create_tag(table.current_snapshot().snapshot_id, 'audit').commit()";
+    world.outside(&["eval", "crm.tagged", tag]);
+    world.write(&[("crm.db/held/day=2/a", &people("5, 11"))]);
+    cli.run(&["sync", "crm.held", "--wait"]).ended_with(0);
+    cli.run(&["rollback", "crm.held", "--round", "1", "--yes"]).ended_with(0);
+    std::fs::remove_dir_all(world.warehouse().join("crm.db/shrunk/day=2")).expect("it can be removed");
+    let source = contents(&world.warehouse());
+
+    let masked = policy("crm", "crm.*", &format!("{rules}\n{MASK}"));
+    let plan = cli.run_with(&["plan", "-"], &masked).ended_with(2).stdout;
+    assert!(plan.split_whitespace().collect::<Vec<_>>().join(" ").contains("expires its earlier snapshots"), "{plan}");
+    approve_and_wait(cli, &masked, 3);
+
+    cli.expect("crm.plain", "committed", "");
+    assert_eq!(rows(&world, "crm.plain").len(), 11);
+    assert_purged(&world, "crm.plain");
+    assert_purged(&world, "crm.plain_rejects");
+    let refused = cli.run(&["rollback", "crm.plain", "--round", "1", "--yes"]);
+    assert!((refused.stdout + &refused.stderr).contains("masked the table"));
+
+    // Rows that only the table still has are not destroyed without a person.
+    cli.expect("crm.shrunk", "approval", "");
+    assert_eq!(rows(&world, "crm.shrunk").len(), 9);
+    cli.approve("crm.shrunk");
+    cli.expect("crm.held", "paused", "LAGGING");
+    cli.act("resume", "crm.held");
+
+    cli.expect("crm.tagged", "paused", "CLEAR_VALUES_REMAIN");
+    assert!(cli.show("crm.tagged")["problem"]["why"].to_string().contains("audit"));
+    assert!(world.outside(&["eval", "crm.tagged", TIME_TRAVEL]).to_string().contains("secret-"));
+    world.outside(&["eval", "crm.tagged", "table.manage_snapshots().remove_tag('audit').commit()"]);
+    cli.act("resume", "crm.tagged");
+
+    // The other writer's snapshot stays readable, and so do its files after an expiry that deletes none.
+    cli.expect("crm.compacted", "paused", "CLEAR_VALUES_REMAIN");
+    assert!(world.outside(&["eval", "crm.compacted", TIME_TRAVEL]).to_string().contains("secret-"));
+    let expire =
+        "table.maintenance.expire_snapshots().by_ids([one.snapshot_id for one in table.snapshots()[:-1]]).commit()";
+    world.outside(&["eval", "crm.compacted", expire]);
+    cli.act("resume", "crm.compacted");
+    cli.run(&["wait", "crm"]).ended_with(3);
+    assert!(cli.show("crm.compacted")["problem"]["why"].to_string().contains("another writer has left files"));
+    for path in contents(&world.lake()).into_keys() {
+        if path.to_string_lossy().contains("compacted/data/day=") {
+            std::fs::remove_file(path).expect("it can be removed");
+        }
+    }
+    cli.act("resume", "crm.compacted");
+
+    cli.run(&["wait", "crm"]).ended_with(0);
+    for table in ["crm.tagged", "crm.held", "crm.shrunk"] {
+        assert_purged(&world, table);
+    }
+    assert!(!world.outside(&["eval", "crm.compacted", TIME_TRAVEL]).to_string().contains("secret-"));
+    assert_eq!(contents(&world.warehouse()), source);
+    cli.run(&["verify", "crm.plain"]).ended_with(0);
+    cli.run(&["rollback", "crm.plain", "--yes"]).ended_with(0);
+    cli.expect("crm.plain", "rolled_back", "");
+}
+
+#[test]
+fn a_stronger_mask_purges_an_adopted_table_again_and_its_source_stays() {
+    let world = World::with(&[("crm.db/people/a.parquet", &people("100, 105"))]);
+    let source = contents(&world.warehouse());
+    let node = world.start();
+    let cli = &node.cli;
+    cli.migrate(&policy("crm", "crm.people", "strategy: adopt"));
+    for (mask, value) in [("keepLast, last: 3", "*******100"), ("redact", "***")] {
+        approve_and_wait(cli, &policy("crm", "crm.people", &MASK.replace("redact", mask)), 0);
+        assert_eq!(rows(&world, "crm.people")[0][1], value);
+        assert_eq!(world.tables()["crm.people"]["snapshots"], 1);
+        assert_purged(&world, "crm.people");
+    }
+    assert_eq!(contents(&world.warehouse()), source);
+}
