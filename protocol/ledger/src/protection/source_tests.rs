@@ -253,6 +253,20 @@ fn a_rejected_plan_needs_an_approver_under_any_name() {
 }
 
 #[test]
+fn a_rejected_version_protects_the_table_that_it_would_have_added() {
+    let mut lake = Lake::new();
+    let first = lake.submit("p", "a", "approval: {}");
+    lake.decide(first, "ann", &[], true);
+    let datasets = ["t", "new"].map(|table| (TableName::new("d", table), TableName::new("p", table))).to_vec();
+    let wider = AppliedPolicy::of(&policy("p", "a", "approval: {}, rejects: { maxPercent: 1 }"), 1 << 20, datasets);
+    lake.0.policy("p", &[], |one| *one = wider.unwrap());
+    let generation = lake.0.generation("p");
+    lake.0.fact(Entry::VersionDecided { policy: "p".into(), generation, approve: false, reason: String::new() });
+    let id = lake.submit_over("q", "a", "", &[("new", "s3:old/d/new/")]);
+    assert_eq!(lake.awaited(id), ["a"]);
+}
+
+#[test]
 fn a_draft_may_not_test_a_hidden_column_for_values() {
     let mut lake = Lake::new();
     lake.submit("p", "a", MASK);
