@@ -1,5 +1,6 @@
 """The catalog as pyiceberg sees it: the independent reader, and the commits of other writers."""
 
+import re
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -69,6 +70,15 @@ class Lake:
                 self.record_files(table, snapshot)
         # Adopted files are outside of the lake, where the source's writers delete them.
         return sorted(path for path in self.published - self.deleted if self.folder in path.parents and not path.exists())
+
+    def has_only_skeins_files(self) -> bool:
+        """Whether no other writer has left a data file in the lake."""
+        names = [path.name for path in self.published if self.folder in path.parents and path.suffix == ".parquet"]
+        return all(re.fullmatch(r"\d+-\d+\.\d+-\d+-\d+\.parquet", name) for name in names)
+
+    def forget_history(self) -> None:
+        """After a new mask, only the files of the remaining snapshots must stay."""
+        self.published.clear()
 
     def record_files(self, table: Any, snapshot: Any) -> None:
         if local_path(snapshot.manifest_list) in self.published:

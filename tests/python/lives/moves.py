@@ -280,11 +280,29 @@ def add_rule(life: Life) -> None:
         return
     release_whole_table(life)
     name = life.random.choice(names)
+    if name == "mask":
+        add_mask(life)
+        return
     life.note(f"new rule: {name}")
     if life.random.random() < 0.5:
         change_source(life)
     life.apply(replace(life.policy, rules=life.policy.rules | {name}))
     life.sync()
+
+
+def add_mask(life: Life) -> None:
+    """The mask needs no sync, and removes the history. The model has no pause for the clear files of other writers."""
+    life.sync()
+    life.require_all_files()
+    if not life.lake.has_only_skeins_files() or life.model.held:
+        return
+    life.note("new rule: mask")
+    life.apply(replace(life.policy, rules=life.policy.rules | {"mask"}))
+    life.require_running(life.settle(may_ask=True))
+    life.lake.forget_history()
+    life.judge([life.model.after_round(life.policy, life.source)])
+    life.last_round = None
+    require(len(life.lake.snapshots()) <= 1, "the table keeps snapshots from before its mask")
 
 
 def join_table(life: Life) -> None:

@@ -71,9 +71,11 @@ pub(crate) async fn clear_copies(
     for earlier in core.ledger.read(|state| state.earlier_copies(migration).cloned().collect::<Vec<_>>()) {
         let Some(first) = earlier.first_plan() else { continue };
         let first: Plan = core.document("the plan", first.hash).await?;
-        if !newly_masked(policy, &first, rules).is_empty() {
-            let plan = rules_in_force(core, &earlier, first).await?.plan;
-            copies.push((earlier, plan));
+        let last = rules_in_force(core, &earlier, first.clone()).await?.plan;
+        let is_purged = earlier.masking_round().is_some() && earlier.mask_status.is_none();
+        let is_clear = |plan: &Plan| !newly_masked(policy, plan, rules).is_empty();
+        if is_clear(&last) || !is_purged && is_clear(&first) {
+            copies.push((earlier, last));
         }
     }
     Ok(copies)
