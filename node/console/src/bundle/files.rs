@@ -6,9 +6,11 @@
 use std::collections::BTreeSet;
 
 use axum::BoxError;
-use skein_decisions::lifecycle::RoundRecord;
+use skein_decisions::lifecycle::{FirstRecord, RoundRecord};
 use skein_ledger::Migration;
+use skein_model::data_plane::StagedRound;
 use skein_model::hash::Hash256;
+use skein_model::lifecycle::TargetVersion;
 use skein_model::pages::{self, PageRef};
 use skein_model::plan::Plan;
 use skein_node_api::disclosure::Disclosure;
@@ -97,7 +99,7 @@ pub(super) async fn of(
                 gathered.add("target.sql", format!("SELECT '{folder} ' || count(*) FROM {scan};\n"));
                 gathered.add("target.expected", format!("{folder} {rows}\n"));
             }
-            Err(why) => gathered.miss("target.sql", &why),
+            Err(why) => gathered.miss("target.sql", &why.to_string()),
         }
     }
     match report(core, caller, migration).await {
@@ -113,21 +115,30 @@ pub(super) async fn of(
 }
 
 /// DuckDB's scan of a published table as Skein last left it, and the rows that it has. The error says why there is none.
-async fn target_query(core: &Core, migration: &Migration) -> Result<(String, u64), String> {
-    let first = &migration.first_intent().ok_or("the table has no intent")?.table;
+async fn target_query(core: &Core, migration: &Migration) -> Result<(String, u64), BoxError> {
+    let first = migration.first_intent().ok_or("the table has no intent")?;
     let scan = |location: &str, more: &str| format!("iceberg_scan('{}'{more})", duckdb_path(location));
-    let Some(table) = migration.following.as_ref().and_then(|following| following.table) else {
-        if migration.is_change() {
-            return Err("the table existed before, and its rows are first counted by a round".to_owned());
+    let (version, rows) = match migration.following.as_ref().and_then(|following| following.table) {
+        Some(table) => (table.version, table.rows),
+        None if migration.is_change() => {
+            let record: FirstRecord = core.document("the evidence", first.evidence).await?;
+            record.staged.as_ref().and_then(table_after).ok_or("the rows of the existing table were not counted")?
         }
-        return Ok((scan(&first.metadata_location, ""), first.rows));
+        None => return Ok((scan(&first.table.metadata_location, ""), first.table.rows)),
     };
-    let head = present_head(core, migration).await.map_err(|failure| failure.problem.brief())?;
-    let head = head.filter(|head| head.uuid == first.uuid).ok_or("the catalog no longer has the table")?;
+    let head = present_head(core, migration).await.map_err(|failure| failure.problem)?;
+    let head = head.filter(|head| head.uuid == first.table.uuid).ok_or("the catalog no longer has the table")?;
     // Others may have committed since, as the writers do after a cut-over.
-    let snapshot = table.version.snapshot.filter(|id| Some(*id) != head.version.snapshot);
+    let snapshot = version.snapshot.filter(|id| Some(*id) != head.version.snapshot);
     let snapshot = snapshot.map(|id| format!(", snapshot_from_id = {id}")).unwrap_or_default();
-    Ok((scan(&head.metadata_location, &snapshot), table.rows))
+    Ok((scan(&head.metadata_location, &snapshot), rows))
+}
+
+/// The version and the rows of a table that existed, after a commit. The snapshot's total includes rows that delete files remove.
+fn table_after(staged: &StagedRound) -> Option<(TargetVersion, u64)> {
+    let mut summaries = staged.updates.iter().map(|update| &update["snapshot"]["summary"]);
+    let summary = summaries.rfind(|summary| summary["total-delete-files"] == "0")?;
+    Some((staged.version, summary["total-records"].as_str()?.parse().ok()?))
 }
 
 /// The pages that the packed documents name. A plan's pages can be gigabytes, so they are read and packed one by one.

@@ -79,9 +79,13 @@ struct Contents {
 
 impl Contents {
     fn new(name: String, record: &PolicyRecord, migrations: Vec<Migration>) -> Self {
-        let happened =
-            migrations.iter().flat_map(|one| one.history.last().map(|item| item.at_millis).max(Some(one.changed_at)));
-        let latest = happened.max().unwrap_or_default().max(record.applied_at);
+        let mut latest = record.applied_at;
+        for one in &migrations {
+            // A routine round leaves no line in the history.
+            let round = one.following.as_ref().and_then(|following| following.table).map(|table| table.at_millis);
+            let line = one.history.last().map(|item| item.at_millis);
+            latest = latest.max(one.changed_at).max(round.max(line).unwrap_or_default());
+        }
         // It was made by a serializer; if it has no YAML form, it is given as it is.
         let document = serde_json::from_str::<serde_json::Value>(&record.policy.document).ok();
         let document = document.and_then(|document| serde_yaml_ng::to_string(&document).ok());

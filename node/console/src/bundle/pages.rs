@@ -51,7 +51,6 @@ fn one(report: &Report, rounds: &[RoundRow]) -> Markup {
                 Some((plan, by, at)) => { "plan " code { (plan) } " by " (by) ", " (time(*at)) }
                 None => { "the policy requires no approval, or none was given yet" }
             } }),
-            ("Published as", html! { @match &detail.metadata_location { Some(location) => code { (location) } None => { "–" } } }),
             ("Strategy", html! { (report.strategy) }),
         ]))
         @if let Some(problem) = &detail.problem { (explained(problem)) }

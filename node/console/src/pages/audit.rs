@@ -81,7 +81,7 @@ fn search(filter: &AuditFilter) -> Markup {
     let chosen = action.as_deref().unwrap_or_default();
     html! {
         form.filter method="get" action=(PLACE) role="search" {
-            div { label for="text" { "Table, node, subject or reason" } input #text type="search" name="text" value=[text.as_deref()]; }
+            div { label for="text" { "Subject or reason" } input #text type="search" name="text" value=[text.as_deref()]; }
             (search_field("Who", "actor", actor.as_deref()))
             div {
                 label for="action" { "What" }

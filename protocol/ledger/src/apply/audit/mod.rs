@@ -148,7 +148,7 @@ pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, proposal: &Proposal<Ent
 fn changes<'a>(state: &State, stamp: Stamp<'_>, entry: &'a Entry, answer: &Answer) -> (Vec<Change>, &'a str) {
     let of_all = |action, ids: &[MigrationId]| of_migrations(state, action, ids.iter().copied(), answer);
     let (change, reason) = match entry {
-        Entry::PolicyApplied { policy, reason, .. } => (of_policy(state, &policy.name, answer), reason.as_str()),
+        Entry::PolicyApplied { policy, reason, .. } => (of_policy(state, stamp, &policy.name, answer), reason.as_str()),
         Entry::Approved { items, reason, .. } => {
             return (of_migrations(state, Action::PlansApproved, items.iter().map(|item| item.0), answer), reason);
         }
@@ -158,10 +158,7 @@ fn changes<'a>(state: &State, stamp: Stamp<'_>, entry: &'a Entry, answer: &Answe
         Entry::VersionDecided { policy, generation, approve, reason } => {
             let action = if *approve { Action::PlansApproved } else { Action::PlansRejected };
             let subject = format!("policy {policy}, generation {generation}");
-            // The decision itself may have ended some migrations.
-            let is_concerned = |one: &&Migration| !state.is_superseded(one) || one.changed_at == stamp.at_millis;
-            let concerned = state.migrations_of_policy(policy).filter(is_concerned);
-            (Change::in_policy(action, policy, subject).with_tables(concerned), reason.as_str())
+            (of_version(state, stamp, action, policy, subject), reason.as_str())
         }
         Entry::RowsRead { policy, subject } => {
             (Change { policy: policy.clone(), ..Change::of(Action::RowsRead, subject) }, "")
@@ -339,9 +336,9 @@ fn asked(request: Request) -> Action {
     }
 }
 
-fn of_policy(state: &State, name: &PolicyName, answer: &Answer) -> Change {
+fn of_policy(state: &State, stamp: Stamp<'_>, name: &PolicyName, answer: &Answer) -> Change {
     let mut subject = format!("policy {name}");
-    let mut ids = Vec::new();
+    let mut migrations = 0;
     if let Answer::PolicyApplied { generation, created, superseded, kept } = answer {
         subject += &format!(", generation {generation}: {} new", created.len());
         for (count, what) in [(superseded.len(), "superseded"), (kept.len(), "kept")] {
@@ -349,14 +346,24 @@ fn of_policy(state: &State, name: &PolicyName, answer: &Answer) -> Change {
                 subject += &format!(", {count} {what}");
             }
         }
-        ids.extend(created.iter().chain(superseded).chain(kept));
+        migrations = created.len() + superseded.len() + kept.len();
     }
     if let Some(record) = state.policies.get(name).filter(|record| record.pending().is_some()) {
         let keys: Vec<String> = record.pending_changes().into_iter().map(|change| change.path).collect();
         subject += &format!("; awaits approval of {}", shown::shortened(&keys.join(", "), 400));
     }
-    let change = Change { migrations: ids.len(), ..Change::in_policy(Action::PolicyApplied, name, subject) };
-    change.with_tables(ids.into_iter().filter_map(|id| state.migrations.get(id)))
+    Change { migrations, ..of_version(state, stamp, Action::PolicyApplied, name, subject) }
+}
+
+/// A version concerns the policy's tables, those whose migrations it has just ended, and those that it only proposes.
+fn of_version(state: &State, stamp: Stamp<'_>, action: Action, name: &PolicyName, subject: String) -> Change {
+    let is_concerned = |one: &&Migration| !state.is_superseded(one) || one.changed_at == stamp.at_millis;
+    let mut change =
+        Change::in_policy(action, name, subject).with_tables(state.migrations_of_policy(name).filter(is_concerned));
+    if let Some(proposed) = state.policies.get(name).and_then(|record| record.proposed.as_ref()) {
+        change.tables.extend(proposed.policy.datasets.iter().map(|(dataset, _)| dataset.to_string()));
+    }
+    change
 }
 
 /// A team sees only the records of its own policies, so it gets one of its own when another team's policy targets its tables.
