@@ -1,5 +1,8 @@
 // Two people edit one policy at once, and neither loses a draft or undoes the other's change.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { request } from 'node:https';
 import { test } from 'node:test';
 
 import { Person, SCREENS } from '../console/browser.js';
@@ -32,6 +35,18 @@ async function beginNew(person, table, name) {
   await person.page.getByLabel('Name of this migration').fill(name);
 }
 
+/** A browser caches no page whose certificate it distrusts, so this passes the node's pages on without one. */
+async function plainProxy(node) {
+  const server = createServer((asked, answer) => {
+    const options = { method: asked.method, headers: asked.headers, rejectUnauthorized: false };
+    const passed = request(node.address + asked.url, options, (got) => got.pipe(answer.writeHead(got.statusCode, got.headers)));
+    asked.pipe(passed.on('error', (error) => answer.destroy(error)));
+    answer.on('close', () => passed.destroy());
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return { address: `http://127.0.0.1:${server.address().port}`, close: () => server.close().closeAllConnections() };
+}
+
 export function editors(shop) {
   const stored = async (name) => (await shop.call('GET', `/v1/policies/${name}`)).document;
   const signIn = async (name, options) => {
@@ -56,6 +71,10 @@ export function editors(shop) {
       await openRules(person);
     }
     await field(bo, 'metadata.description').fill('Our customers');
+    await openPlan(bo);
+    await bo.page.goBack();
+    await until('the draft is back', async () => (await field(bo, 'metadata.description').inputValue()) === 'Our customers');
+    await bo.page.getByRole('heading', { name: 'Change policy customers' }).waitFor();
     await openPlan(bo);
     await field(ann, 'spec.schema.mask[0].column').fill('name');
     await field(ann, 'spec.schema.mask[0].with').selectOption('redact');
@@ -115,8 +134,10 @@ export function editors(shop) {
   });
 
   for (const scripts of [true, false]) {
-    test(`editors keep their drafts when they go back from the plan, ${scripts ? 'with' : 'without'} scripts`, async () => {
-      const ed = await signIn(`ed-${scripts}`, { scripts });
+    test(`editors keep their drafts when they go back from the plan, ${scripts ? 'with' : 'without'} scripts`, async (context) => {
+      const proxy = await plainProxy(shop.nodes[0]);
+      context.after(proxy.close);
+      const ed = await signIn(`ed-${scripts}`, { scripts, node: scripts ? shop.nodes[0] : proxy });
       await beginNew(ed, 'shop.customers', 'kept');
       // The second row is added by a script, so the page never had it when it arrived.
       const columns = scripts ? ['name', 'born'] : ['name'];

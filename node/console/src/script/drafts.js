@@ -1,5 +1,5 @@
-// Keeps the draft of a policy in the browser's history. Back shows a page as it first arrived, without the rules that were typed
-// into it since, so the node is asked for that page again with the fields as they were left.
+// Keeps the draft of a policy in the browser's history. On Back, a browser has at best the page as it first arrived, without the
+// rules that were typed into it since, so the node is asked for that page again with the fields as they were left.
 (() => {
   const sheet = () => document.getElementById("sheet");
 
@@ -17,16 +17,19 @@
     // The person may have signed in again since.
     const csrf = (await load("/console/policies")).querySelector("[name=csrf]");
     if (csrf) body.set("csrf", csrf.value);
-    const restored = (await load(sheet().action, { method: "POST", body })).getElementById("sheet");
-    if (!restored) return;
-    sheet().replaceWith(restored);
-    htmx.process(restored);
+    const page = await load(sheet().action, { method: "POST", body });
+    if (!page.getElementById("sheet")) return;
+    document.title = page.title;
+    document.body.replaceChildren(...page.body.children);
+    htmx.process(document.body);
   }
 
   for (const name of ["submit", "change"]) document.addEventListener(name, keep);
   addEventListener("pageshow", () => {
     const form = sheet();
-    if (!form || !history.state?.draft) return;
+    if (!form) return;
+    // A policy that was only opened is read again, so that a reload shows its newest version.
+    if (!history.state?.draft) return location.search || keep();
     form.inert = true;
     restore(history.state.draft).finally(() => (form.inert = false));
   });

@@ -154,7 +154,7 @@ pub(crate) async fn turn(Visit(api, visitor): Visit, headers: HeaderMap, fields:
     if headers.contains_key("hx-request") {
         return Ok(turn.part(step, &sheet).await.into_response());
     }
-    // Back cannot return to the answer of a form unless the browser may keep it. Sample rows must stay off its disk.
+    // Without scripts, Back needs the browser's own copy of the page. Sample rows must stay off its disk.
     let has_rows = turn.fields.has("look") || turn.fields.has("try");
     let caching = [(CACHE_CONTROL, if has_rows { "no-store" } else { "private, no-cache" })];
     let page = match turn.fields.one("go") {

@@ -250,7 +250,8 @@ pub(super) fn progress(found: &Found, slots: u32) -> Markup {
         (hidden("found", serde_json::to_string(found).unwrap_or_default()))
         (warnings(&found.warnings))
         p role="status" {
-            @if found.is_whole() && found.open == 1 { "The table is planned." }
+            @if found.open == 0 { "No table needs a new plan." }
+            @else if found.is_whole() && found.open == 1 { "The table is planned." }
             @else if found.is_whole() { "All " (number(found.open)) " tables are planned." } @else {
                 progress value=(found.planned()) max=(found.open) aria-label="Planned" {}
                 " " (number(found.planned())) " of " (number(found.open)) " tables are planned. You need not wait for the others."
@@ -302,7 +303,7 @@ pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup, rea
                 button.primary type="submit" name="go" value="submit" { "Submit" }
             }
         }
-        section.card {
+        @if found.open > 0 { section.card {
             h2 { "Plans to review" }
             div.scrolls tabindex="0" role="region" aria-label="Plans" { table {
                 thead { tr { th scope="col" { "Table" } th scope="col" { "Plan" } th scope="col" { "Becomes" } th.number scope="col" { "Source rows" } th.number scope="col" { "Size" } } }
@@ -321,7 +322,7 @@ pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup, rea
                 button type="submit" name="look" value="" hx-post="/console/new" hx-target="#plan" { "Show its plan" }
             }
             div #plan { (plan) }
-        }
+        } }
     }
 }
 

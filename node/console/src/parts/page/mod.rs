@@ -90,7 +90,7 @@ impl ErrorPage {
     /// The problem, and for a stale edit the changes that it lacks. A form with a draft gets the button that merges them.
     pub(crate) fn content(&self) -> Markup {
         let Some(conflict) = &self.conflict else { return explained(&self.problem) };
-        html! { section.card.stack aria-label="Changes since your edit began" {
+        html! { section.card aria-label="Changes since your edit began" {
             (problem_box(&self.problem, conflict.merged.is_none().then_some(&self.problem.next)))
             (super::diff::lines(&conflict.changes, "The document is unchanged."))
             @if conflict.merged.is_some() { p {
