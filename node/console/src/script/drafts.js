@@ -2,6 +2,8 @@
 // rules that were typed into it since, so the node is asked for that page again with the fields as they were left.
 (() => {
   const sheet = () => document.getElementById("sheet");
+  // htmx would overwrite the history entry with each answer that it gets.
+  if (sheet()) htmx.config.history = false;
 
   function keep() {
     if (sheet()) history.replaceState({ draft: [...new FormData(sheet())] }, "");
