@@ -317,7 +317,7 @@ impl<'a> Restriction<'a> {
         if self.protection.columns.is_none() {
             format!("team {team} has rejected a plan for {table}, so {people} of {team} must approve this one")
         } else if self.protection.policy == *policy {
-            format!("{table} has been copied with masks ({masked}), and these rules reveal more of those columns")
+            format!("its source was copied with masks ({masked}), and these rules reveal more of those columns")
         } else {
             format!("team {team} masks columns of {table} ({masked}), so {people} of {team} must approve this plan")
         }

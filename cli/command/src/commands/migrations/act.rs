@@ -140,7 +140,9 @@ pub(crate) fn finish(
         }
         // A preview holds only the first of those that a filter chose.
         let all_known = chosen.len() >= answer.done as usize;
-        match (then, next_step::only_policy(chosen).filter(|_| all_known)) {
+        // The team that protects a source decides about a policy that it cannot open.
+        let is_foreign = chosen.iter().any(|row| row.awaited_teams.iter().any(|team| *team != row.team));
+        match (then, next_step::only_policy(chosen).filter(|_| all_known && !is_foreign)) {
             _ if answer.done == 0 => {}
             (Then::Continue, _) => {}
             (Then::Wait, Some(policy)) => {
