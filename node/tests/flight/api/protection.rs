@@ -19,7 +19,7 @@ fn a_plan_of_another_team_waits_in_the_masking_teams_inbox_and_console() {
         site.apply(&policy("  schema: { mask: [{ column: plays, with: redact }] }")).await;
         site.until_committed().await;
         let clear = named_policy("q", "").replace("owner: team", "owner: ads");
-        site.apply(&clear.replace("connection: lake", "connection: lake, name: ads.a")).await;
+        site.apply(&clear.replace("connection: lake", "connection: lake, name: 'ads.{table}'")).await;
         site.until("it waits", |state| state.count(Phase::Approval) == 1).await;
         let (id, plan) = site.node.read(|state| {
             let waiting = state.in_phase(Phase::Approval).next().unwrap();

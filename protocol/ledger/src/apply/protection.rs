@@ -72,7 +72,7 @@ fn note_versions(state: &mut State) {
         // The owners of its tables report a document that cannot be read.
         let Ok(policy) = serde_json::from_str::<Policy>(&record.policy.document) else { continue };
         for migration in record.migrations.iter().filter_map(|id| state.migrations.get(id)).filter(|one| has_run(one)) {
-            let hidden = HiddenColumn::all(&policy.spec.schema_of(&migration.dataset), Some(&[]));
+            let hidden = HiddenColumn::all(&policy.spec, &migration.dataset, Some(&[]));
             let connection = record.policy.source_connection.clone();
             let table = SourceTable { connection, dataset: migration.dataset.clone(), location: None };
             if protects(&hidden, &record.policy) && !state.protections.has(name, &table, &hidden) {
@@ -198,8 +198,9 @@ pub(super) fn approve(state: &mut State, stamp: Stamp<'_>, id: MigrationId, team
 pub(super) fn settle(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
     review(state, stamp, id);
     let running = state.migrations.get(&id).filter(|one| RUNNING.contains(&one.step()));
-    if let Some(source) = running.and_then(source_of).cloned() {
+    if let Some((policy, source)) = running.and_then(|one| Some((one.policy.clone(), source_of(one)?.clone()))) {
         record_masks(state, stamp, id, &source);
+        state.protections.permit_uses(&policy, &source);
     }
 }
 
@@ -279,7 +280,7 @@ pub(super) fn reject(state: &mut State, stamp: Stamp<'_>, id: MigrationId, teams
     record_all(state, stamp, &policy, teams.first(), &tables, None);
 }
 
-/// A rejected version protects the tables that it would have added, and the published ones whose rules it would have changed.
+/// A rejected version protects the tables that it would have added from its own team, and the published ones whose rules it would have changed.
 fn reject_version(state: &mut State, stamp: Stamp<'_>, name: &PolicyName) {
     let Some(version) = state.policies.get(name).and_then(|record| record.proposed.as_ref()) else { return };
     let mut tables = Vec::new();

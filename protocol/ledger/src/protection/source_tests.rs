@@ -264,6 +264,39 @@ fn a_rejected_version_protects_the_table_that_it_would_have_added() {
     lake.0.fact(Entry::VersionDecided { policy: "p".into(), generation, approve: false, reason: String::new() });
     let id = lake.submit_over("q", "a", "", &[("new", "s3:old/d/new/")]);
     assert_eq!(lake.awaited(id), ["a"]);
+    let of_another_team = lake.submit_over("r", "b", "", &[("new", "s3:old/d/new/")]);
+    assert_eq!(lake.step(of_another_team), Phase::Ready);
+}
+
+#[test]
+fn a_rejection_takes_no_table_from_a_team_that_had_it_before() {
+    let mut lake = Lake::new();
+    let theirs = lake.submit("q", "b", "");
+    let rejected = lake.submit("p", "a", "approval: {}");
+    lake.decide(rejected, "ann", &[], false);
+    lake.publish(theirs);
+    lake.sync(theirs, &policy("q", "b", "filter: id > 0"), true);
+    assert_eq!(lake.step(theirs), Phase::Ready);
+}
+
+#[test]
+fn a_mask_protects_a_column_that_an_exception_drops() {
+    let mut lake = Lake::new();
+    lake.submit("p", "a", &format!("{MASK}, exceptions: [{{ datasets: [d.t], schema: {{ drop: [email] }} }}]"));
+    let id = lake.submit("q", "b", "");
+    assert_eq!(lake.awaited(id), ["a"]);
+}
+
+#[test]
+fn an_approved_use_of_a_masked_column_is_not_asked_about_again() {
+    let mut lake = Lake::new();
+    let id = lake.submit("p", "a", MASK);
+    lake.publish(id);
+    let filtered = format!("{MASK}, filter: email IS NOT NULL");
+    lake.sync(id, &policy("p", "a", &filtered), true);
+    lake.approve(id, "a");
+    lake.sync(id, &policy("p", "a", &format!("{filtered}, rejects: {{ maxPercent: 1 }}")), true);
+    assert_eq!(lake.step(id), Phase::Ready);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::rules::{MaskColumn, MaskWith};
-use skein_policy::{CleanRule, Policy, Revision, SchemaRules};
+use skein_policy::{CleanRule, Policy, Revision, Spec};
 
 /// A source table.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,15 +73,17 @@ pub struct HiddenColumn {
 }
 
 impl HiddenColumn {
-    /// The columns that `rules` hide in a table with these columns. If they are unknown, the table counts as having all.
-    pub(crate) fn all(rules: &SchemaRules, columns: Option<&[&str]>) -> Vec<Self> {
+    /// The columns that `spec` hides in a table with these columns. If they are unknown, the table counts as having all.
+    pub(crate) fn all(spec: &Spec, dataset: &TableName, columns: Option<&[&str]>) -> Vec<Self> {
+        let rules = spec.schema_of(dataset);
         let hidden = |path: &str, with| Self {
             path: path.to_owned(),
             with,
             is_present: columns.is_none_or(|names| names.iter().any(|name| is_part_of(path, name))),
         };
         let mut all: Vec<Self> = rules.drop.iter().map(|rule| hidden(&rule.column, Concealment::Dropped)).collect();
-        for mask in &rules.mask {
+        // A mask also protects a column that is dropped.
+        for mask in spec.masks_of(dataset).iter().filter(|mask| !mask.is_lifted()) {
             all.push(hidden(&mask.column, Concealment::of(mask)));
             let computed = rules.compute.iter().filter(|rule| is_part_of(&mask.column, &rule.name));
             for input in computed.flat_map(|rule| rule.sql.columns()) {
@@ -164,7 +166,7 @@ impl SourceUse {
             checked.insert(renamed.map_or(&input.name, |rule| &rule.from).clone());
         }
         let names = hash_of(&spec.source.reading_of(dataset).names);
-        let columns = ColumnTreatment { hidden: HiddenColumn::all(&rules, columns), uses, checked, names };
+        let columns = ColumnTreatment { hidden: HiddenColumn::all(spec, dataset, columns), uses, checked, names };
         Self { tables, columns, key: Revision::key(policy, dataset), changes_schema: false }
     }
 }

@@ -45,6 +45,11 @@ impl Protection {
         self.hidden().iter().any(HiddenColumn::is_masked)
     }
 
+    /// A table that a rejected version would only have added has had no plan, and so has no location.
+    fn rejects_plan(&self) -> bool {
+        self.columns.is_none() && self.source.location.is_some()
+    }
+
     fn overlaps(&self, other: &Self) -> bool {
         let (one, other) = (&self.source, &other.source);
         let locations = one.location.as_ref().zip(other.location.as_ref());
@@ -129,6 +134,17 @@ impl Protections {
             let mut known = own.iter().flat_map(|number| self.all[*number as usize].hidden());
             known.any(|one| one.path == column.path && one.with == column.with && one.is_present >= column.is_present)
         })
+    }
+
+    /// Notes the rules of a plan that may run, so that its policy is not asked about them again.
+    pub(crate) fn permit_uses(&mut self, policy: &PolicyName, source: &SourceUse) {
+        for table in &source.tables {
+            for number in self.of_policy(policy, table) {
+                if let Some(columns) = &mut self.all[number as usize].columns {
+                    columns.uses.extend(source.columns.uses.iter().cloned());
+                }
+            }
+        }
     }
 
     /// Records a protection, and returns true, unless it only repeats earlier ones. These then get its location too.
@@ -260,12 +276,29 @@ impl State {
                         let is_trusted = is_protector && (is_own || protection.policy == *reader.policy);
                         protection.has_masks() && (weakens || !is_trusted)
                     }
-                    None => !reader.migration.is_some_and(|migration| outlasts_rejection(migration, protection)),
+                    None => !self.outlasts_rejection(reader, table, protection),
                 };
                 all.push(restriction);
             }
         }
         all
+    }
+
+    /// A team's rejection takes no table from another team's policy that had it before. It also stops no table that continues
+    /// under its published rules, if that is the rejected policy's own or a person has approved it.
+    fn outlasts_rejection(&self, reader: SourceReader<'_>, table: &SourceTable, rejection: &Protection) -> bool {
+        let is_rejected_policy = *reader.policy == rejection.policy;
+        if reader.team != rejection.team && !is_rejected_policy {
+            let mut own = self.named(&table.dataset).filter(|one| one.policy == *reader.policy);
+            if !rejection.rejects_plan() || own.any(|one| one.created_at < rejection.at_millis) {
+                return true;
+            }
+        }
+        reader.migration.is_some_and(|migration| {
+            let was_approved = migration.approved.is_some()
+                || migration.review.as_ref().is_some_and(|review| !review.approvals.is_empty());
+            migration.repeats_published_rules() && (was_approved || is_rejected_policy)
+        })
     }
 
     /// Whether the protecting team has approved the reader's rules: for this protection, or in the ordinary course of its own policy.
@@ -317,7 +350,9 @@ impl<'a> Restriction<'a> {
         if self.protection.columns.is_none() {
             format!("team {team} has rejected a plan for {table}, so {people} of {team} must approve this one")
         } else if self.protection.policy == *policy {
-            format!("its source was copied with masks ({masked}), and these rules reveal more of those columns")
+            format!(
+                "its source was copied with masks ({masked}), and these rules weaken one or read its column in a new way"
+            )
         } else {
             format!("team {team} masks columns of {table} ({masked}), so {people} of {team} must approve this plan")
         }
@@ -328,12 +363,5 @@ impl<'a> Restriction<'a> {
 fn deciding_team<'a>(found: &BTreeMap<u32, &'a Protection>, protection: &Protection) -> Option<&'a str> {
     let overlapping = || found.values().copied().filter(|other| other.overlaps(protection));
     let first = overlapping().find(|other| other.has_masks());
-    Some(&first.or_else(|| overlapping().find(|other| other.columns.is_none()))?.team)
-}
-
-/// A rejection stops no table that continues under its published rules, if it is the policy's own or a person has approved it.
-fn outlasts_rejection(migration: &Migration, rejection: &Protection) -> bool {
-    let was_approved =
-        migration.approved.is_some() || migration.review.as_ref().is_some_and(|review| !review.approvals.is_empty());
-    migration.repeats_published_rules() && (was_approved || migration.policy == rejection.policy)
+    Some(&first.or_else(|| overlapping().find(|other| other.rejects_plan()))?.team)
 }
