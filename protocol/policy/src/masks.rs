@@ -33,16 +33,18 @@ impl Spec {
         let rules = self.written_schema_of(dataset);
         let mut masks = rules.mask.clone();
         let mut matching = self.exceptions.iter().filter(|exception| exception.matches(dataset));
-        if let Some(first) = matching.next() {
-            let wider = matching.map(|later| &later.schema).chain([&self.schema]);
-            for mask in wider.flat_map(|schema| &schema.mask).filter(|mask| !mask.is_lifted()) {
-                let is_omitted = first.omits(RuleName { key: "mask", column: &mask.column });
-                let with = if is_omitted { MaskWith::Lifted } else { mask.with };
-                inherit(&mut masks, MaskColumn { with, ..mask.clone() });
-            }
+        let first = matching.next();
+        let wider: Vec<&SchemaRules> = matching.map(|later| &later.schema).chain([&self.schema]).collect();
+        for mask in wider.iter().flat_map(|schema| &schema.mask).filter(|mask| !mask.is_lifted()) {
+            let is_omitted = first.is_some_and(|own| own.omits(RuleName { key: "mask", column: &mask.column }));
+            let with = if is_omitted { MaskWith::Lifted } else { mask.with };
+            inherit(&mut masks, MaskColumn { with, ..mask.clone() });
         }
         if masks.is_empty() {
             return masks;
+        }
+        for schema in wider.into_iter().chain([&*rules]) {
+            inherit_by_inputs(&mut masks, schema);
         }
         for (in_files, name) in &self.source.reading_of(dataset).names {
             inherit_by_name(&mut masks, in_files, name);
@@ -68,6 +70,23 @@ fn inherit(masks: &mut Vec<MaskColumn>, mask: MaskColumn) {
     }
 }
 
+/// Redacts the columns that `schema` drops in favour of a masked column which it computes from them.
+fn inherit_by_inputs(masks: &mut Vec<MaskColumn>, schema: &SchemaRules) {
+    for rule in &schema.compute {
+        if masks.iter().any(|mask| !mask.is_lifted() && is_part_of(&rule.name, &mask.column)) {
+            for column in read_paths(&rule.sql) {
+                if schema.drop.iter().any(|dropped| is_part_of(&column, &dropped.column)) {
+                    inherit(masks, redacted(column));
+                }
+            }
+        }
+    }
+}
+
+fn redacted(column: String) -> MaskColumn {
+    MaskColumn { column, with: MaskWith::Redact, key: None, last: None, if_missing: IfMissing::Skip }
+}
+
 /// Passes the masks of `other_name` and its fields to the same column under the `name` that rules use.
 fn inherit_by_name(masks: &mut Vec<MaskColumn>, other_name: &str, name: &str) {
     for mask in masks.clone() {
@@ -84,13 +103,12 @@ fn of_computed(rule: &ComputeColumn, masks: &[MaskColumn]) -> Option<MaskColumn>
     let paths = read_paths(&rule.sql);
     let is_read = |column: &str| paths.iter().any(|path| is_part_of(path, column) || is_part_of(column, path));
     let mut read = masks.iter().filter(|mask| !mask.is_lifted() && is_read(&mask.column));
-    let mut mask = MaskColumn { column: rule.name.clone(), last: None, ..read.next()?.clone() };
-    let differs = read.any(|other| other.with != mask.with || other.key != mask.key);
-    if differs || mask.with == MaskWith::KeepLast || rule.data_type.is_some() {
-        mask.with = MaskWith::Redact;
-        mask.key = None;
+    let first = read.next()?;
+    let differs = read.any(|other| other.with != first.with || other.key != first.key);
+    if differs || first.with == MaskWith::KeepLast || rule.data_type.is_some() {
+        return Some(redacted(rule.name.clone()));
     }
-    Some(mask)
+    Some(MaskColumn { column: rule.name.clone(), ..first.clone() })
 }
 
 /// The columns and fields that an expression reads.

@@ -93,9 +93,9 @@ pub struct TextAccount {
 
 impl TextAccount {
     /// Refuses a line whose `found` fields may have moved a masked value. An empty line has none to move.
-    pub(super) fn check_fields(&mut self, found: usize, columns: usize) -> Result<(), String> {
+    pub(super) fn check_fields(&mut self, found: usize, columns: usize, ends_empty: bool) -> Result<(), String> {
         match &mut self.field_check {
-            Some(check) if found > 0 => check.line(found, columns),
+            Some(check) if found > 0 => check.line(found, columns, ends_empty),
             _ => Ok(()),
         }
     }

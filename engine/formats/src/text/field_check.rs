@@ -2,7 +2,8 @@
 //!
 //! Take the columns `name`, `email` and `city`, with a mask on `email`. The line `Berg, Anna,anna@example.org,Bern` has the address in
 //! `city`, and `anna@example.org,Bern` has it in `name`. But `Li,li@example.org` may only be older than the column `city`. One line
-//! cannot tell, so a short line is accepted if nearly all lines at the start of its file are equally short.
+//! cannot tell, so a short line is accepted if nearly all lines at the start of its file are equally short. Likewise, a line may end
+//! with a separator if nearly all of them do.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +16,8 @@ pub struct FieldCheck {
     pub(super) has_clear_after: bool,
     /// The lines by their number of fields. Present during the sample, in which every line passes.
     sample: Option<BTreeMap<usize, usize>>,
-    /// The number of fields that the sample has agreed on.
-    usual: Option<usize>,
+    /// The number of fields that the sample has agreed on, and the number of its lines that have so many.
+    usual: Option<(usize, usize)>,
 }
 
 impl FieldCheck {
@@ -36,17 +37,21 @@ impl FieldCheck {
     pub fn end_sample(&mut self) {
         let sample = self.sample.take().unwrap_or_default();
         let lines: usize = sample.values().sum();
-        self.usual =
-            sample.into_iter().find(|(fields, count)| *fields > 1 && count * 4 >= lines * 3).map(|usual| usual.0);
+        self.usual = sample.into_iter().find(|(fields, count)| *fields > 1 && count * 4 >= lines * 3);
     }
 
-    /// Checks a line that has `found` fields for so many `columns`.
-    pub(super) fn line(&mut self, found: usize, columns: usize) -> Result<(), String> {
+    /// Checks a line that has `found` fields for so many `columns`. It `ends_empty` if its last field has no text.
+    pub(super) fn line(&mut self, found: usize, columns: usize, ends_empty: bool) -> Result<(), String> {
         if let Some(sample) = &mut self.sample {
             *sample.entry(found).or_default() += 1;
             return Ok(());
         }
-        let expected = self.usual.unwrap_or(columns).min(columns);
+        let expected = match self.usual {
+            // A single line cannot show that its empty surplus field is the writer's habit.
+            Some((usual, 2..)) if usual == columns + 1 && ends_empty => usual,
+            Some((usual, _)) => usual.min(columns),
+            None => columns,
+        };
         if found > expected || found < expected && self.has_clear_before {
             return Err(format!(
                 "the number of its fields is {found} instead of {expected}, so a masked value may be in another column"

@@ -156,7 +156,8 @@ impl FieldParsers {
             if !check.has_clear_after && self.starts.last().is_some_and(|(_, end)| *end == row.len()) {
                 found = self.starts.len();
             }
-            check.line(found, most).map_err(LineFault::Syntax)?;
+            let ends_empty = fields::surplus(row, &self.starts, separator, escape).all(<[u8]>::is_empty);
+            check.line(found, most, ends_empty && row.ends_with(&[separator])).map_err(LineFault::Syntax)?;
             for ((start, end), described) in self.starts.iter().zip(&self.described) {
                 if let DataType::Struct(members) = &described.data_type {
                     let parts = fields::count(&row[*start..*end], columns::separator(format, 1), format.escape);
@@ -186,7 +187,8 @@ impl FieldParsers {
     ) -> Result<Parsed, LineFault> {
         self.csv.cut(row, format);
         let fields = self.csv.len() + usize::from(self.csv.left_open().is_some());
-        batch.account.check_fields(fields, self.described.len()).map_err(LineFault::Syntax)?;
+        let ends_empty = self.csv.get(fields.saturating_sub(1)).is_some_and(<[u8]>::is_empty);
+        batch.account.check_fields(fields, self.described.len(), ends_empty).map_err(LineFault::Syntax)?;
         let texts = self.csv.texts();
         for (index, described) in self.described.iter().enumerate() {
             let (column, tally) = batch.column(index);

@@ -84,7 +84,7 @@ fn bad_lines(serde: &str, storage: &Value, masked: usize, file: &str) -> Vec<u64
 fn with_a_mask_a_line_is_bad_if_its_fields_may_have_moved() {
     let plain = json!({ "field.delim": "," });
     let takes_rest = json!({ "field.delim": ",", "serialization.last.column.takes.rest": "true" });
-    let cases: [(&str, &[u64]); 7] = [
+    let cases: [(&str, &[u64]); 9] = [
         ("a,b,c\na,a,b,c\na,a,b,\n\na,b,c\n", &[2, 3]),
         ("b,c\na,b,c\n", &[1]),
         ("a,b\na,b\n", &[]),
@@ -92,6 +92,8 @@ fn with_a_mask_a_line_is_bad_if_its_fields_may_have_moved() {
         ("a;b;c\na;b;c\n", &[1, 2]),
         ("a,a,b,c\na,a,b,c\n", &[1, 2]),
         ("a,,\n,,\n", &[]),
+        ("a,b,c,\na,b,c,\na,b,c,\na,b,c,\na,b,c,\na,a,b,c\na,a,b,c,\nb,c,\n", &[6, 7, 8]),
+        ("a,a,b,\n", &[1]),
     ];
     for (serde, storage) in [(TEXT, &plain), (TEXT, &takes_rest), (OPEN_CSV, &json!({}))] {
         for (file, expected) in cases {

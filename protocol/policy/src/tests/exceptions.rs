@@ -107,6 +107,18 @@ fn a_computed_column_inherits_a_mask_that_hides_all_that_it_reads() {
 }
 
 #[test]
+fn a_column_that_is_dropped_for_a_masked_computed_one_is_masked_wherever_it_reappears() {
+    let general = |more: &str| {
+        format!(
+            "compute: [{{ name: contact, sql: lower(email) }}{more}], mask: [{{ column: contact, with: hash }}], drop: [email]"
+        )
+    };
+    assert_eq!(masks(&general(""), ""), "contact=hash");
+    assert_eq!(masks(&general(", { name: login, sql: email }"), ""), "contact=hash login=redact");
+    assert_eq!(masks(&general(""), "{ datasets: [a.t], schema: {} }"), "contact=hash email=redact");
+}
+
+#[test]
 fn a_new_mask_revises_the_tables_of_an_exception_except_in_an_old_ledger() {
     let exception = "{ datasets: [a.t], schema: { drop: [x] } }";
     let revision = Revision::of(policy("", exception), policy(MASK, exception));

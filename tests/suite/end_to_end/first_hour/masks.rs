@@ -39,11 +39,15 @@ fn later_commands_find_the_key_of_a_copy_and_no_file_of_the_lake_has_it() {
     let asked = run(folder, &keyed, 1);
     assert!(asked.contains("SKEIN_MASKING_KEY_FILE_pins"), "{asked}");
     run(folder, &format!("SKEIN_MASKING_KEY_FILE_pins=pins.key {keyed}"), 0);
-    run(folder, "printf 'id,pin\\n2,1234\\n' >t/b.csv; skein sync default.t --wait; skein verify default.t", 0);
+    run(
+        folder,
+        "printf 'id,pin\\n2,1234\\n' >t/b.csv; skein sync default.t --wait --ledger lake; skein verify default.t --ledger lake",
+        0,
+    );
 
     let published = run(folder, &format!("SKEIN_MASKING_KEY_pins=$(cat pins.key) {keyed}"), 0);
     assert!(published.contains("2 rows"), "{published}");
-    let asked = run(folder, "skein verify default.t", 1);
+    let asked = run(folder, "skein verify default.t --ledger lake", 1);
     assert!(asked.contains("SKEIN_MASKING_KEY_pins"), "{asked}");
     run(folder, "grep -rF -f pins.key lake", 1);
 }
@@ -69,5 +73,5 @@ END
     assert!(!stopped.contains("marker"), "{stopped}");
     let published = run(folder, &format!("echo 'rejects: {{ maxPercent: 50 }}' >>rules.yaml; {copy} --verify"), 0);
     assert!(published.contains("2 rows"), "{published}");
-    run(folder, "skein verify default.t", 0);
+    run(folder, "skein verify default.t --ledger lake", 0);
 }

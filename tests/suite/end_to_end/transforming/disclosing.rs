@@ -29,7 +29,8 @@ fn an_exception_keeps_a_mask_unless_it_lifts_it_and_the_plan_says_so() {
     assert_has(&said(&node.cli, &["plan", "-"], &lifting), &["! ssn", "its mask is lifted"]);
     node.cli.run_with(&["apply", "-"], &lifting).ended_with(0);
     node.cli.rest();
-    assert_has(&said(&node.cli, &["approve", "crm.a", "--yes"], ""), &["its mask is lifted"]);
+    assert_has(&said(&node.cli, &["approvals"], ""), &["its mask is lifted"]);
+    node.cli.approve("crm.a");
     node.cli.rest();
     assert_eq!(rows(&world, "crm.a")[0][2], "secret-900000");
 
@@ -62,7 +63,8 @@ fn a_mask_that_is_added_later_names_the_rewrite_and_the_loss_of_the_history() {
         cli.run_with(&["plan", "-"], &document("run: { priority: 9 }")).ended_with(2);
 
         let masked = document(MASK);
-        let expected = ["to be rewritten", "~ ssn  string, masked with hash", "readers see ssn in clear", "Time travel"];
+        let expected =
+            ["to be rewritten", "~ ssn  string, masked with hash", "readers see ssn in clear", "Time travel"];
         assert_has(&cli.run_with(&["plan", "-"], &masked).ended_with(2).stdout, &expected);
         cli.apply(&masked);
         cli.run(&["wait", name]).ended_with(0);

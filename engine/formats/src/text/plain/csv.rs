@@ -296,7 +296,7 @@ impl CsvRows {
             );
             return self.set_aside(text, lines, &why, account).map(|()| None);
         }
-        if let Err(why) = account.check_fields(found, self.width) {
+        if let Err(why) = account.check_fields(found, self.width, false) {
             return self.set_aside(text, lines, &why, account).map(|()| None);
         }
         self.block.fields.resize(self.width, CsvField::default());

@@ -62,7 +62,8 @@ impl SerdeParser {
             }
             LineReader::SparkCsv(options) => {
                 let fields = spark_csv::fields(line, options).map_err(LineFault::Syntax)?;
-                batch.account.check_fields(fields.len(), columns.len()).map_err(LineFault::Syntax)?;
+                let ends_empty = fields.last().is_some_and(Option::is_none);
+                batch.account.check_fields(fields.len(), columns.len(), ends_empty).map_err(LineFault::Syntax)?;
                 spark::SparkValues { times: &options.times, zone }.push_fields(&fields, columns, batch)
             }
             LineReader::SparkJson(times) => spark::SparkValues { times, zone }.push_object(line, columns, batch),
