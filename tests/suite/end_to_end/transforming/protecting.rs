@@ -43,8 +43,10 @@ fn another_teams_copy_of_a_masked_source_waits_for_the_masking_team() {
     assert_eq!(world.names(), ["crm.people"]);
 
     outsider.run(&["retry", &id]).ended_with(0);
+    node.cli.rest();
     node.cli.expect(&id, "approval", "");
     owner.run(&["approve", "--policy", "clear", "--yes"]).ended_with(0);
+    node.cli.rest();
     node.cli.expect(&id, "committed", "");
     assert_eq!(rows(&world, "ads.people")[0][2], "secret-900000");
 }
