@@ -96,6 +96,7 @@ impl Lake {
         if self.0.migration(id).round().is_some() {
             self.0.request(id, Request::Pause);
             self.0.request(id, Request::Cancel);
+            self.0.fact(Entry::Collected { fence: self.0.fence(id), files: 0, bytes: 0 });
         }
         self.0.fact(Entry::SyncRequested { migrations: vec![id] });
         let source = source(policy, &[("t", PEOPLE)]);
@@ -184,7 +185,7 @@ fn a_second_team_that_masks_a_source_neither_takes_it_over_nor_locks_the_first_o
     let mut lake = Lake::new();
     let first = lake.submit("p", "a", MASK);
     lake.publish(first);
-    let second = lake.submit("q", "b", "schema: { mask: [{ column: city, with: redact }] }");
+    let second = lake.submit("q", "b", "schema: { mask: [{ column: email, with: redact }] }");
     lake.approve(second, "a");
     lake.sync(first, &policy("p", "a", MASK), false);
     assert_eq!(lake.step(first), Phase::Ready);
@@ -192,6 +193,21 @@ fn a_second_team_that_masks_a_source_neither_takes_it_over_nor_locks_the_first_o
         let id = lake.submit(name, team, "");
         assert_eq!(lake.awaited(id), awaited, "team {team}");
     }
+}
+
+#[test]
+fn a_later_teams_mask_of_another_column_binds_the_first_teams_new_rules() {
+    let mut lake = Lake::new();
+    let first = lake.submit("p", "a", MASK);
+    lake.publish(first);
+    let second = lake.submit("q", "b", "schema: { mask: [{ column: city, with: redact }] }");
+    lake.approve(second, "a");
+    lake.sync(first, &policy("p", "a", MASK), false);
+    assert_eq!(lake.step(first), Phase::Ready);
+    let revealing = lake.submit("r", "a", MASK);
+    assert_eq!(lake.awaited(revealing), ["a", "b"]);
+    let hiding = lake.submit("s", "a", "schema: { drop: [city] }");
+    assert_eq!(lake.awaited(hiding), ["a"]);
 }
 
 #[test]

@@ -5,7 +5,7 @@
 //!
 //! * `p` continues unasked while it keeps the mask. A version that lifts it, or filters by `email`, waits for an approver of A.
 //! * Every other policy that reads the table, or a folder in or around it, waits for an approver of A. Its previews hide `email`.
-//! * If team B masks the table too, A still decides alone about the policies of A and of third teams.
+//! * If team B masks the table too, A still decides alone about `email`. New rules that reveal a column which only B masks need B.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -257,26 +257,35 @@ impl State {
             let found = self.protections.of(table);
             let is_protector = found.values().any(|one| one.policy == *reader.policy && one.has_masks());
             for (&number, &protection) in &found {
-                let deciding = deciding_team(&found, protection);
-                let is_own = protection.team == reader.team;
-                if !is_own && deciding == Some(reader.team) || self.is_approved_for(reader, number, protection) {
+                if self.is_approved_for(reader, number, protection) {
                     continue;
                 }
+                let is_own = protection.team == reader.team;
+                // A later team decides only about the columns that it was the first to mask, and about its own policies.
+                let senior = deciding_team(&found, protection).filter(|team| !is_own && *team != protection.team);
                 let mut restriction = Restriction {
                     number,
                     protection,
                     dataset: &table.dataset,
                     exposed: Vec::new(),
                     is_probed: false,
-                    needs_approval: is_own || deciding == Some(protection.team.as_str()),
+                    needs_approval: false,
                 };
-                restriction.needs_approval &= match &protection.columns {
-                    Some(columns) => {
-                        let weakens = restriction.compare(&reader.source.columns, columns);
+                restriction.needs_approval = match (&protection.columns, senior) {
+                    (Some(columns), None) => {
+                        let weakens = restriction.compare(&reader.source.columns, columns, &[]);
                         let is_trusted = is_protector && (is_own || protection.policy == *reader.policy);
                         protection.has_masks() && (weakens || !is_trusted)
                     }
-                    None => !self.outlasts_rejection(reader, table, protection),
+                    (Some(columns), Some(senior)) => {
+                        let earlier = found.range(..number).map(|(_, one)| *one).filter(|one| one.team == senior);
+                        let mut theirs: Vec<&HiddenColumn> = earlier.flat_map(Protection::hidden).collect();
+                        theirs.retain(|column| column.is_masked() && column.with != Concealment::Input);
+                        restriction.compare(&reader.source.columns, columns, &theirs)
+                            && !reader.migration.is_some_and(Migration::repeats_published_rules)
+                    }
+                    (None, None) => !self.outlasts_rejection(reader, table, protection),
+                    (None, Some(_)) => false,
                 };
                 all.push(restriction);
             }
@@ -322,11 +331,15 @@ impl State {
 }
 
 impl<'a> Restriction<'a> {
-    /// Finds the exposed columns, and returns whether `own` rules lift or weaken a mask of the `protecting` ones.
-    fn compare(&mut self, own: &ColumnTreatment, protecting: &'a ColumnTreatment) -> bool {
+    /// Finds the exposed columns, and returns whether `own` rules lift or weaken a mask of the `protecting` ones. Columns
+    /// that an `earlier` team masks are left to that team.
+    fn compare(&mut self, own: &ColumnTreatment, protecting: &'a ColumnTreatment, earlier: &[&HiddenColumn]) -> bool {
         let has_other_names = own.names != protecting.names;
         let mut weakens = false;
         for column in &protecting.hidden {
+            if earlier.iter().any(|masked| is_part_of(&column.path, &masked.path)) {
+                continue;
+            }
             let is_bare = has_other_names || !own.covers(column);
             let has_new_use = own.has_new_use(column, protecting);
             let is_checked = own.checked.iter().any(|name| is_part_of(&column.path, name));
