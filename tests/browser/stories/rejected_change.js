@@ -6,29 +6,29 @@ import { Person, SCREENS } from '../console/browser.js';
 import { look } from '../pages.js';
 import { confirmed } from './round_trip.js';
 
-const REJECTION = 'Version 2 of policy archive was rejected by paul (we still need the clips).';
+const REJECTION = 'Version 2 of policy reruns was rejected by paul (we still need the clips).';
 
 export function rejectedChange(site) {
   test('a rejected change cancels no table, and its author sees who rejected it and why', async () => {
-    site.addTables(['archive.clips', 'archive.shows', 'archive.talks']);
-    await site.apply('archive', 'team-podcasts', 'archive', { run: { after: ['not-applied-yet'] } });
-    await site.reach('archive', 'approval', 3);
-    await site.approve(await site.migrations('archive'));
-    await site.reach('archive', 'ready', 3);
-    const tables = async () => (await site.migrations('archive')).map(({ id, phase, plan }) => ({ id, phase, plan }));
+    site.addTables(['reruns.clips', 'reruns.shows', 'reruns.talks']);
+    await site.apply('reruns', 'team-podcasts', 'reruns', { run: { after: ['not-applied-yet'] } });
+    await site.reach('reruns', 'approval', 3);
+    await site.approve(await site.migrations('reruns'));
+    await site.reach('reruns', 'ready', 3);
+    const tables = async () => (await site.migrations('reruns')).map(({ id, phase, plan }) => ({ id, phase, plan }));
     const approved = await tables();
 
-    const { document } = await site.call('GET', '/v1/policies/archive');
+    const { document } = await site.call('GET', '/v1/policies/reruns');
     const changed = structuredClone(document);
-    changed.spec.source.exclude = ['archive.clips'];
+    changed.spec.source.exclude = ['reruns.clips'];
     changed.spec.schema = { add: [{ name: 'origin', type: 'string', default: 'hive' }] };
     await site.nodes[0].call('POST', '/v1/policies?reason=nobody%20plays%20clips', { token: site.tokens.olga, body: changed });
     assert.deepEqual(await tables(), approved);
 
     const paul = await Person.signedIn(site, 'paul');
-    await paul.page.goto('/console/approvals?policy=archive');
-    await paul.page.getByText('that are cancelled: archive.clips').waitFor();
-    await paul.page.getByText('start again with a new plan: archive.shows, archive.talks').waitFor();
+    await paul.page.goto('/console/approvals?policy=reruns');
+    await paul.page.getByText('that are cancelled: reruns.clips').waitFor();
+    await paul.page.getByText('start again with a new plan: reruns.shows, reruns.talks').waitFor();
     await confirmed(paul, 'Reject', 'Reject version 2?', 'we still need the clips');
     await paul.page.getByText(REJECTION).waitFor();
     assert.deepEqual(await tables(), approved);
@@ -37,7 +37,7 @@ export function rejectedChange(site) {
 
     const olga = await Person.signedIn(site, 'olga');
     const { page } = olga;
-    await page.goto('/console/migrations/archive.clips');
+    await page.goto('/console/migrations/reruns.clips');
     await page.getByText(REJECTION).waitFor();
     await page.goto('/console/inbox');
     await page.getByRole('link', { name: REJECTION }).click();
@@ -52,7 +52,7 @@ export function rejectedChange(site) {
     document.spec.run.after = [];
     delete document.metadata.baseVersion;
     await site.call('POST', '/v1/policies', document);
-    await site.reach('archive', 'committed', 3);
+    await site.reach('reruns', 'committed', 3);
     assert.deepEqual(await tables(), approved.map((table) => ({ ...table, phase: 'committed' })));
   });
 }

@@ -162,15 +162,15 @@ class Walk:
         self.remember_hashes(self.admin.call("GET", "/v1/migrations/crm.remasked/report").text)
         self.policies["remasked"] = policy("remasked", validate=BOUNDS)
         self.admin.document("/v1/policies", self.policies["remasked"])
-        self.node.run("sync", "crm.remasked", "--wait").expect(3)
         self.node.run("approve", "crm.remasked", "--yes").expect(0)
-        self.wait_for("remasked", "committed")
+        self.node.run("sync", "crm.remasked", "--wait").expect(0)
 
         # A verification finds a difference, and then the removal of all rules waits for an approval.
         self.migrate("unmasking", "committed")
         pq.write_table(people(4), self.node.warehouse / "crm.db/unmasking/day=1/a.parquet")
         self.node.run("verify", "crm.unmasking").expect(3)
-        self.admin.document("/v1/policies", policy("unmasking", schema={}))
+        self.admin.document("/v1/policies", policy("unmasking", schema={}, approval={"required": False}))
+        self.node.run("approve", "--policy", "red-unmasking", "--yes").expect(0)
         self.node.run("sync", "crm.unmasking", "--wait").expect(3)
         self.wait_for("unmasking", "approval")
 

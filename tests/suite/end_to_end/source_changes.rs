@@ -114,7 +114,7 @@ fn a_policy_of_another_generation_supersedes_what_was_not_published() {
     node.cli.approve("music.songs");
     let second = policy("music", "music.*", "schema: { add: [{ name: note, type: string }] }");
     let applied = node.cli.apply(&second);
-    assert_eq!([&applied["generation"], &applied["superseded"], &applied["kept"]], [2, 1, 1], "{applied:#}");
+    assert_eq!([&applied["generation"], &applied["superseded"], &applied["kept"]], [2, 0, 2], "{applied:#}");
     node.cli.run(&["approve", "--policy", "music", "--yes"]).ended_with(0);
     node.cli.rest();
     world.agrees(&["music.songs"], &[]);

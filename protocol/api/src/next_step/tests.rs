@@ -182,11 +182,19 @@ fn a_gate_asks_for_the_command_that_meets_it() {
 
 #[test]
 fn only_a_table_that_was_published_before_its_policy_changed_needs_a_sync() {
-    let (mut scenario, ids) = published(&["a"], "{}");
-    scenario.policy("q", &["a"], |policy| {
-        policy.hash = Hash256::of(b"another");
-        policy.follows = true;
-    });
+    let mut scenario = skein_ledger::scenario::hosts::fleet();
+    let apply = |scenario: &mut Scenario, description: &str, filter: &str| {
+        scenario.policy("q", &["a"], |policy| {
+            policy.document =
+                format!(r#"{{"metadata":{{"description":"{description}"}},"spec":{{"filter":"{filter}"}}}}"#);
+            policy.hash = Hash256::of(policy.document.as_bytes());
+        })
+    };
+    let ids = apply(&mut scenario, "songs", "id > 0");
+    scenario.commit(ids[0]);
+    apply(&mut scenario, "all songs", "id > 0");
+    assert_eq!(policy_command(&scenario), "cutover d.a");
+    apply(&mut scenario, "all songs", "id > 1");
     assert_eq!(policy_command(&scenario), "sync d.a --wait");
     change(&mut scenario, ids[0], |table| table.committed_at = Some(NOW));
     assert_eq!(policy_command(&scenario), "cutover d.a");

@@ -2,7 +2,7 @@
 
 use expect_test::expect;
 use serde_json::json;
-use skein_tests::{World, policy};
+use skein_tests::{World, policy, until};
 
 use skein_tests::snapshot::screen;
 
@@ -100,8 +100,14 @@ fn a_round_is_compared_with_the_last_approval() {
         let lines = cli.document(&["approvals"])["items"][0]["sinceApproval"]["lines"].take();
         json!(lines.as_array().expect("it has a diff").iter().map(|line| &line["name"]).collect::<Vec<_>>())
     };
-    cli.migrate(&typed("").replace("fileTypes: true", "fileTypes: false"));
-    cli.apply(&typed(""));
+    // An approved version would answer for its rules. One that brings approvals back is in force at once, so its round asks.
+    let change = |before: &str, after: &str| {
+        cli.migrate(&format!("{before}  approval: {{ required: false }}\n"));
+        cli.apply(after);
+    };
+    let first = typed("").replace("fileTypes: true", "fileTypes: false");
+    cli.migrate(&first);
+    change(&first, &typed(""));
     sync(3);
     assert_eq!(changed_names(), json!(["fileTypes", "seen", "seen"]));
     cli.approve(TABLE);
@@ -109,13 +115,14 @@ fn a_round_is_compared_with_the_last_approval() {
 
     let same = typed("exceptions: [{ datasets: [sales.events], schema: { types: { timestamp: timestamptz } } }]");
     cli.run_with(&["plan", "-"], &same).ended_with(2);
-    cli.apply(&same);
-    sync(3);
-    cli.approve(TABLE);
+    cli.migrate(&same);
     sync(0);
 
-    cli.apply(&typed("schema: { drop: [name], mask: [{ column: ssn, with: redact, ifMissing: skip }] }"));
-    sync(3);
+    let masked = typed("schema: { drop: [name], mask: [{ column: ssn, with: redact, ifMissing: skip }] }");
+    change(&same, &masked);
+    // The mask may have begun the round already.
+    cli.run(&["sync", TABLE]);
+    until("the round asks", || (cli.phase(TABLE) == "approval").then_some(()));
     assert_eq!(changed_names(), json!(["name"]), "the new type was approved already");
     let reviewed = cli.run(&["show", TABLE, "--plan"]).ended_with(0).stdout;
     assert!(
@@ -133,7 +140,7 @@ fn a_round_is_compared_with_the_last_approval() {
     sync(0);
 
     // The plan stays the same, but a later column `ssn` would be published in clear.
-    cli.apply(&typed("schema: { drop: [name] }"));
+    change(&masked, &typed("schema: { drop: [name] }"));
     sync(3);
     assert_eq!(changed_names(), json!([]));
     cli.approve(TABLE);

@@ -1,7 +1,7 @@
 //! A change to an approved policy waits for an approver, while the approved version stays in force.
 
 use serde_json::{Value, json};
-use skein_tests::{Cli, World, policy, until};
+use skein_tests::{Cli, World, policy};
 
 use super::rows;
 
@@ -56,6 +56,9 @@ fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_remova
 
     apply("required: false", "");
     approver.run(&APPROVE).ended_with(0);
+    // Without approvals of its own, the plan that lifts the mask asks the team that protects the source.
+    sync(3);
+    approver.approve(TABLE);
     sync(0);
     assert_eq!(clear_rows(), [true, true]);
     let notes = author.document(&["report", TABLE])["notes"].to_string();
@@ -128,7 +131,7 @@ fn a_load_stops_syncing_clear_values_once_its_table_has_a_mask() {
     assert_eq!(clear_rows(), 1);
 
     cli.apply(&load(MASK));
-    until("the stopped round is planned again", || (cli.phase("crm.news") == "approval").then_some(()));
+    cli.expect("crm.news", "quarantined", "RULE_INAPPLICABLE");
     cli.approve("crm.news");
     sync("news").ended_with(0);
     assert_eq!(rows(&world, TABLE).len(), 3);
