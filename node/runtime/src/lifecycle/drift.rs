@@ -1,5 +1,6 @@
 //! Reads the rules that tables were made with, and adds to the API's answers how they differ from their policies.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures::stream::{self, StreamExt};
@@ -73,7 +74,7 @@ pub(crate) async fn clear_copies(
         let first: Plan = core.document("the plan", first.hash).await?;
         let last = rules_in_force(core, &earlier, first.clone()).await?.plan;
         let is_purged = earlier.masking_round().is_some() && earlier.mask_status.is_none();
-        let is_clear = |plan: &Plan| !newly_masked(policy, plan, rules).is_empty();
+        let is_clear = |plan: &Plan| !newly_masked(policy, plan, rules, &BTreeSet::new()).is_empty();
         if is_clear(&last) || !is_purged && is_clear(&first) {
             copies.push((earlier, last));
         }
@@ -99,7 +100,13 @@ pub(crate) async fn try_compare(
     }
     let rules = rules_in_force(core, &migration, first).await?;
     let keys = core.config.masking_keys_of(&policy.metadata.owner);
-    core.compute(move || rules.compare(&migration, &policy, keys)).await
+    let is_shared = migration.is_change() || core.ledger.read(|state| !state.guests_of(&migration).is_empty());
+    let mut table = core.compute(move || rules.compare(&migration, &policy, keys)).await?;
+    if is_shared && !table.masked_late.is_empty() {
+        let warning = "the mask covers only this policy's rows: add it to the other policies that load this table";
+        table.warnings.push(warning.to_owned());
+    }
+    Ok(table)
 }
 
 /// Compares a table with a policy. One table whose documents are away fails no list.
@@ -166,7 +173,7 @@ fn masks_in_progress(core: &Core, state: &State, id: MigrationId) -> Option<Vec<
     let table =
         state.migration(id).filter(|one| one.mask_status.is_some() && one.is_published() && !one.is_handed_over())?;
     let policy = core.policy_of(table, state)?;
-    Some(policy.spec.schema_of(&table.dataset).mask.iter().map(|mask| mask.column.clone()).collect())
+    Some(policy.spec.masks_of(&table.dataset).iter().map(|mask| mask.column.clone()).collect())
 }
 
 /// Adds its warnings to a row. A table with old rules is not in step.

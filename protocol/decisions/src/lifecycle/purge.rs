@@ -105,6 +105,13 @@ pub fn problem(request: &PurgeRequest, remains: &ClearRemains) -> Option<Problem
     } else {
         return None;
     };
+    // Spark's expiry deletes every file that only the expired snapshots list, wherever it is stored.
+    let remedy = if request.is_adopted && (!snapshots.is_empty() || !remains.listed_files.is_empty()) {
+        "drop the tags and branches from before the mask, and expire the other writers' snapshots without deleting files, as \
+         pyiceberg does. Keep gc.enabled=false: Spark's expire_snapshots would delete the adopted files of the source"
+    } else {
+        remedy
+    };
     let next =
         format!("{remedy}, then run `skein resume TABLE`. `skein cancel TABLE` puts this off until the next sync");
     Some(Problem::new(

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use skein_model::ids::{MigrationId, PolicyName};
-use skein_policy::Policy;
+use skein_policy::{Policy, Spec};
 use skein_wire::Format;
 
 use super::{Stamp, rounds, tasks};
@@ -33,7 +33,7 @@ pub(super) fn documents_before(state: &State, stamp: Stamp<'_>, entry: &Entry) -
         .collect()
 }
 
-/// Marks the tables that have masks, and other column rules than under the documents `before` the entry.
+/// Marks the tables that have masks, and other masks or computed columns than under the documents `before` the entry.
 pub(super) fn after_entry(state: &mut State, stamp: Stamp<'_>, before: &BTreeMap<PolicyName, String>) {
     for (name, document) in before {
         let Some(record) = state.policies.get(name).filter(|record| record.policy.document != *document) else {
@@ -42,10 +42,10 @@ pub(super) fn after_entry(state: &mut State, stamp: Stamp<'_>, before: &BTreeMap
         let Some((before, after)) = read(document).zip(read(&record.policy.document)) else { continue };
         let has_new_rules = |table: &&Migration| {
             table.datasets().filter(|dataset| after.spec.source.selects(dataset)).any(|dataset| {
-                let rules = after.spec.schema_of(dataset);
+                let rules = |spec: &Spec| (spec.masks_of(dataset), spec.schema_of(dataset).compute.clone());
                 // A table that was not selected has missed the versions in between.
-                !rules.mask.is_empty()
-                    && (rules != before.spec.schema_of(dataset) || !before.spec.source.selects(dataset))
+                !after.spec.masks_of(dataset).is_empty()
+                    && (rules(&after.spec) != rules(&before.spec) || !before.spec.source.selects(dataset))
             })
         };
         let settled = state.all_migrations_of(record).filter(|table| table.is_settled());
@@ -61,7 +61,7 @@ pub(super) fn published(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
     let Some(table) = state.migration(id).filter(|_| stamp.format >= Format::LATE_MASKS) else { return };
     let has_masks = || {
         let policy = state.record_of(table).and_then(|record| read(&record.policy.document));
-        policy.is_some_and(|policy| !policy.spec.schema_of(&table.dataset).mask.is_empty())
+        policy.is_some_and(|policy| !policy.spec.masks_of(&table.dataset).is_empty())
     };
     if table.mask_status.is_some() || state.earlier_copies(table).next().is_some() && has_masks() {
         // The end of the collection opens the round, so that the entry of a publication does nothing else.
@@ -107,7 +107,6 @@ impl State {
                 && (other.policy == table.policy || has_same_target)
                 && other.phase.is_abandoned()
                 && (other.first_intent().is_some() || other.batch_counts().0 > 0)
-                && !other.is_change()
                 && !other.compares
         })
     }

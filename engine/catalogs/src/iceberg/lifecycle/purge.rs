@@ -53,7 +53,7 @@ pub fn purge(
             let is_current = Some(snapshot.snapshot_id()) == metadata.current_snapshot_id();
             if is_clear(request, snapshot, is_current) {
                 remains.snapshots.push(ClearSnapshot { id: snapshot.snapshot_id(), is_own });
-            } else if is_own {
+            } else if summary(snapshot, SKEIN_MIGRATION) == Some(&request.migration.to_string()) {
                 references.add_snapshot(files, metadata, snapshot)?;
             }
         }

@@ -7,6 +7,7 @@ use skein_model::ids::TableName;
 use skein_model::note::Warning;
 use skein_model::plan::{Origin, Plan, StrategyKind, TargetColumn};
 use skein_planner::name_in_rules;
+use skein_planner::withheld::Withheld;
 use skein_policy::Policy;
 use skein_policy::rules::exception::is_part_of;
 
@@ -32,10 +33,25 @@ fn kept_characters(plan: &Plan, column: &TargetColumn) -> Option<u8> {
     if mask == "redact" { Some(0) } else { mask.strip_prefix("keepLast ")?.parse().ok() }
 }
 
-/// The columns that `after` masks as `policy` says, and that `before` has in clear or with a weaker mask.
+/// The columns whose values `before` exposes and `after`, the plan of `policy`, hides by a mask: its own, or that of an input.
+/// `replaced_earlier` are the columns that only the table's history has.
 #[must_use]
-pub fn newly_masked(policy: &Policy, before: &Plan, after: &Plan) -> Vec<String> {
-    masked_among(policy, before, &replaced_columns(before, after))
+pub fn newly_masked(policy: &Policy, before: &Plan, after: &Plan, replaced_earlier: &BTreeSet<String>) -> Vec<String> {
+    let masks = policy.spec.masks_of(&before.source.dataset);
+    let has_mask = |name: &str| masks.iter().any(|mask| !mask.is_lifted() && is_part_of(&mask.column, name));
+    let is_newly_guarded = |name: &str| !before.masking.guards(name) && (after.masking.guards(name) || has_mask(name));
+    let source = before.source.columns.iter().map(|column| &column.name).filter(|name| is_newly_guarded(name));
+    let guarded = Withheld { source: source.cloned().collect(), ..Withheld::default() };
+    let replaced = replaced_columns(before, after);
+    let mut columns: BTreeSet<&str> = BTreeSet::new();
+    for column in before.target.columns.iter().filter(|column| replaced.contains(name_in_rules(column))) {
+        if has_mask(name_in_rules(column)) || guarded.is_read_by(column) {
+            columns.insert(name_in_rules(column));
+        }
+    }
+    let returning = replaced_earlier.iter().filter(|name| after.masking.guards(name) && !before.masking.guards(name));
+    columns.extend(returning.map(String::as_str));
+    columns.into_iter().map(str::to_owned).collect()
 }
 
 /// Those of `columns` that the policy masks, in whole or in part.

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::{Migration, Phase};
 use skein_model::note::{RoundNote, Warning};
-use skein_model::plan::{Plan, PlanSource};
-use skein_planner::difference;
+use skein_model::plan::{Origin, Plan, PlanSource};
 use skein_planner::revised::{RevisedRules, revise};
 use skein_planner::script;
+use skein_planner::{difference, name_in_rules};
 use skein_policy::Policy;
 
 use super::TableIndex;
@@ -87,14 +87,20 @@ impl RulesInForce {
             || self.plan.source.reading != revised.plan.source.reading
             || self.plan.rejects.is_some() != policy.spec.rejects.is_some()
             || self.plan.change.is_some() && self.plan.change_mode() != policy.spec.target.change_mode();
-        let unmasked = newly_masked(policy, &self.plan, &revised.plan);
+        let mut unmasked = newly_masked(policy, &self.plan, &revised.plan, &self.replaced_columns);
+        if unmasked.is_empty() && !revised.problems.is_empty() {
+            // A mask that does not fit leaves its column as it is.
+            let carried = self.plan.target.columns.iter().filter(|one| matches!(one.origin, Origin::Source { .. }));
+            let carried = carried.map(|column| name_in_rules(column).to_owned()).collect();
+            unmasked = clear_values::masked_among(policy, &self.plan, &carried);
+        }
         if is_outdated {
             let (effect, how) = self.effect(migration, policy, &revised, !unmasked.is_empty());
             table.effect = effect;
             table.warnings.push(format!("the rules have changed since it was published; {how}"));
         }
-        let replaced = self.replaced_columns.iter().chain(&unmasked).cloned().collect();
-        table.masked_late = clear_values::masked_among(policy, &self.plan, &replaced);
+        let earlier = clear_values::masked_among(policy, &self.plan, &self.replaced_columns);
+        table.masked_late = BTreeSet::from_iter(earlier.iter().chain(&unmasked)).into_iter().cloned().collect();
         if !unmasked.is_empty() {
             table
                 .warnings

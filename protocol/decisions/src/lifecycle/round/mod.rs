@@ -291,7 +291,8 @@ impl RoundPlanner {
         plan.notes.extend(question.clone().map(|question| RoundNote::Question { question }));
         if is_rewritten {
             plan.notes.push(RoundNote::CopiesEveryPartition);
-            let columns = super::drift::newly_masked(&self.policy, &self.index.rules, &plan);
+            let columns =
+                super::drift::newly_masked(&self.policy, &self.index.rules, &plan, &self.index.replaced_columns);
             if !columns.is_empty() {
                 plan.notes.push_front(Warning::HistoryRemoved { columns });
             }

@@ -1,6 +1,5 @@
 //! Brings a published table to its policy's masks: one round rewrites it, and the next one removes its clear history.
 
-use skein_decisions::lifecycle::drift::RulesEffect;
 use skein_decisions::lifecycle::others::problems::target_modified;
 use skein_decisions::lifecycle::purge;
 use skein_ledger::tasks::TaskEnd;
@@ -17,8 +16,7 @@ impl Worker {
         let policy = core.ledger.read(|state| core.policy_of(migration, state));
         let policy = policy.ok_or_else(|| defect("its policy does not read back"))?;
         let table = drift::try_compare(core, migration.clone(), policy.clone()).await?;
-        // Masks that do not fit the published columns may fit the source. If not, the round says why.
-        if !table.unmasked.is_empty() || table.effect == RulesEffect::KeepsOldRules {
+        if !table.unmasked.is_empty() {
             return self.plan_round(migration, published).await;
         }
         let first = migration.first_plan().ok_or_else(|| defect("it has published nothing"))?;
