@@ -95,8 +95,8 @@ fn an_approved_mask_rewrites_every_table_and_removes_only_skeins_clear_history()
     // The other writer's snapshot stays readable, and so do its files after an expiry that deletes none.
     cli.expect("crm.compacted", "paused", "CLEAR_VALUES_REMAIN");
     assert!(world.outside(&["eval", "crm.compacted", TIME_TRAVEL]).to_string().contains("secret-"));
-    let expire =
-        "table.maintenance.expire_snapshots().by_ids([one.snapshot_id for one in table.snapshots()[:-1]]).commit()";
+    let expire = "table.maintenance.expire_snapshots().\
+        by_ids([one.snapshot_id for one in table.snapshots() if one != table.current_snapshot()]).commit()";
     world.outside(&["eval", "crm.compacted", expire]);
     cli.act("resume", "crm.compacted");
     cli.run(&["wait", "crm"]).ended_with(3);
