@@ -39,7 +39,7 @@ fn a_fetched_document_cannot_undo_a_later_change_and_its_merge_is_applied() {
         assert_eq!(
             changes(&refused),
             [
-                "added metadata.labels.wave \"2\"",
+                "changed metadata.labels.wave \"2\" (was: \"3\")",
                 "changed spec.run.priority 70 (was: 50)",
                 "warning spec.run.priority you both changed it; your value would replace theirs"
             ]

@@ -211,7 +211,8 @@ fn plan_shows_what_apply_will_do_and_records_nothing() {
         }
         site.until_committed_now(&["a", "b", "c"]).await;
         let (_, text) = site.call(Method::POST, "/v1/plan", policy("")).await;
-        assert!(text.starts_with("{\"selected\":{\"datasets\":3,\"settled\":3,\"unchanged\":0}}\n"), "{text}");
+        assert!(text.starts_with("{\"selected\":{\"datasets\":3,\"settled\":3,\"unchanged\":0,"), "{text}");
+        assert!(text.contains("false (was: true)"), "the plans were approved, and the version still waits: {text}");
     });
 }
 

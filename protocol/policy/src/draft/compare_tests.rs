@@ -139,7 +139,7 @@ fn an_edit_that_has_the_later_changes_undoes_nothing() {
 #[test]
 fn the_base_of_an_edit_is_no_part_of_the_policy() {
     let document = stored("");
-    let edit = parse(&document.replace("\"owner\"", "\"baseVersion\":3,\"owner\"")).unwrap();
+    let edit = parse(&document.replace("\"owner\":", "\"baseVersion\":3,\"owner\":")).unwrap();
     assert_eq!(edit.metadata.base_version, Some(3));
     assert_eq!(serde_json::to_string(&edit).unwrap(), document);
     assert!(crate::Revision::of(policy(""), edit).leaves(&"d.a".parse().unwrap()));

@@ -17,6 +17,7 @@ fn plan(spec: &str) -> Plan {
         partition: name == "dt",
     };
     table.columns = columns.map(column).to_vec();
+    table.inputs.rejects = Some(table.target.clone());
     table.inputs.masking_keys.insert("k".to_owned(), "f".to_owned());
     match planned(&format!("  {spec}\n"), &table) {
         Planned::Ready(plan) => *plan,
