@@ -85,6 +85,9 @@ fn an_approved_mask_rewrites_every_table_and_removes_only_skeins_clear_history()
     cli.approve("crm.shrunk");
     cli.expect("crm.held", "paused", "LAGGING");
     cli.act("resume", "crm.held");
+    // The source file of the held rows was overwritten.
+    cli.run(&["wait", "crm"]).ended_with(3);
+    cli.approve("crm.held");
 
     cli.expect("crm.tagged", "paused", "CLEAR_VALUES_REMAIN");
     assert!(cli.show("crm.tagged")["problem"]["why"].to_string().contains("audit"));
