@@ -168,6 +168,7 @@ export function editors(shop) {
     await press(flo, 'Sign in');
     await flo.page.getByRole('heading', { name: 'Programme' }).waitFor();
     await flo.page.goBack();
+    await sees(flo, 'nothing was done');
     await flo.page.goBack();
     await press(flo, 'Submit');
     await flo.page.waitForURL('**/policies/late');
