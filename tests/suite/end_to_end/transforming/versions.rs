@@ -73,11 +73,15 @@ fn a_mask_and_its_approval_rule_stay_until_a_second_person_approves_their_remova
     );
 
     apply("required: false", "schema: { drop: [id] }");
+    sync(3);
+    approver.approve(TABLE);
     sync(0);
-    assert_eq!(reported_approver(), Value::Null);
+    assert_eq!(reported_approver(), Value::Null, "only the source's protection was asked for an approval");
 
     apply("required: true", "");
     apply("required: true", MASK);
+    approver.run(&APPROVE).ended_with(0);
+    assert_eq!(outcome(), "approval", "no approver has seen the version in between");
     approver.run(&APPROVE).ended_with(0);
     assert_eq!(outcome(), "committed");
     assert_eq!(clear_rows(), [false, false]);
