@@ -11,10 +11,10 @@ use skein_tests::snapshot::{normalised, raw_screen};
 
 const TABLES: [&str; 2] = ["shop.orders", "shop.refunds"];
 
-/// Runs its arguments with a terminal as standard input, on which a person answers "y".
+/// Runs its arguments with a terminal as standard input, on which a person answers "y": to a version, and then to its plans.
 const AGREEING: &str = r#"python3 -c 'import os, subprocess, sys
 keyboard, terminal = os.openpty()
-os.write(keyboard, b"y\n")
+os.write(keyboard, b"y\ny\n")
 sys.exit(subprocess.call(sys.argv[1:], stdin=terminal))'"#;
 
 struct Person<'a> {
