@@ -81,7 +81,9 @@ fn an_inherited_mask_and_a_lifted_one_have_lines() {
     let has = |diff: PlanDiff, line: &str| assert!(said(&diff).iter().any(|one| one.contains(line)), "{diff:?}");
     has(PlanDiff::of(&inherited), "+ low: string, computed as lower(`email`), masked (redact)");
     has(PlanDiff::of(&lifted), "! low: published in clear: its mask is lifted");
-    has(PlanDiff::since(&difference(&inherited, &lifted)), "lifts its mask");
+    let changed = difference(&inherited, &lifted);
+    has(PlanDiff::since(&changed), "~ low: string, computed as lower(`email`) (was: ");
+    assert!(changed.changes.iter().any(|change| change.name.contains("lifts its mask")), "{changed:?}");
 }
 
 #[test]
