@@ -108,14 +108,14 @@ fn only_a_mask_that_may_hide_more_removes_the_history() {
 
 #[test]
 fn a_column_that_leaves_with_its_mask_or_with_that_of_its_input_has_clear_values_in_the_history() {
-    let masked = "mask: [{ column: c, with: redact }]";
+    let spec = |rules: &str| format!("  schema: {{ {rules} }}\n");
+    let masked = spec("mask: [{ column: c, with: redact }]");
     let derived = "compute: [{ name: d, sql: lower(c) }], drop: [c]";
     for (before, after, column) in [
-        ("", format!("{masked}, drop: [c]"), "c"),
-        ("", format!("{derived}, mask: [{{ column: d, with: redact }}]"), "c"),
-        (derived, masked.to_owned(), "d"),
+        ("", format!("{masked}  exceptions: [{{ datasets: [music.plays], schema: {{ drop: [c] }} }}]\n"), "c"),
+        ("", spec(&format!("{derived}, mask: [{{ column: d, with: redact }}]")), "c"),
+        (derived, masked.clone(), "d"),
     ] {
-        let spec = |rules: &str| format!("  schema: {{ {rules} }}\n");
-        assert_eq!(compared(ready(&spec(before)), &migration(), &spec(&after)).unmasked, [column], "{after}");
+        assert_eq!(compared(ready(&spec(before)), &migration(), &after).unmasked, [column], "{after}");
     }
 }

@@ -56,7 +56,7 @@ impl Masking {
         }
         let value = quote_identifier(column);
         let mut masks = vec![("redact".to_owned(), format!("CASE WHEN FALSE THEN {value} END"))];
-        for text in [format!("CAST({value} AS STRING)"), value] {
+        for text in [format!("CAST({value} AS STRING)"), format!("rtrim({value})"), value] {
             masks.push(("hash".to_owned(), format!("sha2({text}, 256)")));
             masks.push(("redact".to_owned(), format!("CASE WHEN {text} IS NOT NULL THEN '***' END")));
             for key in self.keys.keys() {
