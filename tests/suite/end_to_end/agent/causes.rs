@@ -299,7 +299,7 @@ fn without_a_model_ordinary_causes_get_proposals_that_migrate_their_tables_right
     world.write(&[("monthly.db/t0/part-1", &query("'2024-1-2' AS x FROM range(1) t(i)"))]);
     cli.run(&["sync", "monthly.t0"]).ended_with(0);
     until("the round refuses the value", || {
-        cli.show("monthly.t0").to_string().contains("unexpected spelling: 2024-1-2").then_some(())
+        cli.show("monthly.t0").to_string().contains("aaaaaaaaaa aaaaaaaa: 9999-9-9").then_some(())
     });
 }
 
