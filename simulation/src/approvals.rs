@@ -23,7 +23,9 @@ struct PolicyAccount {
     /// The number and the substance of the newest version.
     generation: Generation,
     newest: Value,
-    /// Everybody who has changed the policy since the version in force.
+    /// The substance of the newest version, if that was rejected.
+    rejected: Option<Value>,
+    /// Everybody who has changed the policy since the version in force, unless their changes were rejected and dropped.
     authors: BTreeSet<String>,
     approvers: BTreeSet<String>,
 }
@@ -106,7 +108,7 @@ impl PolicyAccount {
                 if *approve {
                     self.approvers.insert(proposal.actor.clone());
                 } else {
-                    self.newest = Value::Null;
+                    self.rejected = Some(self.newest.take());
                 }
             }
             _ => {}
@@ -116,6 +118,11 @@ impl PolicyAccount {
     fn apply(&mut self, version: Value, author: &str) {
         if version == self.newest {
             return;
+        }
+        if let Some(rejected) = self.rejected.take()
+            && !skein_policy::keeps_changes(&self.in_force.to_string(), &rejected.to_string(), &version.to_string())
+        {
+            self.authors.clear();
         }
         if version == self.in_force {
             self.authors.clear();

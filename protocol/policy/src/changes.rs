@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::{Policy, is_within};
 
@@ -60,6 +60,35 @@ pub fn changed_keys(before: &str, after: &str) -> Vec<KeyChange> {
     let mut changes = Vec::new();
     compare(String::new(), Some(&with_defaults(before)), Some(&with_defaults(after)), &mut changes);
     changes
+}
+
+/// Whether `later` keeps any of the changes that `earlier` made to `base` and that need an approval.
+///
+/// The ledger's state depends on the answer, so it may change only with the stored format.
+#[must_use]
+pub fn keeps_changes(base: &str, earlier: &str, later: &str) -> bool {
+    shares_change("", &with_defaults(base), &with_defaults(earlier), &with_defaults(later))
+}
+
+fn shares_change(path: &str, base: &Value, one: &Value, other: &Value) -> bool {
+    if one == base || other == base || EXEMPT_KEYS.iter().any(|key| is_within(path, key)) {
+        return false;
+    }
+    if one == other {
+        return true;
+    }
+    let values = [base, one, other];
+    // Both have added the same item to a list, or removed the same one.
+    let has = |list: &Value, item: &Value| list.as_array().is_some_and(|items| items.contains(item));
+    let mut items = values.into_iter().filter_map(Value::as_array).flatten();
+    if items.any(|item| has(one, item) != has(base, item) && has(other, item) != has(base, item)) {
+        return true;
+    }
+    let keys: BTreeSet<&String> = values.into_iter().filter_map(Value::as_object).flat_map(Map::keys).collect();
+    keys.into_iter().any(|key| {
+        let inner = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
+        shares_change(&inner, &base[key], &one[key], &other[key])
+    })
 }
 
 /// Releases differ in the defaults that they write. A document that is no policy is compared as it is.

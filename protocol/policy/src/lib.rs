@@ -28,7 +28,7 @@ mod unused_masks;
 mod witness;
 mod yaml;
 
-pub use changes::{EXEMPT_KEYS, KeyChange, changed_keys};
+pub use changes::{EXEMPT_KEYS, KeyChange, changed_keys, keeps_changes};
 pub use clean::{CleanRule, Direction, Duplicates, KeepOne, Nulls, OrderBy};
 pub use criteria::{AnomalyMode, ColumnGlob, Example, Rejects, RowCheck};
 pub use criteria::{

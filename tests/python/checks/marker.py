@@ -199,6 +199,22 @@ class Story:
             rows = self.node.run(*shlex.split(command[1]), "--verbose").stdout
         require(PLACE in rows and BAD in rows, f"the copy's preview lacks the row that fails: {rows}")
 
+    def fails_in_an_unsampled_partition(self) -> None:
+        rules = {
+            "CAST_FAILED": {"cast": [{"column": "age", "type": "int"}]},
+            "EXPRESSION_FAILED": {"compute": [{"name": "years", "sql": "cast(age as int) + 1"}]},
+        }
+        for code, schema in rules.items():
+            table = code.lower().removesuffix("_failed")
+            for day, age in enumerate(["1", "2", "3", "four", "5"], start=1):
+                folder = self.node.warehouse / f"crm.db/{table}/dt={day}"
+                folder.mkdir(parents=True)
+                pq.write_table(pa.table({"id": [day], "age": [age]}), folder / "a.parquet")
+            self.migrate(table, "quarantined", schema=schema)
+            require(code in self.run("show", f"crm.{table}"), f"the table has not stopped with {code}")
+            rows = self.run("show", f"crm.{table}", "--rows", "--verbose")
+            require("row 1 of dt=4/a.parquet" in rows and "four" in rows, f"the preview lacks the row that fails: {rows}")
+
     def publishes_in_clear(self) -> None:
         self.migrate("people", "committed", schema=NUMBER, rejects=REJECTS)
         self.run("verify", "crm.people")
@@ -248,6 +264,7 @@ def main() -> int:
             story.publishes_in_clear()
             story.fails_under_masks()
             story.is_masked_later()
+            story.fails_in_an_unsampled_partition()
         except Fault as fault:
             print(f"FAILED: {fault}")
             return 1

@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use skein_model::expr::nearest::nearest;
 use skein_model::ids::{MigrationId, TableName};
 use skein_protocol::api::{ActionAnswer, ApplyAnswer, MigrationDetail, MigrationRow, Page, PolicyDetail, PolicyRow};
+use skein_protocol::programme::InboxItem;
 
 use super::Client;
 use crate::output::{self, one_line};
@@ -60,6 +61,11 @@ impl Client {
     /// Fails unless the caller can see a policy with this name.
     pub(crate) fn require_policy(&self, name: &str) -> Result<()> {
         if self.policy_names()?.iter().any(|policy| policy == name) {
+            return Ok(());
+        }
+        // An approver also decides on other teams' policies that read protected columns. Only the inbox lists those.
+        let inbox: Vec<InboxItem> = self.get("/v1/inbox", &[])?;
+        if inbox.iter().any(|item| item.policy.0 == name) {
             return Ok(());
         }
         let next =

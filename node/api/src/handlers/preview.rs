@@ -83,7 +83,7 @@ async fn of_subject(
 ) -> Result<RowsPreview, ApiError> {
     let id = subject.id;
     let draft = policy.clone();
-    let inspection = subject.inspect(core, &policy, true).await.map_err(FollowError::into_problem)?;
+    let inspection = subject.inspect_for_trial(core, &policy, &trial).await.map_err(FollowError::into_problem)?;
     match core
         .compute(move || skein_planner::plan(&policy, id, Generation::default(), &subject.target, &inspection))
         .await?

@@ -10,6 +10,7 @@ use skein_ledger::{Migration, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::plan::Plan;
+use skein_model::problem::Code;
 use skein_policy::Policy;
 use skein_protocol::api::MigrationRow;
 
@@ -61,6 +62,30 @@ pub async fn plan_in_force(core: &Core, hash: Hash256) -> Result<Plan, DocumentE
     }
 }
 
+/// The plans of a migration's copies that were rolled back.
+pub(crate) async fn withdrawn_plans(core: &Core, migration: &Migration) -> Result<Vec<Plan>, DocumentError> {
+    let mut plans: Vec<Plan> = Vec::new();
+    for hash in migration.withdrawn_plans() {
+        match core.document::<Plan>("the plan", hash).await {
+            Ok(mut plan) => {
+                // Only the plan of a first copy tells that the table existed before.
+                if plan.change.is_none()
+                    && let Some(first) = plans.last()
+                {
+                    plan.change.clone_from(&first.change);
+                }
+                plans.push(plan);
+            }
+            // Earlier releases have swept such plans, so waiting for one could block the mask for ever.
+            Err(DocumentError::Bad(problem)) if problem.code == Code::DocumentMissing => {
+                tracing::warn!(dataset = %migration.dataset, %problem, "tables that only this plan names are not purged");
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(plans)
+}
+
 /// The earlier copies of a table that had clear values of what `rules` mask, each with its plan.
 pub(crate) async fn clear_copies(
     core: &Core,
@@ -68,13 +93,18 @@ pub(crate) async fn clear_copies(
     policy: &Policy,
     rules: &Plan,
 ) -> Result<Vec<(Migration, Plan)>, DocumentError> {
+    let is_clear = |plan: &Plan| !newly_masked(policy, plan, rules, &BTreeSet::new()).is_empty();
     let mut copies = Vec::new();
     for earlier in core.ledger.read(|state| state.earlier_copies(migration).cloned().collect::<Vec<_>>()) {
+        let is_purged = earlier.masking_round().is_some() && earlier.mask_status.is_none();
+        for plan in withdrawn_plans(core, &earlier).await? {
+            if !is_purged && is_clear(&plan) {
+                copies.push((earlier.clone(), plan));
+            }
+        }
         let Some(first) = earlier.first_plan() else { continue };
         let first: Plan = core.document("the plan", first.hash).await?;
         let last = rules_in_force(core, &earlier, first.clone()).await?.plan;
-        let is_purged = earlier.masking_round().is_some() && earlier.mask_status.is_none();
-        let is_clear = |plan: &Plan| !newly_masked(policy, plan, rules, &BTreeSet::new()).is_empty();
         if is_clear(&last) || !is_purged && is_clear(&first) {
             copies.push((earlier, last));
         }

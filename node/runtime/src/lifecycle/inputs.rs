@@ -133,6 +133,18 @@ impl Subject {
         self.with_targets(core, policy, inspection, is_preview).await
     }
 
+    /// Inspects them for a preview. A sample needs only a few partitions, but the row that a scan looks for can be in any.
+    pub async fn inspect_for_trial(
+        &self,
+        core: &Core,
+        policy: &Arc<Policy>,
+        trial: &Trial,
+    ) -> Result<Inspection, FollowError> {
+        let reach = if matches!(trial, Trial::Scan(_)) { Reach::Scope(PartitionScope::All) } else { Reach::Sample };
+        let inspection = self.inspect_sources(core, policy, reach, Known::Opaque(&[])).await?;
+        self.with_targets(core, policy, inspection, true).await
+    }
+
     /// Inspects its tables as one source. Each known table stays with the engine that has read it, and in a merge keeps its
     /// columns if it has neither files nor a description.
     pub(crate) async fn inspect_sources(

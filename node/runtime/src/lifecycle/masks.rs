@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use skein_ledger::State;
+use skein_decisions::lifecycle::purge;
 use skein_ledger::protection::Concealment;
+use skein_ledger::{Migration, State};
 use skein_model::data_plane::{Class, Failure, InspectRequest};
 use skein_model::expr::{quote_identifier, resolver};
 use skein_model::hash::Hash256;
@@ -135,6 +136,32 @@ pub(crate) async fn missing_in_round(
         problems: vec![problem],
         notes: Default::default(),
     }))
+}
+
+/// The problem of a table with the masks of `rules`, in which another policy's rows lack one of them. A table gets its own masks
+/// before it asks this, so two policies never wait for each other.
+pub(crate) async fn missing_in_guests(
+    core: &Core,
+    migration: &Migration,
+    policy: &Policy,
+    rules: &Plan,
+) -> Result<Option<Problem>, DocumentError> {
+    let uuid = migration.first_intent().map(|intent| intent.table.uuid);
+    for id in core.ledger.read(|state| state.guests_of(migration)) {
+        let guest = core.ledger.read(|state| {
+            // No command of Skein can mask the rows of a retired source, so nothing should wait for that.
+            let guest = state.migration(id).filter(|one| one.is_published() && !one.has_retired_source())?;
+            Some((core.parsed_policy(state.record_of(guest)?)?, guest.first_plan()?.hash))
+        });
+        let Some((loader, hash)) = guest else { continue };
+        let load = super::drift::plan_in_force(core, hash).await?;
+        if load.change.as_ref().map(|change| change.base.uuid) == uuid
+            && let Some(column) = clear_column(policy, rules, &loader, &load)
+        {
+            return Ok(Some(purge::unmasked_load(&rules.target.name, &load.policy, column)));
+        }
+    }
+    Ok(None)
 }
 
 /// The team's other policies that have published approved rows with masks in the plan's target before this load, each with its

@@ -41,6 +41,8 @@ async fn sweep(core: &Core, permanent: &mut BTreeSet<Hash256>) -> Result<(), Doc
     }
     // A replica that lags does not know the newest names.
     let mut named = core.ledger.read_current(|_, state| state.documents()).await?;
+    // A later mask finds the tables of a copy that was rolled back through its plans.
+    core.ledger.read(|state| named.extend(state.migrations().values().flat_map(Migration::withdrawn_plans)));
     // Even a doomed document keeps its pages, because an entry may still come for it. They go two sweeps after it.
     named.extend(blobs.named_parts().await?);
     named.sort_unstable();

@@ -5,11 +5,12 @@
 //! have expired it.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use skein_ledger::Migration;
 use skein_ledger::migration::history::HistoryEvent;
 use skein_model::data_plane::{ClearRemains, PurgeRequest};
-use skein_model::ids::Run;
+use skein_model::ids::{PolicyName, Run, TableName};
 use skein_model::lifecycle::{HANDOVER_TAG, Output, TagRequest};
 use skein_model::plan::{Plan, StrategyKind};
 use skein_model::problem::{Code, Problem};
@@ -47,6 +48,41 @@ pub fn requests(migration: &Migration, rules: &Plan) -> Vec<PurgeRequest> {
         })
     };
     [Output::Target, Output::Rejects].into_iter().filter_map(request).collect()
+}
+
+/// The requests for the tables that a migration wrote under `withdrawn` before a rollback, and that `rules` no longer name.
+#[must_use]
+pub fn requests_for_former_tables(migration: &Migration, rules: &Plan, withdrawn: &Plan) -> Vec<PurgeRequest> {
+    let present = requests(migration, rules);
+    let mut former = requests(migration, withdrawn);
+    former.retain(|old| present.iter().all(|new| new.table_location != old.table_location));
+    for request in &mut former {
+        // The masking round's sequence numbers are those of the present tables, and another table may have this name by now.
+        request.clear_sequences = RangeInclusive::new(1, 0);
+    }
+    former
+}
+
+/// The problem of a former table of rejects that its rollback has left in the catalog. Its current rows never get the mask.
+#[must_use]
+pub fn surviving_rejects(table: &TableName) -> Problem {
+    Problem::new(
+        Code::ClearValuesRemain,
+        format!("{table} has clear values from before its mask"),
+        "it is the table of rejects of a copy that was rolled back, and it stayed because others had changed or tagged it",
+        "drop that table and delete its files, then run `skein resume TABLE`",
+    )
+}
+
+/// The problem of a table in which the policy `loader` has published clear values of a masked column.
+#[must_use]
+pub fn unmasked_load(table: &TableName, loader: &PolicyName, column: &str) -> Problem {
+    Problem::new(
+        Code::ClearValuesRemain,
+        format!("{table} has clear values from before its mask"),
+        format!("policy {loader} has loaded rows into it without the mask of column {column}"),
+        format!("add the mask to policy {loader}, wait until its rows have it, then run `skein resume TABLE`"),
+    )
 }
 
 /// The commit that expires Skein's clear snapshots and removes its tag from them. `None` if there is nothing to expire. A snapshot

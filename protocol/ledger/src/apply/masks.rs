@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_policy::{Policy, Spec};
 use skein_wire::Format;
@@ -12,6 +13,7 @@ use skein_wire::Format;
 use super::{Stamp, rounds, tasks};
 use crate::entry::Entry;
 use crate::migration::Migration;
+use crate::migration::history::HistoryEvent;
 use crate::state::State;
 use crate::tasks::{MaskStatus, Task};
 
@@ -97,6 +99,26 @@ pub(super) fn begin_if_due(state: &mut State, stamp: Stamp<'_>, id: MigrationId)
     }
 }
 
+impl Migration {
+    /// The plans of its copies that were rolled back, which a retry forgets. Each is followed by the plan of its last round,
+    /// because a round can add a table of rejects.
+    #[must_use]
+    pub fn withdrawn_plans(&self) -> Vec<Hash256> {
+        let mut plans = Vec::new();
+        let mut published = None;
+        let mut last = None;
+        for item in &self.history {
+            match item.event() {
+                Some(HistoryEvent::Planned { plan, .. }) => last = Some(plan),
+                Some(HistoryEvent::Published { .. }) => published = last.take(),
+                Some(HistoryEvent::Withdrawn { .. }) => plans.extend(published.take().into_iter().chain(last.take())),
+                _ => {}
+            }
+        }
+        plans
+    }
+}
+
 impl State {
     /// The migrations that have written files for this table's source or target, and were rolled back or cancelled.
     pub fn earlier_copies<'a>(&'a self, table: &'a Migration) -> impl Iterator<Item = &'a Migration> {
@@ -106,7 +128,7 @@ impl State {
             other.dataset == table.dataset
                 && (other.policy == table.policy || has_same_target)
                 && other.phase.is_abandoned()
-                && (other.first_intent().is_some() || other.batch_counts().0 > 0)
+                && (other.first_intent().is_some() || other.batch_counts().0 > 0 || !other.withdrawn_plans().is_empty())
                 && !other.compares
         })
     }

@@ -137,3 +137,55 @@ fn a_stronger_mask_purges_an_adopted_table_again_and_its_source_stays() {
     }
     assert_eq!(contents(&world.warehouse()), source);
 }
+
+#[test]
+fn a_retry_purges_the_table_of_rejects_that_the_masked_rules_no_longer_name() {
+    let rules = "validate: { rows: [{ name: known, sql: id <> 3 }] }\nrejects: { maxPercent: 60 }";
+    for new_rules in [String::new(), rules.replace("60", "60, table: 'bad.{table}'")] {
+        let world = World::with(&[("crm.db/people/a.parquet", &people("0, 5"))]);
+        let node = world.start();
+        let cli = &node.cli;
+        let document = |rules: &str| policy("crm", "crm.people", &format!("approval: {{ required: false }}\n{rules}"));
+        let clear_files = || -> Vec<PathBuf> {
+            let mut files = contents(&world.lake());
+            files.retain(|_, bytes| String::from_utf8_lossy(bytes).contains("secret-"));
+            files.into_keys().collect()
+        };
+        cli.apply(&document(rules));
+        cli.apply(&document(&format!("{MASK}\n{new_rules}")));
+        cli.run(&["wait", "crm"]);
+        assert_eq!(cli.outcome("crm.people").0, "quarantined");
+        cli.act("rollback", "crm.people");
+        assert!(clear_files().iter().any(|path| path.to_string_lossy().contains("people_rejects")));
+
+        cli.act("retry", "crm.people");
+        cli.run(&["wait", "crm"]).ended_with(0);
+        assert_eq!(clear_files(), Vec::<PathBuf>::new());
+        assert_purged(&world, "crm.people");
+        cli.run(&["verify", "crm.people"]).ended_with(0);
+    }
+}
+
+#[test]
+fn a_table_is_not_masked_until_the_rows_of_another_policy_are() {
+    let world =
+        World::with(&[("crm.db/people/a.parquet", &people("0, 5")), ("crm.db/leads/a.parquet", &people("5, 8"))]);
+    let node = world.start();
+    let cli = &node.cli;
+    let target = "connection: lake, name: crm.people, ifExists: append";
+    let load = |rules: &str| policy("leads", "crm.leads", rules).replace("connection: lake", target);
+    cli.migrate(&policy("crm", "crm.people", ""));
+    cli.migrate(&load(""));
+
+    approve_and_wait(cli, &policy("crm", "crm.people", MASK), 3);
+    cli.expect("crm.people", "paused", "CLEAR_VALUES_REMAIN");
+    assert!(cli.show("crm.people")["problem"]["why"].to_string().contains("policy leads"));
+    assert_eq!(rows(&world, "crm.people")[7][1], "secret-7");
+
+    cli.migrate(&load(MASK));
+    cli.run(&["wait", "leads"]).ended_with(0);
+    cli.act("resume", "crm.people");
+    cli.run(&["wait", "crm"]).ended_with(0);
+    assert_eq!(rows(&world, "crm.people").len(), 8);
+    assert_purged(&world, "crm.people");
+}

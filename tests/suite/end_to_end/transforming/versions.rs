@@ -126,7 +126,8 @@ fn a_load_stops_syncing_clear_values_once_its_table_has_a_mask() {
     cli.migrate(&policy("crm", TABLE, ""));
     cli.migrate(&load(""));
     cli.migrate(&policy("crm", TABLE, MASK));
-    sync("crm").ended_with(0);
+    cli.run(&["wait", "crm"]).ended_with(3);
+    cli.expect(TABLE, "paused", "CLEAR_VALUES_REMAIN");
     assert_eq!(clear_rows(), 1, "the table's own row is masked");
 
     world.write(&[("crm.db/news/day=3/a", PERSON)]);

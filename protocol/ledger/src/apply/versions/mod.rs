@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 
 use skein_model::ids::{Generation, MigrationId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
-use skein_policy::changed_keys;
+use skein_policy::{changed_keys, keeps_changes};
 use skein_wire::Format;
 
 use super::{Joining, Stamp, end_unpublished, joins, kept, next_run, pause, rounds, tasks};
@@ -71,10 +71,16 @@ pub(super) fn next_record(
 }
 
 fn proposed_version(state: &State, stamp: Stamp<'_>, known: &PolicyRecord, policy: AppliedPolicy) -> ProposedVersion {
-    let mut authors = match &known.proposed {
-        Some(earlier) => earlier.authors.clone(),
-        None if state.was_approved(known) => Vec::new(),
-        None => known.authors_in_force().to_vec(),
+    // The authors of a rejected version have no part in one that keeps none of its changes.
+    let is_discarded = |earlier: &ProposedVersion| {
+        stamp.format >= Format::DEFERRED_VERSIONS
+            && earlier.rejection.is_some()
+            && !keeps_changes(&known.policy.document, &earlier.policy.document, &policy.document)
+    };
+    let mut authors = match known.proposed.as_deref() {
+        Some(earlier) if !is_discarded(earlier) => earlier.authors.clone(),
+        _ if state.was_approved(known) => Vec::new(),
+        _ => known.authors_in_force().to_vec(),
     };
     let mut approvals = Vec::new();
     match known.pending() {

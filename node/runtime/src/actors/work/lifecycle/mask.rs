@@ -5,10 +5,12 @@ use skein_decisions::lifecycle::purge;
 use skein_ledger::tasks::TaskEnd;
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::is_placed;
+use skein_model::lifecycle::Output;
+use skein_model::plan::rejects::PlannedRejects;
 
 use crate::actors::work::{WorkError, Worker, defect};
-use crate::lifecycle::drift;
 use crate::lifecycle::published::Published;
+use crate::lifecycle::{drift, masks};
 
 impl Worker {
     pub(super) async fn apply_masks(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
@@ -25,9 +27,24 @@ impl Worker {
         rules.change = first.change;
 
         let mut requests = purge::requests(migration, &rules);
+        let mut former = Vec::new();
+        for plan in drift::withdrawn_plans(core, migration).await? {
+            former.extend(purge::requests_for_former_tables(migration, &rules, &plan));
+        }
         for (earlier, plan) in drift::clear_copies(core, migration, &policy, &rules).await? {
+            former.extend(purge::requests(&earlier, &plan));
+        }
+        let mut problem = None;
+        for request in former {
+            let table = core.act(|plane| plane.load(request.connection.clone(), request.name.clone())).await?;
+            let is_named = rules.table(Output::Rejects).is_some_and(|rejects| rejects.name == request.name);
+            if !is_named && table.is_some_and(|table| table.uuid == PlannedRejects::uuid(request.migration)) {
+                problem = Some(purge::surviving_rejects(&request.name));
+            }
             // A catalog that chooses locations has dropped that table, and its folder is the catalog's to clean.
-            requests.extend(purge::requests(&earlier, &plan).into_iter().filter(|one| !is_placed(&one.table_location)));
+            if !is_placed(&request.table_location) && !requests.contains(&request) {
+                requests.push(request);
+            }
         }
         if !requests.is_empty() {
             let head = published.head(core).await?.filter(|head| head.uuid == published.uuid && !head.is_misreported);
@@ -40,9 +57,11 @@ impl Worker {
                 return Ok(self.paused(problem));
             }
         }
-        let mut problem = None;
         for request in requests {
             problem = problem.or(self.purge(request).await?);
+        }
+        if problem.is_none() && migration.masking_round().is_some() {
+            problem = masks::missing_in_guests(core, migration, &policy, &rules).await?;
         }
         Ok(problem.map_or_else(|| self.task_ended(TaskEnd::Masked), |problem| self.paused(problem)))
     }

@@ -217,3 +217,28 @@ fn a_version_that_was_pending_at_the_upgrade_can_be_approved_or_replaced() {
     assert_eq!(team.decide("bo", 3, true), Answer::Applied);
     assert_eq!(team.listed()[2], ("c", 3, Phase::Queued));
 }
+
+#[test]
+fn the_author_of_a_rejected_version_remains_one_only_if_a_change_is_kept() {
+    let masking = |columns: &[&str]| {
+        let masks = Vec::from_iter(columns.iter().map(|column| json!({ "column": column, "with": "redact" })));
+        json!({ "schema": { "mask": masks } })
+    };
+    let cases = [
+        (Format::NEWEST, masking(&["email", "phone"]), masking(&["email", "ssn"]), false),
+        (Format::NEWEST, masking(&["email", "phone"]), masking(&["email", "phone", "ssn"]), true),
+        (Format::NEWEST, json!({ "schema": {} }), masking(&["ssn"]), true),
+        (Format::NEWEST, drops(70), drops(60), false),
+        (Format::NEWEST, drops(70), masking(&["email", "ssn"]), true),
+        (Format(10), drops(70), drops(60), true),
+    ];
+    for (format, rejected, next, remains) in cases {
+        let mut team = Team::published_in(format);
+        team.apply("anna", rejected.clone());
+        assert_eq!(team.decide("al", 2, false), Answer::Applied);
+        team.apply("al", next.clone());
+        let authors = if remains { vec!["anna", "al"] } else { vec!["al"] };
+        assert_eq!(team.record().pending().unwrap().authors, authors, "{rejected}, then {next}");
+        assert_eq!(team.decide("anna", 3, true) == Answer::Applied, !remains, "{rejected}, then {next}");
+    }
+}
