@@ -81,7 +81,7 @@ fn a_check_that_cannot_be_evaluated_says_why_and_leaves_the_others_alone() {
     let rows = table(vec![("day", Arc::new(StringArray::from(vec!["2024-01-01", "2024-01-02", "2024-02-30"])))]);
     let found = found(&rows, &["sum(m) = 1", "count(*)", "count(cast(`day` as date)) = 3", "count(", "count(*) = 3"]);
     assert!(found[0].contains("no column m") && found[1].contains("neither true nor false"), "{found:?}");
-    assert!(found[2].contains("2024-02-30") && found[3] != "true", "{found:?}");
+    assert!(found[2].contains("9999-99-99") && found[3] != "true", "{found:?}");
     assert_eq!(found[4], "true");
 }
 

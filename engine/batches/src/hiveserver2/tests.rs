@@ -183,7 +183,7 @@ fn what_the_engine_refuses_is_said_in_its_words_and_not_asked_again() {
     );
     assert_eq!(names(&calls).iter().filter(|call| *call == "ExecuteStatement").count(), 1);
 
-    let (failing, _) = serve(true, Query::Fails("HiveException: Error while processing row {\"ssn\":\"078\"}"));
+    let (failing, _calls) = serve(true, Query::Fails("HiveException: Error while processing row {\"ssn\":\"078\"}"));
     let why = ask(config(failing, true), 3_600).unwrap_err().problem.why;
     assert!(why.ends_with("HiveException; see the server's log for the message, which may quote a value"), "{why}");
 

@@ -77,10 +77,11 @@ fn every_type_arrives_as_it_was() {
     assert!(evidence.spark.is_some_and(|spark| spark.rows == 3));
     let column = |name: &str| evidence.columns.iter().find(|column| column.column == name).unwrap();
     let text = |name: &str| (column(name).min_found.clone().unwrap(), column(name).max_found.clone().unwrap());
-    assert_eq!(text("tiny"), ("-128".to_owned(), "127".to_owned()));
-    assert_eq!(text("money"), ("-123.45".to_owned(), "999.99".to_owned()));
-    assert_eq!(text("single").1, "NaN");
-    assert_eq!(text("day").0, "0001-01-01");
+    // Evidence keeps only the forms of the bounds.
+    assert_eq!(text("tiny"), ("-999".to_owned(), "999".to_owned()));
+    assert_eq!(text("money"), ("-999.99".to_owned(), "999.99".to_owned()));
+    assert_eq!(text("single").1, "AaA");
+    assert_eq!(text("day").0, "9999-99-99");
     assert_eq!((column("text").nulls_expected, column("map").nulls_found), (1, 1));
     assert_eq!(column("parts").min_found, None);
 }

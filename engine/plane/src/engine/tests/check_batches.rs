@@ -122,7 +122,7 @@ async fn batches_give_the_verdicts_of_one_pass_without_the_owner_opening_a_file(
         let table = Validation::of(&checks).await;
         let alone = table.engine.check_table(table.check.clone()).await.unwrap().checks;
         assert_eq!(alone.iter().map(|check| check.holds).collect::<Vec<_>>(), [false, true, false]);
-        assert!(alone[0].found.contains("2024-02-30"), "{alone:?}");
+        assert!(alone[0].found.contains("9999-99-99"), "{alone:?}");
         let findings = table.run_batches(|_| ()).await;
         assert_eq!((findings.files.readings.len(), findings.files.partition_rows.len()), (2, 1));
         assert_eq!(table.read_back(&findings).await, table.read_back(&CheckFindings::default()).await);
