@@ -175,16 +175,17 @@ fn a_table_is_not_masked_until_the_rows_of_another_policy_are() {
     let target = "connection: lake, name: crm.people, ifExists: append";
     let load = |rules: &str| policy("leads", "crm.leads", rules).replace("connection: lake", target);
     cli.migrate(&policy("crm", "crm.people", ""));
+    let id = cli.show("crm.people")["row"]["id"].as_str().expect("it has an id").to_owned();
     cli.migrate(&load(""));
 
     approve_and_wait(cli, &policy("crm", "crm.people", MASK), 3);
-    cli.expect("crm.people", "paused", "CLEAR_VALUES_REMAIN");
-    assert!(cli.show("crm.people")["problem"]["why"].to_string().contains("policy leads"));
+    cli.expect(&id, "paused", "CLEAR_VALUES_REMAIN");
+    assert!(cli.show(&id)["problem"]["why"].to_string().contains("policy leads"));
     assert_eq!(rows(&world, "crm.people")[7][1], "secret-7");
 
     cli.migrate(&load(MASK));
     cli.run(&["wait", "leads"]).ended_with(0);
-    cli.act("resume", "crm.people");
+    cli.act("resume", &id);
     cli.run(&["wait", "crm"]).ended_with(0);
     assert_eq!(rows(&world, "crm.people").len(), 8);
     assert_purged(&world, "crm.people");

@@ -124,10 +124,11 @@ fn a_load_stops_syncing_clear_values_once_its_table_has_a_mask() {
     let sync = |policy: &str| cli.run(&["sync", "--policy", policy, "--wait"]);
     let clear_rows = || rows(&world, TABLE).iter().filter(|row| row[1] == "secret").count();
     cli.migrate(&policy("crm", TABLE, ""));
+    let id = cli.show(TABLE)["row"]["id"].as_str().expect("it has an id").to_owned();
     cli.migrate(&load(""));
     cli.migrate(&policy("crm", TABLE, MASK));
     cli.run(&["wait", "crm"]).ended_with(3);
-    cli.expect(TABLE, "paused", "CLEAR_VALUES_REMAIN");
+    cli.expect(&id, "paused", "CLEAR_VALUES_REMAIN");
     assert_eq!(clear_rows(), 1, "the table's own row is masked");
 
     world.write(&[("crm.db/news/day=3/a", PERSON)]);
