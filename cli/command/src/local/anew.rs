@@ -5,9 +5,9 @@ use std::path::Path;
 
 use anyhow::{Result, bail};
 use serde_json::Value;
+use skein_decisions::losses::{self, LossVerdict};
 use skein_ledger::Phase;
 use skein_model::ids::TableName;
-use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_policy::Policy;
 use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationRow, Report};
@@ -37,8 +37,9 @@ pub(super) fn sources_of(client: &Client, row: &MigrationRow) -> Result<Vec<Tabl
     Ok(sources)
 }
 
-/// Refuses unless each table can be planned from its sources: a published table may be the only copy that is left.
-pub(super) fn check_sources(
+/// Refuses unless each table can be planned from its sources: a published table may be the only copy that is left. The losses that
+/// a plan shows must be accepted too, or the table would be empty while a person decides.
+pub(super) fn check_plans(
     client: &Client,
     rows: &[MigrationRow],
     connections: &Value,
@@ -60,8 +61,15 @@ pub(super) fn check_sources(
         missing.extend(selected.iter().map(TableName::to_string));
     }
     let planned = plan_afresh(connections, document)?;
-    for source in planned.iter().filter_map(plan::ready).flat_map(Plan::sources) {
-        missing.remove(&source.dataset.to_string());
+    let mut questions = Vec::new();
+    for plan in planned.iter().filter_map(plan::ready) {
+        let mut is_published = false;
+        for source in plan.sources() {
+            is_published |= missing.remove(&source.dataset.to_string());
+        }
+        if is_published && let LossVerdict::Ask(problem) = losses::before_first_copy(plan, &policy.spec.accept) {
+            questions.push((&plan.source.dataset, problem));
+        }
     }
     if !missing.is_empty() {
         let problems = plan::refusals(&planned).filter(|(name, _)| missing.contains(&name.to_string()));
@@ -71,6 +79,10 @@ pub(super) fn check_sources(
             output::some_of(&missing),
             output::by_cause("refused", problems)
         );
+    }
+    if !questions.is_empty() {
+        let questions = output::losses_of_copy(questions.iter().map(|(name, problem)| (*name, problem)));
+        bail!("nothing was rolled back, because the new copy needs your consent\n{}", questions.trim_end());
     }
     Ok(())
 }

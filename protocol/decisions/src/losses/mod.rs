@@ -153,6 +153,12 @@ pub fn decide(
     LossVerdict::Ask(problem(questions, &found, hashed).of(&plan.source.dataset))
 }
 
+/// Judges what the plan of a first copy shows before any row is read. The rows may raise further questions.
+#[must_use]
+pub fn before_first_copy(plan: &Plan, answers: &[LossAnswer]) -> LossVerdict {
+    decide(plan, &TableEvidence::default(), &new_hashes(plan, &[]), answers, &AcceptedLosses::new())
+}
+
 fn covers(consent: LossConsent, lost: u64, rows: u64) -> bool {
     let lost = u128::from(lost);
     let rows = u128::from(rows);

@@ -31,6 +31,20 @@ fn an_unkeyed_hash_asks_once_before_it_is_published() {
 }
 
 #[test]
+fn a_copy_anew_asks_about_an_unkeyed_hash_before_it_rolls_back() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let hash = "{ column: pin, with: hash }";
+    run(folder, "mkdir t; printf 'id,pin\\n1,4711\\n' >t/a.csv; skein copy t lake", 0);
+    let asked = run(folder, &copy(hash, "--anew"), 1);
+    assert!(asked.contains("nothing was rolled back"), "{asked}");
+    assert!(asked.contains("--accept unkeyedHashes"), "{asked}");
+    let kept = run(folder, "skein copy t lake", 0);
+    assert!(kept.contains("1 row"), "{kept}");
+    run(folder, &copy(hash, "--anew --accept unkeyedHashes"), 0);
+}
+
+#[test]
 fn later_commands_find_the_key_of_a_copy_and_no_file_of_the_lake_has_it() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();

@@ -61,6 +61,7 @@ fn a_clear_copy_of_a_masked_source_asks_and_its_next_step_works() {
     let said = String::from_utf8_lossy(&asked.stderr);
     assert_eq!(asked.status.code(), Some(3), "{said}");
     assert!(said.contains("(ssn)"), "{said}");
+    assert!(said.contains("default.t is empty until"), "{said}");
     let next = &said[said.find("skein approve").expect("it names the next step")..];
     run(&format!("{} --yes", next.lines().next().expect("it has a line")), 0);
     let again = run("skein copy t new", 0);

@@ -239,7 +239,7 @@ impl CopyJob<'_> {
             anew::roll_back(client, rows, why)
         };
         if arguments.anew && !published.is_empty() {
-            anew::check_sources(client, &published, connections, policy, document)?;
+            anew::check_plans(client, &published, connections, policy, document)?;
             let (same, moved): (Vec<_>, Vec<_>) = published.into_iter().partition(|row| keeps_target(policy, row));
             roll_back(&same, "copying anew")?;
             roll_back(&moved, "rolling back, because the policy now names another target")?;
