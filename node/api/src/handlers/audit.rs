@@ -1,7 +1,8 @@
 //! The audit log: lists with filters, the whole of it as lines, its head.
 //!
 //! The newest records are in the ledger's state, older ones in blobs. Records of a policy are for whoever sees the policy; what
-//! concerns everybody (nodes, tokens, sign-ins) is for administrators without teams.
+//! concerns everybody (nodes, tokens, sign-ins) is for administrators without teams. A team that protects a source also sees the
+//! decisions on the plans that have waited for it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -28,7 +29,7 @@ use crate::error::{ApiError, JsonResult};
 use crate::request::extract::{Call, Params};
 use crate::request::headers::JSON_LINES;
 use crate::request::paging;
-use crate::request::visibility::visible_policies;
+use crate::request::visibility::{reviews, visible_policies};
 
 /// Blobs that are searched for one page: 65,000 records take a fraction of a second.
 const MOST_SEARCHED: usize = 16;
@@ -115,6 +116,8 @@ struct AuditScope {
     general: bool,
     /// The policies; none: all.
     policies: Option<BTreeSet<PolicyName>>,
+    /// The sources, by reading policy, whose plans have waited for one of the caller's teams.
+    reviewed: BTreeMap<PolicyName, BTreeSet<String>>,
     /// Records have the numbers of nodes, and people search for their names.
     nodes: BTreeMap<NodeId, String>,
 }
@@ -124,14 +127,23 @@ impl AuditScope {
         let seen = || visible_policies(state, rights);
         let policies = rights.teams.is_some().then(|| seen().map(|record| record.policy.name.clone()).collect());
         let nodes = state.members().keys().map(|node| (*node, state.node_label(*node))).collect();
-        Self { general: rights.has_for_all(Permission::Administer), policies, nodes }
+        let mut reviewed: BTreeMap<PolicyName, BTreeSet<String>> = BTreeMap::new();
+        for migration in state.migrations().values().filter(|one| reviews(rights, one)) {
+            reviewed.entry(migration.policy.clone()).or_default().insert(migration.dataset.to_string());
+        }
+        Self { general: rights.has_for_all(Permission::Administer), policies, reviewed, nodes }
     }
 
     fn sees(&self, record: &Record) -> bool {
-        match &record.policy {
-            None => self.general,
-            Some(policy) => self.policies.as_ref().is_none_or(|seen| seen.contains(policy)),
+        let Some(policy) = &record.policy else { return self.general };
+        if self.policies.as_ref().is_none_or(|seen| seen.contains(policy)) {
+            return true;
         }
+        // The decision on a version has the same actions, but counts no migrations.
+        let decides_plans =
+            matches!(record.action, Action::PlansApproved | Action::PlansRejected) && record.migrations > 0;
+        let Some(sources) = self.reviewed.get(policy) else { return false };
+        decides_plans && record.tables.iter().any(|table| sources.contains(table))
     }
 }
 

@@ -49,6 +49,10 @@ fn another_teams_copy_of_a_masked_source_waits_for_the_masking_team() {
     node.cli.rest();
     node.cli.expect(&id, "committed", "");
     assert_eq!(rows(&world, "ads.people")[0][2], "secret-900000");
+
+    let log = owner.document(&["audit", "list", "--text", "policy clear"]);
+    let actions: Vec<_> = log["items"].as_array().expect("it is a list").iter().map(|one| &one["action"]).collect();
+    assert_eq!(json!(actions), json!(["plans_approved", "plans_rejected"]));
 }
 
 #[test]
