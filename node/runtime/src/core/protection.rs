@@ -1,6 +1,7 @@
 //! Brings plans before the ledger's protections of sources. The decision is [`State::restrictions`].
 
 use std::borrow::Borrow;
+use std::collections::BTreeMap;
 
 use skein_ledger::entry::FoundSources;
 use skein_ledger::protection::{SourceReader, SourceTable, SourceUse};
@@ -26,6 +27,8 @@ pub struct Restricted {
     pub is_foreign: bool,
     /// Present if the plan's rules must not be tried on rows, because that would test a hidden column for values.
     pub refusal: Option<Problem>,
+    /// The teams whose approval the plan needs, each with the reason.
+    pub questions: BTreeMap<String, String>,
 }
 
 impl Core {
@@ -68,6 +71,10 @@ impl Core {
                 migration,
             };
             for restriction in state.restrictions(reader) {
+                if restriction.needs_approval {
+                    let team = restriction.protection.team.clone();
+                    restricted.questions.entry(team).or_insert_with(|| restriction.question(reader.policy));
+                }
                 let Some(columns) = &restriction.protection.columns else { continue };
                 restricted.is_foreign |= restriction.protection.policy != *reader.policy;
                 let has = |path: &str| plan.source.columns.iter().any(|column| is_part_of(path, &column.name));

@@ -353,7 +353,8 @@ impl<'a> Restriction<'a> {
     }
 
     /// Why the plan of `policy` waits, and for whom.
-    pub(crate) fn question(&self, policy: &PolicyName) -> String {
+    #[must_use]
+    pub fn question(&self, policy: &PolicyName) -> String {
         let Protection { team, approvers, .. } = self.protection;
         let masked = self.protection.hidden().iter().filter(|column| column.is_masked());
         let masked = Vec::from_iter(BTreeSet::from_iter(masked.map(|column| column.path.as_str()))).join(", ");

@@ -31,8 +31,11 @@ fn another_teams_copy_of_a_masked_source_waits_for_the_masking_team() {
     let probe = outsider.run_with(&["preview", "-"], &theirs("filter: ssn = 'secret-900001'")).ended_with(1).stderr;
     assert!(probe.contains("FORBIDDEN"), "{probe}");
 
-    let id = applied(&outsider, &theirs(""), "approval", "");
     let why = "team team-music masks columns of crm.alias (ssn), so an approver of team-music must approve this plan";
+    let planned = outsider.run_with(&["plan", "-", "-o", "json"], &theirs("")).stdout;
+    assert!(planned.contains(why), "{planned}");
+
+    let id = applied(&outsider, &theirs(""), "approval", "");
     assert_eq!(outsider.show(&id)["row"]["question"], why);
     outsider.run(&["approve", &id, "--yes"]).ended_with(1);
     let waiting = &owner.document(&["approvals"])["items"][0];

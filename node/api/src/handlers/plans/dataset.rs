@@ -12,7 +12,7 @@ use skein_node_runtime::lifecycle::FollowError;
 use skein_node_runtime::lifecycle::first::{self, FirstPlan};
 use skein_node_runtime::lifecycle::inputs::Subject;
 use skein_policy::Policy;
-use skein_protocol::api::{PlanDiff, PlannedDataset};
+use skein_protocol::api::{DiffLine, PlanDiff, PlannedDataset};
 
 use crate::error::ApiError;
 
@@ -46,6 +46,18 @@ pub(super) async fn plan(
         Err(error) => error.into_problem(),
     };
     refused(subject, problem)
+}
+
+/// Adds a warning to the diff for each protecting team whose approval the plan would wait for.
+pub(super) async fn add_questions(core: &Core, policy: &Policy, planned: &mut PlannedDataset) {
+    let (Planned::Ready(plan), Some(diff)) = (&planned.planned, &mut planned.diff) else { return };
+    match Box::pin(core.restricted(policy, plan)).await {
+        Ok(restricted) => diff.lines.extend(restricted.questions.into_values().map(|why| DiffLine::warning("", why))),
+        Err(error) => {
+            let why = Problem::from(error).why;
+            diff.lines.push(DiffLine::warning("", format!("it is unknown whether a team protects its source: {why}")));
+        }
+    }
 }
 
 /// Replaces the general advice for a failing cast by the option that fits the sampled values.

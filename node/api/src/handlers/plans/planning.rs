@@ -113,7 +113,16 @@ impl Planning {
         let is_sampled = self.is_sampled;
         let has_pages = self.has_pages;
         stream::iter(subjects)
-            .map(move |subject| dataset::plan(core.clone(), policy.clone(), generation, subject, is_sampled, has_pages))
+            .map(move |subject| {
+                let core = core.clone();
+                let policy = policy.clone();
+                async move {
+                    let mut planned =
+                        dataset::plan(core.clone(), policy.clone(), generation, subject, is_sampled, has_pages).await;
+                    dataset::add_questions(&core, &policy, &mut planned).await;
+                    planned
+                }
+            })
             .buffered(self.inspections_at_once())
     }
 
