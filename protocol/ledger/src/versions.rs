@@ -82,8 +82,11 @@ impl State {
             Some(record) => {
                 let author =
                     record.version(newest).and_then(|version| version.author.as_deref()).unwrap_or("an operator");
+                let is_rejected =
+                    record.version(base).is_some_and(|version| version.outcome == VersionOutcome::Rejected);
+                let fate = if is_rejected { ", which was rejected," } else { "" };
                 let why = format!(
-                    "nothing was applied, because the edit is based on version {base} and the policy is now at version {newest}, by {author}"
+                    "nothing was applied, because the edit is based on version {base}{fate} and the policy is now at version {newest}, by {author}"
                 );
                 (why, "make your change again in that version")
             }

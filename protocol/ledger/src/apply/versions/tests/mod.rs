@@ -459,6 +459,9 @@ fn an_edit_of_another_version_than_the_newest_is_refused() {
         assert_eq!(problem.kind(), Some(ProblemKind::StaleBase { newest: 2 }));
     }
     team.decide("ann", 2, false);
+    team.base = Some(Generation(2));
+    let Answer::Refused(problem) = team.apply("max", drops(50)) else { panic!("a rejected base was taken") };
+    assert!(problem.why.contains("version 2, which was rejected,"), "{problem}");
     team.base = Some(Generation(1));
     assert!(matches!(team.apply("max", drops(50)), Answer::PolicyApplied { .. }));
 }
