@@ -7,8 +7,14 @@ use skein_model::problem::Problem;
 use skein_model::shown::{FORM_LEGEND, form};
 
 /// A message with one of these has values in double quotes.
-const QUOTING: [&str; 5] =
-    [" cannot be cast to ", " cannot become ", ", for instance \"", " is read in different ways", "the replacement \""];
+const QUOTING: [&str; 6] = [
+    " cannot be cast to ",
+    " cannot become ",
+    ", for instance \"",
+    " is read in different ways",
+    "the replacement \"",
+    "the pattern \"",
+];
 /// After one of these, values can be anywhere: in bounds, and in the words of Arrow or of a server.
 const BEFORE_VALUES: [&str; 5] =
     ["least value: expected ", "greatest value: expected ", "Cast error: ", "Parser error: ", "refuses a query: "];

@@ -203,6 +203,7 @@ impl Lake {
             epoch: Epoch(1),
             attempt: Attempt(9),
             uuid: TableUuid::tombstone(self.plan.migration, Run(1)),
+            dropped: None,
             at_millis: AT_MILLIS,
         };
         done(self.runtime.block_on(self.engine.stage_tombstone(request)))

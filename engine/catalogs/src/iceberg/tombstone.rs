@@ -18,6 +18,9 @@ use super::schema::TableShape;
 /// version that a table reaches. The next table of that name gets another folder.
 const ABOVE_ALL_VERSIONS: u64 = 999_999_999;
 
+/// In a cover, the uuid of the table that its rollback has dropped.
+pub(super) const DROPPED_PROPERTY: &str = "skein.dropped";
+
 /// Writes a tombstone's metadata file, durable when it returns; its location.
 ///
 /// # Errors
@@ -42,6 +45,7 @@ fn metadata(request: &TombstoneRequest, location: &str) -> Result<Vec<u8>, Failu
     let shape = TableShape::of(&request.plan.target)?;
     let at_millis = i64::try_from(request.at_millis)
         .map_err(|_| failure::internal("writing a tombstone", "a time is beyond 63 bits"))?;
+    let properties = BTreeMap::from_iter(request.dropped.map(|uuid| (DROPPED_PROPERTY.to_owned(), uuid.0.to_string())));
     let part = MetadataPart {
         plan: &request.plan,
         run: request.run,
@@ -51,7 +55,7 @@ fn metadata(request: &TombstoneRequest, location: &str) -> Result<Vec<u8>, Failu
         at_millis,
         snapshot: None,
         tombstone: true,
-        properties: &BTreeMap::new(),
+        properties: &properties,
     };
     Ok(document(&part))
 }

@@ -123,6 +123,7 @@ impl Hand {
             epoch: Epoch(1),
             attempt: Attempt(9),
             uuid: TableUuid::tombstone(self.plan.migration, Run(1)),
+            dropped: None,
             at_millis: 1,
         };
         self.plane.stage_tombstone(request).await.unwrap()

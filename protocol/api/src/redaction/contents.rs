@@ -279,6 +279,7 @@ impl Redact for Report {
         self.comparison.redact(redaction);
         self.anomalies.redact(redaction);
         // Earlier releases quoted the value.
+        self.difference.iter_mut().for_each(|difference| quoted::keep_forms(&mut difference.found));
         if !redaction.withheld.target.is_empty() {
             self.notes.retain(|kind| !matches!(kind, NoteKind::Trial(TrialNote::BrokenSample { .. })));
         }

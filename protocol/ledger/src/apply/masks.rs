@@ -120,14 +120,20 @@ impl Migration {
 }
 
 impl State {
-    /// The migrations that have written files for this table's source or target, and were rolled back or cancelled.
+    /// The migrations that have written files for this table's source or target, and were rolled back or cancelled. They include
+    /// the loads of other sources into a table that `table` has created.
     pub fn earlier_copies<'a>(&'a self, table: &'a Migration) -> impl Iterator<Item = &'a Migration> {
-        self.named(&table.dataset).filter(move |other| {
-            let has_same_target =
-                (&other.target_connection, &other.target) == (&table.target_connection, &table.target);
-            other.dataset == table.dataset
-                && (other.policy == table.policy || has_same_target)
-                && other.phase.is_abandoned()
+        let has_same_target = move |other: &Migration| {
+            (&other.target_connection, &other.target) == (&table.target_connection, &table.target)
+        };
+        let copies = self.named(&table.dataset).filter(move |other| {
+            other.dataset == table.dataset && (other.policy == table.policy || has_same_target(other))
+        });
+        let loads = self.named(&table.target).filter(move |other| {
+            other.dataset != table.dataset && has_same_target(other) && other.is_change() && !table.is_change()
+        });
+        copies.chain(loads).filter(|other| {
+            other.phase.is_abandoned()
                 && (other.first_intent().is_some() || other.batch_counts().0 > 0 || !other.withdrawn_plans().is_empty())
                 && !other.compares
         })

@@ -446,6 +446,8 @@ pub struct TombstoneRequest {
     pub attempt: Attempt,
     /// The tombstone's uuid.
     pub uuid: TableUuid,
+    /// The table that the rollback is known to have taken out of the catalog. A table that merely left its name may have been renamed.
+    pub dropped: Option<TableUuid>,
     /// Time from the ledger, milliseconds since 1970.
     pub at_millis: u64,
 }

@@ -108,7 +108,8 @@ fn the_rules_of_a_later_copy_never_unmask_an_earlier_table() {
     run("skein copy wh/s.db/c new", 0);
     assert_eq!(run("ls new/.skein | wc -l", 0).trim(), "2", "a refused copy does not open its ledger to other rules");
 
-    run("skein copy wh/s.db/b new --policy mask.yaml; skein copy wh/s.db/b new --anew", 0);
+    run("skein copy wh/s.db/b new --policy mask.yaml; skein copy wh/s.db/b new --anew", 3);
+    run("skein approve s.b --ledger new --yes", 0);
     run("skein copy wh one --include s.a --policy mask.yaml; skein copy wh one --include s.b", 0);
     for lake in ["new", "one"] {
         for verb in ["sync", "verify --repair", "rollback s.a --yes --ledger LAKE; skein retry"] {

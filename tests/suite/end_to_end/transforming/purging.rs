@@ -190,3 +190,40 @@ fn a_table_is_not_masked_until_the_rows_of_another_policy_are() {
     assert_eq!(rows(&world, "crm.people").len(), 8);
     assert_purged(&world, "crm.people");
 }
+
+#[test]
+fn a_table_that_was_renamed_before_its_rollback_keeps_its_files() {
+    let rules = "approval: { required: false }\nvalidate: { rows: [{ name: known, sql: id <> 3 }] }\nrejects: { maxPercent: 60 }";
+    for renamed in ["crm.people", "crm.people_rejects"] {
+        let world = World::with(&[("crm.db/people/a.parquet", &people("0, 5"))]);
+        let node = world.start();
+        let cli = &node.cli;
+        cli.apply(&policy("crm", "crm.people", rules));
+        cli.run(&["wait", "crm"]).ended_with(0);
+        world.outside(&["eval", renamed, &format!("table.catalog.rename_table('{renamed}', 'crm.kept').name()")]);
+        let kept = rows(&world, "crm.kept");
+        cli.act("rollback", "crm.people");
+
+        cli.apply(&policy("crm", "crm.people", &format!("{rules}\n{MASK}")));
+        cli.act("retry", "crm.people");
+        cli.run(&["wait", "crm"]).ended_with(3);
+        cli.expect("crm.people", "paused", "CLEAR_VALUES_REMAIN");
+        assert_eq!(rows(&world, "crm.kept"), kept, "{renamed}");
+    }
+}
+
+#[test]
+fn a_mask_removes_the_files_of_a_load_that_was_rolled_back() {
+    let world =
+        World::with(&[("crm.db/people/a.parquet", &people("0, 5")), ("crm.db/leads/a.parquet", &people("5, 8"))]);
+    let node = world.start();
+    let cli = &node.cli;
+    let target = "connection: lake, name: crm.people, ifExists: append";
+    cli.migrate(&policy("crm", "crm.people", ""));
+    cli.migrate(&policy("leads", "crm.leads", "").replace("connection: lake", target));
+    cli.act("rollback", "crm.leads");
+
+    approve_and_wait(cli, &policy("crm", "crm.people", MASK), 0);
+    assert_eq!(rows(&world, "crm.people").len(), 5);
+    assert_purged(&world, "crm.people");
+}

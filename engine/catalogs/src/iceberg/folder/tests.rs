@@ -43,6 +43,7 @@ impl Lake {
             epoch: Epoch(epoch),
             attempt: Attempt(1),
             uuid: TableUuid::tombstone(self.plan.migration, Run(run)),
+            dropped: None,
             at_millis: epoch,
         };
         cover(&self.files, &request).unwrap();

@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 
-use iceberg::spec::{Snapshot, TableMetadata};
+use iceberg::spec::Snapshot;
 use skein_engine_storage::failure::OrFailure;
 use skein_engine_storage::files::{Files, Unpublished, metadata_try, path_of, try_side_by_side, unfinished_name};
 use skein_model::connection::is_object;
@@ -47,7 +47,10 @@ pub fn purge(
         let location = &loaded.metadata_location;
         let metadata = table.insert(metadata_for_reading(files, location)?);
         remains.head = Some(parse::<Head>(location, &read(files, location)?)?.of(&loaded));
-        remains.is_gc_disabled = is_gc_disabled(metadata) && !request.is_adopted;
+        // Another table may have the name by now. It keeps the files that it lists, but its settings are about its own files.
+        let is_created = metadata.properties().get(SKEIN_MIGRATION) == Some(&request.migration.to_string());
+        let was_written = is_created || request.is_guest || !request.clear_sequences.is_empty();
+        remains.is_gc_disabled = was_written && is_gc_disabled(metadata) && !request.is_adopted;
         for snapshot in metadata.snapshots() {
             let is_own = summary(snapshot, SKEIN_MIGRATION).is_some();
             let is_current = Some(snapshot.snapshot_id()) == metadata.current_snapshot_id();
@@ -67,7 +70,7 @@ pub fn purge(
     if let Some(table) = &table {
         references.add_table(files, table)?;
     }
-    references.add_other_tables(files, &place, table.as_ref().map(TableMetadata::uuid))?;
+    references.add_other_tables(files, &place, table.as_ref())?;
     let needed: BTreeSet<&str> = references.locations().map(key).collect();
 
     let mut unneeded = Vec::new();

@@ -11,7 +11,6 @@ use iceberg::spec::{Snapshot, TableMetadata};
 use skein_engine_storage::failure::OrFailure;
 use skein_engine_storage::files::Files;
 use skein_model::data_plane::{CollectRequest, Failure};
-use uuid::Uuid;
 
 use super::ask_catalog;
 use crate::iceberg::catalog::Catalog;
@@ -19,6 +18,7 @@ use crate::iceberg::folder::{is_metadata, names_in, version_of};
 use crate::iceberg::metadata::TOMBSTONE_PROPERTY;
 use crate::iceberg::names::{METADATA_FOLDER, table_place};
 use crate::iceberg::table::{entries_of, manifests_of, metadata_for_reading, spelt};
+use crate::iceberg::tombstone::DROPPED_PROPERTY;
 
 /// Names the migration in the properties of a table that Skein has created, and in the summary of its snapshots.
 pub(super) const SKEIN_MIGRATION: &str = "skein.migration";
@@ -75,27 +75,32 @@ impl References {
         self.files.iter().chain(&self.visited).map(String::as_str)
     }
 
-    /// Adds the tables in a folder other than the `known` one, and than those that Skein has rolled back.
+    /// Adds the tables in a folder other than the `known` one, and than those that Skein has dropped.
     ///
-    /// A rollback covers the folder with a tombstone only if it has found the table under its name, so a renamed table counts.
-    /// A further line of the known table is a failed commit, or an earlier state that the catalog has not logged. Any line counts
-    /// if another writer has continued it, perhaps in another catalog.
+    /// A cover is above the table that it covers, and names that table only if the rollback saw it leave the catalog. Any other
+    /// table may have been renamed, so it counts. A further line of the known table is a failed commit, or an earlier state that the
+    /// catalog has not logged. Any line counts if another writer has continued it, perhaps in another catalog.
     pub(super) fn add_other_tables(
         &mut self,
         files: &Files,
         table_location: &str,
-        known: Option<Uuid>,
+        known: Option<&TableMetadata>,
     ) -> Result<(), Failure> {
-        let mut rolled_back = BTreeSet::new();
+        // All tables of rejects of one migration have the same uuid, so the run that created each tells them apart.
+        let creating_run = |metadata: &TableMetadata| metadata.properties().get("skein.run").cloned();
+        let mut obsolete_uuid = known.map(|table| table.uuid().to_string());
+        let mut obsolete_run = known.map(creating_run);
         self.add_folder(files, table_location, |name, metadata| {
-            let creator = metadata.properties().get(SKEIN_MIGRATION).cloned();
-            // The tombstone in the catalog has version 0, and a cover is above the table that it covers.
+            // The tombstone in the catalog has version 0.
             if metadata.properties().contains_key(TOMBSTONE_PROPERTY) && version_of(name) > Some(0) {
-                rolled_back.extend(creator.clone());
+                obsolete_uuid = metadata.properties().get(DROPPED_PROPERTY).cloned();
+                obsolete_run = None;
             }
+            let run = creating_run(metadata);
+            let is_obsolete = obsolete_uuid == Some(metadata.uuid().to_string())
+                && *obsolete_run.get_or_insert_with(|| run.clone()) == run;
             let current = metadata.current_snapshot();
             let is_skeins = current.is_none_or(|one| one.summary().additional_properties.contains_key(SKEIN_MIGRATION));
-            let is_obsolete = known == Some(metadata.uuid()) || creator.is_some_and(|one| rolled_back.contains(&one));
             !(is_skeins && is_obsolete)
         })
     }

@@ -144,6 +144,7 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         epoch,
         attempt,
         uuid: TableUuid::tombstone(plan.migration, run),
+        dropped: None,
         at_millis: 1,
     };
     let tombstone = engine.stage_tombstone(tombstone).await.unwrap();

@@ -103,6 +103,7 @@ fn a_tombstone_stops_a_late_registration_and_gives_way_to_the_next_run() {
         run: Run(1),
         epoch: Epoch(2),
         attempt: Attempt(3),
+        dropped: None,
         at_millis: 1_700_000_000_000,
     };
     let files = Files::new(Arc::default());

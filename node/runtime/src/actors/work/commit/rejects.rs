@@ -6,7 +6,7 @@ use skein_decisions::lifecycle::commit::{CommitVerdict, RejectsVerdict, commit_v
 use skein_ledger::Entry;
 use skein_model::data_plane::{RegisterRequest, ReplaceRequest, StagedRound};
 use skein_model::evidence::TableEvidence;
-use skein_model::ids::TableName;
+use skein_model::ids::{TableName, TableUuid};
 use skein_model::lifecycle::Output;
 use skein_model::plan::rejects::PlannedRejects;
 
@@ -79,26 +79,28 @@ impl Goal for IntendedRejects {
 }
 
 impl Worker {
-    /// Frees the name of the table of rejects, unless others have changed that table. Its files stay.
-    pub(super) async fn remove_rejects(&self) -> Result<(), WorkError> {
+    /// Frees the name of the table of rejects, unless others have changed that table. Its files stay. Returns the table
+    /// if this call has dropped it.
+    pub(super) async fn remove_rejects(&self) -> Result<Option<TableUuid>, WorkError> {
         if self.context.is_plain {
-            return Ok(());
+            return Ok(None);
         }
-        let Some(published) = Published::of(&self.migration()?) else { return Ok(()) };
+        let Some(published) = Published::of(&self.migration()?) else { return Ok(None) };
         let index = published.index(&self.core).await?;
-        self.commit(NoRejects { published, index }).await
+        self.commit(NoRejects { published, index, dropped: None }).await
     }
 }
 
 struct NoRejects {
     published: Published,
     index: TableIndex,
+    dropped: Option<TableUuid>,
 }
 
 impl Goal for NoRejects {
-    type End = ();
+    type End = Option<TableUuid>;
 
-    async fn judge(&mut self, worker: &Worker, _: &Sent) -> Result<Verdict<()>, WorkError> {
+    async fn judge(&mut self, worker: &Worker, _: &Sent) -> Result<Verdict<Self::End>, WorkError> {
         let mut index = self.index.clone();
         let head = match self.published.judge_rejects(&worker.core, &self.index, false).await? {
             RejectsTable::Ahead(head) => Some(head),
@@ -106,18 +108,20 @@ impl Goal for NoRejects {
                 index.change(&judgement.accepted.change);
                 judgement.accepted.refusal.is_none().then_some(head)
             }
-            RejectsTable::Unplanned | RejectsTable::Dropped | RejectsTable::Replaced => None,
+            RejectsTable::Dropped => return Ok(Verdict::End(self.dropped)),
+            RejectsTable::Unplanned | RejectsTable::Replaced => None,
         };
         let table = self.index.rules.table(Output::Rejects);
         let Some((head, table)) = head.filter(|head| head.ownership.refs.is_empty()).zip(table) else {
-            return Ok(Verdict::End(()));
+            return Ok(Verdict::End(None));
         };
         let dropped = DroppedTable { output: Output::Rejects, head: &head, index: &index };
         if let Err(problem) = worker.guard_drop(dropped, None).await? {
             // The target is rolled back already, so the rollback can no longer be refused.
             tracing::error!(table = %table.name, %problem, "the table of rejects stays");
-            return Ok(Verdict::End(()));
+            return Ok(Verdict::End(None));
         }
+        self.dropped = Some(head.uuid);
         Ok(Verdict::Send(Effect::Replace(ReplaceRequest {
             connection: table.connection.clone(),
             name: table.name.clone(),

@@ -36,35 +36,40 @@ impl Worker {
         // A table that has left its name before the rollback may have been renamed, and then still uses its folder.
         let is_first_try = !self.context.is_change && self.context.tombstone.is_none();
         let has_left = is_first_try && self.context.committed_at.is_some() && self.load_target().await?.is_none();
-        let entry = if self.context.is_change {
-            self.commit(Undone).await?
+        let Withdrawal { entry, dropped } = if self.context.is_change {
+            Withdrawal { entry: self.commit(Undone).await?, dropped: None }
         } else {
             let tombstone = self.tombstone().await?;
             if is_placed(&tombstone.location) {
                 self.release_tables(&*self.load_plan().await?).await?;
             }
-            self.commit(Buried(tombstone)).await?
+            self.commit(Buried { tombstone, dropped: None }).await?
         };
         if let Entry::WithdrawRefused { problem, .. } = &entry {
             Box::pin(self.require_publication(problem)).await?;
         }
-        if let Entry::Withdrawn { .. } = entry {
-            self.remove_rejects().await?;
-        }
-        if matches!(entry, Entry::Withdrawn { tombstone: true, .. }) && !self.context.is_change {
-            self.cover_folders(has_left).await?;
+        if let Entry::Withdrawn { tombstone, .. } = entry {
+            let dropped_rejects = self.remove_rejects().await?;
+            if tombstone && !self.context.is_change {
+                self.cover_folders(has_left, dropped, dropped_rejects).await?;
+            }
         }
         Ok(entry)
     }
 
     /// Hides the rolled-back rows from readers that open a folder without the catalog.
-    async fn cover_folders(&self, has_left: bool) -> Result<(), WorkError> {
+    async fn cover_folders(
+        &self,
+        has_left: bool,
+        dropped: Option<TableUuid>,
+        dropped_rejects: Option<TableUuid>,
+    ) -> Result<(), WorkError> {
         let plan = self.load_plan().await?;
         if is_placed(&plan.target.location) {
             return Ok(());
         }
         if !has_left {
-            let request = self.tombstone_request(plan.clone());
+            let request = TombstoneRequest { dropped, ..self.tombstone_request(plan.clone()) };
             self.core.act(|plane| plane.cover_folder(request)).await?;
         }
 
@@ -74,7 +79,7 @@ impl Worker {
         if self.core.act(|plane| plane.load(connection, name)).await?.is_some() {
             return Ok(());
         }
-        let request = self.tombstone_request(Arc::new(rejects));
+        let request = TombstoneRequest { dropped: dropped_rejects, ..self.tombstone_request(Arc::new(rejects)) };
         match self.core.act(|plane| plane.cover_folder(request)).await {
             // Unlike the target, the table of rejects leaves no tombstone, so nobody gets keys for its folder any more.
             Err(failure) if failure.class == Class::Permanent && self.has_vended_keys() => {
@@ -101,6 +106,7 @@ impl Worker {
             epoch: fence.epoch,
             attempt: self.attempt,
             uuid: TableUuid::tombstone(fence.migration, fence.run),
+            dropped: None,
             at_millis: self.context.changed_at,
         }
     }
@@ -165,13 +171,24 @@ impl Worker {
 }
 
 /// The name with this tombstone.
-struct Buried(Tombstone);
+struct Buried {
+    tombstone: Tombstone,
+    /// The table that the last change was sent to replace.
+    dropped: Option<TableUuid>,
+}
+
+/// The end of a rollback.
+struct Withdrawal {
+    entry: Entry,
+    /// The table that this try has taken out of the catalog.
+    dropped: Option<TableUuid>,
+}
 
 impl Goal for Buried {
-    type End = Entry;
+    type End = Withdrawal;
 
-    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Entry>, WorkError> {
-        let (tombstone, context) = (&self.0, &worker.context);
+    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Withdrawal>, WorkError> {
+        let (tombstone, context) = (&self.tombstone, &worker.context);
         let found = worker.load_target().await?;
         let was_published = context.committed_at.is_some();
         let mut verdict = if is_placed(&tombstone.location) {
@@ -180,6 +197,7 @@ impl Goal for Buried {
             withdraw_verdict(context.intent.as_ref(), tombstone, &context.target, found.as_ref())
         };
         let has_rows = found.as_ref().is_some_and(|found| !found.tombstone && !found.is_unreadable());
+        let found_table = found.as_ref().filter(|_| has_rows).map(|found| found.uuid);
         let replaces = matches!(verdict, WithdrawVerdict::Replace { .. });
         // Unlike the first copy's metadata, that of an open round can have rows and tags of other writers.
         let is_of_round = replaces && has_rows && worker.migration()?.round().is_some();
@@ -212,6 +230,13 @@ impl Goal for Buried {
         let (fence, connection, name) = (context.fence, context.target_connection.clone(), context.target.clone());
         let location = tombstone.location.clone();
         let frees_name = is_placed(&location) || defects::is(Defect::NoTombstone);
+        match verdict {
+            WithdrawVerdict::Done => {}
+            WithdrawVerdict::Replace { .. } => self.dropped = found_table,
+            WithdrawVerdict::TakeName | WithdrawVerdict::NotOurs | WithdrawVerdict::Modified(_) => self.dropped = None,
+        }
+        let dropped = self.dropped;
+        let end = |entry: Entry| Verdict::End(Withdrawal { entry, dropped });
         Ok(match verdict {
             WithdrawVerdict::Done => {
                 let now = worker.core.now();
@@ -219,13 +244,11 @@ impl Goal for Buried {
                 let until =
                     tombstone_until(context.committed_at, all_answered, now, worker.core.config.tombstone_millis);
                 let until = if defects::is(Defect::TombstoneReleasedEarly) { now } else { until };
-                Verdict::End(Entry::Withdrawn { fence, tombstone: true, until })
+                end(Entry::Withdrawn { fence, tombstone: true, until })
             }
-            WithdrawVerdict::TakeName if frees_name => {
-                Verdict::End(Entry::Withdrawn { fence, tombstone: false, until: 0 })
-            }
-            WithdrawVerdict::NotOurs => Verdict::End(Entry::Withdrawn { fence, tombstone: false, until: 0 }),
-            WithdrawVerdict::Modified(problem) => Verdict::End(Entry::WithdrawRefused { fence, problem }),
+            WithdrawVerdict::TakeName if frees_name => end(Entry::Withdrawn { fence, tombstone: false, until: 0 }),
+            WithdrawVerdict::NotOurs => end(Entry::Withdrawn { fence, tombstone: false, until: 0 }),
+            WithdrawVerdict::Modified(problem) => end(Entry::WithdrawRefused { fence, problem }),
             WithdrawVerdict::TakeName => Verdict::Send(Effect::Register(RegisterRequest {
                 connection,
                 name,
