@@ -320,7 +320,7 @@ step('a template plans and applies as the person who runs it', async () => {
   ]) {
     const { body } = await portal.call(name, '/scaffolder/v2/tasks', {
       templateRef: 'template:default/migrate-to-iceberg',
-      values: { ...values, tables: 'podcasts.shows' },
+      values: { ...values, tables: 'podcasts.sponsors' },
     });
     const task = `/scaffolder/v2/tasks/${body.id}`;
     await until('the task fails', async () => (await portal.call(name, task)).body.status === 'failed', 200);
