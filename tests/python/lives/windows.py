@@ -8,7 +8,7 @@ from dataclasses import replace
 from random import Random
 
 from life import STOPPED, KeysProtected, Life
-from policy import NAME, SOURCE, Rows, Window
+from policy import SOURCE, Rows, Window
 from rig import require, wait_until
 
 OLDER_PARTITIONS = 3

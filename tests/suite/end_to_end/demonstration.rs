@@ -19,7 +19,7 @@ fn the_demonstration_commits_every_dataset_and_two_pairs_of_readers_agree_with_i
     assert!(first.stdout.contains("6 of 6 tables are published"), "{}", first.stdout);
     for part in [
         "3 Skein nodes are running",
-        "dropDuplicates",
+        "- exact duplicates",
         "approves 6 plans",
         "6 of 6 tables can be copied",
         "playlists.playlist_0001 has to wait",
