@@ -25,13 +25,12 @@ mod parts;
 pub mod placement;
 pub mod policies;
 pub mod proposals;
+mod protected;
 pub mod protection;
-pub mod quoted;
 #[doc(hidden)]
 pub mod scenario;
 pub mod state;
 pub mod usage;
-pub mod versions;
 pub mod views;
 
 mod apply;

@@ -7,7 +7,7 @@ use skein_model::hash::{Hash256, canonical_json};
 use skein_model::ids::{ConnectionName, Epoch, MigrationId, PolicyName, Run, TableName};
 use skein_policy::{Policy, Strategy};
 
-use crate::protection::SourceUse;
+use crate::protected::SourceUse;
 
 /// Names the migration, run and epoch that an entry speaks for; it is refused when any of them is over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

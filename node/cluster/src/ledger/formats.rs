@@ -67,7 +67,7 @@ fn traced() -> String {
         TaskName
     );
     enums!(tracer, samples, skein_ledger::members::HostFault, skein_ledger::protection::Concealment);
-    enums!(tracer, samples, skein_ledger::tasks::MaskStatus, skein_ledger::versions::VersionOutcome);
+    enums!(tracer, samples, skein_ledger::tasks::MaskStatus, skein_ledger::policies::versions::VersionOutcome);
     enums!(tracer, samples, skein_ledger::definitions::Identification, skein_ledger::definitions::Shared);
     enums!(tracer, samples, Resource, Work, BlockedJob, OutageChange, skein_protocol::api::BottleneckCause);
     enums!(tracer, samples, SessionKind, Topic, ProposalEffect, ProposalKind, skein_model::plan::SparkRole);

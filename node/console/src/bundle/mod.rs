@@ -13,8 +13,8 @@ use std::sync::Arc;
 use axum::BoxError;
 use axum::body::Body;
 use axum::extract::Path;
-use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
-use axum::response::{IntoResponse, Response};
+use axum::http::header::CONTENT_TYPE;
+use axum::response::Response;
 use futures::stream;
 use skein_ledger::Migration;
 use skein_ledger::policies::PolicyRecord;
@@ -27,6 +27,7 @@ use skein_node_runtime::core::Core;
 use skein_protocol::api::Summary;
 use skein_protocol::report::summary::{Wanted, summary};
 
+use crate::parts::download::attachment;
 use archive::{Archive, File};
 use skein_node_api::request::extract::Call;
 
@@ -133,11 +134,6 @@ fn answer(core: Arc<Core>, caller: Caller, contents: Contents) -> Response {
         step(work).await.inspect_err(|error| tracing::warn!(%error, "an evidence bundle broke off")).map(Some)
     });
     attachment(&file, ([(CONTENT_TYPE, ARCHIVE)], Body::from_stream(chunks)))
-}
-
-/// An answer that a browser saves as `file`.
-pub(crate) fn attachment(file: &str, answer: impl IntoResponse) -> Response {
-    ([(CONTENT_DISPOSITION, format!("attachment; filename=\"{file}\""))], answer).into_response()
 }
 
 /// Packs until some bytes are ready.

@@ -13,8 +13,8 @@ use skein_node_api::request::extract::Call;
 use skein_protocol::assess::{AssessRequest, AssessedTable, Assessment, TableGroup, TableStatus, WavePolicy};
 use skein_protocol::usage::day;
 
-use crate::bundle::attachment;
 use crate::parts::chart::{self, Part};
+use crate::parts::download::attachment;
 use crate::parts::form::{Fields, invalid};
 use crate::parts::page::{ErrorPage, encoded, inside, local_time, progress, prose, time, warnings};
 use crate::parts::standalone;

@@ -7,7 +7,7 @@ use skein_node_api::handlers::audit::{self, Wanted};
 use skein_node_api::request::extract::{Call, Params};
 use skein_protocol::api::{AuditFilter, AuditPage};
 
-use crate::bundle::attachment;
+use crate::parts::download::attachment;
 use crate::parts::form::search_field;
 use crate::parts::page::{inside, local_time, policy_address, signed_badge};
 use crate::parts::table::Table;

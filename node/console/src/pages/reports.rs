@@ -15,8 +15,8 @@ use skein_protocol::api::{Failures, OverTime, Proofs, ReportQuery, Summary, Tota
 use skein_protocol::lake;
 
 use super::programme;
-use crate::bundle::attachment;
 use crate::parts::chart::{self, Axes, Part};
+use crate::parts::download::attachment;
 use crate::parts::page::{badge, code, encoded, inside, local_time, migration_link};
 use crate::parts::table::Table;
 use crate::parts::with_fields;

@@ -4,6 +4,7 @@ pub(crate) mod back;
 pub(crate) mod chart;
 pub(crate) mod confirm;
 pub(crate) mod diff;
+pub(crate) mod download;
 pub(crate) mod form;
 pub(crate) mod highlight;
 pub(crate) mod next_step;

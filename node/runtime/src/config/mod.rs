@@ -54,7 +54,7 @@ pub use portals::Portal;
 pub use reference::Reference;
 pub use scaling::check_networks;
 pub use scaling::{KubernetesConfig, PRIVATE_NETWORKS, ProviderConfig, ScalingConfig};
-pub use tokens::{NODE_TOKEN_NAME, PROVIDER_ACTOR, is_reserved_name, is_system_actor};
+pub use tokens::{AGENT_ACTOR, NODE_ACTOR, NODE_TOKEN_NAME, PROVIDER_ACTOR, is_reserved_name, is_system_actor};
 
 /// Where the API listens, unless configured: this machine alone.
 pub const DEFAULT_LISTEN: &str = "127.0.0.1:7400";

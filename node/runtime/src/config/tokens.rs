@@ -73,13 +73,17 @@ pub(super) fn tokens(given: Vec<Option<TokenSection>>, errors: &mut ConfigErrors
 
 /// What its holder is called in histories.
 pub const NODE_TOKEN_NAME: &str = "admin";
+/// The actor of the entries that a node proposes by itself.
+pub const NODE_ACTOR: &str = "node";
+/// The actor of the agent's entries.
+pub const AGENT_ACTOR: &str = "agent";
 /// The actor in the audit log when the identity provider ends a session.
 pub const PROVIDER_ACTOR: &str = "provider:logout";
 
 /// Whether a reader of a history or of the audit log would take `name` for Skein itself.
 #[must_use]
 pub fn is_system_actor(name: &str) -> bool {
-    [crate::core::ACTOR, crate::agent::ACTOR, PROVIDER_ACTOR].iter().any(|actor| actor.eq_ignore_ascii_case(name))
+    [NODE_ACTOR, AGENT_ACTOR, PROVIDER_ACTOR].iter().any(|actor| actor.eq_ignore_ascii_case(name))
 }
 
 /// Whether no new token may have this name.

@@ -63,7 +63,7 @@ const SESSION_LOOK: Duration = Duration::from_millis(50);
 /// A document up to this size is parsed sooner than another thread wakes.
 const PARSED_IN_PLACE_BYTES: usize = 16 << 10;
 /// Who proposes what a node does by itself.
-pub const ACTOR: &str = "node";
+pub const ACTOR: &str = crate::config::NODE_ACTOR;
 
 /// A policy with the hash of its document.
 type ParsedVersion = (Hash256, Arc<Policy>);

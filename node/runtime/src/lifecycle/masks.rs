@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use skein_decisions::lifecycle::purge;
+use skein_decisions::lifecycle::drift::purge;
 use skein_ledger::protection::Concealment;
 use skein_ledger::{Migration, State};
 use skein_model::data_plane::{Class, Failure, InspectRequest};

@@ -6,7 +6,6 @@ mod inference;
 mod losses;
 mod missing_rows;
 mod programme;
-mod record;
 mod removals;
 mod restored;
 pub(crate) mod rounds;

@@ -2,7 +2,7 @@
 
 use skein_decisions::lifecycle::verify::{Verification, VerificationReport};
 use skein_decisions::lifecycle::{FirstRecord, RoundRecord};
-use skein_ledger::quoted;
+use skein_ledger::migration::history::quoted;
 use skein_model::anomaly::{Signal, Statistic};
 use skein_model::data_plane::BatchResult;
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, RuleCheck, TableEvidence};

@@ -23,7 +23,6 @@ mod outcome;
 pub mod outputs;
 pub mod owners;
 mod poll;
-pub mod purge;
 pub mod reading;
 mod record;
 pub mod removal;

@@ -9,7 +9,6 @@ mod definitions;
 mod findings;
 mod joins;
 mod kept;
-mod masks;
 mod members;
 mod outages;
 mod outboxes;
@@ -114,10 +113,10 @@ pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -
     let stamp = Stamp { index, at_millis: proposal.at_millis, actor: &proposal.actor, format: state.format() };
     let repeated = audit::is_repeated(state, &proposal.entry);
     let ahead = (!state.exports.is_empty()).then(|| Milestone::ahead(state, &proposal.entry, stamp.at_millis));
-    let documents = masks::documents_before(state, stamp, &proposal.entry);
+    let documents = protection::masks::documents_before(state, stamp, &proposal.entry);
     let answer = audit::has_room(state, &proposal.entry).and_then(|()| fold(state, stamp, &proposal.entry));
     let answer = answer.unwrap_or_else(Answer::Refused);
-    masks::after_entry(state, stamp, &documents);
+    protection::masks::after_entry(state, stamp, &documents);
     definitions::after_entry(state, stamp, &proposal.entry);
     protection::after_entry(state, stamp, &proposal.entry, &answer);
     if answer == Answer::Applied {

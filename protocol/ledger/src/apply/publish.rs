@@ -5,7 +5,8 @@ use skein_model::hash::Hash256;
 use skein_model::ids::TableUuid;
 use skein_model::problem::{Code, Problem};
 
-use super::{Applied, Stamp, enter, masks, rounds, wrong_phase};
+use super::protection::masks;
+use super::{Applied, Stamp, enter, rounds, wrong_phase};
 use crate::documents;
 use crate::entry::DocumentCheck;
 use crate::entry::{Answer, Fence};

@@ -6,7 +6,8 @@ use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
 use skein_wire::Format;
 
-use super::{Applied, Stamp, close_batches, masks, next_run, tasks, versions, wrong_phase};
+use super::protection::masks;
+use super::{Applied, Stamp, close_batches, next_run, tasks, versions, wrong_phase};
 use crate::entry::{Answer, Fence};
 use crate::following::{Lag, OpenRound, Publication, ROUNDS_KEPT, RecordedRound};
 use crate::migration::history::{HistoryEvent, TaskName};

@@ -322,7 +322,7 @@ pub struct Migration {
     /// The run in which a version with new rules for this table was approved, until a round has taken those rules.
     pub revised_in: Option<Run>,
     /// Present once a plan has waited for a team that protects its source.
-    pub review: Option<Box<crate::protection::SourceReview>>,
+    pub review: Option<Box<crate::protected::SourceReview>>,
     /// Present from a new mask until the table has it and its clear history is gone.
     pub mask_status: Option<tasks::MaskStatus>,
 }

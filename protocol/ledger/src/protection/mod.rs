@@ -9,7 +9,6 @@
 
 #[cfg(test)]
 mod source_tests;
-mod source_use;
 mod sources;
 #[cfg(test)]
 mod tests;
@@ -27,9 +26,12 @@ use crate::fold::Fold;
 use crate::migration::Migration;
 use crate::parts::AppliedPolicy;
 use crate::policies::PolicyRecord;
+pub use crate::protected::{
+    Approvers, ColumnTreatment, Concealment, HiddenColumn, Protection, Protections, ProtectorApproval, SourceReview,
+    SourceTable, SourceUse,
+};
 use crate::state::State;
-pub use source_use::{ColumnTreatment, Concealment, HiddenColumn, SourceTable, SourceUse};
-pub use sources::{Approvers, Protection, Protections, ProtectorApproval, Restriction, SourceReader, SourceReview};
+pub use sources::{Restriction, SourceReader};
 
 /// A policy that is about to write a table.
 #[derive(Debug, Clone, Copy)]

@@ -38,7 +38,7 @@ use crate::definitions::Definitions;
 use crate::exports::ExportQueue;
 use crate::fold::Fold;
 use crate::logs::StoredLogs;
-use crate::protection::Protections;
+use crate::protected::Protections;
 use crate::usage::UsageImport;
 pub use waits::{cycle, cycle_with};
 

@@ -8,7 +8,6 @@ mod following;
 mod object_store;
 mod owners;
 mod random;
-mod record;
 mod retiring;
 mod rollback;
 mod row_totals;

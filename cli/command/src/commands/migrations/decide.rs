@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, bail};
 use skein_ledger::Phase;
-use skein_ledger::versions::VersionEffect;
+use skein_ledger::policies::versions::VersionEffect;
 use skein_model::hash::Hash256;
 use skein_protocol::api::{
     ActionAnswer, ApprovalRow, DecisionRequest, MigrationRow, Page, PendingVersion, PlanDecision, split_values,

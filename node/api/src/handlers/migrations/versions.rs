@@ -2,7 +2,7 @@
 
 use axum::Json;
 use skein_ledger::policies::PolicyRecord;
-use skein_ledger::versions::VersionEffect;
+use skein_ledger::policies::versions::VersionEffect;
 use skein_ledger::{Answer, Entry, State as LedgerState};
 use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::migration::history::HistoryEvent;
 use skein_ledger::policies::PolicyRecord;
-use skein_ledger::versions::{PolicyVersion, VersionEffect, VersionOutcome};
+use skein_ledger::policies::versions::{PolicyVersion, VersionEffect, VersionOutcome};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{Generation, PolicyName, TableName};
 use skein_model::problem::Problem;

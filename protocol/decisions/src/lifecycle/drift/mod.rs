@@ -2,6 +2,7 @@
 
 pub(super) mod clear_values;
 mod published;
+pub mod purge;
 mod round;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -9,8 +9,8 @@ use skein_model::ids::Run;
 use skein_model::plan::{Plan, Planned};
 use skein_planner::samples::{inspection, planned, policy, ready};
 
-use crate::lifecycle::drift::{PublishedTable, RulesEffect, RulesInForce};
-use crate::lifecycle::{TableIndex, purge};
+use crate::lifecycle::TableIndex;
+use crate::lifecycle::drift::{PublishedTable, RulesEffect, RulesInForce, purge};
 
 const MASK: &str = "  schema: { mask: [{ column: c, with: hash }] }\n";
 

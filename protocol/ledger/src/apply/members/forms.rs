@@ -2,7 +2,7 @@
 
 use crate::migration::Migration;
 use crate::migration::history::HistoryEvent;
-use crate::quoted::{keep_forms, keep_forms_in};
+use crate::migration::history::quoted::{keep_forms, keep_forms_in};
 use crate::state::State;
 
 pub(super) fn keep_only_forms(state: &mut State) {

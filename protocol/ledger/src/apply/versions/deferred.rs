@@ -9,9 +9,9 @@ use crate::apply::{Kept, Stamp, end_unpublished, kept, policy, rounds};
 use crate::entry::{Answer, AppliedPolicy};
 use crate::migration::Phase;
 use crate::migration::history::HistoryEvent;
+use crate::policies::versions::VersionEffect;
 use crate::policies::{DeferredApply, PolicyRecord};
 use crate::state::State;
-use crate::versions::VersionEffect;
 
 /// Stores `record`, whose pending version is `policy`.
 pub(in crate::apply) fn submit(

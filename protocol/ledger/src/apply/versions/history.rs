@@ -9,8 +9,8 @@ use crate::audit::Action;
 use crate::entry::AppliedPolicy;
 use crate::migration::history::HistoryEvent;
 use crate::policies::PolicyRecord;
+use crate::policies::versions::{PolicyVersion, VersionOutcome};
 use crate::state::State;
-use crate::versions::{PolicyVersion, VersionOutcome};
 
 /// How many versions keep their documents.
 const DOCUMENTS_KEPT: usize = 5;

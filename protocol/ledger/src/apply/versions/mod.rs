@@ -8,6 +8,7 @@
 //! proposed plan cannot run, and its approval also approves its version. The code for them replays such logs, and finishes the
 //! versions that were pending at the upgrade.
 
+mod base;
 pub(super) mod deferred;
 pub(super) mod history;
 pub(super) mod losses;

@@ -1,6 +1,7 @@
 //! The events in a migration's history. Decisions read an entry's event, and people read the sentence that it was recorded with.
 
 mod legacy;
+pub mod quoted;
 mod sentence;
 mod shown;
 #[cfg(test)]

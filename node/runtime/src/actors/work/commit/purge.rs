@@ -1,6 +1,6 @@
 //! Expires a table's clear snapshots, and deletes the files that only they had.
 
-use skein_decisions::lifecycle::purge;
+use skein_decisions::lifecycle::drift::purge;
 use skein_model::data_plane::PurgeRequest;
 use skein_model::problem::Problem;
 

@@ -1,7 +1,7 @@
 //! Brings a published table to its policy's masks: one round rewrites it, and the next one removes its clear history.
 
+use skein_decisions::lifecycle::drift::purge;
 use skein_decisions::lifecycle::others::problems::target_modified;
-use skein_decisions::lifecycle::purge;
 use skein_ledger::tasks::TaskEnd;
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::is_placed;

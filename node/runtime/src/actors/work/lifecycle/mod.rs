@@ -12,9 +12,6 @@ mod restore;
 mod retire;
 mod samples;
 mod verify;
-mod verify_final;
-mod verify_rows;
-mod verify_source;
 
 use futures::future::BoxFuture;
 use skein_decisions::lifecycle::RoundRecord;

@@ -1,7 +1,7 @@
 //! Pending versions that leave the tables alone, and the history of versions.
 
 use super::*;
-use crate::versions::{VersionEffect, VersionOutcome};
+use crate::policies::versions::{VersionEffect, VersionOutcome};
 
 impl Team {
     /// `a` is approved, `b` waits for its approval, `c` is quarantined, `d` is paused and `e` is queued.

@@ -1,7 +1,11 @@
 //! Begins and ends the verification of a published table.
 //!
-//! A quick verification and a cut-over's final proof (`verify_final`) are done at once. They compare the source by its metadata
-//! (`verify_source`). A full verification gets a plan, whose batches read the rows of both sides (`verify_rows`).
+//! A quick verification and a cut-over's final proof (`final_proof`) are done at once. They compare the source by its metadata
+//! (`source`). A full verification gets a plan, whose batches read the rows of both sides (`rows`).
+
+mod final_proof;
+mod rows;
+mod source;
 
 use std::sync::Arc;
 
@@ -15,7 +19,7 @@ use skein_model::data_plane::{Failure, FileReadings, Survey};
 use skein_model::lifecycle::{Output, PartitionScope, TargetVersion};
 use skein_model::problem::{Code, Problem};
 
-use super::verify_source::unreadable_source;
+use self::source::unreadable_source;
 use crate::actors::work::{WorkError, Worker};
 use crate::core::DocumentError;
 use crate::lifecycle::list_all;

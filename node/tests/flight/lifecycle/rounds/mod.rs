@@ -1,5 +1,7 @@
 //! Followed tables in virtual time: first copies under change, commits without an answer, lag, and what stops growing.
 
+mod record;
+
 use std::time::Duration;
 
 use axum::http::Method;

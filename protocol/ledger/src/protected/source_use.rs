@@ -94,7 +94,7 @@ impl HiddenColumn {
         all
     }
 
-    pub(super) fn is_masked(&self) -> bool {
+    pub(crate) fn is_masked(&self) -> bool {
         self.is_present && self.with != Concealment::Dropped
     }
 }
@@ -114,14 +114,14 @@ pub struct ColumnTreatment {
 
 impl ColumnTreatment {
     /// Whether these rules hide at least as much of a column.
-    pub(super) fn covers(&self, column: &HiddenColumn) -> bool {
+    pub(crate) fn covers(&self, column: &HiddenColumn) -> bool {
         self.hidden.iter().any(|own| {
             own.with.covers(column.with) && is_part_of(&column.path, &own.path) && own.is_present >= column.is_present
         })
     }
 
     /// Whether these rules read a column's clear values in a way that the `known` ones do not.
-    pub(super) fn has_new_use(&self, column: &HiddenColumn, known: &Self) -> bool {
+    pub(crate) fn has_new_use(&self, column: &HiddenColumn, known: &Self) -> bool {
         self.uses.difference(&known.uses).any(|(name, _)| is_part_of(&column.path, name))
     }
 }

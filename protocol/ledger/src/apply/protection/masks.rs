@@ -10,7 +10,7 @@ use skein_model::ids::{MigrationId, PolicyName};
 use skein_policy::{Policy, Spec};
 use skein_wire::Format;
 
-use super::{Stamp, rounds, tasks};
+use crate::apply::{Stamp, rounds, tasks};
 use crate::entry::Entry;
 use crate::migration::Migration;
 use crate::migration::history::HistoryEvent;
@@ -18,7 +18,11 @@ use crate::state::State;
 use crate::tasks::{MaskStatus, Task};
 
 /// The documents in force of the policies that `entry` may give another version.
-pub(super) fn documents_before(state: &State, stamp: Stamp<'_>, entry: &Entry) -> BTreeMap<PolicyName, String> {
+pub(in crate::apply) fn documents_before(
+    state: &State,
+    stamp: Stamp<'_>,
+    entry: &Entry,
+) -> BTreeMap<PolicyName, String> {
     let mut names = match entry {
         _ if stamp.format < Format::LATE_MASKS => Vec::new(),
         Entry::PolicyApplied { policy, .. } => vec![&policy.name],
@@ -36,7 +40,7 @@ pub(super) fn documents_before(state: &State, stamp: Stamp<'_>, entry: &Entry) -
 }
 
 /// Marks the tables that have masks, and other masks or computed columns than under the documents `before` the entry.
-pub(super) fn after_entry(state: &mut State, stamp: Stamp<'_>, before: &BTreeMap<PolicyName, String>) {
+pub(in crate::apply) fn after_entry(state: &mut State, stamp: Stamp<'_>, before: &BTreeMap<PolicyName, String>) {
     for (name, document) in before {
         let Some(record) = state.policies.get(name).filter(|record| record.policy.document != *document) else {
             continue;
@@ -59,7 +63,7 @@ pub(super) fn after_entry(state: &mut State, stamp: Stamp<'_>, before: &BTreeMap
 
 /// After a first publication, the table may lack the masks of a version that came during its commit. It may also have them,
 /// while the files of an earlier copy do not.
-pub(super) fn published(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+pub(in crate::apply) fn published(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
     let Some(table) = state.migration(id).filter(|_| stamp.format >= Format::LATE_MASKS) else { return };
     let has_masks = || {
         let policy = state.record_of(table).and_then(|record| read(&record.policy.document));
@@ -88,7 +92,7 @@ fn make_due(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
 }
 
 /// Begins the task if it is due, and the table is free for it.
-pub(super) fn begin_if_due(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+pub(in crate::apply) fn begin_if_due(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
     let is_free = |table: &Migration| table.is_published() && table.task().is_none() && !state.is_frozen(table);
     if state.migration(id).is_some_and(|table| table.mask_status == Some(MaskStatus::Due) && is_free(table)) {
         state.change(id, stamp, |migration| {

@@ -1,5 +1,7 @@
 //! Policies as the ledger keeps them.
 
+pub mod versions;
+
 use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
@@ -9,11 +11,11 @@ use skein_model::ids::{Generation, MigrationId, NodeId, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_policy::{Approval, Approver, KeyChange, Witness};
 
+use self::versions::PolicyVersion;
 use super::access::Approval as GivenApproval;
 use super::definitions::Shared;
 use super::migration::Migration;
 use super::parts::AppliedPolicy;
-use super::versions::PolicyVersion;
 
 /// Those parts of a policy's document that the ledger looks at.
 #[derive(Deserialize)]

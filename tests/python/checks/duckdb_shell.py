@@ -4,9 +4,12 @@
 from __future__ import annotations
 
 import sys
+from pathlib import Path
 
 import duckdb
-import iceberg_target
+
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+import iceberg_target  # noqa: E402
 
 
 def main() -> None:

@@ -16,7 +16,7 @@ use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{PlanKind, Planned, StageKind};
 use skein_model::source::InspectionPurpose;
 
-use super::verify_source::{has_attempts_left, unreadable_source};
+use super::source::{has_attempts_left, unreadable_source};
 use crate::actors::work::witness::{Heard, evidence_of_source};
 use crate::actors::work::{WorkError, Worker, defect};
 use crate::lifecycle::inputs::{FEW_FILES, Reach};
@@ -34,7 +34,7 @@ impl Worker {
     }
 
     /// The entry with the plan, or why there is none.
-    pub(super) async fn plan_verification(
+    pub(in crate::actors::work::lifecycle) async fn plan_verification(
         &self,
         migration: &Migration,
         planner: &Arc<RoundPlanner>,

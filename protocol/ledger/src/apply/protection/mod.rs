@@ -2,6 +2,8 @@
 //!
 //! A plan's masks are recorded by the entry that lets it run, so before its first batch.
 
+pub(super) mod masks;
+
 use std::collections::BTreeSet;
 
 use skein_model::hash::Hash256;

@@ -1,5 +1,8 @@
 //! Plans that wait for an approval: whose turn it is, what changed, and that what is approved is what was seen.
 
+mod edits;
+mod protection;
+
 use axum::http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 use skein_ledger::Phase;

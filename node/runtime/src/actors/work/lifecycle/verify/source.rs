@@ -16,7 +16,7 @@ use crate::lifecycle::{FollowError, discovery, drift};
 
 impl Worker {
     /// Notes the tables that belong to a merge and are not copied yet.
-    pub(super) async fn compare_tables(
+    pub(in crate::actors::work::lifecycle) async fn compare_tables(
         &self,
         migration: &Migration,
         sources: &SourceTables,
@@ -41,7 +41,7 @@ impl Worker {
     }
 
     /// Notes the partitions and rules that have changed since they were copied.
-    pub(super) async fn compare_listing(
+    pub(in crate::actors::work::lifecycle) async fn compare_listing(
         &self,
         migration: &Migration,
         planner: &RoundPlanner,
@@ -65,7 +65,7 @@ impl Worker {
 
     /// Notes the source tables whose columns or settings have changed. A first copy without `follow` has no hash of the source's
     /// definition that a listing could be compared with.
-    pub(super) async fn compare_columns(
+    pub(in crate::actors::work::lifecycle) async fn compare_columns(
         &self,
         migration: &Migration,
         planner: &RoundPlanner,

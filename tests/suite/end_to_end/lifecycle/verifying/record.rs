@@ -7,7 +7,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use skein_tests::{Cli, World, policy, python, until};
 
-use super::{PLAYS, drop_day, follow, sync, three_days, write};
+use crate::lifecycle::{PLAYS, drop_day, follow, sync, three_days, write};
 
 /// An unpacked bundle of the policy.
 struct Bundle {
@@ -44,7 +44,7 @@ impl Bundle {
     }
 
     fn run(&self, command: &str) -> skein_tests::Answer {
-        let duckdb = format!("{} {}/python/duckdb_shell.py", python().display(), env!("CARGO_MANIFEST_DIR"));
+        let duckdb = format!("{} {}/python/checks/duckdb_shell.py", python().display(), env!("CARGO_MANIFEST_DIR"));
         let mut shell = Command::new("sh");
         shell.args(["-c", command]).env("DUCKDB", duckdb).current_dir(&self.root);
         skein_tests::run(shell, "")

@@ -1,5 +1,7 @@
 //! `verify` against each kind of damage, and the repair of it.
 
+mod record;
+
 use std::fs;
 use std::path::PathBuf;
 

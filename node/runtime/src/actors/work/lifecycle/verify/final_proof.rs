@@ -18,7 +18,7 @@ use crate::lifecycle::second_node::SecondView;
 
 impl Worker {
     /// A cut-over begins with a verification and allows no other task, so the table's last one is its own.
-    pub(super) async fn verification_of_cutover(
+    pub(in crate::actors::work::lifecycle) async fn verification_of_cutover(
         &self,
         migration: &Migration,
     ) -> Result<Option<Verification>, WorkError> {
@@ -93,7 +93,7 @@ impl Worker {
     }
 
     /// Notes jobs that may still write, checks of the policy that fail, nodes that see other data, and obstacles to swapping the names.
-    pub(super) async fn prove(
+    pub(in crate::actors::work::lifecycle) async fn prove(
         &self,
         migration: &Migration,
         published: &Published,

@@ -7,7 +7,7 @@ use skein_ledger::cutover::CutoverStep;
 use skein_ledger::following::ROUNDS_KEPT;
 use tokio::time::sleep;
 
-use super::rounds::{followed, ground};
+use super::{followed, ground};
 use crate::api::reports::{download, unpacked};
 use crate::support::browser::Browser;
 use crate::support::site::{Site, policy, simulate, table};
