@@ -109,6 +109,8 @@ class Drawing:
             schema["cast"].append({"column": "b", "type": "string"})
         elif self.text_rule == "mask":
             schema["mask"] = [{"column": "b", "with": "hash"}]
+            if self.computes_most:
+                schema["mask"].append({"column": "most", "with": "none"})
         if self.drops_a:
             schema["drop"] = ["a"]
         rules = {"schema": schema} | ({"filter": self.filter} if self.filter else {})

@@ -174,6 +174,9 @@ impl Run<'_> {
             keys,
         };
         let value = Value { column: call.result(operation)?, once };
+        if *is_strict {
+            strict::find_rounded(self, operation, terms, &call, &value, &mut failures)?;
+        }
         let step = strict::Step { term, operation, terms, call: &call, failures: &failures, wanted };
         let failures = step.failures(&value, *is_strict);
         Ok((value, failures))

@@ -145,6 +145,9 @@ fn a_strict_expression_fails_where_it_would_lose_a_value() {
         ("big > 0 and s > 0", "converted to double"),
         ("not (none = 'a' and s > 0)", "converted to double"),
         ("nullif(cast(s as int), 0) = 1", "converted to int"),
+        ("greatest(big + 9007199224740993, 1.5e0) > 0", "more digits than a double"),
+        ("coalesce(big + 9007199224740993, 1.5e0) > 0", "more digits than a double"),
+        ("if(big > 0, big + 9007199224740993, 1.5e0) > 0", "more digits than a double"),
         ("concat(big, '') < concat(length(s) + 6, '')", "another order than their numbers"),
         ("greatest(concat(big, ''), concat(length(s) + 6, '')) = '9'", "another order than their numbers"),
     ] {
@@ -168,6 +171,8 @@ fn a_strict_expression_does_not_fail_on_a_row_that_it_guards() {
         "cast(big as bigint) * 100 = 3000000000 and floor(-1e-20) = -1 and cast(1.9e0 as int) = 1",
         "cast('Infinity' as double) * 2 > 0 and cast('Yes' as boolean) and not cast('no' as boolean)",
         "'9007199254740993' <> 9007199254740992 and 9007199254740992 < '9007199254740993' and '1e16' = 10000000000000000",
+        "least(big + 9007199224740993, 1.5e0) = 1.5 and greatest(big + 9007199224740992, 1.5e0) > 0",
+        "greatest(try_cast(big + 9007199224740993 as double), 1.5e0) > 0 and (big + 9007199224740993) / 2 > 0",
         "9007199254740993 not in ('9007199254740992', '1') and 9007199254740993 in ('9007199254740993', '1')",
     ] {
         let value = strict(sql).unwrap_or_else(|why| panic!("{sql}: {why}"));

@@ -1,10 +1,12 @@
 //! Compares a string with an integer by all their digits. Hive converts both to doubles, in which 9007199254740993 equals its
-//! predecessor.
+//! predecessor. Also finds the integers that such a conversion would publish rounded.
 
 use skein_model::expr::typed::{Form, Operation, Term, numbers};
 use skein_model::types::DataType;
 
-use crate::expression::evaluate::Run;
+use super::results::Fault;
+use super::{Failed, Failures};
+use crate::expression::evaluate::{Call, Run};
 use crate::expression::values::{Value, Why, reals};
 
 /// From here on, a double stands for several integers.
@@ -56,6 +58,39 @@ pub(in crate::expression) fn separate_integers(
             })
         })?;
         arguments[place] = Value { column, once: false };
+    }
+    Ok(())
+}
+
+/// Adds a failure to each alternative whose integer became the result only as a rounded double, as in `coalesce(id, 0.5e0)`.
+pub(in crate::expression) fn find_rounded<'t>(
+    run: &Run<'_>,
+    operation: &Operation,
+    terms: &'t [Term],
+    call: &Call<'_>,
+    result: &Value,
+    failures: &mut [Failures<'t>],
+) -> Result<(), Why> {
+    if !matches!(operation, Operation::Case | Operation::Coalesce | Operation::Greatest | Operation::Least) {
+        return Ok(());
+    }
+    for (place, term) in terms.iter().enumerate() {
+        let Some(integer) = converted(term) else { continue };
+        let large_result = |row: usize| {
+            result.real(row).filter(|real| real.abs() >= INEXACT && call.arguments[place].real(row) == Some(*real))
+        };
+        if (0..call.rows).all(|row| large_result(row).is_none()) {
+            continue;
+        }
+        let (integers, _) = run.value(integer, None)?;
+        let mut all = Vec::new();
+        for row in 0..call.rows {
+            let is_integer = integers.text(row).is_none_or(|text| text.trim().parse::<i128>().is_ok());
+            let pair = large_result(row).zip(digits(&integers, row));
+            let is_rounded = is_integer && pair.is_some_and(|(real, exact)| real as i128 != exact);
+            all.push(failures[place].at(row).or(is_rounded.then_some(Failed { term, fault: Fault::Rounded })));
+        }
+        failures[place] = Failures(all);
     }
     Ok(())
 }

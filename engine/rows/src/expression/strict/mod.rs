@@ -21,7 +21,7 @@ use skein_model::shown::{ValueForm, value_like};
 
 use super::evaluate::{Call, Run};
 use super::values::{Value, Why};
-pub(super) use integers::separate_integers;
+pub(super) use integers::{find_rounded, separate_integers};
 use results::Fault;
 
 /// Why an expression has no values.
@@ -74,6 +74,11 @@ impl Failed<'_> {
         let to = &self.term.data_type;
         let why = match (self.fault, operation) {
             (Fault::Doubt, _) => format!("versions of Hive read a value{of} as different days; try_cast gives null"),
+            (Fault::Rounded, _) => {
+                format!(
+                    "a value{of} has more digits than a double; cast the alternatives to a decimal, or round it with try_cast"
+                )
+            }
             (Fault::Misordered, _) => {
                 format!("the strings{of} have another order than their numbers or times; cast them")
             }

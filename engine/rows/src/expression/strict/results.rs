@@ -23,6 +23,8 @@ pub(super) enum Fault {
     Doubt,
     /// They put "10" before "9".
     Misordered,
+    /// They return a large integer as the nearest double.
+    Rounded,
 }
 
 pub(super) fn can_fail(operation: &Operation) -> bool {
