@@ -7,17 +7,23 @@ use skein_model::types::DataType;
 use super::results::Fault;
 use super::{Failed, Failures};
 use crate::expression::evaluate::{Call, Run};
+use crate::expression::numbers::scale;
 use crate::expression::values::{Value, Why, reals};
 
 /// From here on, a double stands for several integers.
 const INEXACT: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
 
+/// The string or exact number that a term converts to a double.
+fn converted_number(term: &Term) -> Option<&Term> {
+    let (Form::Call(Operation::Cast, terms), DataType::Double) = (&term.form, &term.data_type) else { return None };
+    terms
+        .first()
+        .filter(|from| matches!(from.data_type, DataType::String | DataType::BigInt | DataType::Decimal { .. }))
+}
+
 /// The string or integer that a term converts to a double.
 fn converted(term: &Term) -> Option<&Term> {
-    let (Form::Call(Operation::Cast, terms), DataType::Double) = (&term.form, &term.data_type) else { return None };
-    terms.first().filter(|from| {
-        matches!(from.data_type, DataType::String | DataType::BigInt | DataType::Decimal { scale: 0, .. })
-    })
+    converted_number(term).filter(|from| scale(&from.data_type) == 0)
 }
 
 fn digits(value: &Value, row: usize) -> Option<i128> {
@@ -75,7 +81,7 @@ pub(in crate::expression) fn find_rounded<'t>(
         return Ok(());
     }
     for (place, term) in terms.iter().enumerate() {
-        let Some(integer) = converted(term) else { continue };
+        let Some(integer) = converted_number(term) else { continue };
         let large_result = |row: usize| {
             result.real(row).filter(|real| real.abs() >= INEXACT && call.arguments[place].real(row) == Some(*real))
         };
@@ -83,11 +89,13 @@ pub(in crate::expression) fn find_rounded<'t>(
             continue;
         }
         let (integers, _) = run.value(integer, None)?;
+        let unit = 10_i128.pow(scale(&integer.data_type).into());
         let mut all = Vec::new();
         for row in 0..call.rows {
             let is_integer = integers.text(row).is_none_or(|text| text.trim().parse::<i128>().is_ok());
             let pair = large_result(row).zip(digits(&integers, row));
-            let is_rounded = is_integer && pair.is_some_and(|(real, exact)| real as i128 != exact);
+            let is_rounded =
+                is_integer && pair.is_some_and(|(real, exact)| (real as i128).checked_mul(unit) != Some(exact));
             all.push(failures[place].at(row).or(is_rounded.then_some(Failed { term, fault: Fault::Rounded })));
         }
         failures[place] = Failures(all);
