@@ -5,6 +5,7 @@ have the marker: sample rows and the target's tables, and those only until the c
 """
 
 import argparse
+import base64
 import gzip
 import http.server
 import io
@@ -96,7 +97,9 @@ def decoded(data: bytes) -> bytes:
 
 
 def has_marker(data: bytes) -> bool:
-    return any(spelling.encode() in data for spelling in SPELLINGS)
+    # The bounds of checks are in Base64, which has one spelling for each whole group of three bytes.
+    encoded = base64.b64encode(MARKER.encode()[: len(MARKER) // 3 * 3])
+    return encoded in data or any(spelling.encode() in data for spelling in SPELLINGS)
 
 
 class Story:
@@ -126,7 +129,8 @@ class Story:
     def migrate(self, table: str, phase: str, **spec: Any) -> None:
         """Applies a version of the table's policy, and approves whatever waits until the table is in `phase`."""
         source = {"connection": "legacy", "include": [f"crm.{table}"]}
-        spec |= {"source": source, "target": {"connection": "lake"}, "validate": {"final": ["count", "checksum", "minmax"]}}
+        validate = {"final": ["count", "checksum", "minmax"], "checks": [{"sql": "max(email) is not null", "ifMissing": "skip"}]}
+        spec |= {"source": source, "target": {"connection": "lake"}, "validate": validate}
         document = {"apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": {"name": table, "owner": "red"}, "spec": spec}
         file = self.node.folder / f"{table}.json"
         file.write_text(json.dumps(document))
@@ -224,6 +228,15 @@ class Story:
         for kind in (r"people/.*\.parquet", r"people/.*\.avro", r"rejects.*\.parquet"):
             require(any(re.search(kind, place) for place in marked), f"the search finds the marker in no {kind}: {marked}")
 
+    def differs_and_is_synced(self) -> None:
+        rows = pa.table({"id": [2000], "ssn": ["1"], "email": [f"{MARKER}-late@example.org"]})
+        pq.write_table(rows, self.node.warehouse / "crm.db/people/part-5.parquet")
+        shown = self.node.run("verify", "crm.people").expect(3).stdout
+        require(f"{MARKER}-late" in shown, f"the verification lacks the row that differs: {shown}")
+        self.node.run("sync", "crm.people", "--wait").expect(0)
+        self.read_everything("people")
+        self.require_only("lake/")
+
     def fails_under_masks(self) -> None:
         self.write("masked")
         self.migrate("masked", "quarantined", schema=MASKS, filter="cast(ssn as bigint) >= 0")
@@ -262,6 +275,7 @@ def main() -> int:
             story.fails_before_any_mask()
             story.fails_in_a_copy()
             story.publishes_in_clear()
+            story.differs_and_is_synced()
             story.fails_under_masks()
             story.is_masked_later()
             story.fails_in_an_unsampled_partition()

@@ -18,6 +18,7 @@ mod readiness_cache;
 pub(crate) mod supervisor;
 mod surroundings;
 mod table_access;
+pub(crate) mod values;
 mod waiting;
 
 use std::collections::BTreeMap;

@@ -80,6 +80,23 @@ fn pages_travel_with_their_document_and_a_missing_page_makes_it_missing() {
 }
 
 #[test]
+fn remembered_bytes_reach_another_node_and_no_store() {
+    simulate(async {
+        let mut company = Company::of(1).await;
+        company.grow().await;
+        let [founder, joined] = [0, 1].map(|site| company.sites[site].node.ledger().blobs());
+        let name = Hash256::of(b"a name");
+        assert_eq!(joined.recall(name).await, None);
+        founder.remember(name, b"rows".to_vec());
+        assert_eq!(joined.recall(name).await.unwrap(), b"rows");
+        for blobs in [founder, joined] {
+            assert_eq!(blobs.get(name).await.unwrap(), None);
+            assert_eq!(blobs.get(Hash256::of(b"rows")).await.unwrap(), None);
+        }
+    });
+}
+
+#[test]
 fn a_document_that_fits_no_frame_reaches_another_node() {
     simulate(async {
         let mut company = Company::with(1, |_, config| config.granularity = Default::default()).await;

@@ -174,6 +174,6 @@ pub fn problem(plan: &Plan, scoring: &Scoring, expected: &[Pattern]) -> Option<P
     let (partition, signal) = open.next()?;
     let others = Some(open.count()).filter(|count| *count > 0).map(|count| format!("; {count} more"));
     let next = "readers see none of it. Correct the source and retry, or publish it with `skein anomalies TABLE --expect PARTITION`";
-    let why = sentence(partition, signal) + &others.unwrap_or_default();
+    let why = wording::stored_sentence(partition, signal) + &others.unwrap_or_default();
     Some(Problem::new(Code::Anomaly, "a partition is unlike its history", why, next).of(&plan.source.dataset))
 }

@@ -1,6 +1,6 @@
 //! Findings in words.
 
-use skein_ledger::cause::anomaly::{is_time, subject};
+use skein_ledger::cause::anomaly::{cause, is_time, subject};
 use skein_model::anomaly::{MIN_HISTORY, Signal, Statistic};
 use skein_model::plan::Plan;
 use skein_model::shown;
@@ -25,6 +25,16 @@ pub fn sentence(partition: &str, signal: &Signal) -> String {
         _ => format!("{} is {value}; comparable days have {usual}", subject(pattern)),
     };
     format!("{partition}: {finding}{lasts}")
+}
+
+/// A signal for the ledger and its alerts, without the figures of a column: it may get a mask later.
+pub(super) fn stored_sentence(partition: &str, signal: &Signal) -> String {
+    if signal.pattern.column.is_none() {
+        return sentence(partition, signal);
+    }
+    let mut finding = cause(&signal.pattern);
+    finding[..1].make_ascii_lowercase();
+    format!("{partition}: {finding}")
 }
 
 /// How many partitions were scored, and why others were not. `open` are the findings that are not expected.

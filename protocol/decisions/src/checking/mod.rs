@@ -16,7 +16,7 @@ use skein_model::ids::{Attempt, Run, TableName};
 use skein_model::pages::PageRef;
 use skein_model::plan::{Plan, SqlCheck};
 use skein_model::problem::Problem;
-use skein_model::witness::Answer;
+use skein_model::witness::{Answer, Facts};
 
 pub use findings::{CheckFindings, KnownFiles, earlier_verdicts};
 pub use tasks::CheckTasks;
@@ -49,6 +49,13 @@ pub struct Prepared {
     pub snapshots: Vec<StagedRound>,
 }
 
+impl Prepared {
+    /// The figures of the witness, if it has answered.
+    pub fn answered_facts(&mut self) -> Option<&mut Facts> {
+        Some(&mut self.witness.as_mut()?.as_mut().ok()?.facts)
+    }
+}
+
 /// The document of a finished check batch.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct CheckRecord {
@@ -66,7 +73,16 @@ pub fn rules_of(plan: &Plan) -> Plan {
 /// The number of `count(distinct …)` in the checks. One that does not parse has none, and is reported when it is evaluated.
 #[must_use]
 pub fn distinct_counts(checks: &[SqlCheck]) -> usize {
+    functions(checks).filter(|function| *function == AggregateFunction::CountDistinct).count()
+}
+
+/// Whether the checks have a `min` or a `max`. Their aggregates are then values of the table, and must not be stored.
+#[must_use]
+pub fn has_bounds(checks: &[SqlCheck]) -> bool {
+    functions(checks).any(|function| matches!(function, AggregateFunction::Min | AggregateFunction::Max))
+}
+
+fn functions(checks: &[SqlCheck]) -> impl Iterator<Item = AggregateFunction> {
     let parsed = checks.iter().filter_map(|check| Expression::of_plan(&check.sql, Kind::Aggregate).ok());
-    let aggregates = parsed.flat_map(|check| check.parts().aggregates);
-    aggregates.filter(|aggregate| aggregate.function == AggregateFunction::CountDistinct).count()
+    parsed.flat_map(|check| check.parts().aggregates).map(|aggregate| aggregate.function)
 }

@@ -5,6 +5,7 @@
 //! nothing, source = read back directly.
 
 mod only_nulls;
+pub mod testimony;
 
 use skein_model::data_plane::TableReading;
 use skein_model::defects::{self, Defect};

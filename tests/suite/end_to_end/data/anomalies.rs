@@ -95,7 +95,7 @@ fn a_round_with_prices_times_100_is_held_unseen_until_it_is_corrected_or_expecte
     write(&world, "a", &[(31, cents)]);
     sync(3);
     cli.expect(SALES, "paused", "ANOMALY");
-    assert!(cli.show(SALES)["problem"]["why"].to_string().contains("dt=2025-02-01: mean of `price` is"));
+    assert_eq!(cli.show(SALES)["problem"]["why"], "dt=2025-02-01: mean of `price` is higher than usual");
     assert_eq!(findings(cli)[0]["holds"], true);
     cli.act("resume", SALES);
     until("it is held again", || (cli.phase(SALES) == "paused").then_some(()));

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use axum::Json;
 use axum::extract::Path;
 use skein_decisions::lifecycle::retire::Retirement;
-use skein_decisions::lifecycle::verify::{Verification, VerificationReport};
+use skein_decisions::lifecycle::verify::VerificationReport;
 use skein_ledger::access::Permission;
 use skein_ledger::tasks::{Depth, Restore, Task};
 use skein_ledger::{Entry, Migration};
@@ -134,7 +134,7 @@ pub(crate) async fn show_verification(
 pub async fn verification(api: &Api, caller: &Caller, name: &str) -> Result<Option<VerificationReport>, ApiError> {
     let (migration, may_operate) = table(api, caller, name, "sample rows")?;
     let Some(verified) = migration.verified() else { return Ok(None) };
-    let Verification { mut report, .. } = api.core.document("the last verification", verified.document).await?;
+    let mut report = api.core.verification(verified.document).await?.report;
     if let Some(status) = VerificationStatus::of(&migration).filter(|_| migration.lacks_rows()) {
         report.result = status.result;
         report.summary = status.summary;

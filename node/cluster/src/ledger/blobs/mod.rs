@@ -8,12 +8,14 @@ mod pieces;
 mod replication;
 #[cfg(test)]
 mod tests;
+mod volatile;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::stream::{FuturesUnordered, StreamExt};
+use parking_lot::Mutex;
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
@@ -27,6 +29,7 @@ use crate::host::Blocking;
 use pieces::PieceList;
 pub use pieces::is_part;
 use replication::Gathered;
+use volatile::Volatile;
 
 /// The largest blob that fits into a frame.
 const MAX_SENT_BYTES: usize = Kind::BlobPut.max_bytes() - 16;
@@ -71,6 +74,7 @@ pub struct Blobs {
     doomed: Doomed,
     /// Stored blobs that did not have their hash when they were last read. They do not count as held.
     damaged: watch::Sender<BTreeSet<Hash256>>,
+    volatile: Arc<Mutex<Volatile>>,
 }
 
 impl Blobs {
@@ -90,6 +94,7 @@ impl Blobs {
             piece_bytes,
             doomed: Default::default(),
             damaged: watch::Sender::default(),
+            volatile: Arc::default(),
         }
     }
 
@@ -298,6 +303,7 @@ impl Blobs {
     /// One blob for another node. A single node of an earlier release stored documents that fit no frame; those are divided now.
     pub(crate) async fn blob_to_send(&self, hash: Hash256) -> Result<Option<Vec<u8>>, LedgerError> {
         match self.blob_here(hash).await? {
+            None => Ok(self.recall_here(hash)),
             Some(whole) if whole.len() > MAX_SENT_BYTES => {
                 for group in groups(self.stored_form(whole).await?) {
                     self.put_here(group).await?;

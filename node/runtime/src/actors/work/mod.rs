@@ -239,7 +239,7 @@ impl Worker {
         let Some(last) = plan.stages.len().checked_sub(1) else { return Ok(Vec::new()) };
         let stage = StageNo(u32::try_from(last).unwrap_or(u32::MAX));
         if self.context.kind.seeks_verdict() {
-            return self.load_results(stage).await;
+            return Ok(self.load_with_bounds(plan, self.result_blobs(stage)).await?.0);
         }
         condensed_results(&self.core, plan, self.result_blobs(stage)).await
     }
@@ -256,6 +256,20 @@ impl Worker {
     /// The results of one stage, batch by batch.
     async fn load_results(&self, stage: StageNo) -> Result<Vec<BatchResult>, DocumentError> {
         documents(&self.core, "a batch's result", self.result_blobs(stage)).await
+    }
+
+    /// Results with their witness's bounds, and whether this node still had those.
+    async fn load_with_bounds(
+        &self,
+        plan: &Plan,
+        blobs: Vec<Hash256>,
+    ) -> Result<(Vec<BatchResult>, bool), DocumentError> {
+        let mut bounds = self.core.recall_bounds(plan, &blobs);
+        let mut results: Vec<BatchResult> = documents(&self.core, "a batch's result", blobs).await?;
+        for result in &mut results {
+            bounds.restore_next(result);
+        }
+        Ok((results, bounds.is_complete()))
     }
 
     fn result_blobs(&self, stage: StageNo) -> Vec<Hash256> {

@@ -6,7 +6,7 @@ use std::mem::take;
 use std::sync::Arc;
 
 use skein_decisions::anomaly;
-use skein_decisions::checking::{KnownFiles, Prepared};
+use skein_decisions::checking::{KnownFiles, Prepared, has_bounds};
 use skein_decisions::lifecycle::{RoundOutcome, TableIndex, guest, loads, omissions};
 use skein_decisions::losses::{self, LossVerdict};
 use skein_decisions::machine::outcome;
@@ -125,6 +125,7 @@ impl Worker {
         let checked = outcome.check_parts(&plan);
         let has_checks = checked.is_some();
         let (keys, mut parts) = checked.unwrap_or_default();
+        self.recall_aggregates(&keys, &mut parts);
         if base.is_none() {
             outcome.free_groups();
         }
@@ -147,7 +148,11 @@ impl Worker {
                 }
                 (answer, _) => answer?,
             };
-            outcome.keep_aggregates(&keys, answer.aggregates);
+            if has_bounds(&plan.checks.sql) {
+                self.remember_aggregates(&keys, answer.aggregates);
+            } else {
+                outcome.keep_aggregates(&keys, answer.aggregates);
+            }
             checks = answer.checks;
         }
         let mut evidence = outcome.evidence(&plan, target.location(), reading, checks);

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use skein_decisions::judge::testimony::keep_forms;
 use skein_decisions::lifecycle::SourceTables;
 use skein_decisions::machine::outcome;
 use skein_ledger::Entry;
@@ -78,13 +79,16 @@ impl Worker {
         batches: &[BatchEvidence],
     ) -> Result<Option<Testimony>, Failure> {
         let Some(scope) = Scope::of(plan) else { return Ok(None) };
-        let answer = match heard {
+        let mut answer = match heard {
             Heard::Answer(answer) => answer,
             Heard::Nothing(problem) => return Ok(Some(Testimony::unanswered(&scope, problem))),
             Heard::Paused(_) => return Err(defect("it is paused, and goes on")),
         };
         match found(&scope, batches) {
-            Some(found) => Ok(Some(Testimony::of(&scope, answer, found))),
+            Some(mut found) => {
+                keep_forms(&mut answer.facts, &mut found);
+                Ok(Some(Testimony::of(&scope, answer, found)))
+            }
             None => Err(Failure::permanent(Problem::new(
                 Code::Difference,
                 "validation",

@@ -42,9 +42,11 @@ pub(crate) async fn condensed_results(
     blobs: Vec<Hash256>,
 ) -> Result<Vec<BatchResult>, DocumentError> {
     let mut condensed = CondensedResults::new(plan);
+    let mut bounds = core.recall_bounds(plan, &blobs);
     let read = |blob: Hash256| core.document::<BatchResult>("a batch's result", blob);
     let mut results = stream::iter(blobs).map(read).buffered(READS_AT_ONCE);
-    while let Some(result) = results.try_next().await? {
+    while let Some(mut result) = results.try_next().await? {
+        bounds.restore_next(&mut result);
         condensed.push(result);
     }
     Ok(condensed.finish())

@@ -20,6 +20,7 @@ use skein_model::problem::{Code, Problem};
 use super::super::job::{End, JobError, sort};
 use super::{WorkError, Worker};
 use crate::core::DocumentError;
+use crate::core::values::{ValuesOf, WitnessBounds};
 use crate::lifecycle::inputs::check_folders;
 
 impl Worker {
@@ -107,12 +108,19 @@ impl Worker {
             Some(runner) => self.run_elsewhere(runner, &plan, batch).await?,
             None => self.run_here(plan.clone(), batch).await?,
         };
+        let mut has_bounds = plan.checks.witness.is_some();
         if let Some(pack) = pack
             && plan.batch_kind(batch) == Some(BatchKind::Pack)
         {
-            result = packing::completed(&plan, pack, result, self.load_written(&plan, pack).await?);
+            let written;
+            (written, has_bounds) = self.load_with_bounds(&plan, self.written_results(&plan, pack)?).await?;
+            result = packing::completed(&plan, pack, result, written);
         }
+        let bounds = WitnessBounds::take(result.evidence.witness.as_mut());
         let (document, result) = self.core.store(result).await?;
+        if has_bounds {
+            self.core.remember(&ValuesOf::Witness(document), &bounds);
+        }
         Ok(outcome::batch_ended(self.context.fence, (batch, self.attempt), &plan, &result, document))
     }
 

@@ -50,10 +50,10 @@ impl Worker {
     }
 
     /// The results of the writing batches that a packing batch carries on.
-    pub(super) async fn load_written(&self, plan: &Plan, pack: Pack) -> Result<Vec<BatchResult>, DocumentError> {
+    pub(super) fn written_results(&self, plan: &Plan, pack: Pack) -> Result<Vec<Hash256>, DocumentError> {
         let stage = plan.writing_stage().ok_or_else(|| bad_document("it packs, but writes nothing"))?;
         let batches: Vec<BatchId> = pack.carried().map(|number| BatchId { stage, batch: BatchNo(number) }).collect();
-        documents(&self.core, "a batch's result", self.result_hashes(&batches)?).await
+        self.result_hashes(&batches)
     }
 
     async fn load_merged(&self, plan: &Plan, reads: Reads) -> Result<MergedFiles, DocumentError> {

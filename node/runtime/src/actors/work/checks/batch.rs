@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use skein_decisions::checking::CheckRecord;
+use skein_decisions::checking::{CheckRecord, has_bounds};
 use skein_ledger::Entry;
 use skein_ledger::migration::checking::Checking;
 use skein_model::data_plane::{CheckResult, CheckTask, HashFile};
@@ -13,6 +13,7 @@ use skein_protocol::rpc::calls::BatchCall;
 use crate::actors::work::batch::BatchError;
 use crate::actors::work::{Worker, bad_document};
 use crate::core::DocumentError;
+use crate::core::values::ValuesOf;
 
 impl Worker {
     pub(in crate::actors::work) async fn run_check(
@@ -30,7 +31,7 @@ impl Worker {
             CheckTask::Distinct { range: batch.batch.0, ranges: planned.ranges, files }
         };
         let fence = self.context.fence;
-        let result = match self.runner {
+        let mut result = match self.runner {
             Some(runner) => {
                 let order = serde_json::to_vec(&(&planned.rules, task));
                 let order = order.map_err(|error| bad_document(&error.to_string()))?;
@@ -43,6 +44,11 @@ impl Worker {
         };
         if let CheckResult::Unreadable { why, .. } = &result {
             tracing::warn!(dataset = %self.context.dataset, %batch, why, "a check batch cannot read its files");
+        }
+        if let CheckResult::Aggregate { pieces, .. } = &mut result
+            && has_bounds(&planned.rules.checks.sql)
+        {
+            self.core.remember(&ValuesOf::CheckBatch(checking.document, batch), &std::mem::take(pieces));
         }
         let (result, _) = self.core.store(CheckRecord { result }).await?;
         Ok(Entry::BatchDone { fence, batch, attempt: self.attempt, result, totals: BatchTotals::default() })

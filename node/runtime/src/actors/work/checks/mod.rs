@@ -3,7 +3,7 @@
 mod batch;
 mod spread;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use skein_decisions::checking::CheckFindings;
@@ -11,12 +11,13 @@ use skein_decisions::lifecycle::RoundOutcome;
 use skein_ledger::Entry;
 use skein_ledger::migration::RunKind;
 use skein_ledger::tasks::Task;
-use skein_model::data_plane::{CheckAnswer, CheckPart, CheckRequest, FileReading, FileReadings, TableView};
+use skein_model::data_plane::{Aggregates, CheckAnswer, CheckPart, CheckRequest, FileReading, FileReadings, TableView};
 use skein_model::lifecycle::TargetHead;
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 
 use super::{WorkError, Worker};
+use crate::core::values::ValuesOf;
 use crate::lifecycle::published::read_files;
 pub(super) use spread::DoneChecks;
 
@@ -37,6 +38,24 @@ impl Worker {
         }
         let request = CheckRequest { plan: plan.clone(), table, parts, distinct, memory_bytes: self.memory_bytes() };
         Ok(self.core.act(|plane| plane.check_table(request)).await?)
+    }
+
+    /// Gives `parts`, which have these `keys`, the aggregates that this node remembers.
+    pub(super) fn recall_aggregates(&self, keys: &[String], parts: &mut [CheckPart]) {
+        let mut known: BTreeMap<String, Aggregates> =
+            self.core.recall(&ValuesOf::Checks(self.context.id)).unwrap_or_default();
+        for (key, part) in keys.iter().zip(parts).filter(|(_, part)| part.known.is_none()) {
+            part.known = known.remove(key);
+        }
+    }
+
+    /// Keeps the aggregates of the table's groups in memory, since the index must not have their bounds.
+    pub(super) fn remember_aggregates(&self, keys: &[String], computed: Vec<(usize, Aggregates)>) {
+        let name = ValuesOf::Checks(self.context.id);
+        let mut known: BTreeMap<String, Aggregates> = self.core.recall(&name).unwrap_or_default();
+        known.extend(computed.into_iter().filter_map(|(part, values)| Some((keys.get(part)?.clone(), values))));
+        let live: BTreeMap<String, Aggregates> = keys.iter().filter_map(|key| known.remove_entry(key)).collect();
+        self.core.remember(&name, &live);
     }
 
     /// The entry for a round whose checks cannot read the table because a published file is damaged. `None` if none is.

@@ -8,13 +8,14 @@ use skein_ledger::Entry;
 use skein_ledger::migration::checking::{Checking, PlannedChecks};
 use skein_model::data_plane::{CheckResult, CheckedFiles};
 use skein_model::hash::Hash256;
-use skein_model::ids::StageNo;
+use skein_model::ids::{BatchId, StageNo};
 use skein_model::pages::Page;
 use skein_model::plan::Plan;
 
 use crate::actors::context::results_of;
 use crate::actors::work::{WorkError, Worker, bad_document};
 use crate::core::DocumentError;
+use crate::core::values::{ValuesOf, WitnessBounds};
 
 const READS_AT_ONCE: usize = 8;
 
@@ -36,7 +37,7 @@ impl Worker {
         &self,
         plan: &Plan,
         tasks: CheckTasks,
-        prepared: Prepared,
+        mut prepared: Prepared,
     ) -> Result<Entry, WorkError> {
         let CheckTasks { tasks, ranges, .. } = tasks;
         let mut batches = vec![u32::try_from(tasks.len()).expect("there are some thousand at most")];
@@ -49,17 +50,21 @@ impl Worker {
         self.core.store_pages(pages).await?;
         let fence = self.context.fence;
         let rules = checking::rules_of(plan);
+        let bounds = WitnessBounds::take(prepared.answered_facts());
         let planned = CheckPlan { made_by: (fence.run, self.attempt), rules, tasks, ranges, prepared };
         let (document, _) = self.core.store(planned).await?;
+        self.core.remember(&ValuesOf::Witness(document), &bounds);
         Ok(Entry::ChecksPlanned(fence, Box::new(PlannedChecks { document, batches })))
     }
 
     /// The work that the validation has done before its check batches, if it has had any.
     pub(in crate::actors::work) async fn prepared(&self) -> Result<Prepared, DocumentError> {
-        match &self.context.checking {
-            Some(checking) => Ok(self.check_plan(checking).await?.prepared.clone()),
-            None => Ok(Prepared::default()),
+        let Some(checking) = &self.context.checking else { return Ok(Prepared::default()) };
+        let mut prepared = self.check_plan(checking).await?.prepared.clone();
+        if let Some(bounds) = self.core.recall::<WitnessBounds>(&ValuesOf::Witness(checking.document)) {
+            bounds.restore(prepared.answered_facts());
         }
+        Ok(prepared)
     }
 
     pub(in crate::actors::work) async fn done_checks(&self) -> Result<DoneChecks, DocumentError> {
@@ -84,12 +89,20 @@ impl Worker {
         mut take: impl FnMut(CheckResult),
     ) -> Result<(), DocumentError> {
         let own = self.context.checking.as_ref().map(|checking| checking.document);
-        let blobs: Vec<Hash256> = self.core.ledger.read(|state| {
+        let blobs: Vec<(BatchId, Hash256)> = self.core.ledger.read(|state| {
             let migration = state.migration(self.context.id);
             let migration = migration.filter(|one| one.checking.as_ref().map(|checking| checking.document) == own);
-            migration.into_iter().flat_map(|one| results_of(one, stage)).map(|(_, blob)| blob).collect()
+            migration.into_iter().flat_map(|one| results_of(one, stage)).collect()
         });
-        let read = |blob: Hash256| self.core.document::<CheckRecord>("the result of a check batch", blob);
+        let read = |(batch, blob): (BatchId, Hash256)| async move {
+            let mut record: CheckRecord = self.core.document("the result of a check batch", blob).await?;
+            if let CheckResult::Aggregate { pieces, .. } = &mut record.result
+                && let Some(recalled) = own.and_then(|plan| self.core.recall(&ValuesOf::CheckBatch(plan, batch)))
+            {
+                *pieces = recalled;
+            }
+            Ok::<_, DocumentError>(record)
+        };
         let mut records = stream::iter(blobs).map(read).buffered(READS_AT_ONCE);
         while let Some(record) = records.try_next().await? {
             take(record.result);

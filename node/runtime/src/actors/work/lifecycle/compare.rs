@@ -51,7 +51,7 @@ impl Worker {
         }
         findings.hide_unmasked_values(&plan);
 
-        let (document, stored) = self.core.store(findings.finish(Depth::Full, at_millis)).await?;
+        let (document, stored) = self.core.store_verification(findings.finish(Depth::Full, at_millis)).await?;
         let problem = comparison_problem(&stored.report, &plan.target.name);
         let verified = Verified {
             depth: Depth::Full,

@@ -10,7 +10,7 @@ mod source;
 use std::sync::Arc;
 
 use skein_decisions::lifecycle::compaction::Occasion;
-use skein_decisions::lifecycle::verify::{self, Findings, Verification};
+use skein_decisions::lifecycle::verify::{self, Findings};
 use skein_decisions::lifecycle::{RoundPlanner, TableIndex};
 use skein_decisions::losses;
 use skein_ledger::tasks::{Comparison, Depth, TaskEnd, Verified};
@@ -216,14 +216,13 @@ impl Worker {
             verification.report.summary = format!("{}. {caveat}", verification.report.summary.trim_end_matches('.'));
         }
         if let Some(last) = migration.verified().filter(|last| verification.leaves_standing(last, rounds)) {
-            let earlier: Verification = self.core.document("the last verification", last.document).await?;
-            verification = earlier.repeated(at_millis);
+            verification = self.core.verification(last.document).await?.repeated(at_millis);
             depth = last.depth;
         }
         if !self.is_cutting_over(migration) {
             verification.readings.clear();
         }
-        let (document, stored) = self.core.store(verification).await?;
+        let (document, stored) = self.core.store_verification(verification).await?;
         let report = stored.report;
         let problem = match obstacle {
             // Such a difference has its own advice, because a repair cannot mend it.
