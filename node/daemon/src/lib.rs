@@ -16,6 +16,7 @@ mod recover;
 mod restart;
 mod run;
 mod sample;
+mod shared_masks;
 mod sql;
 mod worker;
 
@@ -76,6 +77,12 @@ struct RunArguments {
     /// End at once when standard input ends: the node belongs to one command.
     #[arg(long, hide = true)]
     attached: bool,
+    /// Keep the masks of this ledger in this file.
+    #[arg(long, hide = true)]
+    own_masks: Option<PathBuf>,
+    /// Obey the masks that another ledger keeps in this file.
+    #[arg(long, hide = true)]
+    inherit_masks: Vec<PathBuf>,
 }
 
 #[derive(Debug, Subcommand)]

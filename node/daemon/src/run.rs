@@ -23,7 +23,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 use crate::lines::Lines;
 use crate::otlp::Traces;
 use crate::output::{self, LogWriter};
-use crate::{MakePlane, RunArguments, data_disk, provider, restart};
+use crate::{MakePlane, RunArguments, data_disk, provider, restart, shared_masks};
 
 /// Work that blocks may take so long to end when the process does; what is longer is done again after the next start.
 const LAST_WORK: Duration = Duration::from_secs(5);
@@ -143,6 +143,9 @@ async fn serve(
     if let Some(traces) = traces {
         traces.of_node(&node.id().to_string());
     }
+    let own_masks = arguments.own_masks.as_deref();
+    shared_masks::inherit(node.core(), &arguments.inherit_masks).await?;
+    shared_masks::write(node.core(), own_masks).await?;
     output::say(&format!("skein-node {} listens at {}; token: {data}/{}", node.id(), node.url(), node.token_file()))?;
     if let Some(authority) = node.authority_file() {
         output::say(&format!("callers trust it by {data}/{authority}: skein --ca-file, or SKEIN_CA_FILE"))?;
@@ -159,7 +162,9 @@ async fn serve(
             error @ NodeError::Ledger(LedgerError::OutdatedCopy) => Err(error).context(MustRejoin),
             error => Err(with_folder(error, &data)),
         },
+        Err(error) = shared_masks::keep_writing(node.core(), own_masks) => return Err(error),
     }
+    shared_masks::write(node.core(), own_masks).await?;
     let stop = async {
         if let Some(provider) = provider
             && let Err(error) = provider.close().await

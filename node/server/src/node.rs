@@ -359,6 +359,12 @@ impl NodeHandle {
         &self.core.ledger
     }
 
+    /// The services that its actors and its API share.
+    #[must_use]
+    pub fn core(&self) -> &Core {
+        &self.core
+    }
+
     /// Follows what is applied, from now on.
     #[must_use]
     pub fn subscribe(&self) -> Subscription<State> {

@@ -187,6 +187,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::VersionDecided { .. }
         | Entry::RowsRead { .. }
         | Entry::SourcesFound(_)
+        | Entry::MasksInherited(_)
         | Entry::Requested { .. }
         | Entry::SessionsExpired { .. }
         | Entry::SessionClosed { .. }

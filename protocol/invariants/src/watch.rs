@@ -10,9 +10,11 @@ use skein_ledger::audit::Head;
 use skein_ledger::entry::{Answer, Entry};
 use skein_ledger::fold::Proposal;
 use skein_ledger::migration::Migration;
+use skein_ledger::protection::SourceTable;
 use skein_ledger::state::State;
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, PolicyName};
+use skein_model::problem::Code;
 
 use super::list::{APPLIED_ONCE, CHANGES_AUDITED, KEYS_HONOURED, steps, wholes};
 use super::rules::audit::{Audited, changes_are_audited};
@@ -39,8 +41,8 @@ pub struct Watch {
     generations: BTreeMap<PolicyName, Generation>,
     /// The policies with a pending version.
     pending: BTreeSet<PolicyName>,
-    /// How many protections of sources are recorded.
-    protections: usize,
+    /// The table of each recorded protection.
+    protected: Vec<SourceTable>,
     answers: BTreeMap<String, (Hash256, Answer)>,
     /// Keys, the oldest first.
     keys: VecDeque<String>,
@@ -79,6 +81,7 @@ impl Watch {
         self.keyed(proposal, answer, &mut found);
         self.audited(index, proposal, answer, state, &mut found);
         self.stopped_readers(index, &proposal.entry, state, &touched, &mut found);
+        self.renewed_purges(&proposal.entry, state, &touched);
         for id in touched {
             match state.migration(id) {
                 Some(migration) => {
@@ -113,14 +116,28 @@ impl Watch {
         found.violations
     }
 
-    /// Follows the plans that an entry has stopped without naming them, because it protects their sources.
-    fn stopped_readers(&mut self, index: u64, entry: &Entry, state: &State, named: &[MigrationId], found: &mut Found) {
-        let count = state.protections().all().len();
-        let before = std::mem::replace(&mut self.protections, count);
-        found.note(SOURCES_PROTECTED, None, ensure(count >= before, || "a protection is gone".to_owned()));
-        if count == before && !matches!(entry, Entry::SourcesFound(_)) {
+    /// A new version or a publication ends the problem of an earlier copy's purge without naming that copy.
+    fn renewed_purges(&mut self, entry: &Entry, state: &State, named: &[MigrationId]) {
+        if !matches!(entry, Entry::PolicyApplied { .. } | Entry::Committed { .. }) {
             return;
         }
+        let copies = named.iter().filter_map(|id| state.migration(*id)).flat_map(|table| state.earlier_copies(table));
+        for copy in copies.filter(|copy| copy.problem.is_none()) {
+            if let Some(known) = self.known.get_mut(&copy.id) {
+                known.problem.take_if(|code| *code == Code::ClearValuesRemain);
+            }
+        }
+    }
+
+    /// Follows the plans that an entry has stopped without naming them, because it protects their sources.
+    fn stopped_readers(&mut self, index: u64, entry: &Entry, state: &State, named: &[MigrationId], found: &mut Found) {
+        let protected = || state.protections().all().iter().map(|one| &one.source);
+        if protected().eq(&self.protected) && !matches!(entry, Entry::SourcesFound(_)) {
+            return;
+        }
+        let are_kept = protected().len() >= self.protected.len();
+        found.note(SOURCES_PROTECTED, None, ensure(are_kept, || "a protection is gone".to_owned()));
+        self.protected = protected().cloned().collect();
         for (id, migration) in state.migrations().iter().filter(|(id, _)| named.binary_search(id).is_err()) {
             let Some(before) = self.known.get(id).filter(|_| migration.review.is_some()) else { continue };
             let after = MigrationView::of(migration);
@@ -322,7 +339,7 @@ impl Watch {
         self.audited = state.audit().head();
         self.known =
             state.migrations().iter().map(|(id, migration)| (*id, Box::new(MigrationView::of(migration)))).collect();
-        self.protections = state.protections().all().len();
+        self.protected = state.protections().all().iter().map(|one| one.source.clone()).collect();
         self.fleet = fleet_of(state);
         self.waiting = Waiting::default();
         self.pending = state.policies().keys().filter(|name| has_pending_version(state, name)).cloned().collect();

@@ -94,6 +94,7 @@ pub(super) fn is_followable(migration: &Migration) -> bool {
 fn is_flagged(migration: &Migration) -> bool {
     let lag = migration.following.as_ref().map(|following| &following.lag);
     matches!(migration.phase, Phase::Approval | Phase::Paused | Phase::Quarantined)
+        || migration.is_purge_blocked()
         || migration.outage.is_some()
         || lag.is_some_and(|lag| lag.behind > 0 || lag.overdue_since.is_some())
         || migration.held() > 0

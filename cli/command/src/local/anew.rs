@@ -10,14 +10,34 @@ use skein_ledger::Phase;
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_policy::Policy;
-use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationRow, Report};
+use skein_protocol::api::{Action, ActionAnswer, ActionRequest, DiffLine, MigrationRow, Report};
 
 use super::advice::within_copy;
-use super::plan_afresh;
+use super::copy::kept_rules::KeptRules;
+use super::plan_afresh_with;
+use super::state::LedgerFolder;
 use crate::client::{Client, ids};
 use crate::commands::migrations::outcome::await_ends;
 use crate::commands::plan;
 use crate::output::{self, note};
+
+/// The refusal to roll a table back before a person has answered a question about its new copy.
+#[derive(Debug, thiserror::Error)]
+#[error("nothing was rolled back, because the new copy needs your consent\n{question}")]
+pub(super) struct NeedsConsent {
+    question: String,
+    /// The arguments of a rollback, after which the new copy can be approved.
+    rollback: Option<[String; 4]>,
+}
+
+impl NeedsConsent {
+    pub(super) fn suggest(&self) {
+        if let Some(arguments) = &self.rollback {
+            let purpose = "to lift the masks, roll the table back, repeat this command, and approve its plan";
+            output::next(purpose, &arguments.each_ref().map(String::as_str));
+        }
+    }
+}
 
 pub(super) fn act(client: &Client, action: Action, rows: &[MigrationRow]) -> Result<ActionAnswer> {
     client.post_in_parts("/v1/actions", rows, |part| {
@@ -38,9 +58,11 @@ pub(super) fn sources_of(client: &Client, row: &MigrationRow) -> Result<Vec<Tabl
 }
 
 /// Refuses unless each table can be planned from its sources: a published table may be the only copy that is left. The losses that
-/// a plan shows must be accepted too, or the table would be empty while a person decides.
+/// a plan shows must be accepted too, and new rules must keep the masks, or the table would be empty while a person
+/// decides.
 pub(super) fn check_plans(
     client: &Client,
+    ledger: &LedgerFolder,
     rows: &[MigrationRow],
     connections: &Value,
     policy: &Policy,
@@ -60,7 +82,7 @@ pub(super) fn check_plans(
         }
         missing.extend(selected.iter().map(TableName::to_string));
     }
-    let planned = plan_afresh(connections, document)?;
+    let planned = plan_afresh_with(connections, document, &[], &ledger.trial_arguments(connections)?)?;
     let mut questions = Vec::new();
     for plan in planned.iter().filter_map(plan::ready) {
         let mut is_published = false;
@@ -82,7 +104,23 @@ pub(super) fn check_plans(
     }
     if !questions.is_empty() {
         let questions = output::losses_of_copy(questions.iter().map(|(name, problem)| (*name, problem)));
-        bail!("nothing was rolled back, because the new copy needs your consent\n{}", questions.trim_end());
+        bail!(NeedsConsent { question: questions.trim_end().to_owned(), rollback: None });
+    }
+    // The rules that a table has already were approved, if they had to be.
+    let rules = KeptRules::of(policy)?;
+    for one in &planned {
+        let mut lines = one.diff.iter().flat_map(|diff| &diff.lines);
+        if let Some(question) = lines.find(|line| line.name == DiffLine::PROTECTED)
+            && let Some(plan) = plan::ready(one)
+            && let Some(row) = rows.iter().find(|row| plan.sources().iter().any(|table| table.dataset == row.dataset))
+            && rules.differ_for(&ledger.path, row)
+        {
+            let folder = ledger.path.display().to_string();
+            bail!(NeedsConsent {
+                question: format!("{}: {}. Pass the --policy with its masks to keep them.", row.dataset, question.text),
+                rollback: Some(["rollback".to_owned(), row.id.to_string(), "--ledger".to_owned(), folder]),
+            });
+        }
     }
     Ok(())
 }

@@ -18,6 +18,7 @@ mod takeover;
 mod understood;
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fs::{DirBuilder, File};
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::DirBuilderExt;
@@ -51,6 +52,11 @@ impl OwnNode {
 
     /// The same, with another `name` for the files of its configuration and log.
     fn start_as(name: &str, folder: &Path, connections: &Value) -> Result<Self> {
+        Self::start_with(name, folder, connections, &[])
+    }
+
+    /// The same, with further arguments for the node.
+    fn start_with(name: &str, folder: &Path, connections: &Value, arguments: &[OsString]) -> Result<Self> {
         create_private(folder).with_context(|| format!("{} cannot be made", folder.display()))?;
         let file = folder.join(format!("{name}.yaml"));
         let data = folder.join("data");
@@ -59,15 +65,22 @@ impl OwnNode {
         config["maskingKeys"] = masking_keys::section()?.into();
         let secrets = secrets::move_to_variables(&mut config["connections"]);
         write(&file, &serde_yaml_ng::to_string(&config)?)?;
-        Self::launch(&file, secrets)
+        Self::launch_with(&file, secrets, arguments)
     }
 
     /// Starts a node with the configuration in `file`. Its data and log are beside that file.
     fn launch(file: &Path, secrets: BTreeMap<String, String>) -> Result<Self> {
+        Self::launch_with(file, secrets, &[])
+    }
+
+    fn launch_with(file: &Path, secrets: BTreeMap<String, String>, arguments: &[OsString]) -> Result<Self> {
         let log = file.with_extension("log");
+        let ledger = state::LedgerFolder { path: file.with_file_name("") };
         let mut child = Command::new(node_program::find()?)
             .args(["--attached", "--config"])
             .arg(file)
+            .args(ledger.mask_arguments()?)
+            .args(arguments)
             .env_remove("SKEIN_JOIN")
             .envs(secrets)
             // Ctrl-C must not reach the node, which would take its time to drain.
@@ -116,14 +129,20 @@ fn create_private(folder: &Path) -> std::io::Result<()> {
 
 /// Plans for an empty target, so that tables that are published already are planned, too.
 fn plan_afresh(connections: &Value, document: &str) -> Result<Vec<PlannedDataset>> {
-    plan_afresh_with(connections, document, &[])
+    plan_afresh_with(connections, document, &[], &[])
 }
 
-fn plan_afresh_with(connections: &Value, document: &str, query: &[(&str, &str)]) -> Result<Vec<PlannedDataset>> {
+fn plan_afresh_with(
+    connections: &Value,
+    document: &str,
+    query: &[(&str, &str)],
+    arguments: &[OsString],
+) -> Result<Vec<PlannedDataset>> {
     let folder = scratch()?;
     let target = folder.path().join("lake");
     let lake = json!({ "kind": "iceberg", "warehouse": target, "catalogFile": target.join("catalog.db") });
-    let node = OwnNode::start(&folder.path().join("node"), &json!({ "legacy": connections["legacy"], "lake": lake }))?;
+    let connections = json!({ "legacy": connections["legacy"], "lake": lake });
+    let node = OwnNode::start_with("node", &folder.path().join("node"), &connections, arguments)?;
     let (planned, ..) = crate::commands::plan::planned_with(&node.client, document, query)?;
     node.stop().map(|()| planned)
 }

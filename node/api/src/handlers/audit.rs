@@ -4,6 +4,7 @@
 //! concerns everybody (nodes, tokens, sign-ins) is for administrators without teams. A team that protects a source also sees the
 //! decisions on the plans that have waited for it.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use axum::response::{IntoResponse, Response};
 use futures::stream;
 use skein_ledger::State as LedgerState;
 use skein_ledger::access::{Permission, Rights};
-use skein_ledger::audit::{Action, Head, Record, SEALED_AT_ONCE, Sealed};
+use skein_ledger::audit::{Action, Head, Record, SEALED_AT_ONCE, Sealed, abridged};
 use skein_ledger::members::names::with_labels;
 use skein_model::ids::{NodeId, PolicyName};
 use skein_node_runtime::core::Core;
@@ -93,11 +94,11 @@ impl Wanted {
 
     /// The first `most` of `records` that are wanted and seen, in the order that is asked for.
     fn pick(&self, records: &[Record], sight: &AuditScope, most: usize) -> Vec<Record> {
-        let wanted = |record: &&Record| sight.sees(record) && self.matches(record, sight);
+        let wanted = |record| sight.shown(record).filter(|shown| self.matches(shown, sight)).map(Cow::into_owned);
         if self.oldest_first {
-            records.iter().filter(wanted).take(most).cloned().collect()
+            records.iter().filter_map(wanted).take(most).collect()
         } else {
-            records.iter().rev().filter(wanted).take(most).cloned().collect()
+            records.iter().rev().filter_map(wanted).take(most).collect()
         }
     }
 }
@@ -134,16 +135,27 @@ impl AuditScope {
         Self { general: rights.has_for_all(Permission::Administer), policies, reviewed, nodes }
     }
 
-    fn sees(&self, record: &Record) -> bool {
-        let Some(policy) = &record.policy else { return self.general };
+    /// The record as the caller sees it. A protecting team gets an excerpt with its own sources, which the hash does not cover.
+    fn shown<'a>(&self, record: &'a Record) -> Option<Cow<'a, Record>> {
+        let Some(policy) = &record.policy else { return self.general.then_some(Cow::Borrowed(record)) };
         if self.policies.as_ref().is_none_or(|seen| seen.contains(policy)) {
-            return true;
+            return Some(Cow::Borrowed(record));
         }
         // The decision on a version has the same actions, but counts no migrations.
-        let decides_plans =
-            matches!(record.action, Action::PlansApproved | Action::PlansRejected) && record.migrations > 0;
-        let Some(sources) = self.reviewed.get(policy) else { return false };
-        decides_plans && record.tables.iter().any(|table| sources.contains(table))
+        if !matches!(record.action, Action::PlansApproved | Action::PlansRejected) || record.migrations == 0 {
+            return None;
+        }
+        let sources = self.reviewed.get(policy)?;
+        let tables: Vec<String> = record.tables.iter().filter(|table| sources.contains(*table)).cloned().collect();
+        if tables.is_empty() {
+            return None;
+        }
+        Some(Cow::Owned(Record {
+            subject: format!("policy {policy}: {}", abridged(tables.iter())),
+            migrations: record.migrations.min(u32::try_from(tables.len()).unwrap_or(u32::MAX)),
+            tables,
+            ..record.clone()
+        }))
     }
 }
 

@@ -210,6 +210,7 @@ impl Failing {
 }
 
 fn add(status: &mut Status, failing: &mut Failing, state: &LedgerState, migration: &Migration) {
+    status.syncing += u32::from(migration.awaits_purge());
     if state.is_superseded(migration) {
         return;
     }

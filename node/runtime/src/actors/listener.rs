@@ -65,6 +65,7 @@ fn message_about(applied: &Applied<State>) -> Option<SupervisorMessage> {
         | Entry::FaultsFound(..)
         | Entry::Rejected { .. }
         | Entry::SourcesFound(_)
+        | Entry::MasksInherited(_)
         | Entry::VersionDecided { .. }
         | Entry::DrainRequested { .. }
         | Entry::MemberRemoved { .. }

@@ -82,9 +82,13 @@ impl Core {
         positions: Range<usize>,
     ) -> Result<Vec<SourceFile>, DocumentError> {
         let mut files = all.excerpt(positions.clone());
-        let missing: Vec<PageRef> = files.missing_pages().collect();
-        files.load(&self.file_pages(&missing).await?).map_err(misfit)?;
+        self.load_files(&mut files).await?;
         Ok(files.range(positions).collect())
+    }
+
+    pub(super) async fn load_files(&self, files: &mut SourceFiles) -> Result<(), DocumentError> {
+        let missing: Vec<PageRef> = files.missing_pages().collect();
+        files.load(&self.file_pages(&missing).await?).map_err(misfit)
     }
 
     /// The plan as one batch needs it.

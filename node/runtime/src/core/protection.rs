@@ -1,15 +1,18 @@
 //! Brings plans before the ledger's protections of sources. The decision is [`State::restrictions`].
 
 use std::borrow::Borrow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::FoundSources;
-use skein_ledger::protection::{SourceReader, SourceTable, SourceUse};
+use skein_ledger::protection::{Protection, SourceReader, SourceTable, SourceUse};
 use skein_ledger::{Entry, Migration, Phase, State};
+use skein_model::connection::is_object;
+use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::lifecycle::{LocationKey, original_name};
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::problem::{Code, Problem};
+use skein_model::source::SourceFiles;
 use skein_planner::withheld::Withheld;
 use skein_policy::Policy;
 use skein_policy::rules::exception::is_part_of;
@@ -33,23 +36,52 @@ pub struct Restricted {
 
 impl Core {
     /// The sources of `plan`, and what `policy` does with their columns.
-    pub(crate) fn source_use(&self, policy: &Policy, plan: &Plan) -> SourceUse {
+    pub(crate) async fn source_use(&self, policy: &Policy, plan: &Plan) -> Result<SourceUse, DocumentError> {
+        Ok(source_use(policy, plan, self.source_tables(plan).await?))
+    }
+
+    async fn source_tables(&self, plan: &Plan) -> Result<Vec<SourceTable>, DocumentError> {
         let mut tables = Vec::new();
         for source in plan.sources() {
-            let location = self.resolved(&source.connection, &source.location);
-            let location = location.as_ref().unwrap_or(&source.location);
-            tables.push(SourceTable {
-                connection: source.connection.clone(),
-                dataset: original_name(&source.dataset),
-                location: (!location.is_empty()).then(|| Borrow::<str>::borrow(&LocationKey::of(location)).to_owned()),
-            });
+            let key = |place: &str| key_of(self.resolved(&source.connection, place).as_deref().unwrap_or(place));
+            let mut table = SourceTable::named(source.connection.clone(), original_name(&source.dataset));
+            table.location = (!source.location.is_empty()).then(|| key(&source.location));
+            // On a disk, any file or folder may be a link.
+            if source.location.starts_with('/') || source.files.has_files_outside(&source.location) {
+                let mut files = source.files.clone();
+                self.load_files(&mut files).await?;
+                let disk = self.env.files.clone();
+                let location = source.location.clone();
+                let places =
+                    self.compute(move || places_of(&files, &location, |path| disk.resolve_given(path))).await?;
+                let keys = places.iter().map(|place| if place.starts_with('/') { key_of(place) } else { key(place) });
+                table.add_places(keys);
+            }
+            tables.push(table);
         }
-        let names = plan.source.columns.iter().map(|column| &column.name).chain(&plan.source.reading.dropped);
-        let names: Vec<&str> = names.map(String::as_str).collect();
-        SourceUse {
-            changes_schema: plan.round().is_some_and(|round| round.changes_schema),
-            ..SourceUse::new(policy, &original_name(&plan.source.dataset), tables, Some(&names))
+        Ok(tables)
+    }
+
+    /// The masks that this ledger's own plans have recorded, for [`Self::inherit_masks`] of another.
+    pub async fn own_masks(&self) -> Result<Vec<Protection>, DocumentError> {
+        self.ledger.require_upgrade().await?;
+        while !Box::pin(self.find_sources()).await? {}
+        let is_own_mask =
+            |one: &&Protection| one.columns.is_some() && self.config.connections.contains_key(&one.source.connection);
+        Ok(self.ledger.read(|state| state.protections().all().iter().filter(is_own_mask).cloned().collect()))
+    }
+
+    /// Records the masks of the ledger named `origin`. Its table names mean nothing here.
+    pub async fn inherit_masks(&self, origin: &str, mut masks: Vec<Protection>) -> Result<(), DocumentError> {
+        for mask in &mut masks {
+            mask.source.connection = format!("ledger-{origin}").as_str().into();
         }
+        for part in masks.chunks(PLANS_PER_ENTRY) {
+            if !self.ledger.read(|state| part.iter().all(|mask| state.protections().knows(mask))) {
+                self.record(Entry::MasksInherited(part.to_vec())).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Applies the protections of its sources to a plan under `policy`, which may be a draft.
@@ -61,7 +93,10 @@ impl Core {
             return Ok(restricted);
         }
         while !Box::pin(self.find_sources()).await? {}
-        let source = self.source_use(policy, plan);
+        if self.ledger.read(|state| state.protections().all().is_empty()) {
+            return Ok(restricted);
+        }
+        let source = Box::pin(self.source_use(policy, plan)).await?;
         self.ledger.read(|state| {
             let migration = self.running_under(state, policy, &source);
             let reader = SourceReader {
@@ -129,10 +164,16 @@ impl Core {
         Ok(unread.is_empty())
     }
 
+    async fn plan_with_tables(&self, hash: Hash256) -> Result<(Plan, Vec<SourceTable>), DocumentError> {
+        let plan = self.document("the plan", hash).await?;
+        let tables = self.source_tables(&plan).await?;
+        Ok((plan, tables))
+    }
+
     async fn sources_of(&self, migration: &Migration) -> Result<FoundSources, DocumentError> {
-        let mut plan: Option<Plan> = None;
+        let mut plan = None;
         if let Some(summary) = migration.table_plan().or(migration.first_plan()) {
-            match self.document("the plan", summary.hash).await {
+            match self.plan_with_tables(summary.hash).await {
                 Ok(stored) => plan = Some(stored),
                 // One lost plan must not stop the work of all teams.
                 Err(DocumentError::Bad(problem)) => tracing::warn!(%problem, "a source is known only by its name"),
@@ -146,18 +187,13 @@ impl Core {
             None => Default::default(),
         });
         let source_use = |policy: &Policy| match &plan {
-            Some(plan) => self.source_use(policy, plan),
+            Some((plan, tables)) => source_use(policy, plan, tables.clone()),
             None => {
-                let connection = &policy.spec.source.connection;
-                let table = |name: &TableName| SourceTable {
-                    connection: connection.clone(),
-                    dataset: name.clone(),
-                    location: None,
-                };
+                let table = |name: &TableName| SourceTable::named(policy.spec.source.connection.clone(), name.clone());
                 SourceUse::new(policy, &migration.dataset, migration.datasets().map(table).collect(), None)
             }
         };
-        let reads_rows = plan.as_ref().is_some_and(|plan| {
+        let reads_rows = plan.as_ref().is_some_and(|(plan, _)| {
             matches!(plan.kind(), PlanKind::FirstCopy | PlanKind::Comparison(_) | PlanKind::Update(_))
         });
         Ok(FoundSources {
@@ -167,4 +203,34 @@ impl Core {
             planned: planned.as_deref().filter(|_| reads_rows).map(source_use),
         })
     }
+}
+
+fn source_use(policy: &Policy, plan: &Plan, tables: Vec<SourceTable>) -> SourceUse {
+    let names = plan.source.columns.iter().map(|column| &column.name).chain(&plan.source.reading.dropped);
+    let names: Vec<&str> = names.map(String::as_str).collect();
+    SourceUse {
+        changes_schema: plan.round().is_some_and(|round| round.changes_schema),
+        ..SourceUse::new(policy, &original_name(&plan.source.dataset), tables, Some(&names))
+    }
+}
+
+fn key_of(place: &str) -> String {
+    Borrow::<str>::borrow(&LocationKey::of(place)).to_owned()
+}
+
+/// The folders of those `files` that are stored outside `location`, and the files outside it that links lead to.
+fn places_of(files: &SourceFiles, location: &str, follow_links: impl Fn(&str) -> String) -> BTreeSet<String> {
+    let real = |path: &str| if path.starts_with('/') { follow_links(path) } else { path.to_owned() };
+    let own = key_of(&real(location));
+    let mut places = BTreeSet::new();
+    for file in files {
+        let is_absolute = file.path.starts_with('/') || is_object(&file.path);
+        let path = if is_absolute { file.path } else { format!("{location}/{}", file.path) };
+        let found = real(&path);
+        if !key_of(&found).starts_with(&own) {
+            let folder = found.rsplit_once('/').filter(|_| found == path).map(|(folder, _)| folder.to_owned());
+            places.insert(folder.unwrap_or(found));
+        }
+    }
+    places
 }

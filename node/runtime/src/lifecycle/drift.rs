@@ -93,9 +93,33 @@ pub(crate) async fn clear_copies(
     policy: &Policy,
     rules: &Plan,
 ) -> Result<Vec<(Migration, Plan)>, DocumentError> {
-    let is_clear = |plan: &Plan| !newly_masked(policy, plan, rules, &BTreeSet::new()).is_empty();
+    let earlier = core.ledger.read(|state| state.earlier_copies(migration).cloned().collect());
+    clear_among(core, earlier, |plan| !newly_masked(policy, plan, rules, &BTreeSet::new()).is_empty()).await
+}
+
+/// The same for an abandoned migration and its policy's earlier copies. No plan has the masks, so each is revised with `policy`.
+pub(crate) async fn clear_abandoned_copies(
+    core: &Core,
+    migration: &Migration,
+    policy: &Policy,
+) -> Result<Vec<(Migration, Plan)>, DocumentError> {
+    let own = |copy: &&Migration| copy.policy == migration.policy;
+    let copies = core.ledger.read(|state| state.earlier_copies(migration).filter(own).cloned().collect());
+    let keys = core.config.masking_keys_of(&policy.metadata.owner);
+    let is_clear = |plan: &Plan| {
+        let rules = RulesInForce::of(plan.clone(), None);
+        !rules.compare(migration, policy, keys.clone()).unmasked.is_empty()
+    };
+    clear_among(core, copies, is_clear).await
+}
+
+async fn clear_among(
+    core: &Core,
+    abandoned: Vec<Migration>,
+    is_clear: impl Fn(&Plan) -> bool,
+) -> Result<Vec<(Migration, Plan)>, DocumentError> {
     let mut copies = Vec::new();
-    for earlier in core.ledger.read(|state| state.earlier_copies(migration).cloned().collect::<Vec<_>>()) {
+    for earlier in abandoned {
         let is_purged = earlier.masking_round().is_some() && earlier.mask_status.is_none();
         for plan in withdrawn_plans(core, &earlier).await? {
             if !is_purged && is_clear(&plan) {
@@ -121,7 +145,9 @@ pub(crate) async fn try_compare(
     let first: Plan = core.document("the plan", first.hash).await?;
     if !migration.is_settled() {
         let mut warnings = Vec::new();
-        if !clear_copies(core, &migration, &policy, &first).await?.is_empty() {
+        // The policy's own copies do not wait for the publication.
+        let copies = clear_copies(core, &migration, &policy, &first).await?;
+        if copies.iter().any(|(copy, _)| copy.policy != migration.policy) {
             warnings.push(
                 "once it is published, Skein deletes the files of its earlier copy, which have clear values".to_owned(),
             );

@@ -270,7 +270,7 @@ fn candidates<'a>(state: &'a State, record: &PolicyRecord) -> Vec<&'a Migration>
     let written = consumers.filter(|one| one.writes).flat_map(|one| state.named(&one.table));
     let mut tables = state.flagged(record);
     tables.extend(written.filter(|table| table.policy == record.policy.name));
-    tables.retain(|table| is_counted(state, table));
+    tables.retain(|table| is_counted(state, table) || table.is_purge_blocked());
     tables.sort_by_key(|table| (table.created_at, &table.dataset, table.id));
     tables.dedup_by_key(|table| table.id);
     tables
@@ -285,6 +285,7 @@ fn wait_of<'a>(state: &State, table: &'a Migration, scans: &PolicyScans<'_>, now
         _ if table.lacks_rows() => {
             return wait(InboxKind::Lagging, table.late_files().map_or(table.changed_at, |files| files.since), None);
         }
+        _ if table.is_purge_blocked() => return wait(InboxKind::Paused, table.changed_at, problem),
         Phase::Paused => return wait(InboxKind::Paused, table.changed_at, problem),
         Phase::Quarantined => return wait(InboxKind::Quarantined, table.changed_at, problem),
         _ => {}
@@ -333,6 +334,9 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
             ("table differs from its source", "tables differ from their sources")
         }
         InboxKind::Quarantined => ("table is quarantined", "tables are quarantined"),
+        InboxKind::Paused if table.is_purge_blocked() => {
+            ("earlier copy still has clear values", "earlier copies still have clear values")
+        }
         InboxKind::Paused => ("table is paused", "tables are paused"),
         InboxKind::Lagging if missing.is_some() => (
             "table lacks rows that were written after its cut-over",

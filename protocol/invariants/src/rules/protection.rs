@@ -17,10 +17,8 @@ fn has_mask(columns: &[HiddenColumn]) -> bool {
 }
 
 fn share_files(one: &SourceTable, other: &SourceTable) -> bool {
-    match (&one.location, &other.location) {
-        (Some(one), Some(other)) if one.starts_with(other) || other.starts_with(one) => true,
-        _ => (&one.connection, &one.dataset) == (&other.connection, &other.dataset),
-    }
+    (&one.connection, &one.dataset) == (&other.connection, &other.dataset)
+        || one.places().any(|own| other.places().any(|place| own.starts_with(place) || place.starts_with(own)))
 }
 
 /// A running plan has its masks recorded. If another team has masked its source first, that team has approved its rules.

@@ -55,6 +55,8 @@ fn may_stay(step: &AppliedChange<'_>, phase: Phase) -> bool {
         Entry::IndexStored(..) => phase == P::Committed && !step.after.has_round,
         Entry::LagChanged { .. } | Entry::SyncRequested { .. } | Entry::TaskRequested { .. } => true,
         Entry::CutoverRequested { .. } | Entry::CutoverDecided { .. } | Entry::CutoverAdvanced { .. } => true,
+        // The purge of an abandoned copy ends, or is repeated.
+        Entry::TaskEnded { .. } | Entry::Requested { request: Request::Resume, .. } if phase.is_abandoned() => true,
         // Held partitions are released by the next round.
         Entry::Requested { request: Request::Resume, .. } => step.after.task.as_deref() == Some(&Task::Release),
         Entry::TombstoneStaged { .. } => phase == P::RollingBack,

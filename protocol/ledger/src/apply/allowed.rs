@@ -69,6 +69,9 @@ impl State {
         if migration.is_published() && has_rounds {
             return self.allows_of_published(migration, request);
         }
+        if request == Request::Resume && migration.is_purge_blocked() {
+            return Ok(());
+        }
         if !request.fits(migration.phase) {
             return Err(wrong_phase(migration, request.verb()));
         }

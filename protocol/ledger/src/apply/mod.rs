@@ -210,6 +210,7 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         Entry::Approved { items, reason, teams } => Ok(requests::approved(state, stamp, items, reason, teams)),
         Entry::Rejected { items, reason, teams } => Ok(requests::rejected(state, stamp, items, reason, teams)),
         Entry::SourcesFound(found) => Ok(protection::sources_found(state, stamp, found)),
+        Entry::MasksInherited(all) => Ok(protection::inherited(state, stamp, all)),
         Entry::VersionDecided { policy, generation, approve, reason } => {
             versions::decided(state, stamp, policy, *generation, *approve, reason)
         }

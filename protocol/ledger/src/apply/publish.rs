@@ -14,6 +14,7 @@ use crate::migration::checking::{Checking, PlannedChecks};
 use crate::migration::history::HistoryEvent;
 use crate::migration::{Batches, Intent, Phase, Tombstone, WithdrawReason};
 use crate::state::State;
+use crate::tasks::MaskStatus;
 
 pub(super) fn checks_planned(state: &mut State, stamp: Stamp<'_>, fence: Fence, checks: &PlannedChecks) -> Applied {
     let migration = state.fenced(fence)?;
@@ -169,6 +170,9 @@ pub(super) fn collected(state: &mut State, stamp: Stamp<'_>, fence: Fence, files
     state.fenced(fence)?;
     state.change(fence.migration, stamp, |migration| {
         migration.uncollected = false;
+        if migration.awaits_purge() {
+            migration.mask_status = Some(MaskStatus::Begun);
+        }
         migration.outage = None;
         let is_news = files > 0 && migration.first_publication().is_none();
         is_news.then_some(HistoryEvent::Collected { files, bytes })

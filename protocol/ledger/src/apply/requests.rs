@@ -176,6 +176,10 @@ pub(super) fn requested(
                     tasks::begin(migration, stamp, Task::Release);
                     RequestOutcome::HeldReleased
                 }
+                Request::Resume if migration.is_purge_blocked() => {
+                    migration.problem = None;
+                    RequestOutcome::Resumed
+                }
                 Request::Resume => resume(migration),
                 Request::Cancel => cancel(migration),
                 Request::Retry if migration.is_published() => {

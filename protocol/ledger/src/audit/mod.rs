@@ -15,6 +15,16 @@ use skein_model::named_enum;
 
 pub use log::{AuditLog, KEPT, MOST, SEALED_AT_ONCE, Sealed};
 
+/// The names in a record's subject. Further ones are counted there, and listed beside it.
+pub(crate) const NAMED: usize = 3;
+
+/// The first names, and the number of the others. Old entries must give the same string, so the number has no separators.
+pub fn abridged(names: impl ExactSizeIterator<Item: ToString>) -> String {
+    let more = names.len().saturating_sub(NAMED);
+    let first = names.take(NAMED).map(|name| name.to_string()).collect::<Vec<_>>().join(", ");
+    if more == 0 { first } else { format!("{first} and {more} more") }
+}
+
 named_enum! {
     /// What somebody did. Actions are stored by their position: new ones go to the end.
     pub enum Action {

@@ -14,6 +14,7 @@ use super::cutover::{CutoverDecision, CutoverSettings, CutoverStep};
 use super::following::{Lag, RecordedRound};
 use super::members::{Seat, pool::PoolLimits, pool::PoolTarget};
 use super::outbox::{QueuedMessage, Topic};
+use super::protected::Protection;
 use super::tasks::{Task, TaskEnd};
 use super::views::{Audience, ViewId};
 
@@ -586,4 +587,6 @@ pub enum Entry {
     RowsRead { policy: Option<PolicyName>, subject: String },
     /// A node has read the plans of migrations whose sources the ledger needs to know.
     SourcesFound(Vec<FoundSources>),
+    /// Another ledger of `skein copy` has these masks. Their connection is named after that ledger, so only their places match.
+    MasksInherited(Vec<Protection>),
 }

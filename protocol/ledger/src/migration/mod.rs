@@ -549,8 +549,14 @@ impl Migration {
 
     /// True when staged files that nothing refers to may exist and are to be removed after the run's end.
     #[must_use]
-    pub fn collects(&self) -> bool {
+    pub fn has_uncollected_files(&self) -> bool {
         self.uncollected && self.table_plan().is_some()
+    }
+
+    /// True when its owner has files to remove after the run's end.
+    #[must_use]
+    pub fn collects(&self) -> bool {
+        self.has_uncollected_files() || self.awaits_purge()
     }
 
     /// The staged snapshot's time, milliseconds since 1970: that of the last batch, or, without any batch, of the plan.

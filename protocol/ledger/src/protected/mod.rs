@@ -1,5 +1,6 @@
 //! The stored facts about protected sources. The module `protection` decides from them.
 
+mod source_table;
 mod source_use;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +10,8 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 use skein_policy::{Approval, Approver};
 
-pub use source_use::{ColumnTreatment, Concealment, HiddenColumn, SourceTable, SourceUse};
+pub use source_table::SourceTable;
+pub use source_use::{ColumnTreatment, Concealment, HiddenColumn, SourceUse};
 
 /// A team has hidden columns of a source, or has rejected a plan that reads it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,13 +42,6 @@ impl Protection {
     /// A table that a rejected version would only have added has had no plan, and so has no location.
     pub(crate) fn rejects_plan(&self) -> bool {
         self.columns.is_none() && self.source.location.is_some()
-    }
-
-    pub(crate) fn overlaps(&self, other: &Self) -> bool {
-        let (one, other) = (&self.source, &other.source);
-        let locations = one.location.as_ref().zip(other.location.as_ref());
-        one.connection == other.connection && one.dataset == other.dataset
-            || locations.is_some_and(|(one, other)| one.starts_with(other) || other.starts_with(one))
     }
 }
 
@@ -81,7 +76,7 @@ impl Approvers {
 pub struct Protections {
     all: Vec<Protection>,
     by_name: BTreeMap<(ConnectionName, TableName), BTreeSet<u32>>,
-    /// A table that has moved is found at all of its locations.
+    /// By the [places](SourceTable::places) of their tables.
     by_location: BTreeMap<String, BTreeSet<u32>>,
     /// Migrations whose sources only their plans name. No node reads a table until `SourcesFound` has supplied them.
     pub(crate) unread: BTreeSet<MigrationId>,
@@ -102,10 +97,10 @@ impl Protections {
         &self.unread
     }
 
-    /// Those of a table with this name, or in, at or around its location.
+    /// Those of a table with this name, or in, at or around one of its places.
     pub(crate) fn of(&self, table: &SourceTable) -> BTreeMap<u32, &Protection> {
         let mut found = Vec::from_iter(self.by_name.get(&(table.connection.clone(), table.dataset.clone())));
-        if let Some(path) = &table.location {
+        for path in table.places() {
             found.extend(path.match_indices('/').filter_map(|(end, _)| self.by_location.get(&path[..=end])));
             let inner = self.by_location.range(path.clone()..).take_while(|(inner, _)| inner.starts_with(path));
             found.extend(inner.map(|(_, numbers)| numbers));
@@ -121,11 +116,21 @@ impl Protections {
 
     /// Whether it is recorded that a policy hides these columns.
     pub(crate) fn has(&self, policy: &PolicyName, table: &SourceTable, columns: &[HiddenColumn]) -> bool {
-        let own = self.of_policy(policy, table);
+        self.hide(&self.of_policy(policy, table), columns)
+    }
+
+    fn hide(&self, numbers: &[u32], columns: &[HiddenColumn]) -> bool {
         columns.iter().all(|column| {
-            let mut known = own.iter().flat_map(|number| self.all[*number as usize].hidden());
+            let mut known = numbers.iter().flat_map(|number| self.all[*number as usize].hidden());
             known.any(|one| one.path == column.path && one.with == column.with && one.is_present >= column.is_present)
         })
+    }
+
+    /// Whether it has exactly this protection.
+    #[must_use]
+    pub fn knows(&self, protection: &Protection) -> bool {
+        let own = self.of_policy(&protection.policy, &protection.source);
+        own.into_iter().any(|number| self.all[number as usize] == *protection)
     }
 
     /// Notes the rules of a plan that may run, so that its policy is not asked about them again.
@@ -139,22 +144,52 @@ impl Protections {
         }
     }
 
-    /// Records a protection, and returns true, unless it only repeats earlier ones. These then get its location too.
+    /// Extends the policy's earlier protections of the table to its present places, and records this one unless it only repeats
+    /// them. Returns whether more is protected than before.
     pub(crate) fn add(&mut self, protection: Protection) -> bool {
-        let SourceTable { connection, dataset, location } = protection.source.clone();
-        let mut numbers = self.of_policy(&protection.policy, &protection.source);
-        let is_new =
-            protection.columns.is_none() || !self.has(&protection.policy, &protection.source, protection.hidden());
+        let mut extended = Vec::new();
+        let mut has_grown = false;
+        for number in self.of_policy(&protection.policy, &protection.source) {
+            let earlier = &self.all[number as usize];
+            let mut source = earlier.source.clone();
+            source.add_places(protection.source.places().cloned());
+            if source != earlier.source {
+                // Its age must not put it ahead of a team that has protected the new places first.
+                let is_rival =
+                    |other: &Protection| other.team != earlier.team && !other.source.overlaps(&earlier.source);
+                if self.of(&source).range(number..).any(|(_, other)| is_rival(other)) {
+                    continue;
+                }
+                self.relocate(number, source);
+                has_grown = true;
+            }
+            extended.push(number);
+        }
+        let is_new = protection.columns.is_none() || !self.hide(&extended, protection.hidden());
         if is_new {
             let number = u32::try_from(self.all.len()).expect("there are fewer protections than migrations' runs");
+            let source = protection.source.clone();
             self.all.push(protection);
-            self.by_name.entry((connection, dataset)).or_default().insert(number);
-            numbers.push(number);
+            self.by_name.entry((source.connection.clone(), source.dataset.clone())).or_default().insert(number);
+            self.relocate(number, source);
         }
-        if let Some(location) = location {
-            self.by_location.entry(location).or_default().extend(numbers);
+        is_new || has_grown
+    }
+
+    fn relocate(&mut self, number: u32, source: SourceTable) {
+        let stored = &mut self.all[number as usize].source;
+        for place in stored.places() {
+            if let Some(numbers) = self.by_location.get_mut(place)
+                && numbers.remove(&number)
+                && numbers.is_empty()
+            {
+                self.by_location.remove(place);
+            }
         }
-        is_new
+        for place in source.places() {
+            self.by_location.entry(place.clone()).or_default().insert(number);
+        }
+        *stored = source;
     }
 }
 

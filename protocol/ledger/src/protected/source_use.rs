@@ -4,21 +4,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
-use skein_model::ids::{ConnectionName, TableName};
+use skein_model::ids::TableName;
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::rules::{MaskColumn, MaskWith};
 use skein_policy::{CleanRule, Policy, Revision, Spec};
 
-/// A source table.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SourceTable {
-    /// The connection that it was read through.
-    pub connection: ConnectionName,
-    /// Its name there.
-    pub dataset: TableName,
-    /// The `LocationKey` of its folder or file. `None` if the plan that had it is lost.
-    pub location: Option<String>,
-}
+use super::SourceTable;
 
 /// How a policy hides the values of a column.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

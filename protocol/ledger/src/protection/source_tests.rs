@@ -23,10 +23,13 @@ fn policy(name: &str, team: &str, rules: &str) -> Policy {
 }
 
 fn source(policy: &Policy, tables: &[(&str, &str)]) -> SourceUse {
-    let table = |(name, location): &(&str, &str)| SourceTable {
-        connection: "legacy".into(),
-        dataset: TableName::new("d", *name),
-        location: Some((*location).to_owned()),
+    // Further places follow a table's own folder, after spaces.
+    let table = |(name, places): &(&str, &str)| {
+        let mut places = places.split(' ').map(str::to_owned);
+        let mut table = SourceTable::named("legacy".into(), TableName::new("d", *name));
+        table.location = places.next();
+        table.add_places(places);
+        table
     };
     let tables = tables.iter().map(table).collect();
     SourceUse::new(policy, &TableName::new("d", "t"), tables, Some(&["id", "email", "city"]))
@@ -93,13 +96,17 @@ impl Lake {
 
     /// Plans a sync of a published table under `policy`, in place of its open round.
     fn sync(&mut self, id: MigrationId, policy: &Policy, are_new: bool) {
+        self.sync_over(id, policy, are_new, ("t", PEOPLE));
+    }
+
+    fn sync_over(&mut self, id: MigrationId, policy: &Policy, are_new: bool, table: (&str, &str)) {
         if self.0.migration(id).round().is_some() {
             self.0.request(id, Request::Pause);
             self.0.request(id, Request::Cancel);
             self.0.fact(Entry::Collected { fence: self.0.fence(id), files: 0, bytes: 0 });
         }
         self.0.fact(Entry::SyncRequested { migrations: vec![id] });
-        let source = source(policy, &[("t", PEOPLE)]);
+        let source = source(policy, &[table]);
         let rules = RulesApproval { key: source.key, are_new, question: None };
         self.plan(id, Some(source), Some(rules));
     }
@@ -147,6 +154,71 @@ fn a_mask_protects_its_source_under_every_name_and_outlives_its_migration() {
     for (number, (tables, waits)) in cases.into_iter().enumerate() {
         let id = lake.submit_over(&format!("q{number}"), "b", "", tables);
         assert_eq!(lake.awaited(id), if waits { vec!["a"] } else { Vec::new() }, "{tables:?}");
+    }
+}
+
+#[test]
+fn a_mask_reaches_partitions_outside_the_folder_of_either_table() {
+    let mut lake = Lake::new();
+    lake.submit_over("p", "a", MASK, &[("t", "s3:old/d/t/ s3:cold/t/dt=1/")]);
+    let cases = [
+        ("s3:cold/t/dt=1/", true),
+        ("s3:cold/", true),
+        ("s3:old/d/u/ s3:old/d/t/dt=2/", true),
+        ("s3:old/d/u/ s3:cold/t/dt=1/", true),
+        ("s3:old/d/u/ s3:cold/t/dt=10/", false),
+    ];
+    for (number, (places, waits)) in cases.into_iter().enumerate() {
+        let id = lake.submit_over(&format!("q{number}"), "b", "", &[("u", places)]);
+        assert_eq!(lake.awaited(id), if waits { vec!["a"] } else { Vec::new() }, "{places}");
+    }
+}
+
+#[test]
+fn rounds_extend_a_protection_and_its_size_is_bounded() {
+    let mut lake = Lake::new();
+    let id = lake.submit_over("p", "a", MASK, &[("t", "s3:old/d/t/ s3:cold/x/y/")]);
+    lake.publish(id);
+    let running = lake.submit_over("q", "b", "", &[("u", "s3:cold/t/dt=0/")]);
+    assert_eq!(lake.step(running), Phase::Ready);
+    for day in 0..100 {
+        lake.sync_over(id, &policy("p", "a", MASK), false, ("t", &format!("{PEOPLE} s3:cold/t/dt={day}/")));
+        assert_eq!(lake.step(id), Phase::Ready);
+        assert_eq!(lake.awaited(running), ["a"]);
+    }
+    let [protection] = lake.0.state.protections().all() else { panic!("rounds add no protection") };
+    assert_eq!(protection.source.other_places, ["s3:cold/t/", "s3:cold/x/y/"]);
+}
+
+#[test]
+fn a_new_partition_in_a_protected_folder_asks_and_does_not_take_the_folder_over() {
+    let mut lake = Lake::new();
+    let older = lake.submit_over("q", "b", MASK, &[("u", "s3:old/d/u/")]);
+    lake.publish(older);
+    let owner = lake.submit("p", "a", MASK);
+    lake.publish(owner);
+    lake.sync_over(older, &policy("q", "b", MASK), false, ("u", "s3:old/d/u/ s3:old/d/t/dt=1/"));
+    assert_eq!(lake.awaited(older), ["a"]);
+    lake.approve(older, "a");
+    assert_eq!(lake.step(older), Phase::Ready);
+    lake.sync(owner, &policy("p", "a", MASK), false);
+    assert_eq!(lake.step(owner), Phase::Ready);
+    let third = lake.submit("r", "c", "");
+    assert_eq!(lake.awaited(third), ["a"]);
+}
+
+#[test]
+fn inherited_masks_stop_only_the_plans_that_weaken_them() {
+    let mut earlier = Lake::new();
+    earlier.submit("p", "a", MASK);
+    let mut masks = earlier.0.state.protections().all().to_vec();
+    masks[0].source.connection = "earlier".into();
+    for (rules, place, waits) in [("", "s3:old/d/t/a/", true), (MASK, "s3:old/d/t/a/", false), ("", "s3:new/", false)] {
+        let mut lake = Lake::new();
+        let id = lake.submit_over("p", "a", rules, &[("t", place)]);
+        assert_eq!(lake.0.apply_as("node", Entry::MasksInherited(masks.clone())), Answer::Applied);
+        assert_eq!(lake.0.apply_as("node", Entry::MasksInherited(masks.clone())), Answer::Unchanged);
+        assert_eq!(lake.step(id) == Phase::Approval, waits, "{rules} {place}");
     }
 }
 

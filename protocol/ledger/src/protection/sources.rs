@@ -4,7 +4,8 @@
 //! [`Protection`], which nothing removes. From then on:
 //!
 //! * `p` continues unasked while it keeps the mask. A version that lifts it, or filters by `email`, waits for an approver of A.
-//! * Every other policy that reads the table, or a folder in or around it, waits for an approver of A. Its previews hide `email`.
+//! * Every other policy that reads the table, or a folder in or around one of its places, waits for an approver of A. Its previews
+//!   hide `email`.
 //! * If team B masks the table too, A still decides alone about `email`. New rules that reveal a column which only B masks need B.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -203,7 +204,7 @@ impl<'a> Restriction<'a> {
 
 /// The team that was the first to mask a protection's table, or else the first to reject a plan for it.
 fn deciding_team<'a>(found: &BTreeMap<u32, &'a Protection>, protection: &Protection) -> Option<&'a str> {
-    let overlapping = || found.values().copied().filter(|other| other.overlaps(protection));
+    let overlapping = || found.values().copied().filter(|other| other.source.overlaps(&protection.source));
     let first = overlapping().find(|other| other.has_masks());
     Some(&first.or_else(|| overlapping().find(|other| other.rejects_plan()))?.team)
 }

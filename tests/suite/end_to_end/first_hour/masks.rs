@@ -36,7 +36,7 @@ fn a_copy_anew_asks_about_an_unkeyed_hash_before_it_rolls_back() {
     let folder = folder.path();
     let hash = "{ column: pin, with: hash }";
     run(folder, "mkdir t; printf 'id,pin\\n1,4711\\n' >t/a.csv; skein copy t lake", 0);
-    let asked = run(folder, &copy(hash, "--anew"), 1);
+    let asked = run(folder, &copy(hash, "--anew"), 3);
     assert!(asked.contains("nothing was rolled back"), "{asked}");
     assert!(asked.contains("--accept unkeyedHashes"), "{asked}");
     let kept = run(folder, "skein copy t lake", 0);

@@ -109,6 +109,7 @@ fn the_rules_of_a_later_copy_never_unmask_an_earlier_table() {
     assert_eq!(run("ls new/.skein | wc -l", 0).trim(), "2", "a refused copy does not open its ledger to other rules");
 
     run("skein copy wh/s.db/b new --policy mask.yaml; skein copy wh/s.db/b new --anew", 3);
+    run("skein rollback s.b --ledger new --yes; skein copy wh/s.db/b new --anew", 3);
     run("skein approve s.b --ledger new --yes", 0);
     run("skein copy wh one --include s.a --policy mask.yaml; skein copy wh one --include s.b", 0);
     for lake in ["new", "one"] {

@@ -24,6 +24,13 @@ fn approve_and_wait(cli: &Cli, document: &str, code: i32) {
     cli.run(&["wait", "crm"]).ended_with(code);
 }
 
+/// Whether a file of the lake with `part` in its path has a clear value.
+fn has_clear_files(world: &World, part: &str) -> bool {
+    contents(&world.lake()).iter().any(|(path, bytes)| {
+        path.to_string_lossy().contains(part) && String::from_utf8_lossy(bytes).contains("secret-")
+    })
+}
+
 /// Asserts that no snapshot has a clear value, and that the table's folder has only the data files and manifests that it lists.
 #[track_caller]
 fn assert_purged(world: &World, table: &str) {
@@ -139,28 +146,23 @@ fn a_stronger_mask_purges_an_adopted_table_again_and_its_source_stays() {
 }
 
 #[test]
-fn a_retry_purges_the_table_of_rejects_that_the_masked_rules_no_longer_name() {
+fn a_rollback_and_retry_purge_the_table_of_rejects_that_the_masked_rules_no_longer_name() {
     let rules = "validate: { rows: [{ name: known, sql: id <> 3 }] }\nrejects: { maxPercent: 60 }";
     for new_rules in [String::new(), rules.replace("60", "60, table: 'bad.{table}'")] {
         let world = World::with(&[("crm.db/people/a.parquet", &people("0, 5"))]);
         let node = world.start();
         let cli = &node.cli;
         let document = |rules: &str| policy("crm", "crm.people", &format!("approval: {{ required: false }}\n{rules}"));
-        let clear_files = || -> Vec<PathBuf> {
-            let mut files = contents(&world.lake());
-            files.retain(|_, bytes| String::from_utf8_lossy(bytes).contains("secret-"));
-            files.into_keys().collect()
-        };
         cli.apply(&document(rules));
         cli.apply(&document(&format!("{MASK}\n{new_rules}")));
         cli.run(&["wait", "crm"]);
         assert_eq!(cli.outcome("crm.people").0, "quarantined");
-        cli.act("rollback", "crm.people");
-        assert!(clear_files().iter().any(|path| path.to_string_lossy().contains("people_rejects")));
+        assert!(has_clear_files(&world, "people_rejects"));
 
+        cli.act("rollback", "crm.people");
         cli.act("retry", "crm.people");
         cli.run(&["wait", "crm"]).ended_with(0);
-        assert_eq!(clear_files(), Vec::<PathBuf>::new());
+        assert!(!has_clear_files(&world, ""));
         assert_purged(&world, "crm.people");
         cli.run(&["verify", "crm.people"]).ended_with(0);
     }
@@ -210,6 +212,59 @@ fn a_table_that_was_renamed_before_its_rollback_keeps_its_files() {
         cli.expect("crm.people", "paused", "CLEAR_VALUES_REMAIN");
         assert_eq!(rows(&world, "crm.kept"), kept, "{renamed}");
     }
+}
+
+#[test]
+fn an_approved_mask_deletes_the_files_of_copies_that_are_never_retried() {
+    let world = World::with(&[
+        ("crm.db/rolled_back/a.parquet", &people("0, 5")),
+        ("crm.db/renamed/a.parquet", &people("5, 10")),
+        ("crm.db/cancelled/a.parquet", &people("3, 4")),
+    ]);
+    let source = contents(&world.warehouse());
+    let node = world.start();
+    let cli = &node.cli;
+    let rules = "validate: { rows: [{ name: known, sql: id <> 3 }] }\nrejects: { maxPercent: 60 }";
+    cli.migrate(&policy("crm", "crm.*", rules));
+    let renamed = cli.show("crm.renamed")["row"]["id"].as_str().expect("it has an id").to_owned();
+    world.outside(&["eval", "crm.renamed", "table.catalog.rename_table('crm.renamed', 'crm.kept').name()"]);
+    let kept = rows(&world, "crm.kept");
+    let kept_files = contents(&world.lake().join("crm/renamed"));
+    cli.act("rollback", "crm.renamed");
+    cli.act("rollback", "crm.rolled_back");
+    cli.act("cancel", "crm.cancelled");
+
+    let masked = policy("crm", "crm.*", &format!("{rules}\n{MASK}"));
+    cli.apply(&masked);
+    cli.run(&["wait", "crm"]).ended_with(3);
+    for table in ["rolled_back/", "rolled_back_rejects/", "cancelled"] {
+        assert!(has_clear_files(&world, table), "{table} lost its files before the approval");
+    }
+
+    approve_and_wait(cli, &masked, 3);
+    cli.expect("crm.rolled_back", "rolled_back", "");
+    cli.expect("crm.cancelled", "paused", "TOLERANCE_EXCEEDED");
+    assert!(!has_clear_files(&world, "rolled_back"));
+    assert!(!has_clear_files(&world, "cancelled"));
+    assert_eq!(contents(&world.warehouse()), source);
+
+    assert_eq!(rows(&world, "crm.kept"), kept);
+    cli.expect(&renamed, "rolled_back", "CLEAR_VALUES_REMAIN");
+    let problem = cli.show(&renamed)["problem"].clone();
+    assert!(problem["why"].to_string().contains("renamed/data/"), "{problem}");
+    assert!(problem["next"].to_string().contains(&format!("skein resume {renamed}")), "{problem}");
+    let inbox = || cli.document(&["inbox", "--all"]).to_string();
+    assert!(inbox().contains(&renamed), "{}", inbox());
+
+    world.outside(&["eval", "crm.kept", "table.catalog.drop_table('crm.kept')"]);
+    for path in kept_files.into_keys() {
+        std::fs::remove_file(path).expect("it can be removed");
+    }
+    cli.act("resume", &renamed);
+    cli.run(&["wait", "crm"]).ended_with(3);
+    cli.expect(&renamed, "rolled_back", "");
+    assert!(!inbox().contains("CLEAR_VALUES_REMAIN"), "{}", inbox());
+    assert!(!has_clear_files(&world, ""));
 }
 
 #[test]

@@ -114,7 +114,7 @@ pub(in crate::local) fn read_otherwise(
     if before.is_empty() {
         return Ok(changed);
     }
-    for now in plan_afresh_with(connections, document, &[("pages", "true")])?.iter().flat_map(sources) {
+    for now in plan_afresh_with(connections, document, &[("pages", "true")], &[])?.iter().flat_map(sources) {
         if before.get(&now.dataset).is_some_and(|before| is_read_otherwise(before, &now)) {
             changed.push(now.dataset.to_string());
         }

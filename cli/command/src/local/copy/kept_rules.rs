@@ -93,16 +93,12 @@ impl KeptRules {
 
     /// Whether a command that kept its progress in `folder` had these rules.
     pub(super) fn were_used_in(&self, folder: &Path) -> Result<bool> {
-        let unreadable = || format!("{} cannot be read", folder.display());
-        for entry in folder.read_dir().with_context(unreadable)? {
-            let entry = entry.with_context(unreadable)?;
-            if entry.file_name().to_string_lossy().starts_with(FILE_PREFIX)
-                && self.are_in(&std::fs::read_to_string(entry.path()).with_context(unreadable)?)
-            {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+        Ok(all_recorded(folder)?.iter().any(|recorded| self.are_in(recorded)))
+    }
+
+    /// Whether such a command had a mask.
+    pub(in crate::local) fn had_masks(folder: &Path) -> Result<bool> {
+        Ok(all_recorded(folder)?.iter().any(|recorded| recorded.contains(r#""mask":[{"#)))
     }
 
     /// Whether `recorded` has these rules. Earlier releases added `fileTypes`, which each table's plan now keeps.
@@ -126,6 +122,18 @@ pub(super) fn with_earlier_limit(client: &Client, document: &str) -> Result<Stri
         }
     }
     Ok(document.to_string())
+}
+
+fn all_recorded(folder: &Path) -> Result<Vec<String>> {
+    let unreadable = || format!("{} cannot be read", folder.display());
+    let mut all = Vec::new();
+    for entry in folder.read_dir().with_context(unreadable)? {
+        let entry = entry.with_context(unreadable)?;
+        if entry.file_name().to_string_lossy().starts_with(FILE_PREFIX) {
+            all.push(std::fs::read_to_string(entry.path()).with_context(unreadable)?);
+        }
+    }
+    Ok(all)
 }
 
 fn file(folder: &Path, generation: Generation) -> PathBuf {

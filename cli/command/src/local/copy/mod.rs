@@ -106,14 +106,20 @@ pub(crate) fn run(arguments: &CopyArgs) -> Result<Exit> {
         let folder = scratch()?;
         let published = ledgers.published_from(&source, &connections, &document, &KeptRules::of(&policy)?);
         let published = published.unwrap_or_else(|error| unchecked(&error));
-        let node = OwnNode::start(folder.path(), &connections)?;
+        let node = OwnNode::start_with("node", folder.path(), &connections, &ledger.trial_arguments(&connections)?)?;
         return dry_run(&node.client, &arguments.source, &document, &published);
     }
+    ledger.collect_earlier_masks(&source, &plain)?;
     let (ledger, lock) = job.enter(&ledgers, ledger)?;
     match job.record_in(&ledgers, &ledger, lock) {
         // Scripts get this exit code for every table that the copy of another source has published under other rules.
         Err(error) if error.is::<OtherRules>() && ledger.path != ledgers.begun_by(&source).path => {
             output::error(&error);
+            Ok(Exit::NotCommitted)
+        }
+        Err(ref error) if let Some(question) = error.downcast_ref::<anew::NeedsConsent>() => {
+            output::error(error);
+            question.suggest();
             Ok(Exit::NotCommitted)
         }
         outcome => outcome,
@@ -239,7 +245,7 @@ impl CopyJob<'_> {
             anew::roll_back(client, rows, why)
         };
         if arguments.anew && !published.is_empty() {
-            anew::check_plans(client, &published, connections, policy, document)?;
+            anew::check_plans(client, ledger, &published, connections, policy, document)?;
             let (same, moved): (Vec<_>, Vec<_>) = published.into_iter().partition(|row| keeps_target(policy, row));
             roll_back(&same, "copying anew")?;
             roll_back(&moved, "rolling back, because the policy now names another target")?;

@@ -224,7 +224,7 @@ fn tell_failures(stopped: &[&CopiedTable]) {
             (None, None) if let Some(question) = &row.question => {
                 note!("{} is not loaded into {}: {question}", row.dataset, row.target);
                 if !row.is_change && !row.awaited_teams.is_empty() {
-                    note!("{} is empty until you approve this plan, or copy it with its earlier rules", row.target);
+                    note!("{} has no rows until you approve this plan, or copy it with the earlier masks", row.target);
                 }
                 table.suggest("if that is intended, approve it", "approve");
             }

@@ -3,6 +3,7 @@
 //! Sources that are copied alike into one target share a ledger, which `init` can later hand to a node. A source gets a ledger of
 //! its own if it has other rules or options, or if its table names are taken. Releases up to 0.5 made one for each source.
 
+mod masks;
 mod opening;
 mod settings;
 mod sharing;

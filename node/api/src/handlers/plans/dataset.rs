@@ -52,7 +52,9 @@ pub(super) async fn plan(
 pub(super) async fn add_questions(core: &Core, policy: &Policy, planned: &mut PlannedDataset) {
     let (Planned::Ready(plan), Some(diff)) = (&planned.planned, &mut planned.diff) else { return };
     match Box::pin(core.restricted(policy, plan)).await {
-        Ok(restricted) => diff.lines.extend(restricted.questions.into_values().map(|why| DiffLine::warning("", why))),
+        Ok(restricted) => {
+            diff.lines.extend(restricted.questions.into_values().map(|why| DiffLine::warning(DiffLine::PROTECTED, why)))
+        }
         Err(error) => {
             let why = Problem::from(error).why;
             diff.lines.push(DiffLine::warning("", format!("it is unknown whether a team protects its source: {why}")));

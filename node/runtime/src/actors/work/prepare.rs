@@ -85,7 +85,10 @@ impl Worker {
         planned: Planned,
         approval: Option<RulesApproval>,
     ) -> Result<Entry, WorkError> {
-        let source = if let Planned::Ready(plan) = &planned { Some(self.core.source_use(policy, plan)) } else { None };
+        let source = match &planned {
+            Planned::Ready(plan) => Some(Box::pin(self.core.source_use(policy, plan)).await?),
+            Planned::Refused(_) => None,
+        };
         let mut entry = self.planned(migration, planned, approval).await?;
         if let Entry::Planned { plan, .. } = &mut entry {
             plan.source = source.map(Box::new);

@@ -59,6 +59,9 @@ impl Worker {
         if migration.compares {
             return self.collect_scratch().await;
         }
+        if migration.awaits_purge() && !migration.has_uncollected_files() {
+            return Box::pin(self.purge_abandoned(&migration)).await;
+        }
         let keep = match self.files_to_keep(&migration).await {
             Ok(keep) => keep,
             Err(error) => return self.skip_collection(error).await,
@@ -108,8 +111,13 @@ impl Worker {
         {
             return self.cleanup_failed(failure).await;
         }
-        match self.release_tables(&plan).await {
-            Ok(()) => self.close(Entry::Collected { fence, files: all.files, bytes: all.bytes }).await,
+        let released = self.release_tables(&plan).await;
+        self.finish_cleanup(released.map(|()| Entry::Collected { fence, files: all.files, bytes: all.bytes })).await
+    }
+
+    pub(super) async fn finish_cleanup(&self, outcome: Result<Entry, WorkError>) -> Result<End, JobError> {
+        match outcome {
+            Ok(entry) => self.close(entry).await,
             Err(WorkError::Failed(failure)) => self.cleanup_failed(failure).await,
             Err(WorkError::Later(problem) | WorkError::Outdated(problem)) => Ok(End::Later(problem)),
             Err(WorkError::Document(error)) => Ok(End::Later(sort(error)?)),

@@ -10,11 +10,13 @@ use std::ops::RangeInclusive;
 use skein_ledger::Migration;
 use skein_ledger::migration::history::HistoryEvent;
 use skein_model::data_plane::{ClearRemains, PurgeRequest};
-use skein_model::ids::{PolicyName, Run, TableName};
+use skein_model::ids::{MigrationId, PolicyName, Run, TableName};
 use skein_model::lifecycle::{HANDOVER_TAG, Output, TagRequest};
 use skein_model::plan::{Plan, StrategyKind};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
+
+const POSTPONING: &str = ". `skein cancel TABLE` puts this off until the next sync";
 
 /// The requests for the tables that a migration has written under `rules`. All files of an abandoned migration have clear values.
 #[must_use]
@@ -85,6 +87,22 @@ pub fn unmasked_load(table: &TableName, loader: &PolicyName, column: &str) -> Pr
     )
 }
 
+/// The problem of the abandoned copy `id`, whose purge has met `cause`. Its table's name means a later migration by now.
+#[must_use]
+pub fn of_abandoned(id: MigrationId, target: &TableName, cause: Problem) -> Problem {
+    let resume = format!("`skein resume {id}`");
+    if cause.code == Code::ClearValuesRemain {
+        let next = cause.next.replace(POSTPONING, "").replace("`skein resume TABLE`", &resume);
+        return Problem { next, ..cause };
+    }
+    Problem::new(
+        Code::ClearValuesRemain,
+        format!("an earlier copy of {target} may have clear values from before its mask"),
+        format!("its files cannot be deleted: {}: {}", cause.what, cause.why),
+        format!("remove that cause, then run {resume}"),
+    )
+}
+
 /// The commit that expires Skein's clear snapshots and removes its tag from them. `None` if there is nothing to expire. A snapshot
 /// stays while another tag or a branch points at it.
 #[must_use]
@@ -148,8 +166,7 @@ pub fn problem(request: &PurgeRequest, remains: &ClearRemains) -> Option<Problem
     } else {
         remedy
     };
-    let next =
-        format!("{remedy}, then run `skein resume TABLE`. `skein cancel TABLE` puts this off until the next sync");
+    let next = format!("{remedy}, then run `skein resume TABLE`{POSTPONING}");
     Some(Problem::new(
         Code::ClearValuesRemain,
         format!("{} has clear values from before its mask", request.name),

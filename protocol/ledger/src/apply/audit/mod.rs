@@ -14,16 +14,13 @@ use skein_wire::Format;
 use super::Stamp;
 use crate::access::SessionKind;
 use crate::audit::MOST;
-use crate::audit::{Action, Record};
+use crate::audit::{Action, NAMED, Record, abridged};
 use crate::cutover::CutoverDecision;
 use crate::entry::{Answer, Entry, Request};
 use crate::fold::Proposal;
 use crate::migration::Migration;
 use crate::state::State;
 use crate::tasks::Task;
-
-/// The names in a record's subject. Further ones are counted there, and listed beside it.
-const NAMED: usize = 3;
 
 /// What a record says of a change, beside who made it and when.
 struct Change {
@@ -49,13 +46,6 @@ impl Change {
         }
         self
     }
-}
-
-/// The first names, and the number of the others. Old entries must give the same string, so the number has no separators.
-fn abridged(names: impl ExactSizeIterator<Item: ToString>) -> String {
-    let more = names.len().saturating_sub(NAMED);
-    let first = names.take(NAMED).map(|name| name.to_string()).collect::<Vec<_>>().join(", ");
-    if more == 0 { first } else { format!("{first} and {more} more") }
 }
 
 /// Whether an entry asks again for what was done under the same key: it gets the first answer, and changes nothing.
@@ -297,6 +287,7 @@ fn changes<'a>(state: &State, stamp: Stamp<'_>, entry: &'a Entry, answer: &Answe
         | Entry::LagChanged { .. }
         | Entry::IndexStored(..)
         | Entry::SourcesFound(_)
+        | Entry::MasksInherited(_)
         | Entry::Outage(..)
         | Entry::Replanned { .. }
         | Entry::Postponed { .. }

@@ -2,18 +2,22 @@
 //!
 //! The ledger only notices that the masks may have changed. The table's owner compares the plans, and ends the task at once if
 //! the table has them already.
+//!
+//! A copy that was rolled back or cancelled has no rounds, so its purge is a part of its collection. Of a policy's migrations of
+//! one table, only the newest that has files is marked, and it also purges the earlier ones.
 
 use std::collections::BTreeMap;
 
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
+use skein_model::problem::{Code, Problem};
 use skein_policy::{Policy, Spec};
 use skein_wire::Format;
 
 use crate::apply::{Stamp, rounds, tasks};
-use crate::entry::Entry;
+use crate::entry::{Answer, Entry};
 use crate::migration::Migration;
-use crate::migration::history::HistoryEvent;
+use crate::migration::history::{HistoryEvent, TaskName};
 use crate::state::State;
 use crate::tasks::{MaskStatus, Task};
 
@@ -54,8 +58,8 @@ pub(in crate::apply) fn after_entry(state: &mut State, stamp: Stamp<'_>, before:
                     && (rules(&after.spec) != rules(&before.spec) || !before.spec.source.selects(dataset))
             })
         };
-        let settled = state.all_migrations_of(record).filter(|table| table.is_settled());
-        for id in settled.filter(has_new_rules).map(|table| table.id).collect::<Vec<_>>() {
+        let written = state.all_migrations_of(record).filter(|table| table.is_settled() || table.has_left_files());
+        for id in written.filter(has_new_rules).map(|table| table.id).collect::<Vec<_>>() {
             make_due(state, stamp, id);
         }
     }
@@ -84,11 +88,51 @@ fn read(document: &str) -> Option<Policy> {
 }
 
 fn make_due(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+    let Some(table) = state.migration(id) else { return };
+    let marked = state.earlier_copies(table).filter(|copy| copy.policy == table.policy && copy.mask_status.is_some());
+    for copy in marked.map(|copy| copy.id).collect::<Vec<_>>() {
+        state.change(copy, stamp, |migration| {
+            migration.mask_status = None;
+            migration.problem = None;
+            // A masking round without a status would say that its purge has ended.
+            migration.following.iter_mut().for_each(|following| following.masking_round = None);
+            None
+        });
+    }
     state.change(id, stamp, |migration| {
         migration.mask_status = Some(MaskStatus::Due);
+        if migration.is_purge_blocked() {
+            migration.problem = None;
+        }
         None
     });
     rounds::open_if_requested(state, stamp, id);
+}
+
+/// Ends the purge of an abandoned copy. With a `problem`, it waits until a person resumes it.
+pub(in crate::apply) fn purged(
+    state: &mut State,
+    stamp: Stamp<'_>,
+    id: MigrationId,
+    problem: Option<&Problem>,
+) -> Answer {
+    // A further version may have come while it ran, or a later copy may have taken it over.
+    if state.migration(id).is_none_or(|copy| copy.mask_status != Some(MaskStatus::Begun)) {
+        return Answer::Unchanged;
+    }
+    let task = TaskName::Masking;
+    state.change(id, stamp, |migration| {
+        migration.outage = None;
+        migration.problem = problem.cloned().map(Box::new);
+        Some(match problem {
+            Some(problem) => HistoryEvent::TaskRefused { task, why: problem.why.clone() },
+            None => {
+                migration.mask_status = None;
+                HistoryEvent::TaskDone { task }
+            }
+        })
+    });
+    Answer::Applied
 }
 
 /// Begins the task if it is due, and the table is free for it.
@@ -104,6 +148,25 @@ pub(in crate::apply) fn begin_if_due(state: &mut State, stamp: Stamp<'_>, id: Mi
 }
 
 impl Migration {
+    /// Whether it was rolled back or cancelled after it had written files.
+    fn has_left_files(&self) -> bool {
+        self.phase.is_abandoned()
+            && (self.first_intent().is_some() || self.batch_counts().0 > 0 || !self.withdrawn_plans().is_empty())
+            && !self.compares
+    }
+
+    /// Whether it is abandoned, and its owner has yet to delete the files that a new mask forbids.
+    #[must_use]
+    pub fn awaits_purge(&self) -> bool {
+        self.phase.is_abandoned() && self.mask_status.is_some() && !self.is_purge_blocked()
+    }
+
+    /// Whether it is abandoned, and has clear values that only a person can remove.
+    #[must_use]
+    pub fn is_purge_blocked(&self) -> bool {
+        self.phase.is_abandoned() && self.has_problem(Code::ClearValuesRemain)
+    }
+
     /// The plans of its copies that were rolled back, which a retry forgets. Each is followed by the plan of its last round,
     /// because a round can add a table of rejects.
     #[must_use]
@@ -125,7 +188,7 @@ impl Migration {
 
 impl State {
     /// The migrations that have written files for this table's source or target, and were rolled back or cancelled. They include
-    /// the loads of other sources into a table that `table` has created.
+    /// the loads of other sources into a table that `table` has created, and `table` itself if it is such a migration.
     pub fn earlier_copies<'a>(&'a self, table: &'a Migration) -> impl Iterator<Item = &'a Migration> {
         let has_same_target = move |other: &Migration| {
             (&other.target_connection, &other.target) == (&table.target_connection, &table.target)
@@ -136,10 +199,6 @@ impl State {
         let loads = self.named(&table.target).filter(move |other| {
             other.dataset != table.dataset && has_same_target(other) && other.is_change() && !table.is_change()
         });
-        copies.chain(loads).filter(|other| {
-            other.phase.is_abandoned()
-                && (other.first_intent().is_some() || other.batch_counts().0 > 0 || !other.withdrawn_plans().is_empty())
-                && !other.compares
-        })
+        copies.chain(loads).filter(|other| other.has_left_files())
     }
 }

@@ -76,7 +76,7 @@ fn note_versions(state: &mut State) {
         for migration in record.migrations.iter().filter_map(|id| state.migrations.get(id)).filter(|one| has_run(one)) {
             let hidden = HiddenColumn::all(&policy.spec, &migration.dataset, Some(&[]));
             let connection = record.policy.source_connection.clone();
-            let table = SourceTable { connection, dataset: migration.dataset.clone(), location: None };
+            let table = SourceTable::named(connection, migration.dataset.clone());
             if protects(&hidden, &record.policy) && !state.protections.has(name, &table, &hidden) {
                 state.protections.unread.insert(migration.id);
             }
@@ -121,6 +121,19 @@ pub(super) fn sources_found(state: &mut State, stamp: Stamp<'_>, all: &[FoundSou
             settle(state, stamp, found.migration);
         }
     }
+    Answer::Applied
+}
+
+/// Records the masks of another ledger. They also stop the plans of this ledger's policy of the same name.
+pub(super) fn inherited(state: &mut State, stamp: Stamp<'_>, all: &[Protection]) -> Answer {
+    let mut is_new = false;
+    for protection in all {
+        is_new |= state.protections.add(protection.clone());
+    }
+    if !is_new {
+        return Answer::Unchanged;
+    }
+    stop_readers(state, stamp, None);
     Answer::Applied
 }
 
@@ -289,7 +302,7 @@ fn reject_version(state: &mut State, stamp: Stamp<'_>, name: &PolicyName) {
     for (dataset, _) in &version.policy.datasets {
         if !state.named(dataset).any(|one| one.policy == *name && !one.phase.is_abandoned()) {
             let connection = version.policy.source_connection.clone();
-            tables.push(SourceTable { connection, dataset: dataset.clone(), location: None });
+            tables.push(SourceTable::named(connection, dataset.clone()));
         }
     }
     let revised = version.tables.iter().filter_map(|id| state.migrations.get(id)?.first_plan()?.source.as_ref());
@@ -322,17 +335,17 @@ fn record_all(
         });
     }
     if is_new {
-        stop_readers(state, stamp, policy);
+        stop_readers(state, stamp, Some(policy));
     }
 }
 
 /// Stops the plans of other policies that are under way, if they now need an approval. One that waits already is reviewed when its
 /// own approval is complete.
-fn stop_readers(state: &mut State, stamp: Stamp<'_>, protector: &PolicyName) {
-    let paused = state.in_phase(Phase::Paused).filter(|one| one.policy != *protector);
+fn stop_readers(state: &mut State, stamp: Stamp<'_>, protector: Option<&PolicyName>) {
+    let paused = state.in_phase(Phase::Paused).filter(|one| Some(&one.policy) != protector);
     let mut readers: Vec<MigrationId> = paused.map(|one| one.id).collect();
     for step in RUNNING {
-        let queues = state.due.all_queues(step).filter(|(policy, _)| *policy != protector);
+        let queues = state.due.all_queues(step).filter(|(policy, _)| Some(*policy) != protector);
         readers.extend(queues.flat_map(|(_, queue)| queue.ids()));
     }
     readers.into_iter().for_each(|id| review(state, stamp, id));

@@ -7,6 +7,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_wire::Format;
 
+use super::protection::masks;
 use super::requests::each;
 use super::{Applied, Stamp, pause, remember, rounds, wrong_phase};
 use crate::cutover::CutoverStep;
@@ -199,6 +200,15 @@ pub(super) fn give_up(migration: &mut Migration, why: &str) {
 
 pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &TaskEnd) -> Applied {
     let migration = state.fenced(fence)?;
+    if migration.phase.is_abandoned() && stamp.format >= Format::LATE_MASKS {
+        match end {
+            TaskEnd::Masked => return Ok(masks::purged(state, stamp, fence.migration, None)),
+            TaskEnd::Refused(problem) if problem.code == Code::ClearValuesRemain => {
+                return Ok(masks::purged(state, stamp, fence.migration, Some(problem)));
+            }
+            _ => {}
+        }
+    }
     let task = migration.open_task().filter(|_| matches!(migration.step(), Phase::Preparation | Phase::Validation));
     let Some(name) = task.map(TaskName::from) else { return Err(wrong_phase(migration, "end of a task")) };
     let next = match (task, end) {

@@ -1,14 +1,19 @@
-//! Brings a published table to its policy's masks: one round rewrites it, and the next one removes its clear history.
+//! Brings a published table to its policy's masks: one round rewrites it, and the next one removes its clear history. A copy
+//! that was rolled back or cancelled only loses its clear files.
 
 use skein_decisions::lifecycle::drift::purge;
 use skein_decisions::lifecycle::others::problems::target_modified;
-use skein_ledger::tasks::TaskEnd;
+use skein_ledger::tasks::{MaskStatus, TaskEnd};
 use skein_ledger::{Entry, Migration};
-use skein_model::data_plane::is_placed;
+use skein_model::data_plane::{Class, PurgeRequest, is_placed};
+use skein_model::ids::TableName;
 use skein_model::lifecycle::Output;
 use skein_model::plan::rejects::PlannedRejects;
+use skein_model::problem::Problem;
 
+use crate::actors::job::{End, JobError};
 use crate::actors::work::{WorkError, Worker, defect};
+use crate::core::DocumentError;
 use crate::lifecycle::published::Published;
 use crate::lifecycle::{drift, masks};
 
@@ -34,18 +39,8 @@ impl Worker {
         for (earlier, plan) in drift::clear_copies(core, migration, &policy, &rules).await? {
             former.extend(purge::requests(&earlier, &plan));
         }
-        let mut problem = None;
-        for request in former {
-            let table = core.act(|plane| plane.load(request.connection.clone(), request.name.clone())).await?;
-            let is_named = rules.table(Output::Rejects).is_some_and(|rejects| rejects.name == request.name);
-            if !is_named && table.is_some_and(|table| table.uuid == PlannedRejects::uuid(request.migration)) {
-                problem = Some(purge::surviving_rejects(&request.name));
-            }
-            // A catalog that chooses locations has dropped that table, and its folder is the catalog's to clean.
-            if !is_placed(&request.table_location) && !requests.contains(&request) {
-                requests.push(request);
-            }
-        }
+        let rejects = rules.table(Output::Rejects).map(|rejects| &rejects.name);
+        let mut problem = self.add_former(&mut requests, former, rejects).await?;
         if !requests.is_empty() {
             let head = published.head(core).await?.filter(|head| head.uuid == published.uuid && !head.is_misreported);
             let Some(head) = head else {
@@ -64,5 +59,65 @@ impl Worker {
             problem = masks::missing_in_guests(core, migration, &policy, &rules).await?;
         }
         Ok(problem.map_or_else(|| self.task_ended(TaskEnd::Masked), |problem| self.paused(problem)))
+    }
+
+    /// Deletes the clear files of an abandoned migration, and of its policy's earlier copies.
+    pub(in crate::actors::work) async fn purge_abandoned(&self, migration: &Migration) -> Result<End, JobError> {
+        if migration.mask_status == Some(MaskStatus::Due) {
+            // The purge begins with the end of a collection, and only then reads the policy.
+            return self.close(Entry::Collected { fence: self.context.fence, files: 0, bytes: 0 }).await;
+        }
+        let cause = match self.purge_copies(migration).await {
+            Ok(remains) => remains,
+            Err(WorkError::Failed(failure)) if failure.class == Class::Permanent => Some(failure.problem),
+            Err(WorkError::Document(DocumentError::Bad(problem))) => Some(problem),
+            Err(error) => return self.finish_cleanup(Err(error)).await,
+        };
+        // A lake that is not mounted looks like one without clear files.
+        if let Err(gone) = self.core.require_lake(&self.context.target_connection).await {
+            return self.cleanup_failed(gone).await;
+        }
+        let entry = match cause {
+            Some(cause) => self.task_refused(purge::of_abandoned(migration.id, &migration.target, cause)),
+            None => self.task_ended(TaskEnd::Masked),
+        };
+        self.close(entry).await
+    }
+
+    async fn purge_copies(&self, migration: &Migration) -> Result<Option<Problem>, WorkError> {
+        let core = &self.core;
+        let policy = core.ledger.read(|state| core.parsed_policy(state.record_of(migration)?));
+        let policy = policy.ok_or_else(|| defect("its policy does not read back"))?;
+        let copies = drift::clear_abandoned_copies(core, migration, &policy).await?;
+        let former = copies.iter().flat_map(|(copy, plan)| purge::requests(copy, plan)).collect();
+        let mut requests = Vec::new();
+        let mut problem = self.add_former(&mut requests, former, None).await?;
+        for request in requests {
+            problem = problem.or(self.purge(request).await?);
+        }
+        Ok(problem)
+    }
+
+    /// Adds the requests for `former` tables. Returns the problem of a table of rejects that has survived its rollback, unless it
+    /// is the present table of `rejects`.
+    async fn add_former(
+        &self,
+        requests: &mut Vec<PurgeRequest>,
+        former: Vec<PurgeRequest>,
+        rejects: Option<&TableName>,
+    ) -> Result<Option<Problem>, WorkError> {
+        let mut problem = None;
+        for request in former {
+            let table = self.core.act(|plane| plane.load(request.connection.clone(), request.name.clone())).await?;
+            let is_named = rejects == Some(&request.name);
+            if !is_named && table.is_some_and(|table| table.uuid == PlannedRejects::uuid(request.migration)) {
+                problem = Some(purge::surviving_rejects(&request.name));
+            }
+            // A catalog that chooses locations has dropped that table, and its folder is the catalog's to clean.
+            if !is_placed(&request.table_location) && !requests.contains(&request) {
+                requests.push(request);
+            }
+        }
+        Ok(problem)
     }
 }

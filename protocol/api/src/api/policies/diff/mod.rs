@@ -101,6 +101,9 @@ pub enum DiffKind {
 }
 
 impl DiffLine {
+    /// The name of the warning that a plan would wait for a team that protects its source.
+    pub const PROTECTED: &str = "protected source";
+
     fn new(sign: DiffSign, kind: DiffKind, name: &str, text: impl Into<String>) -> Self {
         Self { sign, kind, name: name.to_owned(), text: text.into(), type_before: None, type_after: None, sql: None }
     }
