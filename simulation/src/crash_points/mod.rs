@@ -150,7 +150,8 @@ fn every(all: bool) -> (Table, Vec<String>) {
     let (mut table, mut failures) = (Table::default(), Vec::new());
     for scenario in Scenario::ALL {
         for (number, fault) in (0_u64..).zip(CatalogFault::ALL) {
-            if fault != CatalogFault::None && matches!(scenario, Scenario::Accept | Scenario::Protect) {
+            if fault != CatalogFault::None && matches!(scenario, Scenario::Accept | Scenario::Protect | Scenario::Purge)
+            {
                 continue;
             }
             let calm = Trial { scenario, fault, point: None };

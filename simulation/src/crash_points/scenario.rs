@@ -4,7 +4,7 @@
 //! a node, a client goes on from what is recorded. Not here: crashes (`trip`), doing it (`site`).
 
 use skein_ledger::{Migration, Phase};
-use skein_model::ids::Run;
+use skein_model::ids::{Generation, Run};
 use skein_testing::scripted::{Call, Contents, Seen};
 
 /// A part of the protocol that makes a target visible, or takes it back.
@@ -24,6 +24,8 @@ pub(super) enum Scenario {
     Protect,
     /// From a new mask of a published table, through its rewrite and the expiry, until its clear files are gone.
     Mask,
+    /// From a new mask of a table that is rolled back, until its clear files are gone.
+    Purge,
 }
 
 /// What a client does next.
@@ -44,8 +46,16 @@ pub(super) enum Next {
 }
 
 impl Scenario {
-    pub(super) const ALL: [Self; 7] =
-        [Self::Publish, Self::Rollback, Self::Cancel, Self::Again, Self::Accept, Self::Protect, Self::Mask];
+    pub(super) const ALL: [Self; 8] = [
+        Self::Publish,
+        Self::Rollback,
+        Self::Cancel,
+        Self::Again,
+        Self::Accept,
+        Self::Protect,
+        Self::Mask,
+        Self::Purge,
+    ];
     /// Those that are also tried in a fleet.
     pub(super) const OF_COMMITS: [Self; 4] = [Self::Publish, Self::Rollback, Self::Cancel, Self::Again];
 
@@ -58,6 +68,7 @@ impl Scenario {
             Self::Accept => "accept",
             Self::Protect => "protect",
             Self::Mask => "mask",
+            Self::Purge => "purge",
         }
     }
 
@@ -73,11 +84,12 @@ impl Scenario {
         let end = |ended: bool| if ended && rests { Next::End } else { Next::Wait };
         match (self, migration.phase, migration.run) {
             (Self::Rollback, Phase::Committed, _) => act("rollback", true),
-            (Self::Again, Phase::Committed, Run(1)) => act("rollback", false),
+            (Self::Again | Self::Purge, Phase::Committed, Run(1)) => act("rollback", false),
             (Self::Again, Phase::RolledBack, Run(1)) => act("retry", true),
             (Self::Cancel, Phase::Commit, _) => act("cancel", true),
             (Self::Accept, Phase::Paused, _) => Next::Accept,
             (Self::Mask, Phase::Committed, Run(1)) if migration.mask_status.is_none() => Next::Mask,
+            (Self::Purge, Phase::RolledBack, _) if rests && migration.generation == Generation(1) => Next::Mask,
             (_, phase, _) => end(phase.is_end()),
         }
     }
@@ -94,7 +106,7 @@ impl Scenario {
             Self::Accept if !acknowledged => return Err("its loss was never asked about".to_owned()),
             Self::Protect if !acknowledged => return Err("the masking team was never asked".to_owned()),
             Self::Publish | Self::Again | Self::Accept | Self::Protect | Self::Mask => &[Phase::Committed],
-            Self::Rollback => &[Phase::RolledBack],
+            Self::Rollback | Self::Purge => &[Phase::RolledBack],
             Self::Cancel if acknowledged => &[Phase::Cancelled],
             // A request that nobody answered may have been lost.
             Self::Cancel => &[Phase::Cancelled, Phase::Committed],

@@ -111,7 +111,7 @@ impl Site {
                 continue;
             }
             let (next, phase) = self.node.read(|state| {
-                let migration = state.migrations_of_policy(&"p".into()).next();
+                let migration = state.migrations_of_policy(&"p".into()).last();
                 let rests = Phase::ALL.into_iter().all(|phase| state.due(phase).next().is_none());
                 (client.scenario.next(migration, rests), migration.map(|one| one.phase))
             });

@@ -171,7 +171,7 @@ impl Trial {
                 failures.extend(self.scenario.judge(phase, acknowledged, seen.as_ref(), &must).err());
             }
         }
-        if self.scenario == Scenario::Mask {
+        if matches!(self.scenario, Scenario::Mask | Scenario::Purge) {
             let is_clear = |location: &String| location.contains("/data/") && location.rsplit('/').nth(1) == Some("1");
             let clear = world.objects().into_iter().filter(is_clear);
             failures.extend(clear.map(|location| format!("{location} is from before the mask, and remains")));
