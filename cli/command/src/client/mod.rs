@@ -10,8 +10,8 @@ pub(crate) mod tests;
 pub(crate) mod trust;
 
 use std::io::{BufRead, BufReader, Read};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -31,6 +31,8 @@ pub(crate) use trust::ca_file;
 
 /// A node that does not answer within this time is taken for unreachable. Plans stream and have no limit as a whole.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// While an answer takes longer than this, the node must pass a liveness probe within the same time, or it counts as stalled.
+const STALL_TIMEOUT: Duration = Duration::from_secs(4);
 /// The longest answer that is read: lists are paged, plans of tables with a hundred thousand files have some tens of megabytes.
 const MAX_ANSWER_BYTES: u64 = 256 << 20;
 /// A read that must be current is repeated for this long while the fleet has no leader.
@@ -78,6 +80,11 @@ pub(crate) struct Client {
     /// Whether a node must catch up with the leader before it answers a read.
     reads_current: bool,
 }
+
+/// A request that is ready to be sent. It owns its data, so that it can be abandoned on another thread.
+trait Call: FnOnce() -> Result<Response<Body>, ureq::Error> + Send + 'static {}
+
+impl<F: FnOnce() -> Result<Response<Body>, ureq::Error> + Send + 'static> Call for F {}
 
 /// A document and how current it is.
 #[derive(Debug, Clone)]
@@ -174,7 +181,8 @@ impl Client {
     }
 
     fn says_yes(&self, path: &str) -> bool {
-        let answer = self.agent.get(format!("{}{path}", self.server())).call();
+        let request = self.agent.get(format!("{}{path}", self.server()));
+        let answer = request.config().timeout_global(Some(STALL_TIMEOUT)).build().call();
         matches!(answer, Ok(answer) if answer.status().is_success())
     }
 
@@ -206,7 +214,8 @@ impl Client {
             if self.reads_current {
                 request = request.query(CURRENT_PARAMETER, "true");
             }
-            self.authorized(request).config().timeout_global(self.deadline).build().call()
+            let request = self.authorized(request).config().timeout_global(self.deadline).build();
+            move || request.call()
         };
         let give_up = Instant::now() + self.deadline.unwrap_or(ELECTION_PATIENCE);
         loop {
@@ -237,15 +246,15 @@ impl Client {
 
     /// Posts no document and gets one.
     pub(crate) fn post_nothing<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
-        let call = |server: &str| self.authorized(self.agent.post(format!("{server}{path}"))).send_empty();
-        understood(path, self.with_another(false, call)?)
+        understood(path, self.send(path, &[], ("application/json", &[]), None)?)
     }
 
     /// Deletes something and gets a document.
     pub(crate) fn delete<T: DeserializeOwned>(&self, path: &str, query: &[(&str, String)]) -> Result<T> {
         let answer = self.with_another(false, |server| {
-            let request = self.agent.delete(format!("{server}{path}")).query_pairs(query.iter().cloned());
-            self.authorized(request).call()
+            let request = self.authorized(self.agent.delete(format!("{server}{path}")));
+            let request = request.query_pairs(query.iter().cloned());
+            move || request.call()
         })?;
         understood(path, answer)
     }
@@ -298,7 +307,9 @@ impl Client {
             if let Some(key) = key {
                 request = request.header("idempotency-key", key);
             }
-            self.authorized(request).send(body)
+            let request = self.authorized(request);
+            let body = body.to_vec();
+            move || request.send(&body)
         })
     }
 
@@ -312,15 +323,12 @@ impl Client {
 
     /// Calls the present node; when it cannot be reached or does nothing any more, the others in turn. A call that may be
     /// repeated goes on to the next node whatever became of it; another one only where it was surely not carried out.
-    fn with_another(
-        &self,
-        repeatable: bool,
-        call: impl Fn(&str) -> Result<Response<Body>, ureq::Error>,
-    ) -> Result<Response<Body>> {
+    fn with_another<C: Call>(&self, repeatable: bool, prepare: impl Fn(&str) -> C) -> Result<Response<Body>> {
         let mut left = self.servers.len();
         loop {
             left -= 1;
-            let answer = call(self.server());
+            let call = prepare(self.server());
+            let answer = if repeatable && left > 0 { self.unless_stalled(call) } else { call() };
             let again = match &answer {
                 Ok(answer) => answer.status() == StatusCode::SERVICE_UNAVAILABLE,
                 Err(error) => repeatable || surely_not_sent(error),
@@ -334,6 +342,20 @@ impl Client {
                 return outcome;
             }
             self.turn();
+        }
+    }
+
+    /// Waits for the answer for as long as the node is alive. A fixed timeout would also end slow answers, such as a large report.
+    fn unless_stalled(&self, call: impl Call) -> Result<Response<Body>, ureq::Error> {
+        let (sender, receiver) = mpsc::channel();
+        // Sending fails only if the call has been abandoned.
+        std::thread::spawn(move || drop(sender.send(call())));
+        loop {
+            match receiver.recv_timeout(STALL_TIMEOUT) {
+                Ok(answer) => return answer,
+                Err(mpsc::RecvTimeoutError::Timeout) if self.is_alive() => {}
+                Err(_) => return Err(ureq::Error::Timeout(ureq::Timeout::RecvResponse)),
+            }
         }
     }
 

@@ -68,7 +68,8 @@ impl Client {
         let answer = self.with_another(true, |server| {
             let request = self.agent.get(format!("{server}{path}")).query_pairs(query.iter().cloned());
             let request = request.header("accept", EVENT_STREAM).header(LAST_EVENT_ID, last.to_string());
-            self.authorized(request).config().timeout_recv_body(Some(LONGEST)).build().call()
+            let request = self.authorized(request).config().timeout_recv_body(Some(LONGEST)).build();
+            move || request.call()
         })?;
         Ok(BufReader::new(answer.into_body().into_reader()))
     }

@@ -87,6 +87,32 @@ fn a_node_that_cannot_be_reached_is_passed_over_and_the_next_one_is_kept() {
 }
 
 #[test]
+fn a_read_leaves_a_stalled_node() {
+    // The kernel accepts connections for a stopped process, and nothing answers them.
+    let stalled = TcpListener::bind("127.0.0.1:0").unwrap();
+    let good = good();
+    let client = client(vec![format!("http://{}", stalled.local_addr().unwrap()), good.clone()]);
+    assert_eq!(client.get::<Value>("/v1/x", &[]).unwrap(), serde_json::json!([1]));
+    assert_eq!(client.server(), good);
+}
+
+#[test]
+fn a_read_stays_with_a_slow_node_that_is_alive() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let slow = format!("http://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        // The read gets its answer only after the probe.
+        let read = listener.accept().unwrap().0;
+        let probe = listener.accept().unwrap().0;
+        for mut stream in [probe, read] {
+            BufReader::new(&stream).lines().map(Result::unwrap).find(String::is_empty).unwrap();
+            write!(stream, "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 3\r\n\r\n[2]").unwrap();
+        }
+    });
+    assert_eq!(client(vec![slow, good()]).get::<Value>("/v1/x", &[]).unwrap(), serde_json::json!([2]));
+}
+
+#[test]
 fn a_call_that_was_surely_not_carried_out_goes_to_the_next_node() {
     for first in [nobody(), refusing(Code::ShuttingDown)] {
         let posted: Value = client(vec![first, good()]).post("/v1/x", &serde_json::json!({})).unwrap();
