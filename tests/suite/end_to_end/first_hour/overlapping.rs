@@ -469,3 +469,19 @@ fn a_command_finds_an_earlier_merge_by_any_of_its_sources() {
         assert!(refused.contains("a.it, which this command does not select"), "{refused}");
     }
 }
+
+#[test]
+fn one_more_copy_finishes_a_copy_anew_that_was_killed_while_it_rolled_back() {
+    let files: Vec<String> = (0..20).map(|table| format!("a.db/t{table}/dt=1/x")).collect();
+    let world = World::with(&files.iter().map(|file| (file.as_str(), FEW)).collect::<Vec<_>>());
+    without_node(&world, "skein copy legacy/warehouse new", 0);
+    // A rollback begins by writing the metadata of an empty table.
+    let killed = "metadata() { find new -name '*.metadata.json' | sort; }; before=$(metadata); set -m
+        skein copy legacy/warehouse new --anew & copy=$!
+        while kill -0 $copy && [ \"$(metadata)\" = \"$before\" ]; do :; done
+        kill -KILL -- -$copy; wait $copy";
+    without_node(&world, killed, 137);
+
+    let said = without_node(&world, "skein copy legacy/warehouse new", 0);
+    assert!(said.contains("20 tables are published") && said.contains("60 rows"), "{said}");
+}

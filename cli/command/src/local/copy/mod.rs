@@ -26,7 +26,7 @@ use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing};
 use super::{OwnNode, advice, anew, scratch, secrets, understood};
 use crate::args::CopyArgs;
 use crate::client::{Client, refused_ids};
-use crate::commands::{plan, wait};
+use crate::commands::{plan, status, wait};
 use crate::exit::Exit;
 use crate::input::on_interrupt;
 use crate::output::{self, Tone, note};
@@ -176,7 +176,7 @@ impl CopyJob<'_> {
             "interrupted: the same command goes on, and repeats no finished batch"
         })?;
         let document = losses::with_answers(&node.client, self.document, &self.arguments.accept)?;
-        discard_stopped_rounds(&node.client, &without_foreign(self.document, &sharing)?)?;
+        settle_earlier_work(&node.client, &without_foreign(self.document, &sharing)?)?;
         if ledger.record_missing_paths(&node.client, &connections["legacy"])? {
             node.stop()?;
             (sharing, connections) = self.shared_in(ledger)?;
@@ -318,7 +318,7 @@ impl CopyJob<'_> {
         let document = overlap::narrowed(self.document, shared.iter().map(|row| &row.dataset))?;
         let document = losses::with_answers(&node.client, &document, &self.arguments.accept)?;
         let policy = skein_policy::parse(&document).map_err(|_| anyhow!("a policy cannot name these tables"))?;
-        discard_stopped_rounds(&node.client, &policy)?;
+        settle_earlier_work(&node.client, &policy)?;
         let published = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();
         // The ledger's own command finishes this work if it is interrupted.
         let job = CopyJob { source: &overlap.source, document: &document, policy: &policy, ..self };
@@ -409,10 +409,16 @@ fn keeps_target(policy: &Policy, row: &MigrationRow) -> bool {
     policy.spec.target.name.render(&row.dataset) == row.target
 }
 
-/// Discards the rounds that an earlier command left stopped or waiting for an approval: the source may have changed since. A
-/// first load that waits is paused, so that [`copy`] retries it.
-fn discard_stopped_rounds(client: &Client, policy: &Policy) -> Result<()> {
-    let (mut rows, mut loads): (Vec<_>, Vec<_>) = selected(client, policy)?.into_iter().partition(is_published);
+/// Ends what an earlier command left open. Its rollbacks finish, so that each table is either published or not. Its rounds that are
+/// stopped or wait for an approval are discarded: the source may have changed since. A first load that waits is paused, so that
+/// [`copy`] retries it.
+fn settle_earlier_work(client: &Client, policy: &Policy) -> Result<()> {
+    let mut rows = selected(client, policy)?;
+    if rows.iter().any(|row| row.phase == Phase::RollingBack) {
+        wait::until(client, POLICY, |status| status::count(status, &[Phase::RollingBack]) == 0)?;
+        rows = selected(client, policy)?;
+    }
+    let (mut rows, mut loads): (Vec<_>, Vec<_>) = rows.into_iter().partition(is_published);
     loads.retain(|row| row.question.is_some());
     anew::act(client, Action::Pause, &loads)?;
     rows.retain(|row| matches!(row.phase, Phase::Approval | Phase::Paused | Phase::Quarantined));
