@@ -282,3 +282,40 @@ fn a_mask_removes_the_files_of_a_load_that_was_rolled_back() {
     assert_eq!(rows(&world, "crm.people").len(), 5);
     assert_purged(&world, "crm.people");
 }
+
+#[test]
+fn a_mask_deletes_the_batches_of_a_run_that_a_retry_has_forgotten() {
+    let world = World::with(&[("crm.db/people/a.parquet", &people("3, 4"))]);
+    let node = world.start();
+    let cli = &node.cli;
+    let rules = "validate: { rows: [{ name: known, sql: id <> 3 }] }\nrejects: { maxPercent: 60 }";
+    cli.migrate(&policy("crm", "crm.*", rules));
+    cli.act("cancel", "crm.people");
+    world.write(&[("crm.db/people/b.parquet", &people("4, 5"))]);
+    cli.act("retry", "crm.people");
+    cli.run(&["wait", "crm"]).ended_with(3);
+    cli.expect("crm.people", "approval", "");
+    cli.act("cancel", "crm.people");
+    let cancelled = cli.show("crm.people")["row"]["id"].as_str().expect("it has an id").to_owned();
+    assert!(has_clear_files(&world, "people"));
+
+    approve_and_wait(cli, &policy("crm", "crm.*", &format!("{rules}\n{MASK}")), 0);
+    cli.expect(&cancelled, "cancelled", "");
+    assert!(!has_clear_files(&world, "people"));
+}
+
+#[test]
+fn a_purge_that_cannot_read_its_table_asks_a_person() {
+    let world =
+        World::with(&[("crm.db/people/a.parquet", &people("0, 5")), ("crm.db/kept/a.parquet", &people("5, 8"))]);
+    let node = world.start();
+    let cli = &node.cli;
+    cli.migrate(&policy("crm", "crm.*", ""));
+    let rolled_back = cli.show("crm.people")["row"]["id"].as_str().expect("it has an id").to_owned();
+    cli.act("rollback", "crm.people");
+    // The catalog still points to the tombstone in this folder.
+    std::fs::remove_dir_all(world.lake().join("crm/people")).expect("it can be removed");
+
+    approve_and_wait(cli, &policy("crm", "crm.*", MASK), 3);
+    cli.expect(&rolled_back, "rolled_back", "CLEAR_VALUES_REMAIN");
+}

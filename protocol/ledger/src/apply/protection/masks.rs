@@ -17,7 +17,7 @@ use skein_wire::Format;
 use crate::apply::{Stamp, rounds, tasks};
 use crate::entry::{Answer, Entry};
 use crate::migration::Migration;
-use crate::migration::history::{HistoryEvent, TaskName};
+use crate::migration::history::{HistoryEvent, RequestOutcome, TaskName};
 use crate::state::State;
 use crate::tasks::{MaskStatus, Task};
 
@@ -167,8 +167,8 @@ impl Migration {
         self.phase.is_abandoned() && self.has_problem(Code::ClearValuesRemain)
     }
 
-    /// The plans of its copies that were rolled back, which a retry forgets. Each is followed by the plan of its last round,
-    /// because a round can add a table of rejects.
+    /// The plans of its copies that were rolled back or never published, which a retry forgets. Each is followed by the plan of
+    /// its last round, because a round can add a table of rejects.
     #[must_use]
     pub fn withdrawn_plans(&self) -> Vec<Hash256> {
         let mut plans = Vec::new();
@@ -179,6 +179,7 @@ impl Migration {
                 Some(HistoryEvent::Planned { plan, .. }) => last = Some(plan),
                 Some(HistoryEvent::Published { .. }) => published = last.take(),
                 Some(HistoryEvent::Withdrawn { .. }) => plans.extend(published.take().into_iter().chain(last.take())),
+                Some(HistoryEvent::Requested { outcome: RequestOutcome::Retried, .. }) => plans.extend(last.take()),
                 _ => {}
             }
         }

@@ -1,11 +1,14 @@
 //! Brings a published table to its policy's masks: one round rewrites it, and the next one removes its clear history. A copy
 //! that was rolled back or cancelled only loses its clear files.
 
+use std::ops::ControlFlow;
+
 use skein_decisions::lifecycle::drift::purge;
 use skein_decisions::lifecycle::others::problems::target_modified;
+use skein_ledger::outage::BlockedJob;
 use skein_ledger::tasks::{MaskStatus, TaskEnd};
 use skein_ledger::{Entry, Migration};
-use skein_model::data_plane::{Class, PurgeRequest, is_placed};
+use skein_model::data_plane::{PurgeRequest, is_placed};
 use skein_model::ids::TableName;
 use skein_model::lifecycle::Output;
 use skein_model::plan::rejects::PlannedRejects;
@@ -69,7 +72,10 @@ impl Worker {
         }
         let cause = match self.purge_copies(migration).await {
             Ok(remains) => remains,
-            Err(WorkError::Failed(failure)) if failure.class == Class::Permanent => Some(failure.problem),
+            Err(WorkError::Failed(failure)) => match self.wait_out(BlockedJob::Cleanup, failure).await {
+                ControlFlow::Break(end) => return end,
+                ControlFlow::Continue(failure) => Some(failure.problem),
+            },
             Err(WorkError::Document(DocumentError::Bad(problem))) => Some(problem),
             Err(error) => return self.finish_cleanup(Err(error)).await,
         };
