@@ -37,6 +37,11 @@ fn a_crash_at_any_point_of_publishing_or_taking_back_with_any_fault_of_the_catal
     for crash in ["at a disk operation", "before Stage", "after Register"] {
         assert!(text.contains(&format!("| accept | {crash} |")), "{crash}\n{text}");
     }
+    for part in ["revert", "overtaken"] {
+        for crash in ["at a disk operation", "before Replace", "after Replace"] {
+            assert!(text.contains(&format!("| {part} | {crash} |")), "{part} {crash}\n{text}");
+        }
+    }
     assert!(text.contains("| purge | at a disk operation |"), "{text}");
     for crash in ["at a disk operation", "after Replace", "before Collect"] {
         assert!(text.contains(&format!("| mask | {crash} |")), "{crash}\n{text}");

@@ -26,6 +26,7 @@ mod names;
 mod reader;
 pub mod report;
 mod repository;
+mod results;
 mod scan;
 mod sharing;
 mod sql;
@@ -40,7 +41,7 @@ use skein_protocol::consumers::Mapping;
 
 pub use aside::{AsideReason, SetAside};
 pub use repository::{File, Files, Question};
-pub use scan::{Finding, Scan, Unread};
+pub use scan::{Finding, OpenDoubt, Scan, Unread};
 
 /// Settings of a scan that the scanned code does not state.
 #[derive(Debug, Clone)]

@@ -9,13 +9,13 @@ use skein_model::ids::TableName;
 use skein_model::shown::shortened;
 use skein_protocol::consumers::{RewriteQuestion, RewriteReply, TableMapping};
 
-use crate::checks::marks::{BY_MODEL, fingerprint};
+use crate::checks::marks::{self, BY_MODEL};
 use crate::checks::verdict::Outcome;
 use crate::code::{Code, indentation};
 use crate::edit::{Edit, Nesting, applied_to_text};
 use crate::lexer::{Span, has_token};
 use crate::names::{MOVED_MARK, Tables};
-use crate::reader::{Mark, Reader, Unit};
+use crate::reader::{Reader, Unit};
 use crate::repository::Runner;
 use crate::sql::{self, Session, Use};
 
@@ -74,11 +74,11 @@ impl Consultation<'_> {
         let Some(new) = &exchange.accepted else {
             let why = exchange.declined.as_ref().or(exchange.rejected.last().map(|(_, why)| why));
             let why = format!("the model has no rewrite either: {}", shortened(why.map_or("", String::as_str), 150));
-            unit.rewrite.uses.iter_mut().filter(|one| !one.obstacles.is_empty()).for_each(|one| one.refuse(&why));
+            unit.rewrite.uses.iter_mut().filter(|one| one.holds().next().is_some()).for_each(|one| one.refuse(&why));
             return Ok(());
         };
         let is_verified = exchange.proof.as_ref().is_some_and(|(level, _)| *level == ProofLevel::SameResult);
-        let mark = is_verified.then(|| Mark::Verified.text(&fingerprint(new, unit)));
+        let mark = if is_verified { earned_mark(new, unit) } else { None };
         let indent = indentation(text, unit.range.start);
         let comments: String =
             [BY_MODEL].into_iter().chain(mark.as_deref()).map(|line| format!("-- {line}\n{indent}")).collect();
@@ -90,12 +90,24 @@ impl Consultation<'_> {
         for one in unit.rewrite.uses.iter_mut().filter(|one| one.is_pending()) {
             one.changes = [change.to_owned()].into();
             one.obstacles.clear();
+            one.doubts.clear();
         }
         unit.rewrite.edits = vec![Edit::replace(unit.range.clone(), comments + new)];
         unit.by_model = true;
         unit.proof.clone_from(&exchange.proof);
         Ok(())
     }
+}
+
+/// The mark for the doubts that a later scan will have about an accepted reply.
+fn earned_mark(reply: &str, unit: &Unit<'_>) -> Option<String> {
+    let mut uses = unit.rewrite.uses.clone();
+    for found in &mut uses {
+        found.is_moved = true;
+        found.doubts.clear();
+        marks::add_doubts(found, true);
+    }
+    marks::verified(reply, unit, &uses)
 }
 
 fn question(tables: &Tables<'_>, sql: &str, unit: &Unit<'_>, rejected: &[(String, String)]) -> RewriteQuestion {
@@ -162,7 +174,14 @@ fn checked_reply(tables: &Tables<'_>, unit: &Unit<'_>, old: &str, reply: &str) -
     if before.accesses() != after.accesses() || before.other_targets != after.other_targets {
         return Err("its reply reads or writes other tables".to_owned());
     }
-    after.uses.iter_mut().for_each(|one| sql::moved::check_catalog(tables, unit.runner(), one));
-    let failed = after.uses.iter().flat_map(|one| one.faults.iter().chain(&one.doubts)).join(", and ");
+    for one in &mut after.uses {
+        sql::moved::check_catalog(tables, unit.runner(), one);
+        one.faults.extend(sql::early::missing_catalog(tables, one));
+    }
+    let failed = after
+        .uses
+        .iter()
+        .flat_map(|one| one.faults.iter().chain(one.doubts.iter().map(|doubt| &doubt.why)))
+        .join(", and ");
     if failed.is_empty() { Ok(new) } else { Err(failed) }
 }

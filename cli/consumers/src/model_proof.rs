@@ -49,7 +49,9 @@ impl Consultation<'_> {
             let exchange = self.exchanges.entry(finding.place).or_default();
             let evidence = finding.evidence.clone().unwrap_or_else(|| "it was not run".to_owned());
             match finding.consumer.level.unwrap_or(ProofLevel::Parses) {
-                ProofLevel::Differs => exchange.rejected.extend(exchange.accepted.take().map(|sql| (sql, evidence))),
+                ProofLevel::Differs if finding.causes.is_empty() => {
+                    exchange.rejected.extend(exchange.accepted.take().map(|sql| (sql, evidence)))
+                }
                 level => exchange.proof = Some((level, evidence)),
             }
         }

@@ -194,6 +194,19 @@ impl<'a> Tables<'a> {
         self.catalog_prefix() + &quoted_table(name)
     }
 
+    /// The new table's name until the cut-over.
+    pub(crate) fn published_name(&self, table: &TableMapping) -> String {
+        self.catalog_prefix() + &quoted_table(&table.new)
+    }
+
+    /// The catalog through which an edited writer names a table that keeps its name. That name is the Hive table's before the
+    /// cut-over and after a revert, and a catalog of Iceberg tables refuses it then.
+    pub(crate) fn writers_catalog(&self) -> Option<&'a str> {
+        let catalog = self.options.mapping.catalog.as_str();
+        let has_old_tables = OLD_CATALOGS.iter().any(|old| old.eq_ignore_ascii_case(catalog));
+        (self.keeps_names() && self.is_spark() && !has_old_tables).then_some(catalog)
+    }
+
     /// The catalog and a dot, if new names need one.
     pub(crate) fn catalog_prefix(&self) -> String {
         self.catalog().map(|catalog| quoted(catalog) + ".").unwrap_or_default()

@@ -24,7 +24,12 @@ pub fn recorded(
     let fitted = |text: &str| shortened(text, MAX_TEXT_CHARS - 40);
     let consumers =
         consumers.into_iter().map(|one| Consumer { file: fitted(&one.file), note: fitted(&one.note), ..one }).collect();
-    RepositoryScan { consumers, unread_files: u32::try_from(unread_files).unwrap_or(u32::MAX), pull_request }
+    RepositoryScan {
+        consumers,
+        unread_files: u32::try_from(unread_files).unwrap_or(u32::MAX),
+        pull_request,
+        commit: None,
+    }
 }
 
 impl Scan {
@@ -50,7 +55,7 @@ impl Scan {
             let position = entries.iter().position(|entry| !by_note || entry["note"] == one["note"]);
             position.map(|position| entries.remove(position)).is_none()
         };
-        self.uses.retain(|one| one.consumer.state.is_left() && is_new(json!(one), one.names_new_table));
+        self.uses.retain(|one| !one.consumer.has_moved() && is_new(json!(one), one.names_new_table));
         self.unread.retain(|one| is_new(json!(one), false));
         Ok(())
     }
@@ -64,10 +69,16 @@ impl Scan {
             let place = json!({ "artifactLocation": { "uri": uri }, "region": { "startLine": line } });
             json!({ "ruleId": rule, "level": level, "message": { "text": text }, "locations": [{ "physicalLocation": place }] })
         };
-        let uses = self.uses.iter().map(|one| &one.consumer).filter(|one| one.state.is_left()).map(|one| {
+        let uses = self.uses.iter().map(|one| &one.consumer).filter(|one| !one.has_moved()).map(|one| {
             let rule = if one.state == ConsumerState::NeedsEdit { "needs-edit" } else { "needs-person" };
             let (level, verb) = if one.writes { ("error", "Writes") } else { ("warning", "Reads") };
-            result(rule, level, format!("{verb} {}: {}", one.table, one.note), &one.file, one.line)
+            result(
+                rule,
+                level,
+                format!("{verb} {}: {}", one.table, if one.note.is_empty() { one.label() } else { &one.note }),
+                &one.file,
+                one.line,
+            )
         });
         let unread =
             self.unread.iter().map(|one| result("not-understood", "warning", one.why.clone(), &one.file, one.line));
@@ -95,8 +106,11 @@ impl Scan {
             "The tables of the policy {} move from Hive to Apache Iceberg. Skein wrote these edits, and does not merge them.\n",
             code(policy)
         );
-        if self.uses.iter().any(|one| one.consumer.writes && one.consumer.state.is_left()) {
-            text += "\n**This code writes such tables.** Stop its jobs before you merge, and start them after the cut-over.\n";
+        if self.uses.iter().any(|one| one.consumer.writes && !one.consumer.has_moved()) {
+            text += "\n**This code writes such tables.** Stop its jobs before you merge, and start them after the cut-over. Until then, this is a draft.\n";
+        }
+        if let Some(coverage) = self.coverage {
+            text += &format!("\nThe engine could not run {} of the {} edits.\n", coverage.not_run, coverage.edits);
         }
         let of = |state: ConsumerState| self.uses.iter().filter(move |one| one.consumer.state == state);
         let edited: HashSet<_> = of(ConsumerState::NeedsEdit).map(|one| &one.consumer.table).collect();

@@ -5,14 +5,14 @@ use std::sync::Mutex;
 
 use itertools::Itertools;
 use serde::Serialize;
-use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel};
+use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, StatementResult};
 use skein_model::connection::LegacyEngine;
 use skein_model::hash::Hash256;
 use skein_protocol::consumers::TableMapping;
 
 use crate::aside::{self, AsideReason, SetAside};
 use crate::checks::marks::{self, FileCode};
-use crate::checks::verdict::Outcome;
+use crate::checks::verdict::{HELD_BY_OTHER, Outcome};
 use crate::code::{indentation, line_start};
 use crate::edit::{self, COMMENT, Edit, Nesting};
 use crate::jobs::Job;
@@ -22,9 +22,10 @@ use crate::model::Consultation;
 use crate::names::Tables;
 use crate::reader::{Mark, Reader, Reading, Repository, Unit, unchanged};
 use crate::repository::versions::{CommonSql, SPARK_SINCE};
-use crate::repository::{Engine, Files, Language, MODE_KEY, Question, Runner, Source, Variables, engine, versions};
+use crate::repository::{Engine, Files, Language, Question, Runner, Source, Variables, engine, versions};
 use crate::sql::Use;
-use crate::{Options, jobs, sharing, surroundings};
+use crate::verify::{Coverage, PolicyRule};
+use crate::{Options, jobs, results, sharing, surroundings};
 
 /// The stack of a thread: enough for the tree of the longest statement.
 const STACK_BYTES: usize = 512 << 20;
@@ -40,14 +41,23 @@ pub struct Finding {
     pub open: bool,
     /// Why its edit reached its level, and no higher one.
     pub evidence: Option<String>,
+    /// If its result differs, the policy's rules that explain all of the difference.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub causes: BTreeSet<PolicyRule>,
     /// How Skein knows that Spark or Hive runs it.
     pub engine: Option<String>,
     /// The question that holds its edit up.
     pub question: Option<Question>,
     /// Every edit that it needs, as far as Skein knows them.
     pub edits: Vec<String>,
-    /// The comment that settles it: a person's after checking it, or the one that `verify` has earned.
+    /// The doubts that a person's review can settle now.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub doubts: Vec<OpenDoubt>,
+    /// The comment that `verify` has earned for it.
     pub mark: Option<String>,
+    /// The doubt that arises if a rule makes its result differ, since it passes changed values on.
+    #[serde(skip)]
+    pub(crate) doubt_if_differs: Option<OpenDoubt>,
     /// The positions of its file and of its statement.
     #[serde(skip)]
     pub(crate) place: (usize, usize),
@@ -62,11 +72,29 @@ pub struct Finding {
     pub(crate) mark_to_earn: Option<String>,
 }
 
+/// A question about a use that its text does not answer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct OpenDoubt {
+    /// The doubt in words.
+    pub why: String,
+    /// The comment with which a person settles this doubt, and nothing else.
+    pub mark: String,
+}
+
 impl Finding {
+    /// Offers the review that accepts its difference, once a rule is known to be the cause.
+    pub(crate) fn offer_rule_review(&mut self) {
+        let is_by_rule = !self.causes.is_empty() || self.consumer.result == Some(StatementResult::ChangedByRule);
+        if is_by_rule && !self.consumer.accepts_rule {
+            self.doubts.extend(self.doubt_if_differs.take());
+        }
+    }
+
     /// Whether it has moved, and no verification has missed it in newer code.
     #[must_use]
     pub fn is_done(&self) -> bool {
-        self.consumer.state == ConsumerState::Moved && self.consumer.level != Some(ProofLevel::Parses)
+        let consumer = &self.consumer;
+        consumer.counted_as() == ConsumerState::Moved && consumer.level != Some(ProofLevel::Parses)
     }
 }
 
@@ -118,6 +146,9 @@ pub struct Scan {
     /// After a verification, the uses in the new code that are still open, were not compared, or have earned a mark.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub new_code: Vec<Finding>,
+    /// After a verification, how many of the edits it could not run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<Coverage>,
     #[serde(skip)]
     edits: BTreeMap<usize, Vec<Edit>>,
     /// The statements of each file, by its name.
@@ -173,9 +204,9 @@ impl Scan {
             |at: usize| u32::try_from(ends.partition_point(|end| *end < source.origin(at)) + 1).unwrap_or(u32::MAX);
         let file_code = FileCode::of(source);
         for (at, why, lacks_value) in reading.unread {
-            let fingerprint = file_code.unread_fingerprint(at, rules);
-            if !Mark::Checked.is_in(source, &fingerprint) {
-                let mark = Some(Mark::Checked.text(&fingerprint));
+            let mark = Mark::Checked.text(&file_code.unread_fingerprint(at, rules));
+            if !Mark::is_in(source, &mark) {
+                let mark = Some(mark);
                 self.unread.push(Unread { file: source.name.to_owned(), line: line(at), why, lacks_value, mark });
             }
         }
@@ -199,7 +230,7 @@ impl Scan {
             let runnable = sql.map(|sql| Runnable { sql, mode: unit.known_mode.clone(), findings });
             self.scripts.entry(source.name.to_owned()).or_default().extend(runnable);
             if unit.rewrite.is_held() {
-                unit.rewrite.edits = Vec::from_iter(comment(source, &unit));
+                unit.rewrite.edits = Vec::from_iter(comment(source, tables, &unit));
                 unit.rewrite.remote.clear();
             }
             for (file, edit) in unit.rewrite.edits.into_iter().map(|edit| (position, edit)).chain(unit.rewrite.remote) {
@@ -211,7 +242,7 @@ impl Scan {
     /// Whether no use is open, and everything is understood.
     #[must_use]
     pub fn is_clean(&self) -> bool {
-        self.unread.is_empty() && !self.uses.iter().any(|one| one.consumer.state.is_left())
+        self.unread.is_empty() && self.uses.iter().all(|one| one.consumer.has_moved())
     }
 
     /// The same files with the edits.
@@ -228,7 +259,7 @@ impl Scan {
     /// The number of uses in `state`.
     #[must_use]
     pub fn count(&self, state: ConsumerState) -> usize {
-        self.uses.iter().filter(|one| one.consumer.state == state).count()
+        self.uses.iter().filter(|one| one.consumer.counted_as() == state).count()
     }
 
     /// The questions, each with the number of uses that wait for its answer, the largest first.
@@ -254,8 +285,15 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
     let tables = reader.repository.tables(unit.runner());
     let outcome = Outcome::of(tables, found, unit);
     let needs_person = outcome.state == ConsumerState::NeedsPerson;
-    let mark = |mark: Mark| mark.text(&unit.fingerprint);
-    let is_verified = outcome.state == ConsumerState::Moved && unit.mark == Some(Mark::Verified);
+    // Mending a fault changes the statement, and so would end its marks.
+    let has_only_doubts = found.accepts_mark(tables) && found.faults.is_empty() && found.obstacles.is_empty();
+    let doubts = found.doubts.iter().filter(|_| has_only_doubts);
+    let doubts = doubts.map(|one| OpenDoubt { why: one.why.clone(), mark: marks::checked(unit, found, one) });
+    let awaits_run = has_only_doubts
+        && !found.doubts.is_empty()
+        && found.doubts.iter().all(|one| one.kind.is_verifiable(found.writes))
+        && (found.is_moved || found.changes.is_empty());
+    let is_verified = outcome.state == ConsumerState::Moved && unit.review.mark == Some(Mark::Verified);
     let (level, evidence) = unit.proof.clone().filter(|_| !needs_person).unzip();
     let finding = Finding {
         consumer: Consumer {
@@ -266,22 +304,30 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
             state: outcome.state,
             level: level.or(is_verified.then_some(ProofLevel::SameResult)),
             by_model: unit.by_model && !unit.rewrite.is_held(),
-            note: outcome.note(),
+            note: outcome.lines().join("; "),
+            statement: None,
+            result: None,
+            accepts_rule: unit.review.accepts_rule_effects,
         },
         open: found.is_open && needs_person,
         evidence,
+        causes: BTreeSet::new(),
         engine: unit.engine.as_ref().and_then(Engine::reason),
         question: unit.question.clone().filter(|_| needs_person),
         edits: outcome.edits,
-        mark: (needs_person && found.accepts_mark(tables)).then(|| mark(Mark::Checked)),
+        doubts: doubts.collect(),
+        mark: None,
+        doubt_if_differs: unit.review.if_differs.clone().map(|(why, mark)| OpenDoubt { why, mark }),
         place: (reader.file, unit.range.start),
         fingerprint: unit.fingerprint.clone(),
         names_new_table: found.is_moved,
-        mark_to_earn: (needs_person && found.is_moved && found.faults.is_empty()).then(|| mark(Mark::Verified)),
+        mark_to_earn: unit.review.to_earn.clone().filter(|_| awaits_run),
     };
+    let code = unit.sql.as_ref().map(|_| &source.text[unit.range.clone()]);
     let of_table = |table: &TableMapping| {
         let mut finding = finding.clone();
         finding.consumer.table = table.old.clone();
+        finding.consumer.statement = code.map(|code| results::statement_digest(&table.old, code));
         finding
     };
     found.meant(tables).map(of_table).collect()
@@ -317,7 +363,7 @@ impl<'a, 'm> Analysis<'a, 'm> {
             hive: tables.on(LegacyEngine::Hive, placeholders),
             common_sql: CommonSql::of_files(files),
             programs_set_mode: files.iter().any(host::sets_mode),
-            names_mode: files.iter().any(|file| file.language != Language::Prose && file.text.contains(MODE_KEY)),
+            names_mode: files.iter().any(|file| file.language != Language::Prose && host::names_mode(file)),
             read_label_keys: surroundings::read_label_keys(files),
         };
         let (graphs, mut unread) = dbt::graphs(files);
@@ -434,18 +480,24 @@ fn hold_together(repository: &Repository<'_, '_>, jobs: &[Job], readings: &mut [
     }
 }
 
-/// The comment that tells why a unit is left as it is, unless it has one.
-fn comment(source: &Source<'_>, unit: &Unit<'_>) -> Option<Edit> {
+/// The comment with every reason, doubt and edit of a unit that is left as it is, unless it has one.
+fn comment(source: &Source<'_>, tables: &Tables<'_>, unit: &Unit<'_>) -> Option<Edit> {
     // The code may be another database's, and an answer would leave the comment behind.
     if unit.question.is_some() {
         return None;
     }
     let text = &*source.text;
-    let (at, why) = (unit.anchor?, unit.rewrite.uses.iter().flat_map(|one| &one.obstacles).next()?);
+    let at = unit.anchor?;
     let above = text[..line_start(text, at)].lines().next_back().unwrap_or_default();
     let mark = source.cell_at(at).language.comment_mark();
-    // Shells of engines split at semicolons, and fill variables, in comments too.
-    let why: String = why.replace(';', ",").chars().filter(|c| !c.is_control() && !"${}%\\".contains(*c)).collect();
-    (!above.contains(COMMENT))
-        .then(|| Edit::insert(at, Nesting::BeginsLine, format!("{mark} {COMMENT} {why}\n{}", indentation(text, at))))
+    let outcomes = unit.rewrite.uses.iter().map(|one| Outcome::of(tables, one, unit));
+    let lines = outcomes.filter(|one| one.state >= ConsumerState::NeedsEdit).flat_map(|one| one.lines());
+    let mut comment = String::new();
+    for line in lines.filter(|line| line != HELD_BY_OTHER).unique() {
+        // Shells of engines split at semicolons, and fill variables, in comments too.
+        let line: String =
+            line.replace(';', ",").chars().filter(|c| !c.is_control() && !"${}%\\".contains(*c)).collect();
+        comment += &format!("{mark} {COMMENT} {line}\n{}", indentation(text, at));
+    }
+    (!above.contains(COMMENT)).then(|| Edit::insert(at, Nesting::BeginsLine, comment))
 }

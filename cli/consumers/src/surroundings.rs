@@ -60,6 +60,10 @@ pub(crate) fn open_uses<'m>(reader: Reader<'_, 'm>, range: &Range<usize>, only_r
         (Named::Moved(table), false) if names_changed_column(table, &reader.source().text) => {
             "it reads the new table in code that no rule can check, and may compute with a column whose values the policy changes"
         }
+        // Its doubt is that of every reader of such a table.
+        (Named::Moved(table), false) if sql::rules::missing_rows(table).is_some() => {
+            return Vec::from_iter(Use::new(named, range.clone(), false));
+        }
         (Named::Other, _) | (Named::Moved(_) | Named::PerhapsMoved(_), false) => return Vec::new(),
         (Named::PerhapsMoved(_), true) if is_bare_word => {
             "it has the new table's name, and no rule can check what it means: if it is no use, mark its line with skein:ignore"

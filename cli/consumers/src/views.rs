@@ -1,11 +1,11 @@
 //! A view is a consumer too: its query is rewritten, verified, and created over the new tables after the views that it reads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use itertools::Itertools;
 use serde::Serialize;
-use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, ScannedRepository, view_file};
+use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, ScannedRepository, StatementResult, view_file};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_protocol::consumers::{ColumnFate, Mapping, TableMapping, ViewMapping};
@@ -14,7 +14,7 @@ use crate::Options;
 use crate::edit::{Edit, applied_to_text};
 use crate::names::{MOVED_MARK, Tables, lost_columns, old_shape, quoted, quoted_table};
 use crate::sql::{self, Session};
-use crate::verify::{Verifier, baseline, compare};
+use crate::verify::{PolicyRule, Sessions, Verdict, Verifier, before_cutover, compare, control};
 
 const OF_TRINO: &str = "it is a view of Trino or Athena: create it again there, over the new tables";
 
@@ -28,6 +28,9 @@ pub struct NewView {
     pub statement: Option<String>,
     /// How far its query is proved.
     pub level: Option<ProofLevel>,
+    /// If its result differs, the policy's rules that explain all of the difference.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub causes: BTreeSet<PolicyRule>,
     /// Whether the engine has created it.
     pub is_created: bool,
     /// The evidence, or what is in its way.
@@ -46,6 +49,9 @@ impl NewView {
         };
         self.reads.iter().map(move |table| Consumer {
             level: self.level,
+            result: (!self.causes.is_empty()).then_some(StatementResult::ChangedByRule),
+            // Creating the view accepts that it shows what the policy publishes.
+            accepts_rule: self.is_created,
             ..use_by_view(&self.view, table, state, self.note.clone())
         })
     }
@@ -94,29 +100,32 @@ pub fn migrate(options: &Options, verifier: Option<&Verifier<'_>>, creates: bool
         let verb = if tables.keeps_name(&table) { "CREATE OR REPLACE VIEW" } else { "CREATE VIEW IF NOT EXISTS" };
         let statement =
             query.as_ref().ok().map(|query| format!("{verb} {}{columns} AS\n{query}", tables.new_name(&table)));
-        let mut new = NewView { view: view.old.clone(), statement, level: None, is_created: false, note, reads };
+        let mut new = NewView {
+            view: view.old.clone(),
+            statement,
+            level: None,
+            causes: BTreeSet::new(),
+            is_created: false,
+            note,
+            reads,
+        };
         if let (Some(sessions), Some(statement), Ok(query)) = (&mut sessions, new.statement.clone(), &query) {
-            // The views that it reads have their own proofs, so both sides read the old ones.
-            let old = qualified(&tables, view).and_then(|old| {
-                let changed = sql::alone(&tables, (&old, &Session::default()), |site, statement| {
-                    baseline(&site.rewrite(statement).uses)
-                })?;
-                Ok([applied_to_text(&old, &changed), sql::rewritten(&tables, &old, &Session::default())?.0])
-            });
-            let (level, note) =
-                old.map_or_else(|why| Ok((ProofLevel::Parses, why)), |[old, new]| compare(sessions, [&old, &new]))?;
-            (new.level, new.note) = (Some(level), note);
-            new.statement.take_if(|_| level == ProofLevel::Differs);
-            if creates && level >= ProofLevel::Binds {
+            let (verdict, causes) = verify(&tables, sessions, view)?;
+            let (level, note) = verdict.explained(&causes);
+            // A view shows the rows and values that the policy publishes, so a difference that its rules cause is no obstacle.
+            let is_usable = level >= ProofLevel::Binds || !causes.is_empty();
+            new.statement.take_if(|_| level == ProofLevel::Differs && !is_usable);
+            new = NewView { level: Some(level), note, causes, ..new };
+            if creates && is_usable {
                 // A view of that name may have been there before.
                 let mut failure = sessions.sides[1].run(&statement, false)?.err();
                 if failure.is_none() {
                     let names = if columns.is_empty() { String::new() } else { format!("AS wanted{columns}") };
                     let wanted = format!("SELECT * FROM ({query}) {names}");
                     let found = format!("SELECT * FROM {}", tables.new_name(&table));
-                    let (level, why) = compare(sessions, [&wanted, &found])?;
-                    failure =
-                        (level == ProofLevel::Differs).then(|| format!("a view of its name gives other rows: {why}"));
+                    if let Verdict::Differs(how) = compare(sessions, [&wanted, &found])? {
+                        failure = Some(format!("a view of its name gives other rows: {how}"));
+                    }
                 }
                 new.is_created = failure.is_none();
                 new.note.extend(failure.map(|why| format!("; it is not created: {why}")));
@@ -124,6 +133,62 @@ pub fn migrate(options: &Options, verifier: Option<&Verifier<'_>>, creates: bool
         }
         done.push(new);
     }
+}
+
+/// The queries that verify a view. The views that it reads have their own proofs, so all of them read the old ones.
+struct Queries {
+    old: String,
+    new: String,
+    /// The new one, with the names that its tables have until the cut-over.
+    published: String,
+    control: String,
+    /// The rules that can reach its result.
+    rules: BTreeSet<PolicyRule>,
+    /// A query that binds if the new tables have those names.
+    probe: String,
+}
+
+impl Queries {
+    fn of(tables: &Tables<'_>, view: &ViewMapping) -> Result<Self, String> {
+        let session = Session::default();
+        let old = qualified(tables, view)?;
+        let (new, rewrite) = sql::rewritten(tables, &old, &session)?;
+        let (edits, rules) = sql::alone(tables, (&old, &session), |site, query| control(site, query, &rewrite.uses))?;
+        let renames =
+            sql::alone(tables, (&new, &session), |site, query| before_cutover(tables, &site.rewrite(query).uses))?;
+        let probes =
+            rewrite.uses.iter().map(|one| format!(" UNION ALL SELECT 1 FROM {}", tables.published_name(one.table)));
+        Ok(Self {
+            published: applied_to_text(&new, &renames),
+            control: applied_to_text(&old, &edits),
+            probe: format!("SELECT * FROM (SELECT 1{}) AS probe LIMIT 0", probes.format("")),
+            old,
+            new,
+            rules,
+        })
+    }
+}
+
+/// Compares a view's results on the old tables and on the new ones, and gives the rules that cause a difference.
+fn verify(tables: &Tables<'_>, sessions: &mut Sessions, view: &ViewMapping) -> Result<(Verdict, BTreeSet<PolicyRule>)> {
+    let Queries { old, new, published, control, rules, probe } = match Queries::of(tables, view) {
+        Ok(queries) => queries,
+        Err(why) => return Ok((Verdict::Parses(why), BTreeSet::new())),
+    };
+    if tables.keeps_names() && sessions.sides[1].run(&probe, false)?.is_err() {
+        let verdict = match compare(sessions, [&old, &new])? {
+            Verdict::SameResult(_) => {
+                Verdict::Binds("both read the tables that have the names now, which proves nothing".to_owned())
+            }
+            verdict => verdict,
+        };
+        return Ok((verdict, BTreeSet::new()));
+    }
+    let verdict = compare(sessions, [&old, &published])?;
+    let is_explained = matches!(verdict, Verdict::Differs(_))
+        && !rules.is_empty()
+        && compare(sessions, [&control, &published])?.is_equal();
+    Ok((verdict, if is_explained { rules } else { BTreeSet::new() }))
 }
 
 /// The uses of the policy's tables by all views of the source, as they are now.
@@ -303,14 +368,5 @@ pub fn bridges(options: &Options) -> Vec<String> {
 }
 
 fn use_by_view(view: &TableName, table: &TableName, state: ConsumerState, note: String) -> Consumer {
-    Consumer {
-        table: table.clone(),
-        file: view_file(view),
-        line: 1,
-        writes: false,
-        state,
-        level: None,
-        by_model: false,
-        note,
-    }
+    Consumer { note, ..Consumer::new(table.clone(), view_file(view), state) }
 }

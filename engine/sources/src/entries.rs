@@ -15,7 +15,7 @@ impl Source {
     pub fn entries(&self, tables: &[TableName]) -> Result<Vec<EntryFacts>, Failure> {
         let Self::Hive(source) = self else { return Ok(vec![EntryFacts::default(); tables.len()]) };
         match &source.origin {
-            Origin::Files { .. } => Ok(vec![EntryFacts { is_external: None, has_grants: Some(false) }; tables.len()]),
+            Origin::Files { .. } => Ok(vec![EntryFacts { can_rename: None, has_grants: Some(false) }; tables.len()]),
             Origin::Metastore(metastore) => metastore.entries(tables),
         }
     }

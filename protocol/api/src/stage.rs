@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
-use skein_ledger::consumers::VIEWS_REPOSITORY;
+use skein_ledger::consumers::{UseStanding, VIEWS_REPOSITORY};
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{PolicyName, TableName};
@@ -71,6 +71,7 @@ pub struct PolicyScans<'a> {
 pub(crate) struct UnmovedUses {
     pub(crate) has_writers: bool,
     pub(crate) has_readers: bool,
+    pub(crate) has_differences: bool,
 }
 
 impl<'a> PolicyScans<'a> {
@@ -99,6 +100,13 @@ impl<'a> PolicyScans<'a> {
         self.stage(migration) >= Some(TableStage::ConsumersMoved) && self.show_no_use_of(migration)
     }
 
+    /// Whether the scans show code that still writes the source of a published table which Skein looks after.
+    #[must_use]
+    pub fn has_unmoved_writers(&self, table: &Migration) -> bool {
+        let is_included = table.left_out().is_none() || table.is_handed_over();
+        table.is_published() && is_included && !table.has_retired_source() && self.unmoved(table).has_writers
+    }
+
     fn show_no_use_of(&self, migration: &Migration) -> bool {
         self.cover(migration) && self.unmoved(migration) == UnmovedUses::default()
     }
@@ -114,15 +122,20 @@ impl<'a> PolicyScans<'a> {
         let all = self.unmoved.get_or_init(|| {
             let mut all: BTreeMap<&TableName, UnmovedUses> = BTreeMap::new();
             let consumers = self.state.repositories(self.policy).flat_map(|one| &one.scan.consumers);
-            for consumer in consumers.filter(|consumer| consumer.state.is_left()) {
+            for consumer in consumers.filter(|consumer| !consumer.has_moved()) {
                 let uses = all.entry(&consumer.table).or_default();
                 uses.has_writers |= consumer.writes;
                 uses.has_readers |= !consumer.writes;
+                uses.has_differences |= consumer.standing() == UseStanding::Differs;
             }
             all
         });
         let own = || migration.datasets().filter_map(|table| all.get(table));
-        UnmovedUses { has_writers: own().any(|uses| uses.has_writers), has_readers: own().any(|uses| uses.has_readers) }
+        UnmovedUses {
+            has_writers: own().any(|uses| uses.has_writers),
+            has_readers: own().any(|uses| uses.has_readers),
+            has_differences: own().any(|uses| uses.has_differences),
+        }
     }
 }
 

@@ -50,7 +50,7 @@ fn the_plugins_types_are_the_generated_ones() {
     }
     read!(
         ActionAnswer ApplyAnswer ApprovalRow ConnectionRow CutoverView EditConflict EventPage Facets FleetBottleneck MigrationDetail MigrationLog Milestones PlanTotals
-        Anomalies PlannedDataset PolicyDetail PolicyRow PortalRow Preview ProposalDetail Report Retirement RollbackPreview RoundRow RowsPreview SourceTable Status Summary VerificationReport WhoAmI
+        Anomalies PlannedDataset PolicyDetail PolicyRow PortalRow Preview ProposalDetail Report Retirement RevertView RollbackPreview RoundRow RowsPreview SourceTable Status Summary VerificationReport WhoAmI
     );
     generator.subschema_for::<skein_protocol::programme::ProgrammeOverview>();
     generator.subschema_for::<skein_protocol::usage::TableUsage>();

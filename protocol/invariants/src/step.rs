@@ -225,6 +225,7 @@ pub(super) fn fences(entry: &Entry) -> Vec<Fence> {
         | Entry::Scaled(_)
         | Entry::SyncRequested { .. }
         | Entry::TaskRequested { .. }
+        | Entry::RevertRequested { .. }
         | Entry::CutoverRequested { .. }
         | Entry::CutoverDecided { .. }
         | Entry::CutoverAdvanced { .. }
@@ -241,6 +242,7 @@ pub(super) fn named(entry: &Entry) -> Vec<MigrationId> {
         Entry::Requested { migrations, .. }
         | Entry::SyncRequested { migrations }
         | Entry::TaskRequested { migrations, .. }
+        | Entry::RevertRequested { migrations, .. }
         | Entry::CutoverRequested { migrations, .. }
         | Entry::CutoverDecided { migrations, .. }
         | Entry::CutoverAdvanced { migrations, .. } => migrations.clone(),

@@ -13,8 +13,8 @@ use skein_model::source::ViewDefinition;
 
 /// Most characters of a name, path, URL or note.
 pub const MAX_TEXT_CHARS: usize = 300;
-/// How many writers a refusal names.
-const NAMED_WRITERS: usize = 10;
+/// How many places or repositories a refusal names.
+pub const NAMED_PLACES: usize = 10;
 
 /// The name under which the source's views are recorded, as if they were a repository.
 pub const VIEWS_REPOSITORY: &str = "views of the source";
@@ -53,6 +53,32 @@ pub enum ProofLevel {
     SameResult,
 }
 
+/// The outcome of a comparison of a statement's old and new results.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub enum StatementResult {
+    /// They are the same.
+    Same,
+    /// They differ, and only because of a rule of the policy.
+    ChangedByRule,
+    /// They differ.
+    Differs,
+}
+
+/// Results by the [digest](Consumer::statement) of their statement.
+pub type StatementResults = BTreeMap<Hash256, StatementResult>;
+
+/// Whether a use has moved.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum UseStanding {
+    /// It is right for the new table, or works unchanged.
+    Moved,
+    /// It needs an edit or a review.
+    Open,
+    /// It was shown to give another result. No option of a cut-over waives that.
+    Differs,
+}
+
 named_enum! {
     /// The state of a pull request.
     pub enum PullState {
@@ -75,12 +101,6 @@ impl ConsumerState {
             Self::NeedsEdit => "needs an edit",
             Self::NeedsPerson => "needs a person",
         }
-    }
-
-    /// Whether the code would go on using the old table.
-    #[must_use]
-    pub fn is_left(self) -> bool {
-        self >= Self::NeedsEdit
     }
 }
 
@@ -117,6 +137,89 @@ pub struct Consumer {
     pub by_model: bool,
     /// What the edit does, or what a person must do.
     pub note: String,
+    /// A digest of the table and the statement's text, by which a result outlasts scans. Null for code that no engine can run.
+    #[serde(default)]
+    pub statement: Option<Hash256>,
+    /// The statement's last recorded result.
+    #[serde(default)]
+    pub result: Option<StatementResult>,
+    /// Whether a review accepts that a rule of the policy changes its result.
+    #[serde(default)]
+    pub accepts_rule: bool,
+}
+
+impl Consumer {
+    /// A reader on the first line of `file`, of which nothing more is known.
+    #[must_use]
+    pub fn new(table: TableName, file: String, state: ConsumerState) -> Self {
+        Self {
+            table,
+            file,
+            line: 1,
+            writes: false,
+            state,
+            level: None,
+            by_model: false,
+            note: String::new(),
+            statement: None,
+            result: None,
+            accepts_rule: false,
+        }
+    }
+
+    /// Decides from the scan, the verification and the review. Scans, pull requests and cut-overs all ask here.
+    #[must_use]
+    pub fn standing(&self) -> UseStanding {
+        let is_accepted = self.accepts_rule && self.result == Some(StatementResult::ChangedByRule);
+        match self.state {
+            _ if self.level == Some(ProofLevel::Differs) && !is_accepted => UseStanding::Differs,
+            ConsumerState::NeedsEdit | ConsumerState::NeedsPerson => UseStanding::Open,
+            ConsumerState::Moved | ConsumerState::Fine => UseStanding::Moved,
+        }
+    }
+
+    /// Whether nothing is left to do for it.
+    #[must_use]
+    pub fn has_moved(&self) -> bool {
+        self.standing() == UseStanding::Moved
+    }
+
+    /// The state under which it is counted. Only a person can end a difference.
+    #[must_use]
+    pub fn counted_as(&self) -> ConsumerState {
+        if self.standing() == UseStanding::Differs { ConsumerState::NeedsPerson } else { self.state }
+    }
+
+    /// Its standing in words.
+    #[must_use]
+    pub fn label(&self) -> &'static str {
+        if self.standing() == UseStanding::Differs { "gives another result" } else { self.state.name() }
+    }
+
+    /// Takes the result of its statement, if `results` has one.
+    pub fn take_result(&mut self, results: &StatementResults) {
+        let Some(result) = self.statement.and_then(|statement| results.get(&statement)) else { return };
+        self.level = Some(if *result == StatementResult::Same { ProofLevel::SameResult } else { ProofLevel::Differs });
+        self.result = Some(*result);
+    }
+}
+
+/// The git commit that a scan has read.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ScannedCommit {
+    /// Its id.
+    pub id: String,
+    /// The id of its tree. A merge or a squash that adds nothing has the same.
+    pub tree: String,
+    /// The branch that was checked out.
+    pub branch: Option<String>,
+    /// The repository's URL, without credentials.
+    pub remote: Option<String>,
+    /// The newest heads of branches that it contains.
+    pub contains: Vec<String>,
+    /// Whether the scanned files had uncommitted changes.
+    pub has_changes: bool,
 }
 
 /// A pull request with the edits of one repository.
@@ -139,19 +242,25 @@ pub struct RepositoryScan {
     pub unread_files: u32,
     /// Its pull request.
     pub pull_request: Option<PullRequest>,
+    /// Null if the files are not those of one git repository.
+    #[serde(default)]
+    pub commit: Option<ScannedCommit>,
 }
 
-/// Records the scan of a repository in the place of its last one.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+/// Records the scan of a repository in the place of its last one, or the results of a verification, or both.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ConsumersReport {
-    /// The repository's name.
+    /// The repository's name; empty if there are only results.
     pub repository: String,
     /// What was found; null forgets the repository.
     pub scan: Option<RepositoryScan>,
     /// In a scan of the source's views, the fingerprint of each view's definition.
     #[serde(default)]
     pub views: BTreeMap<TableName, Hash256>,
+    /// Results of a verification. They hold for these statements in every scan of the policy, also in later ones.
+    #[serde(default)]
+    pub results: StatementResults,
 }
 
 /// The last scan of a repository.
@@ -183,5 +292,5 @@ pub const MOVE_WRITERS: &str = "put the edits of `skein consumers rewrite` on a 
 /// The first few of `writers` in a sentence.
 #[must_use]
 pub fn writers_in_words(writers: &[String]) -> String {
-    format!("writers have not moved: {}", NameList::first(NAMED_WRITERS, writers))
+    format!("writers have not moved: {}", NameList::first(NAMED_PLACES, writers))
 }

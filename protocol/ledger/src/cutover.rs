@@ -1,6 +1,6 @@
 //! A cut-over as the ledger keeps it: tables of one policy that are handed over together.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -39,6 +39,10 @@ pub enum CutoverStep {
     Reverted,
     /// It was done, and has since been reverted for some of its tables.
     PartlyReverted,
+    /// Its tables are being reverted, and the writers must stay stopped.
+    Revert,
+    /// Its tables are back, and the command moves the writers to the sources.
+    SwitchBack,
 }
 
 impl CutoverStep {
@@ -46,6 +50,12 @@ impl CutoverStep {
     #[must_use]
     pub fn is_end(self) -> bool {
         matches!(self, Self::Done | Self::Aborted | Self::Reverted | Self::PartlyReverted)
+    }
+
+    /// Whether a revert is under way.
+    #[must_use]
+    pub fn is_reverting(self) -> bool {
+        matches!(self, Self::Revert | Self::SwitchBack)
     }
 
     /// Whether the writers wait for the rounds of this step.
@@ -71,6 +81,8 @@ impl CutoverStep {
             Self::Aborted => "aborted",
             Self::Reverted => "reverted",
             Self::PartlyReverted => "partly reverted",
+            Self::Revert => "revert",
+            Self::SwitchBack => "move the writers back",
         }
     }
 }
@@ -78,6 +90,7 @@ impl CutoverStep {
 /// The policy's rules when a cut-over was requested. They hold until its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[allow(clippy::struct_excessive_bools, reason = "independent settings")]
 pub struct CutoverSettings {
     /// Approvals that it needs.
     pub approvals: u8,
@@ -96,6 +109,9 @@ pub struct CutoverSettings {
     /// The hash of the window of partitions that its requester has accepted.
     #[serde(default)]
     pub accepted_window: Option<Hash256>,
+    /// Whether the writers must still count as moved at the confirmation, because its requester has not ignored them.
+    #[serde(default)]
+    pub checks_writers: bool,
 }
 
 impl CutoverSettings {
@@ -111,6 +127,7 @@ impl CutoverSettings {
             timeout_millis: rules.timeout.millis(),
             probation_millis: rules.probation.millis(),
             accepted_window: None,
+            checks_writers: true,
         }
     }
 
@@ -148,7 +165,7 @@ pub struct Cutover {
     pub requested_by: String,
     /// Who approved it.
     pub approved_by: Vec<String>,
-    /// Where it is. Reverts do not change it, so views show [`Cutover::shown_step`].
+    /// Where it is. It is `Done` again after a revert, so views show [`Cutover::shown_step`].
     pub step: CutoverStep,
     /// Counts its steps. An entry that was decided at an earlier one is refused.
     pub turn: u64,
@@ -160,6 +177,8 @@ pub struct Cutover {
     pub rounds: u64,
     /// Why it was given up, why it went back to the last round, or why its command fails.
     pub problem: Option<Problem>,
+    /// While it is reverted: the tables that go back together. Some may be those of other cut-overs.
+    pub reverting: BTreeSet<MigrationId>,
 }
 
 impl Cutover {
@@ -197,6 +216,7 @@ impl Cutover {
             stopped_at: None,
             rounds: 0,
             problem: None,
+            reverting: BTreeSet::new(),
         }
     }
 
@@ -209,6 +229,9 @@ impl Cutover {
     /// How long the writers have waited at `now`, or did in all.
     #[must_use]
     pub fn waited_millis(&self, now: u64) -> Option<u64> {
+        if self.step.is_reverting() {
+            return None;
+        }
         Some(if self.step.is_end() { self.since() } else { now }.saturating_sub(self.stopped_at?))
     }
 

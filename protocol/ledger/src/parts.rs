@@ -197,6 +197,26 @@ pub struct RulesApproval {
     pub are_new: bool,
     /// A change of the source that a person must approve, whatever the policy requires.
     pub question: Option<String>,
+    /// Present if the question is about the rows that the finished batches remove.
+    #[serde(default)]
+    pub removal: Option<RemovalBound>,
+}
+
+/// The most that an approved run may remove if it is planned again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RemovalBound {
+    /// Hash of the round's number and of the data files that leave the table.
+    pub files: Hash256,
+    /// The rows of those files that are not written again.
+    pub rows: u64,
+}
+
+impl RemovalBound {
+    /// Whether `other` replaces the same files, and loses no more of their rows.
+    #[must_use]
+    pub fn covers(self, other: Self) -> bool {
+        self.files == other.files && other.rows <= self.rows
+    }
 }
 
 /// Work that is not a batch.

@@ -106,7 +106,7 @@ pub fn saving(plan: &Plan, inspection: &Inspection) -> u64 {
 /// Makes a plan that copies into one that adopts.
 pub(super) fn adopt(plan: &mut Plan, inspection: &Inspection) -> Result<(), Problem> {
     if let Some(why) = obstacle(plan, inspection) {
-        let next = "choose the strategy auto for it, which copies; a managed table can be made external first";
+        let next = "choose the strategy auto for it, which copies";
         return Err(Problem::new(Code::RuleInapplicable, "strategy adopt", why, next));
     }
     let (saved, reasons) = (saving(plan, inspection), copied(&plan.source.files, inspection));

@@ -102,6 +102,8 @@ impl Format {
     pub const PROTECTED_SOURCES: Self = Self(11);
     /// A new mask reaches the published tables of its policy without a sync.
     pub const LATE_MASKS: Self = Self(11);
+    /// A node's return wakes the tables that wait for it.
+    pub const WAKING: Self = Self(11);
 }
 
 impl Format {

@@ -9,6 +9,7 @@ mod asking;
 mod company;
 mod company_every;
 mod rejoin;
+mod revert;
 mod scenario;
 mod site;
 mod table;
@@ -31,7 +32,7 @@ use trial::{CatalogFault, Outcome, Trial};
 use trip::Point;
 
 /// Unless all are asked for, one in so many disk operations is tried together with a fault of the catalog; without a
-/// fault, all are.
+/// fault, all are, except in the long trials of reverts.
 const STRIDE: u64 = 9;
 /// The seed of the process: trials have their own, which follow from their names.
 const SEED: u64 = 1;
@@ -59,6 +60,9 @@ pub struct Arguments {
     /// its trace.
     #[arg(long)]
     pub only: Option<String>,
+    /// Tries the points of one part alone, as in `revert`.
+    #[arg(long, conflicts_with_all = ["fleet", "voters", "only"])]
+    pub part: Option<String>,
     /// Does not show them.
     #[arg(long, requires = "only")]
     pub brief: bool,
@@ -105,7 +109,10 @@ pub fn main(arguments: &Arguments) -> Result<ExitCode> {
         return Ok(report(&tables, &failures));
     }
     let all = arguments.all;
-    let (table, failures) = shim::inside(SEED, move || every(all));
+    let mut parts = Scenario::ALL.to_vec();
+    parts.retain(|one| arguments.part.as_ref().is_none_or(|part| one.name() == part));
+    anyhow::ensure!(!parts.is_empty(), "--part names no part of the protocol");
+    let (table, failures) = shim::inside(SEED, move || every(&parts, all));
     Ok(report(&[(String::new(), table)], &failures))
 }
 
@@ -146,18 +153,22 @@ fn company(only: &str) -> Result<(Vec<String>, Vec<String>)> {
 }
 
 /// Tries all points, or a sample; the table, and what failed.
-fn every(all: bool) -> (Table, Vec<String>) {
+fn every(parts: &[Scenario], all: bool) -> (Table, Vec<String>) {
     let (mut table, mut failures) = (Table::default(), Vec::new());
-    for scenario in Scenario::ALL {
+    for &scenario in parts {
         for (number, fault) in (0_u64..).zip(CatalogFault::ALL) {
-            if fault != CatalogFault::None && matches!(scenario, Scenario::Accept | Scenario::Protect | Scenario::Purge)
-            {
+            let is_tried = match scenario {
+                Scenario::Accept | Scenario::Protect | Scenario::Purge | Scenario::Overtaken => false,
+                Scenario::Revert => all,
+                _ => true,
+            };
+            if fault != CatalogFault::None && !is_tried {
                 continue;
             }
             let calm = Trial { scenario, fault, point: None };
             let outcome = calm.run();
             failures.extend(told(&calm, &outcome));
-            let stride = if all || fault == CatalogFault::None { 1 } else { STRIDE };
+            let stride = if all || fault == CatalogFault::None && !scenario.reverts() { 1 } else { STRIDE };
             let disk = (1..=outcome.operations).filter(|k| k % stride == number % stride).map(Point::Disk);
             let calls = (0..outcome.calls.len()).flat_map(|n| [Point::Before(n), Point::After(n)]);
             for point in disk.chain(calls) {

@@ -26,6 +26,10 @@ pub(super) enum Scenario {
     Mask,
     /// From a new mask of a table that is rolled back, until its clear files are gone.
     Purge,
+    /// From the request to revert a cut-over of three tables, two of which were written, until all are back.
+    Revert,
+    /// The same, with a write after the request that needs a second consent.
+    Overtaken,
 }
 
 /// What a client does next.
@@ -46,7 +50,7 @@ pub(super) enum Next {
 }
 
 impl Scenario {
-    pub(super) const ALL: [Self; 8] = [
+    pub(super) const ALL: [Self; 10] = [
         Self::Publish,
         Self::Rollback,
         Self::Cancel,
@@ -55,6 +59,8 @@ impl Scenario {
         Self::Protect,
         Self::Mask,
         Self::Purge,
+        Self::Revert,
+        Self::Overtaken,
     ];
     /// Those that are also tried in a fleet.
     pub(super) const OF_COMMITS: [Self; 4] = [Self::Publish, Self::Rollback, Self::Cancel, Self::Again];
@@ -69,7 +75,14 @@ impl Scenario {
             Self::Protect => "protect",
             Self::Mask => "mask",
             Self::Purge => "purge",
+            Self::Revert => "revert",
+            Self::Overtaken => "overtaken",
         }
+    }
+
+    /// Whether `revert` has its client and its judge.
+    pub(super) fn reverts(self) -> bool {
+        matches!(self, Self::Revert | Self::Overtaken)
     }
 
     /// The call that arms the wire, where no request of a client does.
@@ -105,7 +118,13 @@ impl Scenario {
         let wanted: &[Phase] = match self {
             Self::Accept if !acknowledged => return Err("its loss was never asked about".to_owned()),
             Self::Protect if !acknowledged => return Err("the masking team was never asked".to_owned()),
-            Self::Publish | Self::Again | Self::Accept | Self::Protect | Self::Mask => &[Phase::Committed],
+            Self::Publish
+            | Self::Again
+            | Self::Accept
+            | Self::Protect
+            | Self::Mask
+            | Self::Revert
+            | Self::Overtaken => &[Phase::Committed],
             Self::Rollback | Self::Purge => &[Phase::RolledBack],
             Self::Cancel if acknowledged => &[Phase::Cancelled],
             // A request that nobody answered may have been lost.

@@ -7,17 +7,19 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use axum::body::{Body, to_bytes};
-use axum::http::Request;
+use axum::http::{Method, Request};
 use serde_json::{Value, json};
+use skein_ledger::access::tables::{ConnectionRules, CutoverRights};
 use skein_ledger::{Migration, Phase};
 use skein_node::{Node, NodeHandle};
 use skein_node_cluster::env::Env;
 use skein_node_runtime::config::Config;
 use skein_testing::memory::{MemoryHost, MemoryStorage};
-use skein_testing::scripted::{Call, Faulty, Hold, ScriptedPlane, VirtualClock, World, connections};
+use skein_testing::scripted::{Call, Faulty, Hold, LEGACY, ScriptedPlane, VirtualClock, World, connections};
 use tokio::time::{sleep, timeout};
 use tower::ServiceExt;
 
+use super::revert::Writes;
 use super::scenario::{Next, Scenario};
 use super::trial;
 use super::trip::Trip;
@@ -61,11 +63,12 @@ pub(super) struct Client<'a> {
     pub(super) hold: Option<Hold>,
     /// The action was acknowledged.
     pub(super) acknowledged: bool,
+    pub(super) writes: &'a mut Writes,
 }
 
 /// A running node.
-struct Site {
-    node: NodeHandle,
+pub(super) struct Site {
+    pub(super) node: NodeHandle,
     token: String,
     storage: MemoryStorage,
 }
@@ -76,11 +79,13 @@ pub(super) async fn live(host: &MemoryHost, wall: u64, client: &mut Client<'_>) 
     let plane = Faulty::new(ScriptedPlane::at(client.world.clone(), 0), 0).watched_by(Arc::new(client.trip.clone()));
     let env = Env { clock: Arc::new(VirtualClock::starting_at(wall)), ..host.env(Arc::new(plane)) };
     let clock = env.clock.clone();
-    let config = Config {
+    let mut config = Config {
         connections: connections(),
         tombstone_millis: u64::try_from(TOMBSTONE.as_millis()).expect("two minutes"),
         ..Config::for_tests()
     };
+    let cutover = Some(CutoverRights { rename: client.scenario.reverts(), ..CutoverRights::default() });
+    config.connection_rules.insert(LEGACY.into(), ConnectionRules { cutover, ..ConnectionRules::default() });
     let ended = match Node::start(config, env.clone()).await {
         Err(_) if host.storage.is_crashed() => Ended::Crashed,
         Err(error) => return Err(error.into()),
@@ -105,6 +110,13 @@ impl Site {
             if client.trip.is_armed() && !client.stormy {
                 client.stormy = true;
                 (client.storm)(client.world);
+            }
+            if client.scenario.reverts() {
+                if self.revert(client).await? {
+                    return Ok(Ended::Done(Phase::Committed));
+                }
+                sleep(LOOK).await;
+                continue;
             }
             if client.scenario == Scenario::Protect && self.protect(client).await? {
                 sleep(LOOK).await;
@@ -186,9 +198,18 @@ impl Site {
         self.post(path, body).await.map(|_| true)
     }
 
+    pub(super) async fn post(&self, path: &str, body: String) -> Result<Option<Value>> {
+        self.call(Method::POST, path, body).await
+    }
+
+    pub(super) async fn get(&self, path: &str) -> Result<Option<Value>> {
+        self.call(Method::GET, path, String::new()).await
+    }
+
     /// Makes a call; nothing when there is no answer, as from a machine without power.
-    async fn post(&self, path: &str, body: String) -> Result<Option<Value>> {
-        let request = Request::post(path).header("authorization", format!("Bearer {}", self.token));
+    async fn call(&self, method: Method, path: &str, body: String) -> Result<Option<Value>> {
+        let request =
+            Request::builder().method(method).uri(path).header("authorization", format!("Bearer {}", self.token));
         let request = request.body(Body::from(body))?;
         let ask = async {
             let Ok(response) = self.node.router().oneshot(request).await;

@@ -14,6 +14,7 @@ use skein_testing::memory::MemoryHost;
 use skein_testing::scripted::{Call, Effect, Fault, Recipe, World};
 use tokio::runtime::{Builder, RngSeed, Runtime};
 
+use super::revert::{self, Writes};
 use super::scenario::Scenario;
 use super::site::{Client, Ended, hold, live};
 use super::trip::{Point, Trip};
@@ -150,20 +151,26 @@ impl Trial {
     pub(super) fn run(&self) -> Outcome {
         let seed = seed_of(&self.to_string());
         let (host, world, table) = (MemoryHost::new(seed), World::new(seed), table());
-        world.add_partitioned(&table, &[vec![1, 2, 2, 5, 7], vec![10, 11, 11]], 2);
+        let recipe = recipe();
+        if self.scenario.reverts() {
+            revert::add_tables(&world);
+        } else {
+            world.add_partitioned(&table, &[vec![1, 2, 2, 5, 7], vec![10, 11, 11]], 2);
+            world.expect(&table, &table, recipe.clone());
+        }
         world.rows_per_file(2);
         if self.scenario == Scenario::Accept {
             world.misread(&table, &ColumnReading { shortened: 2, ..ColumnReading::default() });
         }
-        let recipe = recipe();
-        world.expect(&table, &table, recipe.clone());
         let trip = Trip::new(self.point, &host.storage, self.scenario.armed_by());
         let (mut failures, mut crashed) = (Vec::new(), false);
-        let ended = self.lives(seed, (&host, &world, &trip), &mut crashed);
+        let mut writes = Writes::default();
+        let ended = self.lives(seed, (&host, &world, &trip), &mut crashed, &mut writes);
         // What hung about all the time happens now: it must not make anything visible.
         world.deliver();
         match ended {
             Err(error) => failures.push(format!("{error:#}")),
+            Ok(_) if self.scenario.reverts() => failures.extend(revert::judge(self.scenario, &world, &writes)),
             Ok((phase, acknowledged)) => {
                 let recipe = if self.scenario == Scenario::Mask { masked_recipe() } else { recipe };
                 let must = world.transformed(&table, &recipe).expect("the table was added");
@@ -186,6 +193,7 @@ impl Trial {
         seed: u64,
         (host, world, trip): (&MemoryHost, &World, &Trip),
         crashed: &mut bool,
+        writes: &mut Writes,
     ) -> anyhow::Result<(skein_ledger::Phase, bool)> {
         let (policy, storm) = (policy(&recipe()), |world: &World| self.fault.strike(world, LATE));
         let mut client = Client {
@@ -197,6 +205,7 @@ impl Trial {
             stormy: false,
             hold: hold(self.scenario, world),
             acknowledged: false,
+            writes,
         };
         let mut wall = shim::dawn_millis();
         for start in 0..MOST_STARTS {

@@ -31,7 +31,7 @@ pub(super) fn question(name: &str, table: &Migration, state: &State) -> Option<Q
         "detach" => post("/v1/detach", json!({ "migrations": ids })),
         // The orders of a seed are fixed, so one that its table would refuse does something else.
         "revert" if !table.is_handed_over() => post("/v1/unfollow", json!({ "migrations": ids })),
-        "revert" => post("/v1/revert", json!({ "migrations": ids })),
+        "revert" => post("/v1/revert", json!({ "migrations": ids, "others": "revert" })),
         "abort" => decide(cutover?, CutoverDecision::Abort),
         _ => go_on(cutover?),
     }
@@ -67,7 +67,12 @@ pub(super) fn concern(table: &Migration, state: &State) -> Option<Question> {
     let (ids, is_idle) =
         (json!({ "migrations": [table.id] }), table.step() == Phase::Committed && table.task().is_none());
     let is_over = state.cutover_of(table).is_none_or(|cutover| cutover.step.is_end());
+    let revert_alone = || post("/v1/revert", json!({ "migrations": [table.id], "others": "stay" }));
+    let is_refused = |other: &Migration| other.revert_problem().is_some() && other.task().is_none();
+    let has_refused_tables = state.cutover_of(table).is_some_and(|cutover| cutover.migrations(state).any(is_refused));
     match table.handover() {
+        // The tables that were written during the revert stay cut over.
+        None if has_refused_tables && table.is_back() => revert_alone(),
         Some(handover) if handover.retired.is_some() => None,
         // Only a revert brings a removal over, so it follows if late changes are alerted again.
         Some(handover) if handover.late != 0 && is_over && table.task().is_none() => {
@@ -75,7 +80,7 @@ pub(super) fn concern(table: &Migration, state: &State) -> Option<Question> {
                 .history
                 .iter()
                 .any(|item| matches!(item.event(), Some(HistoryEvent::TaskRequested { task: TaskName::LateCopy, .. })));
-            post(if was_tried { "/v1/revert" } else { "/v1/late" }, ids)
+            if was_tried { revert_alone() } else { post("/v1/late", ids) }
         }
         None if table.left_out().is_some() && is_over => post("/v1/follow", ids),
         // A retirement lists the source too. The other tables depend on the watch over their probation.

@@ -234,7 +234,7 @@ impl<'a> Model<'a> {
         let definition =
             Definition { settings: Default::default(), identity: Identification::Known(Default::default()) };
         let items = ["legacy", "lake"].map(|name| (Shared::Connection(name.into()), definition.clone())).into();
-        self.fact(Entry::Declared(node, Box::new(Declaration { session, items })));
+        self.fact(Entry::Declared(node, Box::new(Declaration { session, items, host_bound: Default::default() })));
     }
 
     pub(super) fn fact(&mut self, entry: Entry) {

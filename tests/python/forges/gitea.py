@@ -40,7 +40,12 @@ def program() -> Path:
 def as_gitlab(pull: dict[str, Any]) -> dict[str, Any]:
     state = "merged" if pull["merged"] else {"open": "opened"}.get(pull["state"], "closed")
     return {"iid": pull["number"], "web_url": pull["html_url"], "description": pull["body"], "state": state,
-            "source_project_id": 1, "target_project_id": 1}
+            "title": re.sub("^WIP:", "Draft:", pull["title"]), "source_project_id": 1, "target_project_id": 1}
+
+
+def as_github(pull: dict[str, Any]) -> dict[str, Any]:
+    title = pull["title"].removeprefix("WIP: ")
+    return {**pull, "title": title, "node_id": json.dumps([pull["base"]["repo"]["full_name"], pull["number"], title])}
 
 
 class Front(BaseHTTPRequestHandler):
@@ -57,17 +62,28 @@ class Front(BaseHTTPRequestHandler):
             return self.end_headers()
         query, path = dict(parse_qsl(url.query)), self.path
         headers = {name: value for name, value in self.headers.items() if name.lower() != "content-length"}
+        sent = json.loads(body or b"{}") if url.path.startswith("/api/") else {}
+        mutation = None
+        if url.path == "/api/graphql":
+            (mutation,) = re.findall(r"(convertPullRequestToDraft|markPullRequestReadyForReview)\(input: \{ pullRequestId: \$id \}\)", sent["query"])
+            name, number, title = json.loads(sent["variables"]["id"])
+            path, method = f"/api/v1/repos/{name}/pulls/{number}", "PATCH"
+            body = json.dumps({"title": f"WIP: {title}" if mutation == "convertPullRequestToDraft" else title}).encode()
+        elif method == "POST" and url.path.startswith("/api/v3/") and sent.get("draft"):
+            body = json.dumps({**sent, "title": f"WIP: {sent['title']}"}).encode()
         gitlab = re.fullmatch(r"/api/v4/projects/([^/]+)/merge_requests(/\d+)?", url.path)
         if gitlab:
             names = {"source_branch": "head", "target_branch": "base", "title": "title", "description": "body"}
-            body = json.dumps({names[key]: value for key, value in json.loads(body or b"{}").items()}).encode()
+            body = json.dumps({names[key]: re.sub("^Draft:", "WIP:", value) for key, value in sent.items()}).encode()
             path, method = f"/api/v1/repos/{unquote(gitlab[1])}/pulls{gitlab[2] or ''}?state=all", {"PUT": "PATCH", "PATCH": "PUT"}.get(method, method)
         connection = HTTPConnection("127.0.0.1", PORT)
         connection.request(method, path.replace("/api/v3/", "/api/v1/"), body, headers)
         response = connection.getresponse()
         content = response.read()
-        if url.path.startswith("/api/") and response.status < 300:
-            found, shape = json.loads(content), as_gitlab if gitlab else dict
+        if mutation and response.status < 300:
+            content = json.dumps({"data": {mutation: {"pullRequest": {"isDraft": json.loads(content)["draft"]}}}}).encode()
+        elif url.path.startswith("/api/") and response.status < 300:
+            found, shape = json.loads(content), as_gitlab if gitlab else as_github
             branch = query.get("source_branch") or query.get("head", "").removeprefix("team:")
             content = json.dumps([shape(one) for one in found if one["head"]["label"] == branch] if method == "GET" else shape(found)).encode()
         self.send_response(response.status)

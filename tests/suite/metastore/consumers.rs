@@ -361,6 +361,30 @@ fn a_writer_is_not_proved_by_moving_it_to_a_new_file() {
 }
 
 #[test]
+fn a_reader_that_differs_blocks_the_cutover_until_it_is_corrected() {
+    let script = r#"
+        step() { "$@" >../differs.log 2>&1; printf '%s ' $?; }
+        scan() { step skein consumers scan . {policy} --report differs; }
+        dry_run() { step skein cutover shop.members --dry-run --ignore-writers; grep -cm1 'another result on' ../differs.log; }
+        echo 'SELECT age + 1 AS age FROM skein.shop_v2.members' >a.sql
+        scan
+        step skein consumers verify . --since HEAD {policy} {engine}
+        dry_run
+        echo 'SELECT 1' >unrelated.sql
+        scan
+        dry_run
+        echo 'SELECT age FROM skein.shop_v2.members' >a.sql
+        scan
+        dry_run
+        step skein consumers list --policy people --forget differs"#;
+    let told = SHOP.in_repository("people", ("a.sql", "SELECT age FROM shop.members"), script);
+    let lines: Vec<&str> = told.stdout.lines().collect();
+    assert_eq!(lines[..2], ["0 3 1 1", "2 1 1"], "{told:?}");
+    // Other tests share the warehouse, so only the difference must be gone.
+    assert!(lines[2].starts_with("0 ") && lines[2].ends_with(" 0"), "{told:?}");
+}
+
+#[test]
 fn a_deleted_writer_is_named_and_leaves_the_code_unproved() {
     for table in ["shop.plain", "skein.shop_v2.plain"] {
         let script = format!(

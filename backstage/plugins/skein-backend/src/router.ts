@@ -38,13 +38,13 @@ const FORWARDED: { method: 'get' | 'post'; path: RegExp; permission: BasicPermis
   { method: 'post', path: /^\/actions\/preview$/, permission: skeinReadPermission },
   {
     method: 'post',
-    path: /^\/(actions|sync|late|follow|unfollow|verify|revert|retire|detach)$/,
+    path: /^\/(actions|sync|late|follow|unfollow|verify|retire|detach)$/,
     permission: skeinOperatePermission,
   },
   { method: 'get', path: /^\/(fleet\/bottleneck|cutovers\/\d+)$/, permission: skeinReadPermission, slow: true },
   {
     method: 'post',
-    path: /^\/(cutovers|migrations\/[\da-f-]+\/(rollback|anomalies))$/,
+    path: /^\/(cutovers|revert|migrations\/[\da-f-]+\/(rollback|anomalies))$/,
     permission: skeinOperatePermission,
     slow: true,
   },

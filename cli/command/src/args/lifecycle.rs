@@ -25,10 +25,10 @@ pub(crate) struct VerifyArgs {
 pub(crate) struct CutoverArgs {
     #[command(flatten)]
     pub(crate) choice: Choice,
-    /// Show its steps and what is in its way, and begin nothing.
-    #[arg(long, group = "verb")]
+    /// Show its steps, or what a revert would give up, and what is in its way. Begin nothing.
+    #[arg(long, conflicts_with_all = ["approve", "confirm", "abort"])]
     pub(crate) dry_run: bool,
-    /// Go on although `skein consumers` found writers that have not moved, or without a scan if no job writes the tables.
+    /// Go on although `skein consumers` found writers that have not moved, or a scan is stale, or without a scan if no job writes the tables.
     #[arg(long)]
     pub(crate) ignore_writers: bool,
     /// Go on although the new tables have only the partitions in the policy's window (source.partitions).
@@ -49,9 +49,15 @@ pub(crate) struct CutoverArgs {
     /// Give the cut-over up. The writers go on with the old tables.
     #[arg(long, group = "verb")]
     pub(crate) abort: bool,
-    /// Undo the hand-over of tables that have no writes of their own.
+    /// Go back to the old tables, with all of these tables or with none.
     #[arg(long, group = "verb")]
     pub(crate) revert: bool,
+    /// With --revert: give up the writes that a dry run has shown with this code. They stay under a tag.
+    #[arg(long, value_name = "CODE", requires = "revert")]
+    pub(crate) give_up: Option<String>,
+    /// With --revert: go on although other tables of the same cut-over stay cut over.
+    #[arg(long, requires = "revert")]
+    pub(crate) split: bool,
     /// The reason, for the migration's history.
     #[arg(long, default_value = "")]
     pub(crate) reason: String,

@@ -138,6 +138,7 @@ pub(crate) fn verdict(status: &Status) -> String {
     let others = [
         (count(status, &[Phase::Quarantined, Phase::Paused]), "needs attention", "need attention"),
         (status.lacking_rows.into(), "lacks rows", "lack rows"),
+        (status.lacking_partitions.into(), "has lost partitions", "have lost partitions"),
         (status.held.into(), "has held partitions", "have held partitions"),
         (status.rows_removed_from_tables, "row removed by the last change", "rows removed by the last change"),
         (count(status, &[Phase::Approval]), "awaits approval", "await approval"),
@@ -161,7 +162,7 @@ pub(crate) fn print_verdict(status: &Status) -> Result<()> {
     if let Some(trouble) = &status.trouble {
         output::verdict(Tone::Bad, trouble)?;
     }
-    let tone = if status.lacking_rows > 0 || count(status, &[Phase::Quarantined]) > 0 {
+    let tone = if status.lacking_rows + status.lacking_partitions > 0 || count(status, &[Phase::Quarantined]) > 0 {
         Tone::Bad
     } else if status.held > 0
         || status.pending_versions + status.rejected_versions > 0

@@ -1,7 +1,8 @@
 //! The warnings that precede a command's result: dropped masks, and published tables under a changed policy.
 
 use skein_decisions::lifecycle::drift::{PublishedTable, RulesEffect};
-use skein_protocol::api::{MigrationRow, PlanDiff};
+use skein_model::problem::Code;
+use skein_protocol::api::{MigrationRow, MissingRows, PlanDiff};
 
 use crate::output;
 
@@ -67,9 +68,14 @@ pub(crate) fn of_row(row: &MigrationRow) -> String {
     row.warnings.iter().map(|warning| line(&format!("{}: {warning}", row.dataset))).collect()
 }
 
-/// A warning for each of these tables that lacks rows.
+/// A warning for each of these tables that lacks rows or has lost partitions.
 pub(crate) fn missing_rows(rows: &[MigrationRow]) -> String {
-    let warning = |row: &MigrationRow| Some(line(&format!("{}: {}", row.dataset, row.missing_rows()?.warning())));
+    let warning = |row: &MigrationRow| {
+        let lost = row.follow.as_ref().and_then(|follow| follow.handover.as_ref().and(follow.problem.as_ref()));
+        let lost = lost.filter(|_| row.problem == Some(Code::TargetModified)).map(|problem| problem.why.clone());
+        let why = row.missing_rows().map(MissingRows::warning).or(lost)?;
+        Some(line(&format!("{}: {why}", row.dataset)))
+    };
     rows.iter().filter_map(warning).collect()
 }
 

@@ -34,7 +34,7 @@ pub(super) fn cut_over(client: &Client, policy: &str) -> Result<()> {
     }
     cutover = await_rest(client, cutover)?;
     while let Some(decision) = cutover.waits_for {
-        let request = CutoverDecisionRequest { decision, reason: REASON.to_owned() };
+        let request = CutoverDecisionRequest::new(decision, REASON);
         cutover = await_rest(client, client.post(&format!("/v1/cutovers/{}/decision", cutover.number), &request)?)?;
     }
     if cutover.step != CutoverStep::Done {
@@ -51,10 +51,9 @@ fn request(client: &Client, policy: &str) -> Result<Option<CutoverView>> {
     let request = CutoverRequest {
         migrations: left.map(|row| row.id).take(WAVE_TABLES).collect(),
         dry_run: true,
-        ignore_writers: false,
-        accepted_window: None,
         skip_blocked: true,
         reason: REASON.to_owned(),
+        ..CutoverRequest::default()
     };
     if request.migrations.is_empty() || client.post::<CutoverView>("/v1/cutovers", &request)?.problem.is_some() {
         return Ok(None);

@@ -1,26 +1,45 @@
-//! Applies the marks that settle a statement which Skein cannot check from its text.
+//! Applies the marks that settle doubts. A person's mark names one doubt, and that of `verify` those that its run has answered.
 //!
-//! A mark has a fingerprint of the statement, of the mode, the `DELETE` and the temporary views that it relies on, and of its
-//! tables' rules. It stops counting when any of them changes.
+//! A mark has a fingerprint of its doubts, of the statement, of the mode, the `DELETE` and the temporary views that it relies on,
+//! and of its tables' rules. It stops counting when any of them changes.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use itertools::Itertools;
 use serde_json::json;
 use skein_model::hash::Hash256;
 use skein_protocol::consumers::TableMapping;
 
+use super::doubt::{Doubt, DoubtKind};
 use crate::code::line_start;
 use crate::mentions::is_word_char;
-use crate::names::MOVED_MARK;
+use crate::names::{MOVED_MARK, Tables, quoted};
 use crate::reader::{Mark, Reader, Reading, Unit};
 use crate::repository::Source;
-use crate::sql::{Use, rules};
+use crate::sql::{Use, early, rules};
 
 /// The comment above a statement that a model wrote.
 pub(crate) const BY_MODEL: &str = "skein: a model wrote this statement";
 const UNVERIFIED: &str =
     "a model wrote it, and no engine has verified it: run `skein consumers verify --since REVISION`";
+
+/// What the marks have made of a unit's doubts.
+#[derive(Debug, Default)]
+pub(crate) struct Review {
+    /// The code that marks vouch for.
+    code: String,
+    /// The catalog that the rules put before a writer's kept name. A review of the statement outlasts that edit.
+    catalog: String,
+    /// The kind of mark that has settled any. A person's goes first.
+    pub(crate) mark: Option<Mark>,
+    /// The mark that the same result on the engine earns.
+    pub(crate) to_earn: Option<String>,
+    /// Whether a person has accepted each change that the policy's rules make to its result.
+    pub(crate) accepts_rule_effects: bool,
+    /// The doubt about changed values that it only passes on, with its mark. It arises once a rule makes the results differ.
+    pub(crate) if_differs: Option<(String, String)>,
+}
 
 /// Layout and Skein's own comments do not count.
 fn digest(code: &str) -> Hash256 {
@@ -38,12 +57,41 @@ pub(crate) fn rules_digest<'a>(tables: impl IntoIterator<Item = &'a TableMapping
     Hash256::of(json!(rules).to_string().as_bytes())
 }
 
-/// The fingerprint of a unit that has this code.
-pub(crate) fn fingerprint(code: &str, unit: &Unit<'_>) -> String {
+/// The fingerprint of a unit that has this code. Only what it `writes` depends on its session.
+fn fingerprint(code: &str, unit: &Unit<'_>, writes: bool) -> String {
     let rules = rules_digest(unit.rewrite.uses.iter().map(|one| one.table));
-    let session = unit.rewrite.writes().then_some((&unit.known_mode, unit.has_outer_cause));
-    let deletion = unit.deletion_before.as_deref().map(digest);
-    Hash256::of(json!([digest(code), unit.view_digests, rules, session, deletion]).to_string().as_bytes()).short()
+    let session =
+        writes.then_some((&unit.known_mode, unit.has_outer_cause, unit.deletion_before.as_deref().map(digest)));
+    Hash256::of(json!([digest(code), unit.view_digests, rules, session]).to_string().as_bytes()).short()
+}
+
+/// The mark that settles exactly these doubts, as in `skein:checked cluster-mode-71f1f061f22d`.
+fn mark_for(mark: Mark, code: &str, unit: &Unit<'_>, doubts: &[(&Use<'_>, &Doubt)]) -> String {
+    let statement =
+        fingerprint(&code.replace(&unit.review.catalog, ""), unit, doubts.iter().any(|(found, _)| found.writes));
+    let keys: BTreeSet<_> = doubts
+        .iter()
+        .map(|(found, doubt)| (doubt.kind.name(), &found.table.old, found.writes, &doubt.subject))
+        .collect();
+    let names = keys.iter().map(|(name, ..)| name).dedup().join("-");
+    mark.text(&format!(
+        "{names}-{}",
+        Hash256::of(json!([mark.text(&names), statement, keys]).to_string().as_bytes()).short()
+    ))
+}
+
+/// The mark with which a person settles one doubt.
+pub(crate) fn checked(unit: &Unit<'_>, found: &Use<'_>, doubt: &Doubt) -> String {
+    mark_for(Mark::Checked, &unit.review.code, unit, &[(found, doubt)])
+}
+
+/// The mark for the doubts of `uses` that the same result answers, if they have any.
+pub(crate) fn verified(code: &str, unit: &Unit<'_>, uses: &[Use<'_>]) -> Option<String> {
+    let mut doubts = Vec::new();
+    for found in uses {
+        doubts.extend(found.doubts.iter().filter(|one| one.kind.is_verifiable(found.writes)).map(|one| (found, one)));
+    }
+    (!doubts.is_empty()).then(|| mark_for(Mark::Verified, code, unit, &doubts))
 }
 
 /// Gives the code that a mark vouches for where no parser knows the statement: its line, and the whole file around it.
@@ -81,7 +129,20 @@ fn add_views(text: &str, units: &mut [Unit<'_>]) {
     }
 }
 
-/// Adds the checks that hold for all languages, and then settles the units that have a mark.
+/// Adds the doubts that hold for all languages to a use whose code has its final form.
+pub(crate) fn add_doubts(found: &mut Use<'_>, by_model: bool) {
+    if found.gives_rows && found.is_moved {
+        found.doubts.extend(rules::filter_duty(found.table).map(|why| Doubt::new(DoubtKind::RowRule, why)));
+    }
+    if found.reads_rows {
+        found.doubts.extend(rules::missing_rows(found.table));
+    }
+    if by_model && found.is_moved {
+        found.doubt(DoubtKind::Model, UNVERIFIED);
+    }
+}
+
+/// Completes the doubts of each unit, and removes those that have a mark.
 pub(crate) fn apply(reader: Reader<'_, '_>, reading: &mut Reading<'_>) {
     let source = reader.source();
     let file_code = FileCode::of(source);
@@ -91,30 +152,55 @@ pub(crate) fn apply(reader: Reader<'_, '_>, reading: &mut Reading<'_>) {
     for unit in reading.units.iter_mut().filter(|unit| !unit.rewrite.uses.is_empty()) {
         let above = source.text[..unit.range.start].trim_end().lines().rev();
         let by_model = above.take_while(|line| line.trim_start().starts_with("--")).any(|line| line.contains(BY_MODEL));
-        for found in unit.rewrite.uses.iter_mut().filter(|one| one.is_moved) {
-            found.faults.extend(rules::filter_duty(found.table).filter(|_| found.gives_rows));
-            found.doubts.extend(by_model.then(|| UNVERIFIED.to_owned()));
-            unit.by_model = by_model;
-        }
-        unit.fingerprint = match &unit.checked_text {
-            Some(text) => fingerprint(text, unit),
-            None if unit.sql.is_some() => fingerprint(&source.text[unit.range.clone()], unit),
-            None => fingerprint(&file_code.at(unit.range.start), unit),
-        };
-        unit.mark = [Mark::Checked, Mark::Verified].into_iter().find(|mark| mark.is_in(source, &unit.fingerprint));
-        let Some(mark) = unit.mark else { continue };
+        unit.by_model = by_model && unit.rewrite.uses.iter().any(|one| one.is_moved);
+        // A read that the rules edit must stay editable, or `verify` would have nothing to compare.
+        let is_edited = |one: &Use<'_>| one.is_pending() && !one.changes.is_empty();
         let tables = reader.repository.tables(unit.runner());
+        let is_spark_sql = unit.is_spark_sql();
         for found in &mut unit.rewrite.uses {
-            found.doubts.clear();
-            if mark == Mark::Checked && found.accepts_mark(tables) {
-                found.is_moved = true;
-                found.faults.clear();
-                found.obstacles.clear();
+            if !is_edited(found) && found.accepts_mark(tables) {
+                add_doubts(found, by_model);
+                early::check(tables, is_spark_sql, found);
+            } else if found.reads_rows && rules::missing_rows(found.table).is_some() {
+                found.change(rules::LACKS_ROWS);
             }
         }
-        if !unit.rewrite.uses.iter().any(Use::is_pending) {
-            unit.rewrite.edits.clear();
-            unit.rewrite.remote.clear();
+        unit.review.code = match &unit.checked_text {
+            Some(text) => text.clone(),
+            None if unit.sql.is_some() => source.text[unit.range.clone()].to_owned(),
+            None => file_code.at(unit.range.start),
+        };
+        unit.review.catalog = tables.writers_catalog().map(|catalog| quoted(catalog) + ".").unwrap_or_default();
+        unit.fingerprint = fingerprint(&unit.review.code, unit, unit.rewrite.writes());
+        settle(source, tables, unit);
+    }
+}
+
+fn settle(source: &Source<'_>, tables: &Tables<'_>, unit: &mut Unit<'_>) {
+    unit.review.to_earn = verified(&unit.review.code, unit, &unit.rewrite.uses);
+    let is_verified = unit.review.to_earn.as_ref().is_some_and(|mark| Mark::is_in(source, mark));
+    // For each doubt about the effect of a rule, whether a person has accepted that effect.
+    let mut effects = Vec::new();
+    for position in 0..unit.rewrite.uses.len() {
+        for doubt in unit.rewrite.uses[position].doubts.clone() {
+            let found = &unit.rewrite.uses[position];
+            let is_checked = found.accepts_mark(tables) && Mark::is_in(source, &checked(unit, found, &doubt));
+            effects.extend(doubt.kind.is_rule_effect().then_some(is_checked));
+            if is_checked {
+                unit.review.mark = Some(Mark::Checked);
+            } else if is_verified && found.accepts_mark(tables) && doubt.kind.is_verifiable(found.writes) {
+                unit.review.mark.get_or_insert(Mark::Verified);
+            } else {
+                continue;
+            }
+            unit.rewrite.uses[position].doubts.remove(&doubt);
         }
     }
+    if let Some(found) = unit.rewrite.uses.iter().find(|one| one.reads_rows).filter(|_| effects.is_empty()) {
+        let doubt = Doubt::new(DoubtKind::ChangedValues, "its result has values that the policy changes");
+        let mark = checked(unit, found, &doubt);
+        effects.push(Mark::is_in(source, &mark));
+        unit.review.if_differs = Some((doubt.why, mark));
+    }
+    unit.review.accepts_rule_effects = !effects.is_empty() && !effects.contains(&false);
 }

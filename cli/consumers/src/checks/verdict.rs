@@ -8,10 +8,12 @@ use skein_ledger::consumers::ConsumerState;
 use crate::names::{Tables, has_same_shape, lost_name, was_partitioned};
 use crate::reader::{Mark, Unit, unchanged};
 use crate::repository::{MODE, Runner};
-use crate::sql::Use;
 use crate::sql::moved::repartitioned;
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
 use crate::sql::writes::has_same_layout;
+use crate::sql::{Use, early};
+
+pub(crate) const HELD_BY_OTHER: &str = "another part of its statement needs a person";
 
 pub(crate) struct Outcome {
     pub(crate) state: ConsumerState,
@@ -24,28 +26,27 @@ impl Outcome {
         let plain = |state, reasons| Self { state, reasons, edits: Vec::new() };
         let with_edits =
             |reasons| Self { state: ConsumerState::NeedsPerson, reasons, edits: necessary_edits(tables, found, unit) };
-        if found.is_moved {
-            let open: Vec<String> = found.faults.iter().chain(&found.doubts).cloned().collect();
-            return match unit.mark {
-                _ if !open.is_empty() && found.is_open => with_edits(open),
-                _ if !open.is_empty() => plain(ConsumerState::NeedsPerson, open),
-                Some(Mark::Checked) => {
-                    plain(ConsumerState::Moved, vec!["a person has marked it as checked".to_owned()])
-                }
-                Some(Mark::Verified) => plain(ConsumerState::Moved, vec!["it is marked as verified".to_owned()]),
-                None => plain(ConsumerState::Moved, Vec::new()),
-            };
+        let doubts = found.doubts.iter().map(|one| &one.why);
+        let mut open: Vec<String> = found.obstacles.iter().chain(&found.faults).chain(doubts).cloned().collect();
+        if found.is_pending() && unit.rewrite.is_held() {
+            if open.is_empty() {
+                open.push(HELD_BY_OTHER.to_owned());
+            }
+            return with_edits(open);
+        }
+        if !open.is_empty() {
+            return if found.is_open { with_edits(open) } else { plain(ConsumerState::NeedsPerson, open) };
+        }
+        if found.is_moved || found.changes.is_empty() && unit.review.mark.is_some() {
+            let note = unit.review.mark.map(|mark| match mark {
+                Mark::Checked => "a person has marked it as checked".to_owned(),
+                Mark::Verified => "it is marked as verified".to_owned(),
+            });
+            return plain(ConsumerState::Moved, Vec::from_iter(note));
         }
         if found.is_unchanged {
             let note = (unit.runner() == Runner::OtherEngine).then(|| unchanged::note(found.table));
             return plain(ConsumerState::Fine, Vec::from_iter(note));
-        }
-        if unit.rewrite.is_held() {
-            let mut reasons = Vec::from_iter(found.obstacles.iter().cloned());
-            if reasons.is_empty() {
-                reasons.push("another part of its statement needs a person".to_owned());
-            }
-            return with_edits(reasons);
         }
         if found.changes.is_empty() {
             return plain(ConsumerState::Fine, Vec::new());
@@ -55,12 +56,13 @@ impl Outcome {
         Self { state: ConsumerState::NeedsEdit, reasons, edits: found.changes.iter().cloned().collect() }
     }
 
-    pub(crate) fn note(&self) -> String {
+    /// Its reasons and edits, in the order in which a person needs them.
+    pub(crate) fn lines(&self) -> Vec<String> {
         match self.state {
             ConsumerState::NeedsPerson => {
-                self.reasons.iter().cloned().chain(self.edits.iter().map(|edit| format!("edit: {edit}"))).join("; ")
+                self.reasons.iter().cloned().chain(self.edits.iter().map(|edit| format!("edit: {edit}"))).collect()
             }
-            _ => self.edits.iter().chain(&self.reasons).join("; "),
+            _ => self.edits.iter().chain(&self.reasons).cloned().collect(),
         }
     }
 }
@@ -83,6 +85,9 @@ fn necessary_edits(tables: &Tables<'_>, found: &Use<'_>, unit: &Unit<'_>) -> Vec
         return edits.into_iter().collect();
     }
     edits.extend(computed_columns(table).map(rules::duty));
+    if unit.is_spark_sql() {
+        edits.extend(early::missing_catalog(tables, found));
+    }
     edits.extend(rules::filter_duty(table).filter(|_| !found.is_moved));
     if !has_same_layout(table) || !has_same_shape(table) {
         edits.insert(format!("write the columns {}", table.new_columns.iter().map(|new| &new.name).join(", ")));

@@ -1,4 +1,4 @@
-//! The pull requests of GitHub, GitLab and Gitea: find one, open one, describe one. Nothing here merges.
+//! The pull requests of GitHub, GitLab and Gitea: find one, open one, describe one, mark one as a draft. Nothing here merges.
 
 use std::time::{Duration, SystemTime};
 
@@ -115,7 +115,11 @@ fn rate_limit(response: &Response<String>, waits: u32, now: u64) -> Option<Durat
 
 pub(super) struct Pull {
     number: u64,
+    /// Its id in GitHub's GraphQL.
+    node_id: String,
+    title: String,
     description: String,
+    is_draft: bool,
     pub(super) request: PullRequest,
 }
 
@@ -201,7 +205,29 @@ impl Forge {
         let (number, url) =
             found[number].as_u64().zip(found[url].as_str()).context("the forge's pull request has no number or URL")?;
         let description = found[description].as_str().unwrap_or_default().to_owned();
-        Ok(Pull { number, description, request: PullRequest { url: url.to_owned(), state } })
+        let title = found["title"].as_str().unwrap_or_default();
+        Ok(Pull {
+            number,
+            node_id: found["node_id"].as_str().unwrap_or_default().to_owned(),
+            title: title.to_owned(),
+            description,
+            is_draft: if self.kind == ForgeKind::GitHub {
+                found["draft"] == true
+            } else {
+                self.titled(title, false) != title
+            },
+            request: PullRequest { url: url.to_owned(), state },
+        })
+    }
+
+    /// GitLab and Gitea know a draft by the beginning of its title.
+    fn titled(&self, title: &str, is_draft: bool) -> String {
+        let (prefix, known) = match self.kind {
+            ForgeKind::GitHub => return title.to_owned(),
+            ForgeKind::GitLab => ("Draft: ", pattern!(r"(?i)^(?:(?:draft:|\[draft\]|\(draft\))\s*)+")),
+            ForgeKind::Gitea => ("WIP: ", pattern!(r"(?i)^(?:(?:wip:|\[wip\])\s*)+")),
+        };
+        format!("{}{}", if is_draft { prefix } else { "" }, known.replace(title, ""))
     }
 
     /// The newest pull request of a branch of the repository itself.
@@ -228,24 +254,65 @@ impl Forge {
         Ok(None)
     }
 
-    pub(super) fn open(&self, repository: &Repository, [head, base, title, description]: [&str; 4]) -> Result<Pull> {
+    pub(super) fn open(
+        &self,
+        repository: &Repository,
+        [head, base, title, description]: [&str; 4],
+        is_draft: bool,
+    ) -> Result<Pull> {
+        let title = self.titled(title, is_draft);
         let body = match self.kind {
             ForgeKind::GitLab => {
                 json!({ "source_branch": head, "target_branch": base, "title": title, "description": description })
             }
-            _ => json!({ "head": head, "base": base, "title": title, "body": description }),
+            ForgeKind::GitHub => {
+                json!({ "head": head, "base": base, "title": title, "body": description, "draft": is_draft })
+            }
+            ForgeKind::Gitea => json!({ "head": head, "base": base, "title": title, "body": description }),
         };
         self.pull(&self.call("POST", &self.pulls(repository), &body)?)
     }
 
     /// Gives a pull request this description, and says whether it had another.
     pub(super) fn describe(&self, repository: &Repository, pull: &Pull, description: &str) -> Result<bool> {
-        let (method, key) = if self.kind == ForgeKind::GitLab { ("PUT", "description") } else { ("PATCH", "body") };
+        let key = if self.kind == ForgeKind::GitLab { "description" } else { "body" };
         let differs = pull.description.trim() != description.trim();
         if differs {
-            self.call(method, &format!("{}/{}", self.pulls(repository), pull.number), &json!({ key: description }))?;
+            self.change(repository, pull, &json!({ key: description }))?;
         }
         Ok(differs)
+    }
+
+    /// Makes a pull request a draft or marks it ready, and says whether that changed it.
+    pub(super) fn set_draft(&self, repository: &Repository, pull: &Pull, is_draft: bool) -> Result<bool> {
+        if pull.is_draft == is_draft {
+            return Ok(false);
+        }
+        if self.kind != ForgeKind::GitHub {
+            self.change(repository, pull, &json!({ "title": self.titled(&pull.title, is_draft) }))?;
+            return Ok(true);
+        }
+        // GitHub's REST API cannot change this. Its GraphQL reports a refusal with the status 200.
+        let origin = &repository.origin;
+        let url = match ForgeKind::of_cloud(origin) {
+            Some(_) => format!("{}/graphql", origin.replacen("://", "://api.", 1)),
+            None => format!("{origin}/api/graphql"),
+        };
+        let mutation = if is_draft { "convertPullRequestToDraft" } else { "markPullRequestReadyForReview" };
+        let query = format!(
+            "mutation($id: ID!) {{ {mutation}(input: {{ pullRequestId: $id }}) {{ pullRequest {{ isDraft }} }} }}"
+        );
+        let answer = self.call("POST", &url, &json!({ "query": query, "variables": { "id": pull.node_id } }))?;
+        if answer["data"][mutation]["pullRequest"]["isDraft"] != is_draft {
+            let said = shortened(&answer["errors"].to_string(), 300);
+            bail!("GitHub refuses {mutation}: {said}\nnext: change {} by hand", pull.request.url);
+        }
+        Ok(true)
+    }
+
+    fn change(&self, repository: &Repository, pull: &Pull, fields: &Value) -> Result<()> {
+        let method = if self.kind == ForgeKind::GitLab { "PUT" } else { "PATCH" };
+        self.call(method, &format!("{}/{}", self.pulls(repository), pull.number), fields).map(drop)
     }
 }
 

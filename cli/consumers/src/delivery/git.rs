@@ -17,7 +17,12 @@ pub(super) struct Git {
 }
 
 impl Git {
-    pub(super) fn bytes(&self, arguments: &[&str]) -> Result<Vec<u8>> {
+    /// With the user's own settings.
+    pub(super) fn at(folder: &Path) -> Self {
+        Self { folder: folder.to_owned(), settings: Vec::new(), author: Author::default() }
+    }
+
+    pub(super) fn command(&self, arguments: &[&str]) -> Command {
         let mut git = Command::new("git");
         git.args(arguments).current_dir(&self.folder).stdin(Stdio::null());
         // In a hook, these would lead to the user's own repository.
@@ -37,7 +42,12 @@ impl Git {
         for role in ["AUTHOR", "COMMITTER"] {
             git.env(format!("GIT_{role}_NAME"), &self.author.name).env(format!("GIT_{role}_EMAIL"), &self.author.email);
         }
-        let output = git.output().context("git cannot be started\nnext: install git 2.31 or later")?;
+        git
+    }
+
+    pub(super) fn bytes(&self, arguments: &[&str]) -> Result<Vec<u8>> {
+        let output =
+            self.command(arguments).output().context("git cannot be started\nnext: install git 2.31 or later")?;
         if !output.status.success() {
             bail!("git {} failed: {}", arguments[0], String::from_utf8_lossy(&output.stderr).trim());
         }
@@ -62,7 +72,7 @@ struct Differences {
 impl Differences {
     /// Those of the repository that has `folder`.
     fn since(revision: &str, folder: &Path) -> Result<Self> {
-        let mut git = Git { folder: folder.to_owned(), settings: Vec::new(), author: Author::default() };
+        let mut git = Git::at(folder);
         git.folder = git.run(&["rev-parse", "--show-toplevel"])?.into();
         let commit = git.run(&["rev-parse", "--verify", "--end-of-options", &format!("{revision}^{{commit}}")])?;
         let paths = |arguments: &[&str]| -> Result<BTreeSet<PathBuf>> {

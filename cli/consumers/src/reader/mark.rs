@@ -1,10 +1,10 @@
-//! The comments with which a person or `verify` settles a statement.
+//! The comments with which a person or `verify` settles doubts.
 
 use crate::repository::Source;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Mark {
-    /// A person vouches for the statement.
+    /// A person has reviewed one doubt.
     Checked,
     /// `verify` gave the same result as for the old statement.
     Verified,
@@ -18,12 +18,11 @@ impl Mark {
         }
     }
 
-    /// Whether a comment of the file has it. For a file without comments, `.skein-engines` has it with the file's path.
-    pub(crate) fn is_in(self, source: &Source<'_>, fingerprint: &str) -> bool {
-        let mark = self.text(fingerprint);
+    /// Whether a comment of the file has the text of a mark. For a file without comments, `.skein-engines` has it with the file's path.
+    pub(crate) fn is_in(source: &Source<'_>, mark: &str) -> bool {
         let text = &*source.text;
-        let mut places = text.match_indices(&mark).map(|(at, _)| text[..at].trim_end_matches([' ', '\t']));
+        let mut places = text.match_indices(mark).map(|(at, _)| text[..at].trim_end_matches([' ', '\t']));
         places.any(|before| ["--", "#", "//", "/*"].iter().any(|opener| before.ends_with(opener)))
-            || source.stated.has_mark(&mark, source.stated_path)
+            || source.stated.has_mark(mark, source.stated_path)
     }
 }

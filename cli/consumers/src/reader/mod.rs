@@ -11,6 +11,7 @@ use itertools::Itertools;
 use skein_ledger::consumers::ProofLevel;
 
 use crate::aside::AsideReason;
+use crate::checks::marks::Review;
 use crate::code::{Code, Hole, indentation, line_start, range_in};
 use crate::edit::{Edit, on_one_line};
 use crate::lexer::Token;
@@ -56,7 +57,7 @@ pub(crate) struct Unit<'m> {
     pub(crate) checked_text: Option<String>,
     /// Identifies that code and its circumstances, if it has uses.
     pub(crate) fingerprint: String,
-    pub(crate) mark: Option<Mark>,
+    pub(crate) review: Review,
     /// The engine's verdict on a model's edit.
     pub(crate) proof: Option<(ProofLevel, String)>,
 }
@@ -137,6 +138,10 @@ impl<'m> Unit<'m> {
 
     pub(crate) fn runner(&self) -> Runner {
         self.engine.as_ref().map_or(Runner::Unclear, |engine| engine.runner)
+    }
+
+    pub(crate) fn is_spark_sql(&self) -> bool {
+        self.sql.is_some() && self.runner() == Runner::Spark
     }
 
     /// Holds it until the user answers.

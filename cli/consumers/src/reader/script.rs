@@ -163,6 +163,7 @@ impl<'m> Reader<'_, 'm> {
             unchanged::release_reads(site, statement, &mut unit);
             for found in &mut unit.rewrite.uses {
                 sql::moved::check_catalog(reader.tables, engine.runner, found);
+                found.reads_rows &= statement.reads_rows();
             }
             if let Some(question) = engine.question() {
                 unit.ask(question);
@@ -172,7 +173,10 @@ impl<'m> Reader<'_, 'm> {
                 edit.start = code.with_escape(edit.start);
                 edit.end = code.with_escape(edit.end);
             }
-            if let Some(why) = reader.dialect_obstacle(&unit, tokens).or_else(|| parsed.obstacle(code, &unit)) {
+            if let Some(why) = reader.dialect_obstacle(&unit, tokens) {
+                unit.rewrite.leave_unchecked(why);
+            }
+            if let Some(why) = parsed.obstacle(code, &unit) {
                 unit.rewrite.hold(why);
             }
             finish(&mut unit, &reading.session);

@@ -43,6 +43,7 @@ fn release(found: &mut Use<'_>) {
     found.is_unchanged = true;
     found.changes.clear();
     found.obstacles.clear();
+    found.doubts.clear();
 }
 
 /// Releases the reads of a parsed statement.
@@ -65,7 +66,8 @@ pub(crate) fn release_reads(site: Site<'_, '_>, statement: &Statement, unit: &mu
                 && found.table.columns.iter().any(|old| old.name.eq_ignore_ascii_case(&token.content()))
         };
         let is_resolved = !statement.is_opaque && !site.tokens.iter().any(is_column);
-        let needs_nothing = is_resolved && found.changes.is_empty() && found.obstacles.is_empty();
+        let needs_nothing =
+            is_resolved && found.changes.is_empty() && found.obstacles.is_empty() && found.doubts.is_empty();
         if is_name && is_plain && (needs_nothing || are_alike(site.tables, found, runner)) {
             release(found);
         }

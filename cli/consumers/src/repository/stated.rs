@@ -80,7 +80,7 @@ impl Stated {
     pub(super) fn parse(name: &str, bytes: &[u8]) -> Result<Self> {
         let mut stated = Self::empty(name);
         for (number, line) in (1..).zip(decoded(bytes).replace("\r\n", "\n").split(['\n', '\r'])) {
-            if let Some(found) = pattern!(r"#\s*(skein:(?:checked|verified) \w+)(.*)").captures(line) {
+            if let Some(found) = pattern!(r"#\s*(skein:(?:checked|verified) [\w-]+)(.*)").captures(line) {
                 let path = found[2].trim().replace('\\', "/").trim_start_matches("./").to_owned();
                 stated.marks.push(StatedMark { number, text: found[1].to_owned(), path });
             }

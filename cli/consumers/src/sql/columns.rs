@@ -10,6 +10,7 @@ use sqlparser::ast::{
 };
 
 use super::parse::token_of;
+use super::rules;
 use super::scopes::{Column, Walker};
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{Cursor, Kind, has_token};
@@ -169,7 +170,7 @@ impl<'m> Walker<'_, 'm> {
         match column.now {
             ColumnFate::Dropped => found.refuse(format!("the policy drops the column {name}")),
             ColumnFate::Changed(_) if !is_output => {
-                found.refuse(format!("it computes with {name}, whose values the policy changes"))
+                found.doubts.insert(rules::computes_with(column));
             }
             _ => {}
         }

@@ -64,7 +64,7 @@ impl<'m> Relation<'m> {
 pub(crate) fn check_later_uses(rewrite: &mut Rewrite<'_>, around: [&str; 2]) {
     for masked in &rewrite.masked_results {
         if masked.name.as_ref().is_none_or(|name| around.iter().any(|code| has_word(code, name))) {
-            rewrite.uses[masked.position].object(rules::computes_with(masked.source));
+            rewrite.uses[masked.position].doubts.insert(rules::computes_with(masked.source));
         }
     }
 }
@@ -133,8 +133,7 @@ impl<'m> Walker<'_, 'm> {
         }
     }
 
-    /// A run cannot settle this fault: `verify` gives the old code the changed values too, so both would match nothing.
     pub(super) fn object_to(&mut self, masked: &MaskedColumn<'m>) {
-        self.rewrite.uses[masked.position].faults.insert(rules::computes_with(masked.source));
+        self.rewrite.uses[masked.position].doubts.insert(rules::computes_with(masked.source));
     }
 }

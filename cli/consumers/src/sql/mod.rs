@@ -2,6 +2,7 @@
 
 mod columns;
 pub(crate) mod deletion;
+pub(crate) mod early;
 pub(crate) mod masked;
 pub(crate) mod moved;
 mod parse;
@@ -16,6 +17,7 @@ use std::ops::Range;
 
 use skein_protocol::consumers::TableMapping;
 
+use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::code::{Code, Hole, open_blocks};
 use crate::edit::{self, Edit, Nesting};
 use crate::lexer::{self, Kind, Span, Token, has_token};
@@ -70,12 +72,16 @@ pub(crate) struct Use<'m> {
     pub(crate) writes: bool,
     /// Whether it may add rows or change values, and so must apply the policy's rules.
     pub(crate) gives_rows: bool,
+    /// Whether it is a read whose result depends on the table's rows.
+    pub(crate) reads_rows: bool,
     /// Whether it names the new table. It counts as moved only without faults and doubts.
     pub(crate) is_moved: bool,
     /// Whether it needs no edit on any engine, so that nothing holds it.
     pub(crate) is_unchanged: bool,
     /// The catalog that its name or the session gives, in lower case.
     pub(crate) catalog: Option<String>,
+    /// Whether it is a call that fails on a Hive table.
+    pub(crate) needs_iceberg: bool,
     /// Whether it goes to the old table's files.
     pub(crate) is_folder: bool,
     /// Whether it is a bare word that nothing marks as a table's name. It holds no other code.
@@ -90,10 +96,10 @@ pub(crate) struct Use<'m> {
     pub(crate) changes: BTreeSet<String>,
     /// Why it needs a person.
     pub(crate) obstacles: BTreeSet<String>,
-    /// The checks that it fails on the new table. Only an edit or a person settles them.
+    /// The checks that it fails on the new table. Only an edit settles them.
     pub(crate) faults: BTreeSet<String>,
-    /// The checks that its text does not answer. A run on the engine settles them too.
-    pub(crate) doubts: BTreeSet<String>,
+    /// The checks that its text does not answer. Only these yield to a mark.
+    pub(crate) doubts: BTreeSet<Doubt>,
 }
 
 /// A variable's value that is a table's name, or the last part of it.
@@ -131,14 +137,9 @@ pub(crate) struct Rewrite<'m> {
 
 impl<'m> Use<'m> {
     pub(crate) fn new(named: Named<'m>, range: Range<usize>, writes: bool) -> Option<Self> {
-        let (table, objection) = match named {
-            Named::Old(table) => (table, table.obstacle.clone()),
-            // Such a table's columns are not known, so a writer would pass every check.
-            Named::Moved(table) => (table, table.obstacle.clone().filter(|_| writes)),
-            Named::PerhapsMoved(table) if writes => (table, Some(UNCERTAIN_NAME.to_owned())),
-            Named::Perhaps(table) => {
-                (table, Some("its database or catalog is not known: see --database and --var".to_owned()))
-            }
+        let table = match named {
+            Named::Old(table) | Named::Moved(table) | Named::Perhaps(table) => table,
+            Named::PerhapsMoved(table) if writes => table,
             Named::PerhapsMoved(_) | Named::Other => return None,
         };
         let mut found = Self {
@@ -146,9 +147,11 @@ impl<'m> Use<'m> {
             range,
             writes,
             gives_rows: writes,
+            reads_rows: !writes,
             is_moved: matches!(named, Named::Moved(_) | Named::PerhapsMoved(_)),
             is_unchanged: false,
             catalog: None,
+            needs_iceberg: false,
             is_folder: false,
             is_bare_word: false,
             is_open: false,
@@ -159,8 +162,13 @@ impl<'m> Use<'m> {
             faults: BTreeSet::new(),
             doubts: BTreeSet::new(),
         };
-        if let Some(why) = objection {
-            found.object(why);
+        match (named, &table.obstacle) {
+            (Named::Old(_), Some(why)) => found.refuse(why),
+            // Such a table's columns are not known, so a writer would pass every check.
+            (Named::Moved(_), Some(why)) if writes => found.doubt(DoubtKind::Unchecked, why),
+            (Named::PerhapsMoved(_), _) => found.doubt(DoubtKind::Name, UNCERTAIN_NAME),
+            (Named::Perhaps(_), _) => found.refuse("its database or catalog is not known: see --database and --var"),
+            _ => {}
         }
         Some(found)
     }
@@ -168,7 +176,7 @@ impl<'m> Use<'m> {
     /// A possible use in code that no rule knows.
     pub(crate) fn open(named: Named<'m>, range: Range<usize>, writes: bool, why: &str) -> Option<Self> {
         let mut found = Self { is_open: true, obstacles: BTreeSet::new(), ..Self::new(named, range, writes)? };
-        found.object(why);
+        found.doubt(DoubtKind::Unchecked, why);
         Some(found)
     }
 
@@ -182,14 +190,24 @@ impl<'m> Use<'m> {
         tables.namesakes(&self.table.old.table).filter(|table| self.lacks_database || table.old == self.table.old)
     }
 
-    /// Whether a person's mark can settle it. None helps code that would go on using the old table or its folder.
+    /// Whether marks can settle its doubts. None helps code that would go on using the old table or its folder.
     pub(crate) fn accepts_mark(&self, tables: &Tables<'_>) -> bool {
-        self.is_moved || self.is_pending() && !self.is_folder && tables.keeps_name(self.table)
+        !self.is_pending() || !self.is_folder && tables.keeps_name(self.table)
     }
 
     /// Leaves it to a person, whichever table it names.
     pub(crate) fn object(&mut self, why: impl Into<String>) {
         if self.is_moved { &mut self.faults } else { &mut self.obstacles }.insert(why.into());
+    }
+
+    pub(crate) fn doubt(&mut self, kind: DoubtKind, why: impl Into<String>) {
+        self.doubts.insert(Doubt::new(kind, why));
+    }
+
+    /// Why the rules must not edit its statement. A read that only lacks rows needs no other text, so it holds nothing.
+    pub(crate) fn holds(&self) -> impl Iterator<Item = &String> {
+        let doubts = self.doubts.iter().filter(|one| self.is_pending() && one.kind != DoubtKind::MissingRows);
+        self.obstacles.iter().chain(doubts.map(|one| &one.why))
     }
 
     pub(crate) fn change(&mut self, what: impl Into<String>) {
@@ -219,12 +237,20 @@ impl Rewrite<'_> {
     }
 
     pub(crate) fn is_held(&self) -> bool {
-        self.uses.iter().any(|one| !one.obstacles.is_empty())
+        self.uses.iter().any(|one| one.holds().next().is_some())
     }
 
-    /// Holds all uses that have to move, unless one has a reason already.
+    /// Leaves code to a person that no rule may edit. If the rules see no need for an edit, that is only a doubt.
+    pub(crate) fn leave_unchecked(&mut self, why: &str) {
+        if !self.edits.is_empty() || self.uses.iter().any(|one| !one.changes.is_empty()) {
+            return self.hold(why);
+        }
+        self.uses.iter_mut().filter(|one| one.is_pending()).for_each(|one| one.doubt(DoubtKind::Unchecked, why));
+    }
+
+    /// Holds all uses that have to move, unless one has an obstacle already. A doubt is not enough, since a mark can remove it.
     pub(crate) fn hold(&mut self, why: &str) {
-        if !self.is_held() {
+        if self.uses.iter().all(|one| one.obstacles.is_empty()) {
             self.uses.iter_mut().filter(|one| one.is_pending()).for_each(|one| one.refuse(why));
         }
     }
@@ -355,8 +381,8 @@ pub(crate) fn rewritten<'m>(
     session: &Session,
 ) -> Result<(String, Rewrite<'m>), String> {
     let rewrite = alone(tables, (sql, session), |site, statement| site.rewrite(statement))?;
-    match rewrite.uses.iter().flat_map(|one| &one.obstacles).next() {
-        Some(why) => Err(why.clone()),
-        None => Ok((edit::applied_to_text(sql, &rewrite.edits), rewrite)),
+    if let Some(why) = rewrite.uses.iter().flat_map(Use::holds).next() {
+        return Err(why.clone());
     }
+    Ok((edit::applied_to_text(sql, &rewrite.edits), rewrite))
 }

@@ -5,17 +5,19 @@ use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
 use super::deletion::names_partitions;
-use super::statement::{Insert, Removal, Statement, Verb};
+use super::statement::{Insert, Removal, STAGE, Statement, Verb};
 use super::writes::{SHOW_COLUMNS, has_same_layout};
 use super::{Site, Use};
+use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::code::open_blocks;
-use crate::lexer::{Cursor, Span, Token};
+use crate::lexer::{Cursor, Span, Token, has_token};
 use crate::names::{Legacy, Tables, has_column, lost_name, old_column, partition_columns, was_partitioned};
 use crate::repository::{MODE, Runner};
 use crate::sql::rules::{self, computed_columns};
 
 pub(super) const MAY_ERASE: &str = "it may erase any partition";
-const UNKNOWN_VERB: &str = "Skein cannot check this statement on the new table: MSCK, ADD PARTITION and LOAD DATA fail on Iceberg, and a table that is created anew loses its layout";
+const UNKNOWN_VERB: &str =
+    "Skein cannot check this statement on the new table, and a table that is created anew loses its layout";
 const STALE_ON_HIVE: &str =
     "on Hive, the partition's old rows stay when it gets none: delete them in the statement before, in the same script";
 const OTHER_DELETION: &str = "the DELETE before it must remove the rows of exactly this partition: compare each partition column with its value in the PARTITION clause, and with nothing else";
@@ -25,7 +27,10 @@ const READS_OWN_ON_HIVE: &str = "on Hive, the partition's old rows stay when it 
 pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, others: &[Use<'_>], found: &mut Use<'_>) {
     let is_spark = site.tables.is_spark();
     if may_erase_partitions(site, statement, verb, found.table) {
-        found.doubts.insert(format!("{MAY_ERASE}: compare each partition column with its value, or verify the edit"));
+        found.doubt(
+            DoubtKind::Deletion,
+            format!("{MAY_ERASE}: compare each partition column with its value, or verify the edit"),
+        );
     }
     match verb {
         Verb::Insert(insert) => check_insert(site, statement, insert, others, found),
@@ -34,7 +39,10 @@ pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, othe
         Verb::ShowPartitions(_) if is_spark => found.object("Iceberg has no SHOW PARTITIONS: query the table instead"),
         Verb::Analyze if is_spark => found.object("Iceberg keeps its statistics by itself: remove ANALYZE TABLE"),
         Verb::ShowColumns if is_spark => found.object(SHOW_COLUMNS),
-        Verb::Manual(_) => found.object(UNKNOWN_VERB),
+        Verb::Manual(STAGE) => found.object(format!("MSCK, ADD PARTITION and LOAD DATA fail on Iceberg. {STAGE}")),
+        // Its overwrite is not checked, and no review may hide one that erases partitions.
+        Verb::Manual(why) if has_token(site.tokens, "OVERWRITE") => found.object(*why),
+        Verb::Manual(_) => found.doubt(DoubtKind::Unchecked, UNKNOWN_VERB),
         Verb::ShowPartitions(_)
         | Verb::Analyze
         | Verb::ShowColumns
@@ -52,9 +60,11 @@ pub(crate) fn check_catalog(tables: &Tables<'_>, runner: Runner, found: &mut Use
     match runner {
         _ if !found.is_moved => {}
         Runner::Spark if lacks_catalog => {
-            // A writer is verified on a scratch table, which does not test its name.
-            let checks = if found.writes { &mut found.faults } else { &mut found.doubts };
-            checks.insert(format!("it lacks the catalog: the table is {name}"));
+            found.doubts.insert(Doubt::about(
+                DoubtKind::Name,
+                "catalog",
+                format!("it lacks the catalog: the table is {name}"),
+            ));
         }
         Runner::Hive if found.catalog.is_some() => found.object(format!("Hive runs it, and knows the table as {name}")),
         _ => {}
@@ -75,15 +85,15 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, othe
     if insert.overwrites {
         let mut keys = partition_columns(table);
         let names_partition = keys.all(|key| key.successor().is_some_and(is_fixed));
-        found.faults.extend(match site.tables.engine {
-            LegacyEngine::Spark => overwrite_fault(table, names_partition, site.known_mode()),
+        match site.tables.engine {
+            LegacyEngine::Spark => check_overwrite(found, names_partition, site.known_mode()),
             // Hive always overwrites the partitions that get rows.
-            LegacyEngine::Hive if table.is_repartitioned => Some(repartitioned(table)),
+            LegacyEngine::Hive if table.is_repartitioned => found.object(repartitioned(table)),
             LegacyEngine::Hive if was_partitioned(table) && names_partition => {
-                fault_on_hive(site, table, &partition, others).map(str::to_owned)
+                check_on_hive(site, &partition, others, found);
             }
-            LegacyEngine::Hive => None,
-        });
+            LegacyEngine::Hive => {}
+        }
     }
     let column = |item: &Span| table.new_columns.iter().find(|new| new.name.eq_ignore_ascii_case(&name(item)));
     let mut filled: Vec<&NewColumn> = listed.iter().filter_map(column).collect();
@@ -105,15 +115,18 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, othe
         }
         return;
     }
-    if let Some(why) = rules::reads_masked_values(table, others) {
-        return found.object(why);
-    }
+    found.doubts.extend(rules::reads_masked_values(table, others).map(|why| Doubt::new(DoubtKind::ColumnRule, why)));
+    let is_masked_already = |new: &NewColumn| {
+        let read = others.iter().flat_map(|one| rules::changed_columns(one.table));
+        read.filter_map(|other| old_column(table, &other.name))
+            .any(|own| matches!(&own.now, ColumnFate::Changed(name) if *name == new.name))
+    };
     // A partition's value that only changes its form is converted by the clause that gives it.
     let is_converted = |new: &NewColumn| {
         let mut sources = table.columns.iter().filter(|old| old.successor() == Some(&new.name));
         is_fixed(&new.name) && sources.any(|old| !matches!(old.now, ColumnFate::Changed(_)))
     };
-    let computed = || computed_columns(table).filter(|new| !is_converted(new));
+    let computed = || computed_columns(table).filter(|new| !is_converted(new) && !is_masked_already(new));
     let Some(lists) = lists.filter(|lists| lists.iter().all(|list| positions.is_in_order(list))) else {
         found.doubts.insert(positions.demand());
         return found.doubts.extend(computed().map(rules::unapplied));
@@ -128,7 +141,12 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, othe
     for (item, new) in lists.iter().flat_map(|list| list.iter().zip(&filled)) {
         let is_foreign = |old: &&OldColumn| !is_input(old, new) && has_name(&tokens[item.clone()], old);
         for old in rules::changed_columns(table).filter(is_foreign) {
-            found.doubts.insert(format!("it may write the clear value of {} into {}", old.name, new.name));
+            let copy = format!("{} into {}", old.name, new.name);
+            found.doubts.insert(Doubt::about(
+                DoubtKind::ColumnRule,
+                &copy,
+                format!("it may write the clear value of {copy}"),
+            ));
         }
     }
 }
@@ -147,36 +165,33 @@ fn may_select(condition: &[Token<'_>]) -> bool {
     condition.iter().any(|token| token.is_name() && !token.is("TRUE|FALSE|NULL|NOT|AND|OR|IS"))
 }
 
-/// What is wrong with an overwrite of one partition on Hive.
-fn fault_on_hive(
-    site: Site<'_, '_>,
-    table: &TableMapping,
-    partition: &[Span],
-    others: &[Use<'_>],
-) -> Option<&'static str> {
+/// Checks an overwrite of one partition on Hive.
+fn check_on_hive(site: Site<'_, '_>, partition: &[Span], others: &[Use<'_>], found: &mut Use<'_>) {
+    let table = found.table;
     if others.iter().any(|one| one.is_moved && one.table.old == table.old) {
-        return Some(READS_OWN_ON_HIVE);
+        return found.object(READS_OWN_ON_HIVE);
     }
     let is_in_same_branch = |end: usize| open_blocks(&site.code.original[end..site.tokens[0].start]) == Some(0);
-    match &site.session.deletion {
-        Some(deletion) if deletion.table == table.old && is_in_same_branch(deletion.end) => {
-            (!deletion.empties(site, table, partition)).then_some(OTHER_DELETION)
-        }
-        _ => Some(STALE_ON_HIVE),
+    match site.session.deletion.as_ref().filter(|one| one.table == table.old && is_in_same_branch(one.end)) {
+        Some(deletion) if deletion.empties(site, table, partition) => {}
+        Some(_) => found.doubt(DoubtKind::Deletion, OTHER_DELETION),
+        None => found.object(STALE_ON_HIVE),
     }
 }
 
-/// What is wrong with an overwrite on Spark in `mode`. With `names_partition`, it gives a value to each old partition column.
-pub(crate) fn overwrite_fault(table: &TableMapping, names_partition: bool, mode: Option<&str>) -> Option<String> {
-    let is_dynamic = mode == Some("dynamic");
-    if was_partitioned(table) && table.is_repartitioned {
-        Some(repartitioned(table))
-    } else if !names_partition && !is_dynamic {
-        Some(format!("it would erase all other partitions: set {MODE}=dynamic right before it"))
-    } else if names_partition && is_dynamic && !table.partitioning.is_empty() {
-        Some(format!("old rows would stay where it writes none: set {MODE}=static right before it"))
-    } else {
-        None
+/// Checks an overwrite on Spark in `mode`. With `names_partition`, it gives a value to each old partition column.
+pub(crate) fn check_overwrite(found: &mut Use<'_>, names_partition: bool, mode: Option<&str>) {
+    let table = found.table;
+    let erases = format!("it would erase all other partitions: set {MODE}=dynamic right before it");
+    match (names_partition, mode) {
+        _ if was_partitioned(table) && table.is_repartitioned => found.object(repartitioned(table)),
+        (false, Some("dynamic")) => {}
+        (false, Some(_)) => found.object(erases),
+        (false, None) => found.doubt(DoubtKind::ClusterMode, format!("{erases}, unless the cluster sets that mode")),
+        (true, Some("dynamic")) if !table.partitioning.is_empty() => {
+            found.object(format!("old rows would stay where it writes none: set {MODE}=static right before it"));
+        }
+        (true, _) => {}
     }
 }
 
@@ -284,9 +299,9 @@ struct Positions<'a> {
 }
 
 impl Positions<'_> {
-    fn demand(&self) -> String {
+    fn demand(&self) -> Doubt {
         let names = self.filled.iter().map(|new| &new.name).join(", ");
-        format!("an insert goes by position: select exactly {names}, under these names")
+        Doubt::new(DoubtKind::Columns, format!("an insert goes by position: select exactly {names}, under these names"))
     }
 
     /// The alias of a select item, or the column that it is.

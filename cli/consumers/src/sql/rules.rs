@@ -2,6 +2,7 @@
 
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
+use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::lexer::{self, Cursor, FILLER, Kind, Token};
 use crate::names::Legacy;
 use crate::sql::Use;
@@ -9,6 +10,9 @@ use crate::sql::Use;
 /// Describes an edit of a writer that leaves out the policy's filter and cleaning.
 pub(crate) const UNFILTERED: &str =
     "the policy's filter and cleaning do not apply to its rows, so a person must check it afterwards";
+
+/// Describes an edit of a reader whose table has fewer rows now.
+pub(crate) const LACKS_ROWS: &str = "the policy leaves rows out, so `verify` or a person must check it afterwards";
 
 /// The columns whose values the policy masks, computes or parses from strings.
 pub(crate) fn computed_columns(table: &TableMapping) -> impl Iterator<Item = &NewColumn> {
@@ -28,12 +32,23 @@ pub(crate) fn changed_columns(table: &TableMapping) -> impl Iterator<Item = &Old
     table.columns.iter().filter(|old| matches!(old.now, ColumnFate::Changed(_)))
 }
 
-/// The fault of code that may take the new values of such a column for the old ones.
-pub(crate) fn computes_with(column: &OldColumn) -> String {
+/// The doubt about code that may take the new values of such a column for the old ones.
+pub(crate) fn computes_with(column: &OldColumn) -> Doubt {
     let name = column.successor().unwrap_or(&column.name);
-    format!(
+    let why = format!(
         "it computes with {name}, whose values the policy changes: write `{name} =` and then the policy's expression of the other value"
-    )
+    );
+    Doubt::about(DoubtKind::ChangedValues, &column.name, why)
+}
+
+/// The doubt about a reader of a table of which the policy's window, filter or cleaning leaves rows out.
+pub(crate) fn missing_rows(table: &TableMapping) -> Option<Doubt> {
+    let window = table.window.iter().map(|window| format!("the window {window}"));
+    let kept: Vec<String> = window.chain(table.kept_rows.clone()).collect();
+    let rows = kept.join(", and of ");
+    let why =
+        format!("verify that it needs no row that the policy leaves out: the new table has only the rows of {rows}");
+    (!kept.is_empty()).then(|| Doubt::about(DoubtKind::MissingRows, table.window.as_deref().unwrap_or_default(), why))
 }
 
 /// Why no rule can tell whether a writer of `table` must mask its rows, if it reads values that are masked already.
@@ -55,8 +70,8 @@ pub(crate) fn duty(column: &NewColumn) -> String {
     }
 }
 
-pub(crate) fn unapplied(column: &NewColumn) -> String {
-    format!("it does not show the policy's rule: {}", duty(column))
+pub(crate) fn unapplied(column: &NewColumn) -> Doubt {
+    Doubt::about(DoubtKind::ColumnRule, &column.name, format!("it does not show the policy's rule: {}", duty(column)))
 }
 
 /// How a job must choose its rows, if the policy leaves some out.

@@ -16,6 +16,7 @@ use super::masked::MaskedColumn;
 use super::parse::token_of;
 use super::statement::{Statement, Verb};
 use super::{Rewrite, Site, Use};
+use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::edit::Nesting;
 use crate::lexer::{Cursor, Span};
 use crate::names::{Legacy, has_column, has_same_shape, lost_columns, lost_name, old_column, old_shape, quoted};
@@ -156,7 +157,7 @@ impl<'m> Walker<'_, 'm> {
         if let Some((position, why)) = positions.into_iter().find_map(lost)
             && (qualified.is_some() || !is_alias())
         {
-            self.rewrite.uses[position].doubts.insert(why);
+            self.rewrite.uses[position].doubts.insert(Doubt::about(DoubtKind::Columns, &name.to_lowercase(), why));
         }
     }
 

@@ -10,7 +10,8 @@ use crate::lexer::{Cursor, Span, Token, has_token};
 const MAX_TOKENS: usize = 200_000;
 pub(super) const DEFINES: &str =
     "it defines the old table: remove it, or define the new one as `skein show --script` does";
-const STAGE: &str = "Iceberg has no folders of partitions: put a staging table over the files, and insert from it";
+pub(super) const STAGE: &str =
+    "Iceberg has no folders of partitions: put a staging table over the files, and insert from it";
 
 /// A statement's effect on a table that it names outside of its queries.
 #[derive(Debug, Clone)]
@@ -98,6 +99,11 @@ impl Statement {
     /// Whether it makes a view or a table, which other statements can read.
     pub(crate) fn creates(&self, tokens: &[Token<'_>]) -> bool {
         matches!(self.effect, Effect::Temporary(_)) || tokens[self.verb_at].is("CREATE|REPLACE|ALTER")
+    }
+
+    /// Whether its result depends on the rows of the tables that it reads, and not only on their definitions.
+    pub(crate) fn reads_rows(&self) -> bool {
+        !self.queries.is_empty() || matches!(self.targets.first(), Some((_, Verb::ShowPartitions(_))))
     }
 
     /// Whether it does nothing to a table that exists, so that its `LOCATION` is never used.

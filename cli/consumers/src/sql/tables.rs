@@ -5,6 +5,7 @@ use std::ops::Range;
 use skein_protocol::consumers::TableMapping;
 
 use super::{Binding, Rewrite, Site, Use, folder_use};
+use crate::checks::doubt::DoubtKind;
 use crate::code::Hole;
 use crate::edit::{Edit, Nesting, braced};
 use crate::lexer::{FILLER, Kind, Span, Token};
@@ -69,7 +70,7 @@ impl<'m> Site<'_, 'm> {
         if is_other_writer && let Some(table) = self.tables.misspelt(&text, self.session.database.as_deref()) {
             let mut found = Use::new(Named::Moved(table), range, writes)?;
             found.catalog = self.tables.catalog().map(str::to_lowercase);
-            found.object(format!("its table may be a misspelling of {}", self.tables.new_name(table)));
+            found.doubt(DoubtKind::Name, format!("its table may be a misspelling of {}", self.tables.new_name(table)));
             return Some(found);
         }
         let mut found = Use::new(named, range, writes)?;
@@ -82,12 +83,14 @@ impl<'m> Site<'_, 'm> {
         Some(found)
     }
 
-    /// Adds the edits that give `found` its new name. A name that stays is marked if its statement `is_edited`.
+    /// Adds the edits that give `found` its new name. If its statement `is_edited`, a name that stays gets a catalog or a mark.
     pub(crate) fn rename(&self, found: &mut Use<'m>, is_edited: bool, rewrite: &mut Rewrite<'m>) {
         let (range, new) = (found.range.clone(), self.tables.new_name(found.table));
         let is_folder = self.expanded(range.clone()).is_ok_and(|name| name.contains('/'));
         if is_folder {
             found.change("it reads the table: Iceberg's folder also keeps replaced rows");
+        } else if let Some(catalog) = self.tables.writers_catalog().filter(|_| is_edited && found.writes) {
+            return self.name_through(catalog, found, rewrite);
         } else if self.tables.keeps_name(found.table) {
             rewrite.edits.extend(is_edited.then(|| Edit::insert(range.end, Nesting::EndsValue, MOVED_MARK)));
             return;
@@ -109,6 +112,24 @@ impl<'m> Site<'_, 'm> {
         match self.with_variables(found) {
             Some(edits) => rewrite.edits.extend(edits),
             None => found.refuse(format!("variables make up its name, and cannot give {new}")),
+        }
+    }
+
+    /// Puts a catalog before a name that stays. Its variables keep their values, since readers may share them.
+    fn name_through(&self, catalog: &str, found: &mut Use<'m>, rewrite: &mut Rewrite<'m>) {
+        let (range, old) = (found.range.clone(), &found.table.old);
+        let prefix = quoted(catalog) + ".";
+        found.change(format!("the table is {catalog}.{old}, so it fails while {old} is a Hive table"));
+        let name = self.code.filled(range.clone(), |hole| (self.value)(hole).map(|value| value.text));
+        let own_catalog = self.tokens.iter().find(|token| token.start == range.start).map(Token::range);
+        match (name.matches('.').count(), own_catalog) {
+            (0, _) => {
+                let database = self.session.database_variable.clone().unwrap_or_else(|| quoted(&old.database));
+                rewrite.insert(range.start, Nesting::BeginsValue, format!("{prefix}{database}."));
+            }
+            (1, _) => rewrite.insert(range.start, Nesting::BeginsValue, prefix),
+            (_, Some(first)) if !self.code.has_hole(&first) => rewrite.replace(first, quoted(catalog)),
+            _ => found.refuse(format!("a variable gives its catalog, which must be {catalog}")),
         }
     }
 

@@ -7,7 +7,7 @@ use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping, 
 
 use super::moved::MAY_ERASE;
 use super::statement::{self, DEFINES, Insert, Statement, Verb};
-use super::{Rewrite, Site, Use, moved};
+use super::{Rewrite, Site, Use, early, moved};
 use crate::code::Code;
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{self, Cursor, Kind, Span};
@@ -319,7 +319,9 @@ impl<'m> Writer<'_, '_, 'm> {
                 (false, false) => self.mode("static", "in static mode, or old rows would stay when it has none"),
             }
         }
-        if let Some(why) = rules::reads_masked_values(table, &self.rewrite.uses) {
+        if let Some(why) =
+            rules::reads_masked_values(table, &self.rewrite.uses).or_else(|| early::masks_already(self.site, table))
+        {
             return Err(why);
         }
         if table.kept_rows.is_some() {

@@ -3,23 +3,30 @@
 //! Only queries run on real tables. A write to one of the policy's tables runs on scratch copies, and of any other write only its
 //! query runs.
 
+mod causes;
 mod results;
 mod steps;
 mod writers;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use anyhow::Result;
 use itertools::Itertools;
+use serde::Serialize;
 use skein_ledger::consumers::{ConsumerState, ProofLevel};
 use skein_model::connection::LegacyEngine;
 use skein_model::ids::TableName;
 
 use crate::names::Tables;
+use crate::scan::Runnable;
+use crate::sql::rules::changed_columns;
 use crate::{Finding, Options, Scan};
+pub(crate) use causes::control;
+pub use causes::{PolicyRule, RuleEffect};
 pub(crate) use results::compare;
-pub(crate) use steps::baseline;
-use steps::{Body, Step};
+pub(crate) use steps::before_cutover;
+use steps::{Body, Side, Step};
+use writers::Copies;
 
 /// Rows of strings and nulls.
 pub type Rows = Vec<Vec<Option<String>>>;
@@ -33,8 +40,64 @@ pub trait EngineSession {
     fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Result<Rows, String>>;
 }
 
-/// A level, and the evidence for it.
-pub(crate) type Verdict = (ProofLevel, String);
+/// The outcome of a comparison, with its evidence.
+#[derive(Debug)]
+pub(crate) enum Verdict {
+    SameResult(String),
+    /// The results are equal, but have nothing in which they could differ.
+    Empty(&'static str),
+    Binds(String),
+    Parses(String),
+    Differs(String),
+}
+
+impl Verdict {
+    pub(crate) fn is_equal(&self) -> bool {
+        matches!(self, Self::SameResult(_) | Self::Empty(_))
+    }
+
+    /// The level and the evidence, which names the `causes` of a difference.
+    pub(crate) fn explained(&self, causes: &BTreeSet<PolicyRule>) -> (ProofLevel, String) {
+        match self {
+            Self::SameResult(evidence) => (ProofLevel::SameResult, evidence.clone()),
+            Self::Empty(what) => (ProofLevel::Binds, format!("{what}, which proves nothing")),
+            Self::Binds(why) => (ProofLevel::Binds, why.clone()),
+            Self::Parses(why) => (ProofLevel::Parses, why.clone()),
+            Self::Differs(how) if causes.is_empty() => (ProofLevel::Differs, how.clone()),
+            Self::Differs(how) => {
+                (ProofLevel::Differs, format!("{how}, probably because the policy {}", causes.iter().join(" and ")))
+            }
+        }
+    }
+}
+
+/// How many edits a verification had to test. A use with an edit counts as one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Coverage {
+    /// All edits.
+    pub edits: usize,
+    /// Those that the engine did not run.
+    pub not_run: usize,
+}
+
+impl Coverage {
+    fn of(old: &Scan, new: &Scan) -> Self {
+        let unchanged = codes(new);
+        let is_edited = |one: &&Finding| {
+            one.consumer.state == ConsumerState::NeedsEdit || !one.is_done() && !unchanged.contains(&one.code())
+        };
+        let edits = || old.uses.iter().filter(is_edited);
+        let not_run = edits().filter(|one| matches!(one.consumer.level, None | Some(ProofLevel::Parses)));
+        Self { edits: edits().count(), not_run: not_run.count() }
+    }
+}
+
+impl std::fmt::Display for Coverage {
+    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(to, "edits that could not be run: {} of {}", self.not_run, self.edits)
+    }
+}
 
 /// Where code is verified.
 pub struct Verifier<'a> {
@@ -44,7 +107,8 @@ pub struct Verifier<'a> {
     pub connect: &'a dyn Fn() -> Result<Box<dyn EngineSession>>,
     /// The database for scratch tables, in the old catalog and in the new one. Without it no writer runs.
     pub scratch: Option<&'a str>,
-    /// Whether the engine's errors are cut down to their class, because they can quote the tables' values.
+    /// Whether the engine's errors are cut down to their class, because they can quote the tables' values. They always are if the
+    /// policy masks a column.
     pub conceals_values: bool,
     /// Is told each file before it is verified.
     pub progress: &'a dyn Fn(&str),
@@ -56,14 +120,27 @@ pub(crate) struct Sessions {
     pub(crate) engine: LegacyEngine,
 }
 
+impl Sessions {
+    /// Runs the settings and temporary views of a pair of steps, and returns the first failure.
+    fn set_up(&mut self, steps: [&Step<'_>; 2]) -> Result<Option<String>> {
+        let mut failure = None;
+        for (session, step) in self.sides.iter_mut().zip(steps) {
+            for statement in &step.setup {
+                failure = failure.or(session.run(statement, false)?.err());
+            }
+        }
+        Ok(failure)
+    }
+}
+
 /// A session whose errors have no values.
 struct Concealing(Box<dyn EngineSession>);
 
 impl EngineSession for Concealing {
     fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Result<Rows, String>> {
         let outcome = self.0.run(sql, wants_rows)?;
-        // Describing a query reads no rows.
-        if sql.starts_with("DESCRIBE QUERY ") {
+        // These read no rows.
+        if pattern!(r"^(?:DESCRIBE|USE|DROP TABLE|CREATE TABLE) ").is_match(sql) {
             return Ok(outcome);
         }
         Ok(outcome.map_err(|error| {
@@ -76,7 +153,8 @@ impl EngineSession for Concealing {
 impl Verifier<'_> {
     fn session(&self) -> Result<Box<dyn EngineSession>> {
         let session = (self.connect)()?;
-        Ok(if self.conceals_values { Box::new(Concealing(session)) } else { session })
+        let has_masks = self.options.mapping.tables.iter().flat_map(changed_columns).next().is_some();
+        Ok(if self.conceals_values || has_masks { Box::new(Concealing(session)) } else { session })
     }
 
     pub(crate) fn open(&self) -> Result<Sessions> {
@@ -103,41 +181,42 @@ impl Verifier<'_> {
                 continue;
             };
             (self.progress)(&name);
-            let (before, after) = (steps::of(&tables, &script, true), steps::of(&tables, other, false));
+            let (before, after) = (steps::of(&tables, &script, Side::Old), steps::of(&tables, other, Side::New));
             if before.len() != after.len() {
                 let why = format!(
                     "the old file has {} queries and writes and the new one {}, so they cannot be paired",
                     before.len(),
                     after.len()
                 );
-                let verdict = (ProofLevel::Parses, why);
+                let verdict = Verdict::Parses(why);
                 for step in &before {
                     if has(old, step, |one| one.consumer.state == ConsumerState::NeedsEdit) {
-                        note(old, step, &verdict);
+                        note(old, step, &verdict, &BTreeSet::new());
                     }
                 }
-                after.iter().for_each(|step| note(new, step, &verdict));
+                after.iter().for_each(|step| note(new, step, &verdict, &BTreeSet::new()));
                 continue;
             }
             let mut sessions = clean.take().map_or_else(|| self.open(), Ok)?;
             let mut broken = None;
-            for (before, after) in before.iter().zip(&after) {
-                for (session, step) in sessions.sides.iter_mut().zip([before, after]) {
-                    for statement in &step.setup {
-                        broken = broken.or(session.run(statement, false)?.err());
-                    }
-                }
+            let new_steps = &after;
+            for (position, (before, after)) in before.iter().zip(new_steps).enumerate() {
+                broken = broken.or(sessions.set_up([before, after])?);
                 // Code that had moved already is no evidence of what it did with the old table.
                 let is_old = has(old, before, |one| !one.names_new_table);
-                if is_old && !has(new, after, |one| one.consumer.state.is_left() && !one.names_new_table) {
-                    let verdict = match (self.step(&tables, &mut sessions, before, after)?, &broken) {
-                        ((ProofLevel::SameResult, _), Some(why)) => {
-                            (ProofLevel::Binds, format!("an earlier statement of the file fails: {why}"))
+                if is_old && !has(new, after, |one| one.is_unedited()) {
+                    let verdict = match (self.step(&tables, &mut sessions, [before, after], None)?, &broken) {
+                        (Verdict::SameResult(_), Some(why)) => {
+                            Verdict::Binds(format!("an earlier statement of the file fails: {why}"))
                         }
                         (verdict, _) => verdict,
                     };
-                    note(old, before, &verdict);
-                    note(new, after, &verdict);
+                    let causes = match verdict {
+                        Verdict::Differs(_) => self.causes(&tables, &script, &new_steps[..=position])?,
+                        _ => BTreeSet::new(),
+                    };
+                    note(old, before, &verdict, &causes);
+                    note(new, after, &verdict, &causes);
                 }
             }
             let is_plain = |step: &Step<'_>| step.setup.is_empty() && !matches!(step.body, Body::Writes(..));
@@ -157,29 +236,63 @@ impl Verifier<'_> {
         note_uncompared(unmoved, new, "it is changed or removed, and was not compared with new code");
         note_uncompared(new.uses.iter_mut(), old, "it is new or changed, and was not compared with old code");
         new.uses.iter_mut().for_each(settle);
+        old.coverage = Some(Coverage::of(old, new));
         Ok(())
+    }
+
+    /// The rules that cause the difference between the last of `new_steps` and its step of the old script. Empty unless they
+    /// explain all of it.
+    fn causes(&self, tables: &Tables<'_>, script: &[Runnable], new_steps: &[Step<'_>]) -> Result<BTreeSet<PolicyRule>> {
+        let controls = steps::of(tables, script, Side::Control);
+        let pairs: Vec<[&Step<'_>; 2]> = controls.iter().zip(new_steps).map(Into::into).collect();
+        let Some(&[control, new]) = pairs.get(new_steps.len() - 1) else { return Ok(BTreeSet::new()) };
+        let agrees = |kept_rows: Option<&str>| -> Result<bool> {
+            let mut sessions = self.open()?;
+            for pair in &pairs {
+                if sessions.set_up(*pair)?.is_some() {
+                    return Ok(false);
+                }
+            }
+            Ok(self.step(tables, &mut sessions, [control, new], kept_rows)?.is_equal())
+        };
+        let mut rules = control.rules.clone();
+        if !rules.is_empty() && agrees(None)? {
+            return Ok(rules);
+        }
+        // A writer may have been edited to filter its rows as the policy does.
+        if let Body::Writes(table, _) = &control.body
+            && table.kept_rows.is_some()
+            && agrees(table.kept_rows.as_deref())?
+        {
+            rules.insert(PolicyRule { table: table.old.clone(), effect: RuleEffect::LeavesOutRows });
+            return Ok(rules);
+        }
+        Ok(BTreeSet::new())
     }
 
     fn step(
         &self,
         tables: &Tables<'_>,
         sessions: &mut Sessions,
-        before: &Step<'_>,
-        after: &Step<'_>,
+        [before, after]: [&Step<'_>; 2],
+        kept_rows: Option<&str>,
     ) -> Result<Verdict> {
         Ok(match (&before.body, &after.body) {
-            (Body::Unknown(why), _) | (_, Body::Unknown(why)) => (ProofLevel::Parses, why.clone()),
+            (Body::Unknown(why), _) | (_, Body::Unknown(why)) => Verdict::Parses(why.clone()),
             (Body::Listing(old), Body::Query(new) | Body::Listing(new)) => {
                 results::compare_listings(sessions, [old, new])?
             }
             (Body::Query(old), Body::Query(new)) => compare(sessions, [old, new])?,
             (Body::Writes(table, old), Body::Writes(same, new)) if table.old == same.old => match self.scratch {
                 Some(scratch) if sessions.engine == LegacyEngine::Spark => {
-                    writers::compare(tables, sessions, (table, scratch), [old, new])?
+                    match Copies::of(tables, table, scratch, kept_rows) {
+                        Ok(copies) => writers::compare(self, sessions, &copies, [old, new])?,
+                        Err(why) => Verdict::Parses(why),
+                    }
                 }
-                _ => (ProofLevel::Parses, "writers run only on Spark, and on scratch tables: see --scratch".to_owned()),
+                _ => Verdict::Parses("writers run only on Spark, and on scratch tables: see --scratch".to_owned()),
             },
-            _ => (ProofLevel::Differs, "the new statement does not write what the old one writes".to_owned()),
+            _ => Verdict::Differs("the new statement does not write what the old one writes".to_owned()),
         })
     }
 }
@@ -187,6 +300,10 @@ impl Verifier<'_> {
 /// The fingerprints of the uses, by file, table and whether they write.
 fn accesses(scan: &Scan) -> HashMap<(String, TableName, bool), Vec<String>> {
     scan.uses.iter().map(|one| (one.access(), one.fingerprint.clone())).into_group_map()
+}
+
+fn codes(scan: &Scan) -> HashSet<(&str, &str)> {
+    scan.uses.iter().map(Finding::code).collect()
 }
 
 /// Gives the lowest level to each use that was not run and is gone, where its file has fewer such uses than before.
@@ -205,9 +322,9 @@ fn note_removed(old: &mut Scan, new: &Scan) {
 
 /// Gives the lowest level to each settled use that was not run, unless the other scan has the same code.
 fn note_uncompared<'a>(uses: impl Iterator<Item = &'a mut Finding>, other: &Scan, evidence: &str) {
-    let known: HashSet<(&str, &str)> = other.uses.iter().map(|one| (&*one.consumer.file, &*one.fingerprint)).collect();
-    for one in uses.filter(|one| one.consumer.level.is_none() && !one.consumer.state.is_left()) {
-        if !known.contains(&(&*one.consumer.file, &*one.fingerprint)) {
+    let known = codes(other);
+    for one in uses.filter(|one| one.consumer.level.is_none() && one.consumer.has_moved()) {
+        if !known.contains(&one.code()) {
             one.record(ProofLevel::Parses, evidence);
         }
     }
@@ -215,30 +332,37 @@ fn note_uncompared<'a>(uses: impl Iterator<Item = &'a mut Finding>, other: &Scan
 
 /// Lets the engine's verdict decide about a use in the new code.
 fn settle(finding: &mut Finding) {
+    finding.offer_rule_review();
     let consumer = &mut finding.consumer;
-    match consumer.level {
-        Some(ProofLevel::SameResult) if finding.mark_to_earn.is_some() => {
-            consumer.state = ConsumerState::Moved;
-            consumer.note.clear();
-            finding.mark = finding.mark_to_earn.take();
-        }
-        Some(ProofLevel::Differs) if !consumer.state.is_left() => {
-            consumer.state = ConsumerState::NeedsPerson;
-            consumer.note = "it gives another result than the old code".to_owned();
-        }
-        _ => {}
+    if consumer.level == Some(ProofLevel::SameResult) && finding.mark_to_earn.is_some() {
+        consumer.state = ConsumerState::Moved;
+        consumer.note.clear();
+        finding.doubts.clear();
+        finding.mark = finding.mark_to_earn.take();
     }
 }
 
-fn note(scan: &mut Scan, step: &Step<'_>, (level, evidence): &Verdict) {
+fn note(scan: &mut Scan, step: &Step<'_>, verdict: &Verdict, causes: &BTreeSet<PolicyRule>) {
+    let (level, evidence) = verdict.explained(causes);
     for at in &step.findings {
-        scan.uses[*at].record(*level, evidence);
+        scan.uses[*at].record(level, &evidence);
+        scan.uses[*at].causes.clone_from(causes);
     }
 }
 
 impl Finding {
+    /// Its file, and the fingerprint of its code.
+    fn code(&self) -> (&str, &str) {
+        (&self.consumer.file, &self.fingerprint)
+    }
+
     fn access(&self) -> (String, TableName, bool) {
         (self.consumer.file.clone(), self.consumer.table.clone(), self.consumer.writes)
+    }
+
+    /// Whether it is open for another reason than a run can settle, and still names the old table.
+    fn is_unedited(&self) -> bool {
+        !self.consumer.has_moved() && !self.names_new_table && self.mark_to_earn.is_none()
     }
 
     fn record(&mut self, level: ProofLevel, evidence: &str) {

@@ -2,7 +2,6 @@
 
 use anyhow::Result;
 use itertools::Itertools;
-use skein_ledger::consumers::ProofLevel;
 use skein_model::connection::LegacyEngine;
 use skein_model::expr::quote_identifier;
 
@@ -154,17 +153,17 @@ fn compared(Sessions { sides: [before, after], engine }: &mut Sessions, [old, ne
     let (old_columns, new_columns) =
         match (describe(&mut **before, *engine, old)?, describe(&mut **after, *engine, new)?) {
             (Ok(old), Ok(new)) => (old, new),
-            (Ok(_), Err(why)) => return Ok((ProofLevel::Differs, format!("the engine refuses the new code: {why}"))),
-            (Err(why), Ok(_)) => return Ok((ProofLevel::Binds, format!("the engine refuses the old code: {why}"))),
+            (Ok(_), Err(why)) => return Ok(Verdict::Differs(format!("the engine refuses the new code: {why}"))),
+            (Err(why), Ok(_)) => return Ok(Verdict::Binds(format!("the engine refuses the old code: {why}"))),
             (Err(why), Err(_)) => {
-                return Ok((ProofLevel::Parses, format!("the engine refuses the old code too: {why}")));
+                return Ok(Verdict::Parses(format!("the engine refuses the old code too: {why}")));
             }
         };
     if let Some(why) = column_difference(&old_columns, &new_columns) {
-        return Ok((ProofLevel::Differs, why));
+        return Ok(Verdict::Differs(why));
     }
     if let Some(why) = nondeterminism(old).or_else(|| nondeterminism(new)) {
-        return Ok((ProofLevel::Binds, why));
+        return Ok(Verdict::Binds(why));
     }
     let summed = |query: &str, columns: &Columns| {
         let name = |(position, (name, _)): (usize, &(String, String))| {
@@ -180,19 +179,15 @@ fn compared(Sessions { sides: [before, after], engine }: &mut Sessions, [old, ne
     };
     let (old, new) = (summed(old, &old_columns), summed(new, &new_columns));
     Ok(match (digest(&mut **before, &old)?, digest(&mut **after, &new)?) {
-        (Err(why), _) => (ProofLevel::Binds, format!("the old code fails: {why}")),
-        (_, Err(why)) => (ProofLevel::Differs, format!("the new code fails: {why}")),
-        (Ok(one), Ok(other)) if one == other && one.is_empty() => {
-            (ProofLevel::Binds, "both results are empty, which proves nothing".to_owned())
-        }
-        (Ok(one), Ok(other)) if one == other => {
-            (ProofLevel::SameResult, format!("both give {one} with the same checksum"))
-        }
+        (Err(why), _) => Verdict::Binds(format!("the old code fails: {why}")),
+        (_, Err(why)) => Verdict::Differs(format!("the new code fails: {why}")),
+        (Ok(one), Ok(other)) if one == other && one.is_empty() => Verdict::Empty("both results are empty"),
+        (Ok(one), Ok(other)) if one == other => Verdict::SameResult(format!("both give {one} with the same checksum")),
         (Ok(one), Ok(_)) if digest(&mut **before, &old)?.is_ok_and(|again| again != one) => {
-            (ProofLevel::Binds, "the old code gives another result each time, which proves nothing".to_owned())
+            Verdict::Binds("the old code gives another result each time, which proves nothing".to_owned())
         }
         (Ok(one), Ok(other)) => {
-            (ProofLevel::Differs, format!("the old code gives {one}, and the new code {}", other.against(&one)))
+            Verdict::Differs(format!("the old code gives {one}, and the new code {}", other.against(&one)))
         }
     })
 }
@@ -203,17 +198,18 @@ pub(super) fn compare_listings(
 ) -> Result<Verdict> {
     // As a subquery, the new code cannot be anything but a query.
     Ok(match (before.run(old, true)?, after.run(&format!("SELECT * FROM ({new}) AS listing"), true)?) {
-        (Err(why), _) => (ProofLevel::Parses, format!("the old code fails: {why}")),
-        (_, Err(why)) => (ProofLevel::Differs, format!("the new code fails: {why}")),
+        (Err(why), _) => Verdict::Parses(format!("the old code fails: {why}")),
+        (_, Err(why)) => Verdict::Differs(format!("the new code fails: {why}")),
         (Ok(old), Ok(_)) if old.is_empty() || old.len() >= MAX_LISTED => {
-            (ProofLevel::Binds, "there are no partitions, or too many to compare".to_owned())
+            Verdict::Binds("there are no partitions, or too many to compare".to_owned())
         }
         (Ok(old), Ok(new)) if old.len() == new.len() && old.iter().all(|row| new.contains(row)) => {
-            (ProofLevel::SameResult, format!("both list the same {} partitions", old.len()))
+            Verdict::SameResult(format!("both list the same {} partitions", old.len()))
         }
-        (Ok(old), Ok(new)) => (
-            ProofLevel::Differs,
-            format!("the old code lists {} partitions, and the new code {} or others", old.len(), new.len()),
-        ),
+        (Ok(old), Ok(new)) => Verdict::Differs(format!(
+            "the old code lists {} partitions, and the new code {} or others",
+            old.len(),
+            new.len()
+        )),
     })
 }

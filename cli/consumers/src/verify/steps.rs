@@ -1,11 +1,14 @@
 //! Turns the statements of a file into what may be run. Nothing else reaches the engine.
 
-use skein_model::connection::LegacyEngine;
-use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
+use std::collections::BTreeSet;
 
+use skein_model::connection::LegacyEngine;
+use skein_protocol::consumers::TableMapping;
+
+use super::causes::{self, PolicyRule};
 use crate::edit::{Edit, Nesting, applied_to_text};
 use crate::lexer::Cursor;
-use crate::names::{Legacy, Tables, quoted, quoted_table, successors};
+use crate::names::{Tables, quoted};
 use crate::repository::MODE;
 use crate::scan::Runnable;
 use crate::sql::statement::{Effect, Statement, Verb};
@@ -13,8 +16,6 @@ use crate::sql::{self, Session, Site, Use};
 
 /// Stands for the scratch table in a write. It is no valid name, so a statement with it cannot run by mistake.
 pub(super) const SCRATCH: &str = "\u{4}";
-/// The table that a mapping's query of the kept rows reads.
-const SOURCE: &str = "skein_source";
 
 #[derive(Debug)]
 pub(super) struct Write {
@@ -42,62 +43,61 @@ pub(super) struct Step<'m> {
     pub(super) setup: Vec<String>,
     pub(super) body: Body<'m>,
     pub(super) findings: Vec<usize>,
+    /// Of a control, the rules that can reach its result, also through temporary views.
+    pub(super) rules: BTreeSet<PolicyRule>,
 }
 
-/// The edits that let old code see its tables with the rows and values that the policy changes on purpose.
-pub(crate) fn baseline(uses: &[Use<'_>]) -> Vec<Edit> {
-    let mut edits = Vec::new();
-    for Use { table, range, lacks_alias, .. } in uses.iter().filter(|one| !one.is_moved && !one.writes) {
-        let value = |column: &OldColumn| {
-            let new = successors(table, column).next();
-            let is_trimmed = column.padding().is_some()
-                && new.and_then(|new| new.sql.as_ref()).is_some_and(|sql| sql.starts_with("rtrim("));
-            match new.filter(|_| is_trimmed || matches!(column.now, ColumnFate::Changed(_))) {
-                Some(new) => new.sql.as_ref().map(|sql| format!("{sql} AS {}", quoted(&column.name))),
-                None => Some(quoted(&column.name)),
-            }
-        };
-        // A keyed hash cannot be computed here. Without its column, a query that needs it does not bind.
-        let items: Vec<String> = table.columns.iter().filter_map(value).collect();
-        if table.kept_rows.is_none()
-            && items.iter().cloned().eq(table.columns.iter().map(|column| quoted(&column.name)))
-        {
-            continue;
-        }
-        let rows = table.kept_rows.as_ref().map_or_else(|| SOURCE.to_owned(), |rows| format!("({rows}) AS kept_rows"));
-        let (before, after) = rows
-            .split_once(&format!("FROM {SOURCE}"))
-            .map_or((String::new(), ""), |(before, after)| (format!("{before}FROM "), after));
-        let alias = if *lacks_alias { quoted(&table.old.table) } else { String::new() };
-        edits.push(Edit::insert(
-            range.start,
-            Nesting::BeginsValue,
-            format!("(SELECT {} FROM {before}", items.join(", ")),
-        ));
-        edits.push(Edit::insert(range.end, Nesting::EndsTable, format!("{after}) {alias}")));
-    }
-    edits
+/// The code of a comparison.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Side {
+    Old,
+    New,
+    /// The old code, reading the new tables.
+    Control,
 }
 
-pub(super) fn of<'m>(tables: &Tables<'m>, script: &[Runnable], is_old: bool) -> Vec<Step<'m>> {
+/// The edits that let new code read the new tables before the cut-over, while a kept name is still the old table's.
+pub(crate) fn before_cutover(tables: &Tables<'_>, reads: &[Use<'_>]) -> Vec<Edit> {
+    let edit = |Use { table, range, lacks_alias, .. }: &Use<'_>| {
+        let alias = if *lacks_alias { format!(" {}", quoted(&table.old.table)) } else { String::new() };
+        Edit::replace(range.clone(), tables.published_name(table) + &alias)
+    };
+    if tables.keeps_names() { reads.iter().map(edit).collect() } else { Vec::new() }
+}
+
+pub(super) fn of<'m>(tables: &Tables<'m>, script: &[Runnable], side: Side) -> Vec<Step<'m>> {
     let mut session = Session { database: tables.options.database.clone(), ..Session::default() };
     let (mut steps, mut setup) = (Vec::<Step<'m>>::new(), Vec::new());
+    let mut of_views = BTreeSet::new();
     for Runnable { sql, mode, findings } in script {
         session.outer_mode.clone_from(mode);
-        let read = |site: Site<'_, 'm>, statement: &Statement| (part(site, statement, is_old), site.after(statement));
+        let mut rules = of_views.clone();
+        let read = |site: Site<'_, 'm>, statement: &Statement| {
+            (part(site, statement, side, &mut rules), site.after(statement))
+        };
         let read = sql.clone().and_then(|sql| sql::alone(tables, (&sql, &session), read));
         let ((body, later), after) =
             read.unwrap_or_else(|why| (((!findings.is_empty()).then_some(Body::Unknown(why)), None), None));
         session = after.unwrap_or(session);
+        if later.is_some() {
+            of_views.clone_from(&rules);
+        }
         match (body, steps.last_mut().filter(|_| setup.is_empty())) {
-            (Some(Body::Writes(table, more)), Some(Step { body: Body::Writes(last, writes), findings: known, .. }))
-                if table.old == last.old =>
-            {
+            (
+                Some(Body::Writes(table, more)),
+                Some(Step { body: Body::Writes(last, writes), findings: known, rules: earlier, .. }),
+            ) if table.old == last.old => {
                 writes.extend(more);
                 known.extend(findings.clone());
+                earlier.extend(rules);
             }
             (Some(body), _) => {
-                steps.push(Step { setup: std::mem::take(&mut setup), body, findings: findings.clone().collect() })
+                steps.push(Step {
+                    setup: std::mem::take(&mut setup),
+                    body,
+                    findings: findings.clone().collect(),
+                    rules,
+                });
             }
             (None, _) => {}
         }
@@ -106,20 +106,27 @@ pub(super) fn of<'m>(tables: &Tables<'m>, script: &[Runnable], is_old: bool) -> 
     steps
 }
 
-/// A statement's comparison, and its setup for later statements.
-fn part<'m>(site: Site<'_, 'm>, statement: &Statement, is_old: bool) -> (Option<Body<'m>>, Option<String>) {
+/// A statement's comparison, and its setup for later statements. A control adds to `rules`.
+fn part<'m>(
+    site: Site<'_, 'm>,
+    statement: &Statement,
+    side: Side,
+    rules: &mut BTreeSet<PolicyRule>,
+) -> (Option<Body<'m>>, Option<String>) {
     let (text, tokens, uses) = (site.code.original, site.tokens, site.rewrite(statement).uses);
     let written = uses.iter().find(|one| one.writes).map(|one| one.table);
     let (own, others): (Vec<_>, Vec<_>) =
         uses.iter().cloned().partition(|one| written.is_some_and(|table| table.old == one.table.old));
-    let mut edits = if is_old && !statement.queries.is_empty() { baseline(&others) } else { Vec::new() };
-    if !is_old && site.tables.keeps_names() {
-        // Until the cut-over, the kept name is still the old table's.
-        for Use { table, range, lacks_alias, .. } in others.iter().filter(|_| !statement.queries.is_empty()) {
-            let alias = if *lacks_alias { format!(" {}", quoted(&table.old.table)) } else { String::new() };
-            edits.push(Edit::replace(range.clone(), quoted_table(&table.new) + &alias));
+    let mut edits = match side {
+        _ if statement.queries.is_empty() => Vec::new(),
+        Side::Old => Vec::new(),
+        Side::New => before_cutover(site.tables, &others),
+        Side::Control => {
+            let (edits, reached) = causes::control(site, statement, &others);
+            rules.extend(reached);
+            edits
         }
-    }
+    };
     for one in &own {
         let name = text[one.range.clone()].rsplit('.').next().unwrap_or_default();
         edits.push(Edit::replace(

@@ -32,8 +32,14 @@ pub(crate) fn scan(options: &Options, name: &str, text: &str) -> Scan {
     Scan::of(&files(&[(name, &text), stated]), options)
 }
 
+/// The comments that a scan offers to a person.
+pub(crate) fn marks_of(scan: &Scan) -> Vec<String> {
+    let doubts = scan.uses.iter().flat_map(|one| &one.doubts).map(|doubt| &doubt.mark);
+    doubts.chain(scan.unread.iter().flat_map(|one| &one.mark)).cloned().collect()
+}
+
 pub(crate) fn mark_of(scan: &Scan) -> Option<String> {
-    scan.uses.iter().map(|one| &one.mark).chain(scan.unread.iter().map(|one| &one.mark)).flatten().next().cloned()
+    marks_of(scan).into_iter().next()
 }
 
 /// Checks that each code is clean if its reason is empty, and otherwise needs a person for that reason.
@@ -437,14 +443,13 @@ fn a_filter_of_the_policy_keeps_a_rewritten_writer_open() {
 #[test]
 fn a_persons_mark_settles_one_statement_until_it_or_its_rules_change() {
     for (options, name, text, comment) in [
-        (masked(None), "a.sql", "WRITE_ALL -- 7", "--"),
+        (masked(None), "a.sql", "SET MODE=dynamic; WRITE_ALL + 7", "--"),
         (masked(None), "a.py", "df.limit(7).writeTo('NEW').append()", "#"),
         (options(), "a.py", "load('NEW', 7)", "#"),
         (options(), "a.sql", "INSERT INTO ${target} SELECT 7", "--"),
         (kept_names(), "a.sh", "trino --execute 'INSERT INTO music.towns SELECT 7, 2'", "#"),
     ] {
-        let text = text.replace("WRITE_ALL -- 7", "WRITE_ALL + 7");
-        let mark = mark_of(&scan(&options, name, &text)).expect("it is offered");
+        let mark = mark_of(&scan(&options, name, text)).expect("it is offered");
         let marked = format!("{comment} {mark}\n{text}");
         assert!(scan(&options, name, &marked).is_clean(), "{marked}");
         assert!(scan(&options, name, &format!("{text}  {comment} {mark}")).is_clean(), "{text}");
@@ -464,10 +469,10 @@ fn a_persons_mark_settles_one_statement_until_it_or_its_rules_change() {
 fn a_mark_stops_counting_when_the_code_that_its_statement_relies_on_changes() {
     let mut kept = masked(None);
     kept.mapping.keeps_names = true;
-    let kept_overwrite = format!("SET MODE=dynamic; {OVERWRITE}");
+    let kept_overwrite = "SET MODE=dynamic; INSERT OVERWRITE lake.music.towns /* iceberg */ SELECT 1, 2";
     for (options, name, text, [old, new]) in [
         (masked(None), "a.sql", "SET MODE=dynamic; WRITE_ALL", ["SET MODE=dynamic;", ""]),
-        (kept, "a.sql", &kept_overwrite, ["SET MODE=dynamic;", ""]),
+        (kept, "a.sql", kept_overwrite, ["SET MODE=dynamic;", ""]),
         (
             masked(None),
             "a.py",
@@ -484,7 +489,9 @@ fn a_mark_stops_counting_when_the_code_that_its_statement_relies_on_changes() {
         ),
     ] {
         let comment = if name == "a.py" { "#" } else { "--" };
-        let marked = format!("{comment} {}\n{text}", mark_of(&scan(&options, name, text)).expect("it is offered"));
+        let marks = marks_of(&scan(&options, name, text)).join(&format!("\n{comment} "));
+        assert!(!marks.is_empty(), "{text}");
+        let marked = format!("{comment} {marks}\n{text}");
         assert!(scan(&options, name, &marked).is_clean(), "{marked}");
         assert!(!scan(&options, name, &marked.replace(old, new)).is_clean(), "{marked}");
     }
@@ -509,7 +516,7 @@ fn a_baseline_hides_no_writer_that_has_become_dangerous() {
 #[test]
 fn a_file_without_comments_has_its_mark_in_the_stated_engines() {
     let job = ("job.json", r#"{"target": "lake.music_v2.cities"}"#);
-    let mark = Scan::of(&files(&[job]), &options()).uses[0].mark.clone().unwrap();
+    let mark = mark_of(&Scan::of(&files(&[job]), &options())).unwrap();
     let stated = format!("# {mark} job.json\r\n");
     assert!(Scan::of(&files(&[job, (STATED, &stated)]), &options()).is_clean());
     for copy in ["other.json", "old/job.json", "job.json.json"] {

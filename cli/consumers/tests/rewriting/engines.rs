@@ -6,7 +6,7 @@ use skein_model::connection::LegacyEngine;
 use skein_model::random::Random;
 use skein_protocol::consumers::RewriteReply;
 
-use crate::{OVERWRITE, STATED, files, options, rewrite_with};
+use crate::{OVERWRITE, STATED, code_of, files, options, rewrite_with};
 
 const QUERY: &str = "select id from music.plays where id = 7";
 const SPARK_JOB: (&str, &str) = ("other.py", "import pyspark\nspark.sql('select 1')");
@@ -19,8 +19,8 @@ fn fate_with(options: &Options, all: &[(&str, &str)]) -> String {
     let named: Vec<_> = all.iter().zip(&texts).map(|((name, _), text)| (*name, text.as_str())).collect();
     let (scan, new) = rewrite_with(options, &named);
     match scan.uses.iter().find(|one| one.consumer.file == all[0].0).map(|one| &one.question) {
-        _ if new[0].contains("lake.") => "spark",
-        _ if new[0].contains("_v2") => "hive",
+        _ if code_of(&new[0]).contains("lake.") => "spark",
+        _ if code_of(&new[0]).contains("_v2") => "hive",
         Some(Some(question)) => {
             assert_eq!(new[0], texts[0], "a question leaves no comment");
             &question.line

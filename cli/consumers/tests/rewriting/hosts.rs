@@ -20,7 +20,7 @@ fn edits(files: &[(&str, &str)]) {
     assert_eq!(new, Vec::from_iter(files.iter().map(|(_, text)| side(text, 1))), "{:?}", scan.uses);
     let named: Vec<(&str, &str)> = files.iter().zip(&new).map(|((name, _), text)| (*name, text.as_str())).collect();
     let (again, _) = rewrite_with(&options(), &named);
-    assert!(again.unread.is_empty() && again.uses.iter().all(|one| !one.consumer.state.is_left()), "{again:?}");
+    assert!(again.unread.is_empty() && again.uses.iter().all(|one| one.consumer.has_moved()), "{again:?}");
 }
 
 #[test]

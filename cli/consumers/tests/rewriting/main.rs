@@ -2,13 +2,16 @@
 
 mod checks;
 mod dbt;
+mod early;
 mod engines;
 mod hosts;
 mod listing;
 mod masks;
 mod mentions;
 mod model;
+mod reviews;
 mod unchanged;
+mod verifying;
 mod views;
 
 use serde_json::json;
@@ -68,6 +71,11 @@ fn rewrite_with(options: &Options, all: &[(&str, &str)]) -> (Scan, Vec<String>) 
         texts(&new)
     );
     (scan, texts(&new))
+}
+
+/// A text without Skein's comments, which name the edits that are left.
+fn code_of(text: &str) -> String {
+    text.split_inclusive('\n').filter(|line| !line.contains(" skein: ")).collect()
 }
 
 /// The same tables, where the new ones take the old names.
@@ -136,7 +144,8 @@ const QUERIES: [(&str, &str); 14] = [
     ),
     (
         "SELECT 1;\n  SELECT ssn FROM music.people, music.towns;",
-        "SELECT 1;\n  -- skein: the policy drops the column ssn\n  SELECT ssn FROM music.people, music.towns;",
+        "SELECT 1;\n  -- skein: the policy drops the column ssn\n  -- skein: edit: the table is lake.music_v2.people\n  \
+         -- skein: edit: the table is lake.music_v2.cities\n  SELECT ssn FROM music.people, music.towns;",
     ),
 ];
 
@@ -282,7 +291,7 @@ fn a_write_is_edited_only_where_its_conditions_stay_as_they_are() {
     ] {
         let text = text.replace("CALL", "spark.sql(\"WRITE\")").replace("WRITE", OVERWRITE).replace("MODE", MODE);
         let (scan, new) = rewrite_with(&options(), &[(name, &text)]);
-        assert_eq!(new[0].contains("lake."), is_edited, "{}", new[0]);
+        assert_eq!(code_of(&new[0]).contains("lake."), is_edited, "{}", new[0]);
         assert_eq!(scan.count(ConsumerState::NeedsPerson) == 0, is_edited, "{text}");
     }
 }

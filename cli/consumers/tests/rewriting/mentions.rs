@@ -83,7 +83,7 @@ fn no_way_to_put_a_tables_name_into_code_is_passed_over_in_silence() {
         let scan =
             Scan::of(&files(&[(name, &text), random.pick(&NEIGHBOURS), ("fill.sh", "sed 's/xdbx/music/g'")]), &options);
         let writes = is_folder || !statement.to_lowercase().starts_with("select");
-        if !scan.uses.iter().any(|one| one.consumer.state.is_left() && (one.consumer.writes || !writes)) {
+        if !scan.uses.iter().any(|one| !one.consumer.has_moved() && (one.consumer.writes || !writes)) {
             missed.insert(format!("{name}: {text:?}\n"));
         }
     }

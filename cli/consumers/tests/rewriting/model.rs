@@ -156,3 +156,21 @@ fn a_writer_that_was_deleted_or_renamed_since_the_revision_is_shown_as_not_compa
         assert!(gone.evidence.as_ref().unwrap().contains("deleted or renamed"), "{gone:?}");
     }
 }
+
+#[test]
+fn the_same_result_settles_an_unchanged_reader_of_a_window() {
+    let mut options = kept_names();
+    options.mapping.tables[1].window = Some("`dt` >= '2025'".to_owned());
+    let query = "SELECT id FROM music.towns";
+    let scan = |text: &str| Scan::of(&files(&[("a.sql", text)]), &options);
+    let mut new = scan(query);
+    assert_eq!(states(&new)[0].0, NeedsPerson);
+
+    verifier(&options).verify(&mut scan(query), &mut new).unwrap();
+    assert_eq!(states(&new)[0].0, Moved, "{new:?}");
+    let mark = new.uses[0].mark.as_ref().unwrap();
+    assert!(mark.starts_with("skein:verified missing-rows-"), "{mark}");
+    let later = scan(&format!("-- {mark}\n{query}"));
+    assert!(later.is_clean(), "{later:?}");
+    assert!(!later.uses[0].consumer.accepts_rule, "only a person accepts a difference");
+}

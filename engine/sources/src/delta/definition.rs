@@ -81,7 +81,7 @@ struct SchemaReader {
 }
 
 fn unsupported(what: &str, why: impl Into<String>) -> Problem {
-    let next = "Drop the feature (ALTER TABLE … DROP FEATURE), or copy the table to one without it in Spark";
+    let next = "Stop its writers and drop the feature (ALTER TABLE … DROP FEATURE), or copy the table to one without it in Spark";
     Problem::new(Code::FormatUnsupported, format!("The Delta table needs {what}"), why, next)
 }
 

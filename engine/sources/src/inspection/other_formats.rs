@@ -111,7 +111,7 @@ impl Inspector<'_> {
                 Code::SchemaConflict,
                 "A partition's column cannot be converted to the table's type",
                 why,
-                "Write the partition again in Hive, or alter it to what the table is (ALTER TABLE … CASCADE)",
+                "Write the partition again in Hive, or stop the writers and alter it to what the table is (ALTER TABLE … CASCADE)",
             ),
         }
         SourceFormat::Extended(Box::new(format))

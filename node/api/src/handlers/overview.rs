@@ -234,6 +234,7 @@ fn add(status: &mut Status, failing: &mut Failing, state: &LedgerState, migratio
     status.rows_removed_from_tables += migration.removed_rows();
     status.held += u32::from(migration.held() > 0);
     status.lacking_rows += u32::from(migration.lacks_rows());
+    status.lacking_partitions += u32::from(migration.lost_partitions().is_some());
     let catches_up = matches!(migration.task(), Some(Task::Release | Task::CopyLate(_) | Task::Mask))
         || migration.mask_status == Some(skein_ledger::tasks::MaskStatus::Due) && !migration.is_handed_over();
     let is_syncing = has_open_sync && !migration.is_handed_over() || catches_up;

@@ -50,6 +50,7 @@ pub(crate) struct Conditions {
     words: Vec<String>,
     superseded: bool,
     only_consumers_moved: bool,
+    only_unmoved_writers: bool,
     /// Whose migrations the caller sees.
     rights: Rights,
 }
@@ -75,6 +76,7 @@ impl Conditions {
             return Err(paging::wrong("text", why, &format!("look for {MAX_WORDS} at most")));
         }
         let consumers = filter.consumers.as_deref().map(split_values).unwrap_or_default();
+        let consumers = known("consumers", consumers, &["moved", "writers"], |word| word)?;
         Ok(Self {
             asked: filter.clone(),
             states: known("state", given(FacetName::State), &ListState::ALL, ListState::as_str)?,
@@ -89,7 +91,8 @@ impl Conditions {
             labels,
             words,
             superseded: filter.superseded.unwrap_or(false),
-            only_consumers_moved: !known("consumers", consumers, &["moved"], |word| word)?.is_empty(),
+            only_consumers_moved: consumers.contains(&"moved"),
+            only_unmoved_writers: consumers.contains(&"writers"),
             rights: rights.clone(),
         })
     }
@@ -101,7 +104,7 @@ impl Conditions {
             && (states.is_empty() && phases.is_empty() && codes.is_empty() && owners.is_empty())
             && (teams.is_empty() && strategies.is_empty() && connections.is_empty())
             && (self.stages.is_empty() && self.labels.is_empty() && self.words.is_empty() && !self.superseded)
-            && !self.only_consumers_moved;
+            && (!self.only_consumers_moved && !self.only_unmoved_writers);
         match policies.as_slice() {
             [] if plain => Some(None),
             [policy] if plain => Some(Some(policy)),
@@ -222,6 +225,7 @@ impl Matcher<'_> {
         fails |= node.unwrap_or_else(|| absent(FacetName::Owner, !conditions.owners.is_empty()));
         let out = row.superseded && !conditions.superseded
             || conditions.only_consumers_moved && !row.have_consumers_moved
+            || conditions.only_unmoved_writers && !row.has_unmoved_writers
             || !self.words.is_empty() && !self.has_words(place, row);
         if out { OUT } else { fails }
     }

@@ -88,6 +88,7 @@ pub(crate) struct Row {
     pub(crate) state: ListState,
     pub(crate) stage: Option<TableStage>,
     pub(crate) have_consumers_moved: bool,
+    pub(crate) has_unmoved_writers: bool,
     pub(crate) code: Option<Code>,
     /// Place in [`Rows::strategies`].
     pub(crate) strategy: Option<u8>,
@@ -115,6 +116,7 @@ impl Rows {
             row.stage = scans[row.family as usize].stage(migration);
             row.have_consumers_moved = row.stage >= Some(TableStage::ConsumersMoved)
                 && scans[row.family as usize].have_consumers_moved(migration);
+            row.has_unmoved_writers = scans[row.family as usize].has_unmoved_writers(migration);
         }
         self.index = index;
     }
@@ -216,6 +218,7 @@ impl Row {
             state: ListState::Active,
             stage: None,
             have_consumers_moved: false,
+            has_unmoved_writers: false,
             code: None,
             strategy: None,
             superseded: false,
@@ -227,7 +230,8 @@ impl Row {
         self.superseded = ended && migration.stands_for < families[self.family as usize].generation;
         self.phase = migration.phase;
         self.changed_at = migration.changed_at;
-        self.state = if migration.lacks_rows() { ListState::Attention } else { ListState::of(migration.phase) };
+        let is_incomplete = migration.lacks_rows() || migration.lost_partitions().is_some();
+        self.state = if is_incomplete { ListState::Attention } else { ListState::of(migration.phase) };
         if nodes.get(usize::from(self.node)) != Some(&migration.owner) {
             // An owner that is no member stands under the first that is greater: there is none in a ledger.
             let place = nodes.partition_point(|node| *node < migration.owner);

@@ -6,7 +6,7 @@ use skein_ledger::tasks::Task;
 use skein_protocol::api::HandoverRequest;
 
 use super::Route;
-use crate::handlers::migrations::{cutovers, programme, tasks};
+use crate::handlers::migrations::{cutovers, programme, reverts, tasks};
 use crate::request::extract::{Call, JsonBody};
 
 pub(super) fn of_lifecycle() -> Vec<Route> {
@@ -53,7 +53,11 @@ pub(super) fn of_lifecycle() -> Vec<Route> {
             cutovers::decision,
         )
         .needs(Permission::Read),
-        task("/v1/revert", "Undo the hand-over of tables that have no writes of their own", Task::Revert),
+        Route::post(
+            "/v1/revert",
+            "Revert the cut-over of all of these tables or of none, or preview that",
+            reverts::create,
+        ),
         task("/v1/detach", "Copy the files that adopted tables share with their sources", Task::Detach),
         task("/v1/retire", "Retire the sources of tables whose probation is over", Task::Retire),
         Route::get(

@@ -9,7 +9,7 @@ use openraft::{BasicNode, SnapshotMeta, Vote};
 use serde_reflection::{Format as Shape, FormatHolder as _, Samples, Tracer, TracerConfig};
 use skein_ledger::access::{Permission, Role, SessionKind};
 use skein_ledger::audit::Action;
-use skein_ledger::consumers::{ConsumerState, ProofLevel, PullState};
+use skein_ledger::consumers::{ConsumerState, ProofLevel, PullState, StatementResult};
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_ledger::entry::{Request, TransferReason, Work};
 use skein_ledger::exports::{ExportStep, MilestoneKind};
@@ -72,7 +72,7 @@ fn traced() -> String {
     enums!(tracer, samples, Resource, Work, BlockedJob, OutageChange, skein_protocol::api::BottleneckCause);
     enums!(tracer, samples, SessionKind, Topic, ProposalEffect, ProposalKind, skein_model::plan::SparkRole);
     enums!(tracer, samples, skein_model::anomaly::Statistic, MilestoneKind, ExportStep);
-    enums!(tracer, samples, ConsumerState, ProofLevel, PullState, skein_ledger::following::LeftOut);
+    enums!(tracer, samples, ConsumerState, ProofLevel, PullState, StatementResult, skein_ledger::following::LeftOut);
     enums!(tracer, samples, Comparison, Depth, CutoverDecision, CutoverStep, Task, TaskEnd, HistoryEvent);
     enums!(tracer, samples, Request, TransferReason, WithdrawReason, Audience, Answer, Entry);
     enums!(tracer, samples, Folding<Answer>, openraft::EntryPayload<Types<State>>);

@@ -11,12 +11,12 @@ use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::tasks::request as request_task;
 use skein_node_api::handlers::migrations::{actions, bulk};
 use skein_protocol::api::{
-    ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision, PreviewRequest, SyncRequest,
+    ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision, Preview, SyncRequest,
 };
 
 use super::bulk::{Words, words};
 use super::lifecycle::whole_policy::PolicyTables;
-use super::lifecycle::{consequence, cutovers, missing_rows, tasks};
+use super::lifecycle::{consequence, cutovers, missing_rows, revert, tasks};
 use super::migration::Subject;
 use super::policies::versions;
 use crate::parts::back::{self, BACK};
@@ -45,10 +45,13 @@ impl Asked {
             BACK,
             "chosen",
             "policy",
+            "partitions",
             CONFIRMED,
             cutovers::IGNORE_WRITERS,
             cutovers::ACCEPTED_WINDOW,
+            super::lifecycle::commits::FIELD,
             cutovers::SKIP_BLOCKED,
+            revert::GIVE_UP,
         ])?;
         let chosen = |value: &str| {
             let (id, plan) = value.split_once(':').map_or((value, None), |(id, plan)| (id, Some(plan)));
@@ -93,17 +96,25 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
             .await
             .map_err(ErrorPage::from);
     }
+    if asked.verb == "revert" {
+        let acting = visitor.authorized(Permission::Operate, "Revert")?;
+        return revert::request(&api, &acting, &fields, migrations, &asked.back).await;
+    }
     let (at, address) = ("/console/migrations", "/console/act");
-    let consequence = consequence::of(&api, &visitor, &asked.verb, &migrations);
     let names = consequence::table_list(&api, &visitor, &migrations);
-    if let Some((task, button, does)) = tasks::of_verb(&asked.verb) {
+    if let Some((task, button, does)) = tasks::of_verb(&asked.verb, &fields) {
         let acting = visitor.authorized(Permission::Operate, button)?;
         let of = if matches!(task, Task::CopyLate(_)) { " of" } else { "" };
         let title = format!("{button}{of} {}?", asked.subject(&api, &visitor).await);
         let ends = !matches!(task, Task::CopyLate(_) | Task::Detach);
-        let does = does.map(|general| consequence.as_deref().unwrap_or(general));
+        let consequence = consequence::of(&api, &visitor, &asked.verb, &migrations);
+        // A verification changes nothing, so it has no confirmation.
+        let does = if let Task::Verify { .. } = task { does } else { consequence.as_deref().or(does) };
+        let details = tasks::details(&api, &acting, &task, &migrations, &fields).await?;
         let question = does.map(|does| Question { at, address, title, does, button, ends, back: &asked.back });
-        if let Some(page) = question.and_then(|question| question.page_with(&visitor, &fields, names)) {
+        if let Some(page) =
+            question.and_then(|question| question.page_with(&visitor, &fields, html! { (names) (details) }))
+        {
             return Ok(page.into_response());
         }
         let answer = request_task(&api, &acting.caller, migrations, task, &asked.reason).await?;
@@ -123,20 +134,15 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
     let verb = BulkAction::from_name(&asked.verb).filter(|action| *action != BulkAction::Replay).ok_or_else(|| {
         ApiError::invalid("the form", format!("{:?} is not a known action", asked.verb), "press a button")
     })?;
-    let Words { button, does, ends } = words(verb);
+    let Words { button, ends } = words(verb);
     let acting = visitor.authorized(verb.permission(), button)?;
     // A pause takes nothing away and publishes nothing, so its page only collects the comment.
     if verb != BulkAction::Pause || lacks_comment(&fields) {
         let title = format!("{button} {}?", asked.subject(&api, &visitor).await);
         let versions = versions::of_plans(&api, &visitor, verb, migrations.iter().copied());
-        let mut missing = Vec::new();
-        if verb == BulkAction::Resume {
-            let request = PreviewRequest { action: verb, migrations, filter: None };
-            missing = bulk::preview_of(&api, &acting.caller, request)?.still_missing;
-        }
-        let does = consequence.as_deref().unwrap_or(does);
-        let question = Question { at, address, title, does, button, ends, back: &asked.back };
-        let preview = html! { (missing_rows::notice(&missing)) (names) (versions) };
+        let Preview { effect, still_missing, .. } = bulk::preview_named(&api, &acting.caller, verb, &migrations);
+        let question = Question { at, address, title, does: &effect, button, ends, back: &asked.back };
+        let preview = html! { (missing_rows::notice(&still_missing)) (names) (versions) };
         if let Some(page) = question.page_with(&visitor, &fields, preview) {
             return Ok(page.into_response());
         }

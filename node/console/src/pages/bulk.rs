@@ -36,42 +36,23 @@ const MAX_UNFOLDED: usize = 10;
 /// Where all of this belongs in the navigation.
 const AT: &str = "/console/migrations";
 
-/// A button, a sentence that says what it does, and whether it ends something.
+/// A button, and whether it ends something.
 pub(crate) struct Words {
     pub(crate) button: &'static str,
-    pub(crate) does: &'static str,
     pub(crate) ends: bool,
 }
 
 pub(crate) fn words(action: BulkAction) -> Words {
-    let (button, does, ends) = match action {
-        BulkAction::Approve => (
-            "Approve",
-            "Each plan runs as it is now, and its table is published when all checks hold. Another plan would need another approval.",
-            false,
-        ),
-        BulkAction::Reject => ("Reject", "Each migration is cancelled. Nothing was published.", true),
-        BulkAction::Pause => ("Pause", "No new batches start; finished batches are kept.", false),
-        BulkAction::Resume => {
-            ("Resume", "Each continues where it stopped, and its table is published when all checks pass.", false)
-        }
-        BulkAction::Retry => {
-            ("Retry", "Each restarts from the beginning, and its table is published when all checks pass.", false)
-        }
-        BulkAction::Replay => ("Retry", "Each quarantined migration restarts from the beginning.", false),
-        BulkAction::Cancel => (
-            "Cancel",
-            "Each is cancelled; a table that is being published is rolled back first. No later policy waits for a cancelled table.",
-            true,
-        ),
-        BulkAction::Rollback => (
-            "Roll back",
-            "Published targets are rolled back, if they are still what was published; for some minutes readers may find empty tables in \
-             their place. A table that existed before stays, without the change. The sources were never touched.",
-            true,
-        ),
+    let (button, ends) = match action {
+        BulkAction::Approve => ("Approve", false),
+        BulkAction::Reject => ("Reject", true),
+        BulkAction::Pause => ("Pause", false),
+        BulkAction::Resume => ("Resume", false),
+        BulkAction::Retry | BulkAction::Replay => ("Retry", false),
+        BulkAction::Cancel => ("Cancel", true),
+        BulkAction::Rollback => ("Roll back", true),
     };
-    Words { button, does, ends }
+    Words { button, ends }
 }
 
 /// Whether the visitor can do anything with many migrations.
@@ -128,7 +109,7 @@ pub(crate) async fn preview(Visit(api, visitor): Visit, fields: Fields) -> Page 
     let content = html! {
         @if count > 0 {
             form.card.question method="post" action="/console/bulk/confirm" {
-                p { (words.does) @if preview.bytes > 0 { " Their sources have " (shown::bytes(preview.bytes)) "." } }
+                p { (preview.effect) @if preview.bytes > 0 { " Their sources have " (shown::bytes(preview.bytes)) "." } }
                 (missing_rows::notice(&preview.still_missing))
                 (versions::of_plans(&api, &visitor, action, preview.seen.iter().map(|seen| seen.migration)))
                 (return_key_sends_nothing())

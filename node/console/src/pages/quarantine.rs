@@ -9,7 +9,7 @@ use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
-use skein_node_api::handlers::migrations::quarantine;
+use skein_node_api::handlers::migrations::{bulk, quarantine};
 use skein_node_api::lists::in_phase::InPhase;
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
@@ -243,7 +243,7 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
     if let (Request::Cancel, Some(filter)) = (request, &asked.filter) {
         still(&api, &visitor, filter, fields.one("count"))?;
     }
-    if let Some(page) = question(&fields, request, &asked).page(&visitor, &fields) {
+    if let Some(page) = question(&api, &visitor, &fields, request, &asked)? {
         return Ok(page.into_response());
     }
     let answer = quarantine::act_on(&api, &acting.caller, asked, request).await?;
@@ -252,12 +252,23 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
     Ok(back::after(&fields, done, &answer).unwrap_or_else(page))
 }
 
-fn question<'a>(fields: &'a Fields, request: Request, asked: &QuarantineRequest) -> Question<'a> {
+fn question(
+    api: &Api,
+    visitor: &Visitor,
+    fields: &Fields,
+    request: Request,
+    asked: &QuarantineRequest,
+) -> Result<Option<Markup>, ApiError> {
     let (button, action) = match request {
         Request::Cancel => ("Discard", BulkAction::Cancel),
         _ => ("Retry", BulkAction::Replay),
     };
-    let words = words(action);
+    let mut ids = asked.migrations.clone();
+    if let Some(filter) = &asked.filter {
+        let wanted = InPhase::quarantined(filter, &visitor.caller.rights)?;
+        api.core.ledger.read(|state| ids.extend(wanted.all(state).iter().map(|table| table.id)));
+    }
+    let does = &bulk::preview_named(api, &visitor.caller, action, &ids).effect;
     let count = match asked.migrations.len() {
         0 => format!("all {} migrations of this cause", fields.one("count")),
         1 => "1 migration".to_owned(),
@@ -265,7 +276,7 @@ fn question<'a>(fields: &'a Fields, request: Request, asked: &QuarantineRequest)
     };
     let title = format!("{button} {count}?");
     let back = back::address(fields).unwrap_or(AT);
-    Question { at: AT, address: AT, title, does: words.does, button, ends: words.ends, back }
+    Ok(Question { at: AT, address: AT, title, does, button, ends: words(action).ends, back }.page(visitor, fields))
 }
 
 /// Refuses to discard other migrations than the page counted.

@@ -40,6 +40,7 @@ fn message_about(applied: &Applied<State>) -> Option<SupervisorMessage> {
     Some(match &applied.proposal.entry {
         Entry::Requested { migrations, .. }
         | Entry::TaskRequested { migrations, .. }
+        | Entry::RevertRequested { migrations, .. }
         | Entry::CutoverDecided { migrations, .. }
         | Entry::CutoverAdvanced { migrations, .. } => SupervisorMessage::Changed(migrations.clone()),
         Entry::Differs { fence, .. }

@@ -21,7 +21,7 @@ mod table_access;
 pub(crate) mod values;
 mod waiting;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, OnceLock};
@@ -92,6 +92,8 @@ pub struct Core {
     published_targets: surroundings::PublishedTargets,
     /// How tables compare with their policies.
     pub(crate) drifts: drifts::DriftCache,
+    /// For the hash of a table's location and files, the places outside of that location.
+    outside_places: Mutex<BTreeMap<Hash256, BTreeSet<String>>>,
     pub(crate) drops: outages::drops::DropsInFlight,
     pub(crate) outlines: outline_cache::OutlineCache,
     pub(crate) readiness: readiness_cache::ReadinessCache,
@@ -198,6 +200,7 @@ impl Core {
             poll_times: Default::default(),
             published_targets: Default::default(),
             drifts: Default::default(),
+            outside_places: Mutex::default(),
             drops: Default::default(),
             outlines: Default::default(),
             readiness: Default::default(),

@@ -20,6 +20,8 @@ use skein_policy::rules::exception::is_part_of;
 use super::{Core, DocumentError};
 
 const PLANS_PER_ENTRY: usize = 100;
+/// Most lists of files whose places are cached.
+const CACHED_LISTINGS: usize = 4_096;
 
 /// What the protections of its sources keep from those who try or inspect a plan.
 #[derive(Debug, Default)]
@@ -48,18 +50,32 @@ impl Core {
             table.location = (!source.location.is_empty()).then(|| key(&source.location));
             // On a disk, any file or folder may be a link.
             if source.location.starts_with('/') || source.files.has_files_outside(&source.location) {
-                let mut files = source.files.clone();
-                self.load_files(&mut files).await?;
-                let disk = self.env.files.clone();
-                let location = source.location.clone();
-                let places =
-                    self.compute(move || places_of(&files, &location, |path| disk.resolve_given(path))).await?;
+                let places = self.outside_places(&source.location, &source.files).await?;
                 let keys = places.iter().map(|place| if place.starts_with('/') { key_of(place) } else { key(place) });
                 table.add_places(keys);
             }
             tables.push(table);
         }
         Ok(tables)
+    }
+
+    /// The result is cached, because every request for a document of a plan needs it, and it costs a system call for each file.
+    async fn outside_places(&self, location: &str, files: &SourceFiles) -> Result<BTreeSet<String>, DocumentError> {
+        let listing = Hash256::of_document(&(location, files)).expect("a list of files has a JSON form");
+        if let Some(known) = self.outside_places.lock().get(&listing) {
+            return Ok(known.clone());
+        }
+        let mut files = files.clone();
+        self.load_files(&mut files).await?;
+        let disk = self.env.files.clone();
+        let location = location.to_owned();
+        let places = self.compute(move || places_of(&files, &location, |path| disk.resolve_given(path))).await?;
+        let mut cache = self.outside_places.lock();
+        if cache.len() >= CACHED_LISTINGS {
+            cache.clear();
+        }
+        cache.insert(listing, places.clone());
+        Ok(places)
     }
 
     /// The masks that this ledger's own plans have recorded, for [`Self::inherit_masks`] of another.

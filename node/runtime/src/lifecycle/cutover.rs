@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures::stream::{FuturesUnordered, StreamExt};
 use skein_decisions::lifecycle::cutover::{Next, next, sync_millis};
 use skein_ledger::cutover::{Cutover, CutoverStep};
-use skein_ledger::{Entry, State};
+use skein_ledger::{Entry, Migration, Phase, State};
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_node_cluster::host::ProgramCall;
@@ -50,7 +50,7 @@ pub(super) async fn drive(core: Arc<Core>) {
                 state.cutovers().values().filter(|cutover| !cutover.step.is_end() && !busy.contains(&cutover.number));
             let is_due = |(cutover, next): &(&Cutover, Next)| match next {
                 Next::Wait => false,
-                Next::Sync => {
+                Next::Sync(_) => {
                     now.abs_diff(synced_at.get(&cutover.number).copied().unwrap_or(0).max(cutover.since()))
                         >= sync_millis(cutover)
                 }
@@ -91,13 +91,29 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
         to,
         problem,
     };
+    let is_wanted = || {
+        core.ledger.read(|state| {
+            let current = state.cutovers().get(&number);
+            current.is_some_and(|now| next(state, now, core.now()) == decided && core.drives(state, now, &decided))
+        })
+    };
     match &decided {
         Next::Wait => {}
-        Next::Sync => record(Entry::SyncRequested { migrations: migrations.clone() }).await,
+        Next::Sync(tables) => record(Entry::SyncRequested { migrations: tables.clone() }).await,
+        // The command follows at once, and the sources may have changed during a long verification.
+        Next::Go(CutoverStep::Stop, _) if cutover.settings.has_command => {
+            match sync_tables(core, &migrations, COMMAND_LIMIT).await {
+                Ok(()) if is_wanted() => record(advanced(CutoverStep::Stop, None)).await,
+                Ok(()) => {}
+                Err(problem) => {
+                    tracing::warn!(cutover = number, %problem, "its tables were not synced; it is decided again")
+                }
+            }
+        }
         Next::Go(to, problem) => record(advanced(*to, problem.clone())).await,
         Next::Run(action, to) => {
             let run = async {
-                let Err(mut problem) = run_command(core, &cutover, &migrations, action).await else {
+                let Err(mut problem) = run_command(core, &cutover, action).await else {
                     return record(advanced(*to, None)).await;
                 };
                 if let Some(earlier) = &cutover.problem {
@@ -110,14 +126,6 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
                 sleep(RETRY_AFTER).await;
             };
             // A command that stops writers must not outlive a timeout, an abort or this leader.
-            let is_wanted = || {
-                core.ledger.read(|state| {
-                    state
-                        .cutovers()
-                        .get(&number)
-                        .is_some_and(|now| next(state, now, core.now()) == decided && core.drives(state, now, &decided))
-                })
-            };
             let superseded = async {
                 while core.may_act() && is_wanted() {
                     sleep(TICK).await;
@@ -133,21 +141,36 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
     number
 }
 
+/// Syncs tables, so that the ledger knows their sources as they are now. It returns once each has caught up or cannot go on, and
+/// after `limit` at the latest.
+///
+/// # Errors
+/// When the ledger does not take the request.
+pub async fn sync_tables(core: &Core, tables: &[MigrationId], limit: Duration) -> Result<(), Problem> {
+    core.record(Entry::SyncRequested { migrations: tables.to_vec() }).await.map_err(|error| error.problem())?;
+    let is_syncing = |state: &State, table: &Migration| {
+        let is_open = table.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested);
+        is_open && table.phase == Phase::Committed && state.outage_of(table).is_none()
+    };
+    let is_over =
+        |state: &State| !tables.iter().filter_map(|id| state.migration(*id)).any(|table| is_syncing(state, table));
+    if timeout(limit, super::until(core, is_over)).await.is_err() {
+        tracing::info!("a cut-over goes on while its tables are still being synced");
+    }
+    Ok(())
+}
+
 /// Runs the command of the tables' source connection. Its input has a line for each table: the source, a tab, the new name.
-pub(crate) async fn run_command(
-    core: &Core,
-    cutover: &Cutover,
-    tables: &[MigrationId],
-    action: &str,
-) -> Result<(), Problem> {
+async fn run_command(core: &Core, cutover: &Cutover, action: &str) -> Result<(), Problem> {
     let call = core.ledger.read(|state| {
         let policy = &state.policies().get(&cutover.policy)?.policy;
         let command = core.config.rules_of(&policy.source_connection).cutover.as_ref()?.command.clone();
         // A table that was reverted in the middle of the hand-over has nothing to switch to.
-        let tables = tables
-            .iter()
-            .filter_map(|id| state.migration(*id))
-            .filter(|table| action != "switch" || table.is_handed_over());
+        let tables = cutover.migrations(state).filter(|table| match action {
+            "switch" => table.is_handed_over(),
+            "revert" => cutover.reverting.contains(&table.id) && cutover.is_last_of(table) && table.is_back(),
+            _ => true,
+        });
         let lines = tables.flat_map(|table| {
             table.datasets().map(|dataset| {
                 format!("{dataset}\t{}\n", if cutover.settings.rename { dataset } else { &table.target })

@@ -2,7 +2,7 @@
 //! probation, and the removal of old documents.
 //! Rounds themselves are work of the actors, and the decisions are in `skein_decisions::lifecycle`.
 
-pub(crate) mod cutover;
+pub mod cutover;
 pub mod discovery;
 pub mod drift;
 pub mod first;
@@ -17,6 +17,7 @@ pub(crate) mod probation;
 pub mod published;
 pub mod readiness;
 pub mod retirement;
+pub mod revert;
 mod schedule;
 pub(crate) mod second_node;
 mod sweep;

@@ -84,7 +84,7 @@ impl Listings {
 }
 
 fn has_handed_over(cutover: &Cutover) -> bool {
-    (CutoverStep::HandOver..=CutoverStep::Done).contains(&cutover.step)
+    (CutoverStep::HandOver..=CutoverStep::Done).contains(&cutover.step) || cutover.step.is_reverting()
 }
 
 /// Whether this node lists the table: it is handed over, and is not retired or still lacks rows.

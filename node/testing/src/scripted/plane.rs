@@ -265,7 +265,7 @@ impl SourceReader for ScriptedPlane {
     }
 
     async fn entries(&self, _: ConnectionName, tables: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure> {
-        Ok(vec![EntryFacts { is_external: Some(true), has_grants: Some(false) }; tables.len()])
+        Ok(vec![EntryFacts { can_rename: Some(true), has_grants: Some(false) }; tables.len()])
     }
 
     async fn views(&self, _: ConnectionName) -> Result<SourceViews, Failure> {

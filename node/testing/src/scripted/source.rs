@@ -297,6 +297,10 @@ impl Source {
         true
     }
 
+    pub(super) fn put_back(&mut self) {
+        self.becomes(self.versions[0].clone());
+    }
+
     fn becomes(&mut self, mut files: Vec<SourceTable>) {
         if self.is_opaque {
             files = one_for_each_partition(&files);

@@ -141,6 +141,11 @@ impl World {
         }
     }
 
+    /// Gives a source the files that it began with.
+    pub fn put_back(&self, table: &TableName) {
+        self.lock().sources.get_mut(table).expect("the table was added").put_back();
+    }
+
     /// Adds a file to a source, as a late writer would.
     pub fn grow(&self, table: &TableName, values: &[u64]) {
         self.change(table, &Change::Append(values.to_vec()));
@@ -365,6 +370,14 @@ impl World {
     #[must_use]
     pub fn points_at(&self, target: &TableName) -> Option<String> {
         self.lock().catalog.get(&in_lake(target)).cloned()
+    }
+
+    /// The tags of the table under a name.
+    #[must_use]
+    pub fn tags(&self, target: &TableName) -> Vec<String> {
+        let inner = self.lock();
+        let table = inner.table(&(LAKE.into(), target.clone()));
+        table.into_iter().flat_map(|table| table.history.tags.keys().cloned()).collect()
     }
 
     /// Every object that a reader of the target may read, its metadata file among them.

@@ -87,8 +87,8 @@ fn the_verification_and_the_last_round_of_a_cutover_infer_in_batches() {
         let id = site.id("a");
         site.until("the verification infers", |state| state.migration(id).unwrap().is_inferring()).await;
         tokio::time::sleep(std::time::Duration::from_secs(60)).await;
-        site.world.grow(&table("a"), &[100]);
         site.post("/v1/cutovers/1/decision", json!({ "decision": "confirm" }).to_string()).await;
+        site.world.grow(&table("a"), &[100]);
         site.until("the last round infers", |state| state.migration(id).unwrap().is_inferring()).await;
         site.until("the cut-over is done", |state| state.cutovers()[&1].step == CutoverStep::Done).await;
         site.assert_whole("a");

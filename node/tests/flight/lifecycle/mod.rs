@@ -1,5 +1,6 @@
 //! The life of a table after its publication.
 
+mod actions;
 mod check_batches;
 pub(crate) mod confirming;
 mod inference;
@@ -11,6 +12,7 @@ mod restored;
 pub(crate) mod rounds;
 mod spread;
 mod stale_hosts;
+mod stopping;
 mod tasks;
 mod traffic;
 mod wording;

@@ -7,9 +7,12 @@ use axum::http::Request;
 use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_ledger::cutover::CutoverStep;
-use skein_testing::scripted::Change;
+use skein_model::data_plane::Failure;
+use skein_model::problem::Code;
+use skein_testing::scripted::{Call, Change, Effect, Fault};
 use tokio::time::sleep;
 
+use crate::failures::problem;
 use crate::support::browser::{Browser, token};
 use crate::support::site::{Site, policy, simulate, table};
 
@@ -66,10 +69,15 @@ fn every_number_of_the_programme_leads_to_a_list_of_as_many_tables_and_no_total_
                 assert_eq!(list["total"], total["tables"], "{total}");
             }
         }
-        assert!(programme["projectedEnd"].as_u64() > programme["overTime"][39][0].as_u64());
+        let inbox = site.get("/v1/inbox").await;
+        let writers = inbox.as_array().unwrap().iter().find(|item| item["kind"] == "writers").unwrap();
+        let list = site.get(&format!("/v1/migrations?{}", writers["query"].as_str().unwrap())).await;
+        assert_eq!(each(&list["items"], "dataset"), json!(["db.d"]));
         assert_eq!(site.get("/v1/status").await["rowsIn"], 25);
         assert!(!site.get("/v1/migrations/facets").await.to_string().contains("stage"), "released clients read it");
         assert!(site.get("/v1/migrations/facets?stage=").await.to_string().contains("handed-over"));
+
+        assert_eq!(programme["projectedEnd"], Value::Null, "a rate of some minutes is no basis for a forecast");
     });
 }
 
@@ -182,7 +190,8 @@ fn a_table_that_is_unfollowed_or_excluded_stays_as_it_is_and_needs_nobody_until_
         simulate(async {
             let site = followed(&["a", "b"]).await;
             let ids = json!({ "migrations": [site.id("a")] });
-            site.world.change(&table("a"), &Change::Vanish);
+            let unreadable = Effect::Fail(Failure::permanent(problem(Code::SourceUnreadable)));
+            site.world.fault(Fault { table: Some(table("a")), ..Fault::always(Call::ListSource, unreadable) });
             post(&site, "/v1/sync", ids.clone()).await;
             site.until_phase("a", Phase::Quarantined).await;
             if is_excluded {
@@ -193,7 +202,7 @@ fn a_table_that_is_unfollowed_or_excluded_stays_as_it_is_and_needs_nobody_until_
             let kept = site.world.visible(&table("a"));
             sleep(30 * A_WHILE).await;
             assert_eq!(site.get("/v1/inbox").await, json!([]));
-            site.world.change(&table("a"), &Change::ComeBack);
+            site.world.heal();
             site.world.grow(&table("a"), &[100]);
             sleep(A_WHILE).await;
             assert_eq!(site.world.visible(&table("a")), kept);

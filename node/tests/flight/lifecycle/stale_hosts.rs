@@ -15,7 +15,7 @@ const SEVERAL_POLLS: Duration = Duration::from_secs(120);
 const GLANCE: Duration = Duration::from_millis(100);
 
 /// Three hosts follow a table. Returns the fleet and the numbers of its hosts, of which the first owns the table.
-async fn followed_table() -> (Company, Vec<usize>) {
+pub(super) async fn followed_table() -> (Company, Vec<usize>) {
     let company = Company::with(3, |number, config| config.name = Some(format!("host{number}"))).await;
     let site = &company.sites[0];
     company.world.add_partitioned(&table("a"), &[vec![1], vec![2], vec![3]], 3);
@@ -115,11 +115,11 @@ fn stale_hosts_do_not_finish_a_cutover_while_the_right_one_is_down() {
         company.world.copy_sources();
         company.world.trouble_host(hosts[0], HostTrouble::StaleSource);
         company.world.trouble_host(hosts[1], HostTrouble::StaleSource);
+        company.sites[0].post("/v1/cutovers/1/decision", r#"{"decision": "confirm"}"#).await;
         company.crash(hosts[2]);
         company.world.change(&table("a"), &Change::AddPartition(vec![4]));
         sleep(SEVERAL_POLLS).await;
         let site = &company.sites[0];
-        site.post("/v1/cutovers/1/decision", r#"{"decision": "confirm"}"#).await;
         site.until("it has ended", |state| state.cutovers()[&1].step.is_end()).await;
         assert_eq!(step_of_cutover(site), CutoverStep::Aborted);
     });
@@ -130,11 +130,10 @@ fn a_cutover_stops_no_writer_until_an_absent_host_is_drained() {
     simulate(async {
         let (mut company, hosts) = followed_table().await;
         let absent = company.sites[hosts[2]].node.id();
+        begin_cutover(&company.sites[hosts[0]]).await;
         company.crash(hosts[2]);
         sleep(SEVERAL_POLLS).await;
         let site = &company.sites[0];
-        begin_cutover(site).await;
-        sleep(SEVERAL_POLLS).await;
         assert_eq!(step_of_cutover(site), CutoverStep::Verify);
 
         site.post(&format!("/v1/nodes/{absent}/drain"), "{}").await;

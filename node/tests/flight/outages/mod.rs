@@ -168,8 +168,8 @@ fn a_rollback_waits() {
 fn a_cut_over_waits_with_its_verification_and_its_probation_names_an_outage() {
     simulate(async {
         let site = published().await;
-        site.world.begin_outage(Outage::LakeDown);
         site.post("/v1/cutovers", json!({ "migrations": [site.id("a")] }).to_string()).await;
+        site.world.begin_outage(Outage::LakeDown);
         assert_named(&site, Outage::LakeDown).await;
         sleep(2 * MINUTE).await;
         site.world.heal();

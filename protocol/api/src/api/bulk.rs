@@ -140,6 +140,8 @@ impl Seen {
 pub struct Preview {
     /// The action.
     pub action: BulkAction,
+    /// What it does to the affected migrations, in sentences for its confirmation.
+    pub effect: String,
     /// The phases in which a migration can allow the action. Empty from a node that does not tell them.
     pub allowed_phases: Vec<Phase>,
     /// The affected migrations. Send them back as `seen` to act on exactly these.

@@ -24,6 +24,7 @@ pub struct Filter {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stage: Option<String>,
     /// `moved`: only the tables that the programme counts as "consumers moved": the recorded scans show it, at that stage or a later one.
+    /// `writers`: only the published tables that have writers which have not moved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub consumers: Option<String>,
     /// Phases.

@@ -68,6 +68,7 @@ pub use migrations::cutover::{
 };
 pub use migrations::evidence_rows::{EvidenceRows, SkippedComparisons, accounts};
 pub use migrations::missing_rows::MissingRows;
+pub use migrations::revert::{OtherTables, RevertRequest, RevertTable, RevertView};
 pub use migrations::rounds::{
     BehindTable, FollowStatus, LateRequest, PlanQuery, RoundRemoval, RoundRow, RoundsQuery, SyncRequest,
 };
@@ -182,6 +183,8 @@ pub struct Status {
     pub comparisons: u32,
     /// Tables that lack rows which were written to their sources after the cut-over.
     pub lacking_rows: u32,
+    /// Tables on probation that have lost whole partitions since the cut-over.
+    pub lacking_partitions: u32,
     /// Tables with partitions that a rollback holds.
     pub held: u32,
     /// The rows that the last round of each table, or else its first load, took out of it.

@@ -1,7 +1,10 @@
 //! A policy's changes for the code that uses its tables, taken from the plans. Types and SQL are Spark's.
 
+use std::collections::BTreeSet;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_ledger::consumers::StatementResults;
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::partitioning::Transform;
 use skein_model::plan::{Conversion, Origin, Plan};
@@ -34,6 +37,12 @@ pub struct Mapping {
     /// The source's other views that may read the tables. Null if they could not be read.
     #[serde(default)]
     pub other_views: Option<Vec<ViewMapping>>,
+    /// The statements whose last verification showed another result.
+    #[serde(default)]
+    pub differences: StatementResults,
+    /// The sources that are cut over, or whose writers are stopped for a cut-over. Edits for them can be merged.
+    #[serde(default)]
+    pub mergeable: BTreeSet<TableName>,
 }
 
 /// One table before and after.
@@ -62,6 +71,9 @@ pub struct TableMapping {
     /// The query of the rows of `skein_source` that the policy keeps; null if it keeps all.
     #[serde(default)]
     pub kept_rows: Option<String>,
+    /// The condition on the source's partitions that are copied; null if all are.
+    #[serde(default)]
+    pub window: Option<String>,
     /// Why no rule can rewrite its consumers.
     #[serde(default)]
     pub obstacle: Option<String>,
@@ -142,6 +154,7 @@ impl TableMapping {
             partitioning,
             is_repartitioned: false,
             kept_rows: None,
+            window: None,
             obstacle,
         }
     }
@@ -155,6 +168,8 @@ impl TableMapping {
             let sources = if plan.merged.is_empty() { std::slice::from_ref(source) } else { &plan.merged };
             let mixed = sources.iter().map(|one| Self {
                 location: one.location.clone(),
+                kept_rows: parts::kept_rows(plan),
+                window: plan.source.window_sql(),
                 ..Self::of_names(one.dataset.clone(), target.name.clone(), Some(why.clone()))
             });
             return mixed.collect();
@@ -176,6 +191,7 @@ impl TableMapping {
             partitioning: target.partitioning.iter().map(parts::partition_field).collect(),
             is_repartitioned: partitions.len() != target.partitioning.len() || !partitions.iter().all(is_kept),
             kept_rows: parts::kept_rows(plan),
+            window: plan.source.window_sql(),
             columns,
             ..Self::of_names(source.dataset.clone(), target.name.clone(), None)
         }]

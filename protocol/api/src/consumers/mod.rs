@@ -1,10 +1,12 @@
 //! The description of a policy's changes for the code that uses its tables, and the questions about that code to the agent's model.
 
+mod gate;
 mod mapping;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub use gate::{BranchHead, CodeGate, JudgedScan, SeenCommits, difference_of};
 pub use mapping::{ColumnFate, Mapping, NewColumn, OldColumn, TableMapping, ViewMapping};
 
 /// Asks the agent's model to rewrite a statement that no rule can.

@@ -12,6 +12,7 @@ use skein_ledger::migration::{Migration, Phase};
 use skein_model::ids::Run;
 
 pub use obstacle::settles_until;
+pub(crate) use waiting::is_all_drained;
 pub use waiting::waits_for;
 
 /// A time that a migration spent in one phase.

@@ -57,7 +57,7 @@ pub fn waits_for(
     })
 }
 
-fn is_all_drained(state: &State) -> bool {
+pub(crate) fn is_all_drained(state: &State) -> bool {
     state.active().next().is_some() && state.active().all(|member| member.draining)
 }
 

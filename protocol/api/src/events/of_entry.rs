@@ -264,6 +264,11 @@ impl<'a> Moment<'a> {
                 migrations.clone(),
                 &with_reason(&format!("their {} is requested", task.name()), reason),
             ),
+            Entry::RevertRequested { migrations, reason, .. } => self.of_several(
+                EventKind::Cutover,
+                migrations.clone(),
+                &with_reason("their revert is requested", reason),
+            ),
             Entry::CutoverRequested { migrations, .. } | Entry::CutoverDecided { migrations, .. } => said(
                 EventKind::Cutover,
                 migrations.clone(),

@@ -118,8 +118,12 @@ fn of_cutovers(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident
             step if step.is_end() && now > cutover.since().saturating_add(DONE_NEWS_MILLIS) => return None,
             CutoverStep::Approval if cutover.approved_by.len() < cutover.settings.approvals.into() => Event::Approval,
             CutoverStep::Stop if !cutover.settings.has_command => Event::Approval,
-            CutoverStep::Done => Event::Done,
-            CutoverStep::Stop | CutoverStep::Switch | CutoverStep::Resume | CutoverStep::Aborted
+            CutoverStep::Done if !cutover.began.contains_key(&CutoverStep::Revert) => Event::Done,
+            CutoverStep::Stop
+            | CutoverStep::Switch
+            | CutoverStep::Resume
+            | CutoverStep::Aborted
+            | CutoverStep::SwitchBack
                 if cutover.problem.is_some() =>
             {
                 Event::Difference

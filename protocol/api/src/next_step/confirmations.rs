@@ -1,12 +1,17 @@
 //! Says what an action will do to the tables for which it is asked.
 
-use skein_ledger::cutover::CutoverSettings;
+use std::collections::{BTreeMap, BTreeSet};
+
+use skein_ledger::cutover::{CutoverSettings, CutoverStep};
 use skein_ledger::{Migration, State};
 use skein_model::shown;
 
 use super::need::cutover_rules;
-use crate::api::NextKind;
+use crate::api::{BulkAction, NextKind};
 use crate::usage::UsageEvidence;
+
+/// Questions that the confirmation of an approval quotes.
+const QUOTED: usize = 5;
 
 /// The name of one table, or the number of several.
 pub(super) fn subject(tables: &[&Migration]) -> String {
@@ -14,6 +19,108 @@ pub(super) fn subject(tables: &[&Migration]) -> String {
         [table] => table.dataset.to_string(),
         several => format!("{} tables", shown::number(several.len() as u64)),
     }
+}
+
+/// The effect of an action on tables that allow it. Tables on which it has the same effect share a sentence.
+#[must_use]
+pub fn effect(state: &State, action: BulkAction, tables: &[&Migration]) -> String {
+    if tables.is_empty() {
+        return "None of the chosen tables allows this now.".to_owned();
+    }
+    let mut sentences = Vec::new();
+    if matches!(action, BulkAction::Resume | BulkAction::Retry | BulkAction::Replay) {
+        let stays_missing =
+            |table: &&Migration| table.lacks_rows() && (action == BulkAction::Resume || !table.copies_late());
+        sentences.extend(missing_rows(&Vec::from_iter(tables.iter().copied().filter(stays_missing))));
+    }
+    let mut alike: BTreeMap<&str, Vec<&Migration>> = BTreeMap::new();
+    for table in tables {
+        alike.entry(effect_on(action, table)).or_default().push(table);
+    }
+    sentences.extend(alike.iter().map(|(sentence, tables)| sentence.replace("{}", &subject(tables))));
+    if action == BulkAction::Approve {
+        let questions =
+            tables.iter().filter_map(|table| Some(format!("For {}, {}.", table.dataset, table.question()?)));
+        sentences.extend(questions.clone().take(QUOTED));
+        let more = questions.skip(QUOTED).count() as u64;
+        if more > 0 {
+            sentences
+                .push(format!("{} a question too.", shown::counted_as(more, "other plan has", "other plans have")));
+        }
+    }
+    let aborted: BTreeSet<u64> = tables.iter().filter_map(|table| aborted_cutover(state, action, table)).collect();
+    sentences.extend(aborted.iter().map(|number| {
+        format!("This aborts cut-over {number} for all of its tables, and their writers stay on the old ones.")
+    }));
+    sentences.join(" ")
+}
+
+/// `{}` stands for the tables.
+fn effect_on(action: BulkAction, table: &Migration) -> &'static str {
+    use BulkAction as A;
+    let is_published = table.is_published();
+    match action {
+        A::Approve if table.compares => "With all approvals, Skein runs the comparison of {}, which changes no table.",
+        A::Approve if is_published => {
+            "With all approvals, Skein runs the waiting round of {}, and changes the published rows if all checks pass. It \
+             asks again if the source has lost more by then."
+        }
+        A::Approve => "With all approvals, Skein runs the plan of {}, and the result is published if all checks pass.",
+        A::Reject if is_published && table.is_proposed => {
+            "This rejects the policy's pending version, and the published rows of {} stay as they are."
+        }
+        A::Reject if is_published => {
+            "Skein pauses {}. The published rows stay, and no change is copied until you resume, which plans the round again."
+        }
+        A::Reject => {
+            "The migration of {} ends, and nothing is published. The source is not changed, and you can migrate it again."
+        }
+        A::Pause => "Skein starts no more work on {} until you resume. Finished batches are kept.",
+        A::Resume if table.held() > 0 => {
+            "Skein continues with {}. It can copy the partitions again that a rollback holds, as they are now."
+        }
+        A::Resume if table.is_purge_blocked() => {
+            "Skein tries again to delete the clear values of the earlier copy of {}."
+        }
+        A::Resume if table.is_handed_over() => "The pause of {} ends, and the probation continues.",
+        A::Resume if is_published => "The pause of {} ends, and changes of the source can be copied again.",
+        A::Resume => "Skein continues with {} where it stopped. Nothing is published until all checks pass.",
+        A::Retry | A::Replay if is_published => {
+            "Skein repeats the work that failed on {}. Readers see no change until all checks pass."
+        }
+        A::Retry | A::Replay => "Skein plans {} again. Nothing is published until all checks pass.",
+        A::Cancel if is_published => {
+            "Skein gives up the open round or task of {}. The published rows stay as they are."
+        }
+        A::Cancel => {
+            "The migration of {} ends, and none of its rows stay in the target. The source is not changed, and you can migrate \
+             it again. No later policy waits for a cancelled table; pause it to keep them waiting."
+        }
+        A::Rollback if table.is_change() => {
+            "Skein reverses its own changes to the target of {}, unless another writer's changes prevent that. The table \
+             stays, and the source is not changed."
+        }
+        A::Rollback => {
+            "Skein drops the target of {}, unless another writer has changed it. For some minutes, readers find an empty table \
+             in its place. The source is not changed."
+        }
+    }
+}
+
+/// The number of the cut-over that cannot go on after the action.
+fn aborted_cutover(state: &State, action: BulkAction, table: &Migration) -> Option<u64> {
+    let cutover = state.cutover_of(table).filter(|cutover| cutover.step < CutoverStep::HandOver)?;
+    let aborts = match action {
+        BulkAction::Rollback => true,
+        BulkAction::Pause | BulkAction::Cancel | BulkAction::Reject => cutover.step != CutoverStep::Approval,
+        BulkAction::Approve | BulkAction::Resume | BulkAction::Retry | BulkAction::Replay => false,
+    };
+    aborts.then_some(cutover.number)
+}
+
+fn missing_rows(lacking: &[&Migration]) -> Option<String> {
+    (!lacking.is_empty())
+        .then(|| format!("The late writes of {} are not copied, so their rows stay missing.", subject(lacking)))
 }
 
 /// The effect of a step of this kind on these tables. `None` if it changes nothing, or is a cut-over of several policies.
@@ -24,18 +131,15 @@ pub fn confirmation(state: &State, kind: NextKind, tables: &[&Migration]) -> Opt
     }
     let name = subject(tables);
     let time = |millis: u64| shown::seconds(millis / 1_000);
-    let effect = match kind {
+    let own = match kind {
         NextKind::CopyLate => {
             return Some(format!(
                 "Skein copies the late writes of {name} and checks them. No row is removed, and the rows that your \
                  jobs have written since the cut-over stay."
             ));
         }
-        NextKind::Resume => resume(tables, &name),
-        NextKind::Retry if tables.iter().all(|table| table.is_published()) => {
-            format!("Skein repeats the work that failed on {name}. Readers see no change until all checks pass.")
-        }
-        NextKind::Retry => format!("Skein plans {name} again. Nothing is published until all checks pass."),
+        NextKind::Resume => return Some(effect(state, BulkAction::Resume, tables)),
+        NextKind::Retry => return Some(effect(state, BulkAction::Retry, tables)),
         NextKind::Sync => format!(
             "Skein brings {name} up to date with the source and the policy. Rows that the source no longer has are \
              removed too."
@@ -74,10 +178,7 @@ pub fn confirmation(state: &State, kind: NextKind, tables: &[&Migration]) -> Opt
         | NextKind::Unknown => return None,
     };
     let lacking: Vec<&Migration> = tables.iter().copied().filter(|table| table.lacks_rows()).collect();
-    if lacking.is_empty() || kind == NextKind::Retry && lacking.iter().all(|table| table.copies_late()) {
-        return Some(effect);
-    }
-    Some(format!("The late writes of {} are not copied, so their rows stay missing. {effect}", subject(&lacking)))
+    Some(Vec::from_iter(missing_rows(&lacking).into_iter().chain([own])).join(" "))
 }
 
 /// Sentences to append, each after a blank. Empty if the imported usage shows no recent reader.
@@ -90,20 +191,6 @@ pub(super) fn recent_readers(state: &State, tables: &[&Migration]) -> String {
     match read.count() as u64 {
         0 => first,
         more => format!("{first} The usage also shows readers of {}.", shown::counted(more, "other table")),
-    }
-}
-
-fn resume(tables: &[&Migration], name: &str) -> String {
-    let held: u64 = tables.iter().map(|table| u64::from(table.held())).sum();
-    if held > 0 {
-        let partitions = shown::partitions(held);
-        format!("Skein continues with {name}. It can copy {partitions} again that a rollback holds, as they are now.")
-    } else if tables.iter().all(|table| table.is_handed_over()) {
-        format!("The pause of {name} ends, and the probation continues.")
-    } else if tables.iter().all(|table| table.is_published()) {
-        format!("The pause of {name} ends, and changes of the source can be copied again.")
-    } else {
-        format!("Skein continues with {name} where it stopped. Nothing is published until all checks pass.")
     }
 }
 

@@ -17,7 +17,7 @@ use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
 
 use crate::api::{NextStep, PendingVersion};
-pub use confirmations::confirmation;
+pub use confirmations::{confirmation, effect};
 pub(crate) use names::name_tables;
 pub use need::OpenFixes;
 use need::{Need, PolicyNeeds};

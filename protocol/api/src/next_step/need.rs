@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use skein_decisions::lifecycle::cutover::doubt;
+use skein_decisions::lifecycle::blocker::{Blocker, BlockerKind};
 use skein_ledger::entry::Request;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::proposals::{ProposalEffect, ProposalState};
@@ -39,6 +39,8 @@ pub(super) enum Need {
     Retirement,
     Sync,
     Scan,
+    /// A verification has shown that code gives another result on the new table.
+    SameResults,
     MovedWriters,
     MovedReaders,
     /// The imported usage shows readers of the old table, or cannot show that there are none.
@@ -138,7 +140,9 @@ impl<'a, 'f> PolicyNeeds<'a, 'f> {
         let cutover = self.state.cutover_of(table).filter(|cutover| !cutover.step.is_end());
         match (table.phase, cutover) {
             (Phase::Cancelled | Phase::RolledBack | Phase::Compared, _) => Need::Nothing,
-            (Phase::Committed, Some(cutover)) => Need::Cutover(cutover.number),
+            (phase, Some(cutover)) if phase == Phase::Committed || cutover.step.is_reverting() => {
+                Need::Cutover(cutover.number)
+            }
             (Phase::Paused | Phase::Quarantined | Phase::Approval, Some(_)) => Need::UrgentHelp,
             (Phase::Approval, None) => Need::Approval,
             (Phase::Committed, None) if table.task().is_some() => Need::Time,
@@ -174,7 +178,9 @@ impl<'a, 'f> PolicyNeeds<'a, 'f> {
             _ if is_given_up => Need::Nothing,
             _ if self.state.lacks_essential_documents(table) => Need::Help,
             _ if self.state.outage_of(table).is_some() => Need::Time,
+            Some(_) if table.lost_partitions().is_some() => Need::Help,
             // A retirement ends the checks for late writes, which such a job would go on making.
+            Some(_) if self.scans.unmoved(table).has_differences => Need::SameResults,
             Some(_) if self.scans.unmoved(table).has_writers => Need::MovedWriters,
             Some(handover) if self.now < handover.probation_until => Need::Probation,
             // A retirement may drop the entry by which such a reader finds the old table.
@@ -190,12 +196,18 @@ impl<'a, 'f> PolicyNeeds<'a, 'f> {
         let unmoved = self.scans.unmoved(table);
         let has_unread_files = self.state.repositories(&table.policy).any(|one| one.scan.unread_files > 0);
         let scan_gates = [Gate::ConsumersScanned, Gate::WritersMoved, Gate::ReadersMoved];
+        let may_fail = || {
+            let kind = Blocker::of_table(self.state, table, None).map(|blocker| blocker.kind);
+            matches!(kind, Some(BlockerKind::MissingSource | BlockerKind::Doubt))
+        };
         if table.following.as_ref().is_some_and(|one| one.syncs_answered < one.syncs_requested) {
             Need::Time
         } else if table.held() > 0 {
             Need::Release
         } else if self.needs_sync(table) {
             Need::Sync
+        } else if unmoved.has_differences {
+            Need::SameResults
         } else if unmoved.has_writers || has_unread_files {
             Need::MovedWriters
         } else if !self.scans.cover(table) && scan_gates.into_iter().any(|gate| self.requires(gate)) {
@@ -204,7 +216,7 @@ impl<'a, 'f> PolicyNeeds<'a, 'f> {
             Need::MovedReaders
         } else if self.is_held_by_usage(table) {
             Need::Usage
-        } else if doubt(table).is_some() || is_doubted(table) || self.requires(Gate::Verified) && !is_verified(table) {
+        } else if may_fail() || is_doubted(table) || self.requires(Gate::Verified) && !is_verified(table) {
             Need::Verification
         } else {
             Need::CutoverRequest

@@ -68,18 +68,9 @@ fn scan(scenario: &mut Scenario, state: ConsumerState) {
 }
 
 fn scan_use(scenario: &mut Scenario, state: ConsumerState, writes: bool) {
-    let consumer = Consumer {
-        table: TableName::new("d", "a"),
-        file: "load.sql".to_owned(),
-        line: 1,
-        writes,
-        state,
-        level: None,
-        by_model: false,
-        note: String::new(),
-    };
+    let consumer = Consumer { writes, ..Consumer::new(TableName::new("d", "a"), "load.sql".to_owned(), state) };
     let scan = Some(RepositoryScan { consumers: vec![consumer], ..RepositoryScan::default() });
-    let report = ConsumersReport { repository: "jobs".to_owned(), scan, views: Default::default() };
+    let report = ConsumersReport { repository: "jobs".to_owned(), scan, ..ConsumersReport::default() };
     scenario.fact(Entry::ConsumersReported { policy: "q".into(), report });
 }
 
@@ -293,6 +284,7 @@ fn a_cutover_has_a_countdown_only_while_its_writers_wait() {
 fn a_cutover_names_the_table_whose_round_waits_for_an_approval() {
     let (mut scenario, ids) = published(&["a"], "{}");
     let cutover = Cutover::new(1, "q".into(), ids.clone(), CutoverSettings::default(), "ann");
+    change(&mut scenario, ids[0], |table| table.following.get_or_insert_default().cutover = Some(1));
     let problem = |scenario: &Scenario| CutoverView::of(&scenario.state, &cutover, 0).tables[0].problem.clone();
     assert_eq!(problem(&scenario), None);
     change(&mut scenario, ids[0], |table| table.phase = Phase::Approval);

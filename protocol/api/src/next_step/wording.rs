@@ -1,5 +1,6 @@
 //! Turns the need of some tables into a step, with its words and its command.
 
+use skein_decisions::lifecycle::blocker::Blocker;
 use skein_ledger::cause::Cause;
 use skein_ledger::consumers::{MOVE_WRITERS, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
@@ -99,7 +100,7 @@ impl StepSubject<'_> {
             Need::Release => self.release(),
             Need::Sync | Need::CutoverRequest if self.record.pending().is_some() => of_pending_version(self.record),
             Need::Sync => self.sync(),
-            Need::Scan | Need::MovedWriters | Need::MovedReaders => self.consumers(),
+            Need::Scan | Need::SameResults | Need::MovedWriters | Need::MovedReaders => self.consumers(),
             Need::LateReaders | Need::Usage => self.usage(),
             Need::Verification => {
                 let summary = format!("{} a successful verification before the cut-over.", self.says("needs", "need"));
@@ -253,6 +254,13 @@ impl StepSubject<'_> {
         let is_alert = table.phase == Phase::Paused && table.is_published();
         let can_retry = !is_alert && self.state.allows(table, Request::Retry).is_ok();
         match code {
+            _ if table.problem.is_none() && table.lost_partitions().is_some() => {
+                let summary = format!(
+                    "{} has lost partitions since its cut-over. Restore them, or retire its source if they were deleted on purpose.",
+                    table.dataset
+                );
+                self.make(NextKind::Inspect, "See the lost partitions", summary, &["show", &id])
+            }
             _ if scope == Scope::Several => inspect("See the problem", &["show", &id]),
             Code::LossNotAccepted => inspect("See what would be lost", &["report", &id]),
             Code::Anomaly => inspect("See the findings", &["anomalies", &id]),
@@ -350,6 +358,12 @@ impl StepSubject<'_> {
                 let summary = format!("For {name}, {writers}. To move them, {advice}.");
                 self.make(NextKind::MoveConsumers, "Move the writers", summary, &list)
             }
+            Need::SameResults => {
+                let summary = format!(
+                    "Code that uses {name} gives another result on the new table: correct it, then verify and scan it again."
+                );
+                self.make(NextKind::MoveConsumers, "Correct the code", summary, &list)
+            }
             Need::MovedReaders => {
                 let summary = format!(
                     "Scans found code that still reads the source of {name}: merge what `skein consumers rewrite` \
@@ -381,7 +395,8 @@ impl StepSubject<'_> {
                 vec!["cutover", id.as_str(), flag]
             }
         };
-        let step = match cutover.waits_for() {
+        let blocker = Blocker::of_cutover(self.state, cutover);
+        let step = match Blocker::awaited_decision(cutover, blocker.as_ref()) {
             Some(CutoverDecision::Approve) => {
                 let summary = format!("The cut-over of {name} waits for an approver.");
                 self.make(NextKind::ApproveCutover, "Approve the cut-over", summary, &decide("--approve"))
@@ -392,9 +407,15 @@ impl StepSubject<'_> {
                 self.make(NextKind::ConfirmWriters, label, summary, &decide("--confirm"))
             }
             None => {
-                let summary = match &cutover.problem {
-                    Some(problem) => format!("The cut-over of {name} is held up: {}.", problem.why),
-                    None => format!("The cut-over of {name} is under way."),
+                let summary = match (blocker, &cutover.problem) {
+                    (Some(blocker), _) => {
+                        format!("Cut-over {number} is held up by {}; {}.", blocker.cause(), blocker.problem.next)
+                    }
+                    (None, Some(problem)) => format!("The cut-over of {name} is held up: {}.", problem.why),
+                    (None, None) => match cutover.revert_warning(self.state) {
+                        Some(warning) => format!("The cut-over of {name} is being reverted: {warning}."),
+                        None => format!("The cut-over of {name} is under way."),
+                    },
                 };
                 let command = ["cutovers", &number.to_string(), "--wait"];
                 self.make(NextKind::WatchCutover, "Watch the cut-over", summary, &command)

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_decisions::lifecycle::blocker::{Blocker, missing_source};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use skein_ledger::fitness::Fitness;
 use skein_ledger::outage::{Outage, Resource};
@@ -37,6 +38,7 @@ pub enum InboxKind {
     Paused,
     /// Followed tables lag by more than their `maxLag`. With the code `LATE_WRITE`: tables lack rows that were written after their cut-over.
     /// With the code `CONNECTION_RESTING`: tables wait for a connection or a disk that is down, full or read-only.
+    /// With the code `TARGET_MODIFIED`: tables have lost partitions since their cut-over.
     /// With the code `CONNECTION_UNKNOWN`: no node qualifies for the tables.
     Lagging,
     /// Plans need an approval. Without an example: a version of the policy needs one.
@@ -185,6 +187,12 @@ impl InboxItem {
         self.kind == InboxKind::Lagging && self.code == Some(Code::LateWrite)
     }
 
+    /// Whether its tables have lost partitions since their cut-over.
+    #[must_use]
+    pub fn is_about_lost_partitions(&self) -> bool {
+        self.kind == InboxKind::Lagging && self.code == Some(Code::TargetModified)
+    }
+
     /// Whether it is a version of its policy that needs an approval.
     #[must_use]
     pub fn is_about_pending_version(&self) -> bool {
@@ -304,17 +312,22 @@ fn wait_of<'a>(state: &State, table: &'a Migration, scans: &PolicyScans<'_>, now
         if let Some(since) = following.lag.overdue_since {
             return wait(InboxKind::Lagging, since, following.lag.problem.as_deref());
         }
+        if let Some(aborted) = state.cutover_of(table).filter(|cutover| cutover.step == CutoverStep::Aborted)
+            && let Some(problem) = missing_source(table).filter(|_| table.left_out().is_none())
+        {
+            return wait(InboxKind::Lagging, aborted.since(), Some(problem));
+        }
         if let Some(state) = following.table.filter(|state| state.held > 0) {
             return wait(InboxKind::Held, state.at_millis, None);
         }
     }
-    if !table.is_published() || handover.is_some_and(|handover| handover.retired.is_some()) {
-        return None;
+    if let Some(warning) = table.lost_partitions() {
+        return wait(InboxKind::Lagging, handover?.at_millis, Some(warning));
     }
-    if (table.left_out().is_none() || table.is_handed_over()) && scans.unmoved(table).has_writers {
+    if scans.has_unmoved_writers(table) {
         return wait(InboxKind::Writers, table.committed_at?, None);
     }
-    let end = handover?.probation_until;
+    let end = handover.filter(|handover| handover.retired.is_none())?.probation_until;
     if table.phase == Phase::Committed && end <= now { wait(InboxKind::Retirement, end, None) } else { None }
 }
 
@@ -343,6 +356,9 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
             "tables lack rows that were written after their cut-over",
         ),
         InboxKind::Lagging if outage.is_some() => ("table waits", "tables wait"),
+        InboxKind::Lagging if table.lost_partitions().is_some() => {
+            ("table has lost partitions since its cut-over", "tables have lost partitions since their cut-over")
+        }
         InboxKind::Lagging => ("table lags behind its source", "tables lag behind their sources"),
         InboxKind::Approval => ("plan waits for an approval", "plans wait for an approval"),
         InboxKind::Blocking if table.is_rejected() => ("plan was rejected", "plans were rejected"),
@@ -358,10 +374,11 @@ fn of_tables(record: &PolicyRecord, waits: &[Wait<'_>]) -> Option<InboxItem> {
             filter.phase = Some(table.phase.to_string());
             filter.code = code.map(|code| code.to_string());
         }
-        InboxKind::Lagging if missing.is_some() => {
+        InboxKind::Lagging if missing.is_some() || table.lost_partitions().is_some() => {
             filter.state = Some("attention".to_owned());
             filter.stage = Some("handed-over,retired".to_owned());
         }
+        InboxKind::Writers => filter.consumers = Some("writers".to_owned()),
         InboxKind::Retirement => filter.stage = Some("handed-over".to_owned()),
         _ => {}
     }
@@ -433,14 +450,16 @@ fn of_unapplied_policies(state: &State, record: &PolicyRecord, dependants: &Depe
 }
 
 fn of_cutover(state: &State, record: &PolicyRecord, cutover: &Cutover) -> Option<InboxItem> {
-    let runs_command = matches!(cutover.step, CutoverStep::Stop | CutoverStep::Switch | CutoverStep::Resume);
-    let what = match (cutover.waits_for(), &cutover.problem) {
+    let runs_command =
+        matches!(cutover.step, CutoverStep::Stop | CutoverStep::Switch | CutoverStep::Resume | CutoverStep::SwitchBack);
+    let blocker = Blocker::of_cutover(state, cutover);
+    let failure = cutover.problem.as_ref().filter(|_| runs_command).map(|problem| problem.why.clone());
+    let decision = Blocker::awaited_decision(cutover, blocker.as_ref());
+    let what = match (decision, blocker.as_ref().map(Blocker::cause).or(failure)) {
         (Some(CutoverDecision::Approve), _) => "waits for an approval".to_owned(),
         (Some(_), _) => "waits until its writers are stopped".to_owned(),
-        (None, Some(problem)) if runs_command => {
-            format!("is held up: {}", shown::shortened(&problem.why, REASON_CHARS))
-        }
-        _ => return None,
+        (None, Some(cause)) => format!("is held up: {}", shown::shortened(&cause, REASON_CHARS)),
+        (None, None) => format!("is being reverted: {}", cutover.revert_warning(state)?),
     };
     let waits: Vec<Wait<'_>> = cutover
         .migrations(state)

@@ -19,6 +19,8 @@ use crate::stage::{PolicyScans, TableStage};
 const MAX_BLOCKERS: usize = 8;
 const MAX_DATABASES: usize = 200;
 const MAX_GRID_CELLS: usize = 2_000;
+/// Cut-overs wait for people, so the rate of less than a day says nothing about the remaining ones.
+const MIN_HISTORY_MILLIS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The whole programme, as far as the caller sees it. Times are milliseconds since 1970.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -38,7 +40,8 @@ pub struct ProgrammeOverview {
     pub teams: Vec<ProgrammeGroup>,
     /// At even distances since the first policy. `inStep` and `consumersMoved` count only hand-overs here.
     pub over_time: Vec<(u64, Milestones)>,
-    /// When the last table is handed over at the mean rate so far. Null before the first hand-over, and after the last.
+    /// When the last table is handed over at the mean rate so far. Null on the first day, before the first hand-over, and after
+    /// the last.
     pub projected_end: Option<u64>,
     /// The items of the inbox with the most tables.
     pub blockers: Vec<InboxItem>,
@@ -190,7 +193,9 @@ fn group(name: &str, sum: &Milestones, current: &StageCounts, filter: &Filter) -
 fn projected_end(sum: &Milestones, start: u64, now: u64) -> Option<u64> {
     let done = sum.handed_over.tables;
     let left = sum.planned.tables.saturating_sub(done);
-    (done > 0 && left > 0).then(|| now.saturating_add(now.saturating_sub(start).saturating_mul(left) / done))
+    let elapsed = now.saturating_sub(start);
+    (done > 0 && left > 0 && elapsed >= MIN_HISTORY_MILLIS)
+        .then(|| now.saturating_add(elapsed.saturating_mul(left) / done))
 }
 
 fn grid<'a>(
@@ -215,4 +220,18 @@ fn grid<'a>(
         lacks_rows: table.lacks_rows(),
     });
     cells.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_forecast_continues_the_rate_of_at_least_a_day() {
+        let mut sum = Milestones::default();
+        sum.planned.tables = 12;
+        sum.handed_over.tables = 4;
+        assert_eq!(projected_end(&sum, 0, MIN_HISTORY_MILLIS - 1), None);
+        assert_eq!(projected_end(&sum, 0, MIN_HISTORY_MILLIS), Some(3 * MIN_HISTORY_MILLIS));
+    }
 }

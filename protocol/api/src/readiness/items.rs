@@ -24,7 +24,7 @@ pub(super) const NAMES: [(ReadinessKey, &str); 11] = [
     (ReadinessKey::Views, "views"),
     (ReadinessKey::Grants, "grants"),
     (ReadinessKey::Timestamps, "timestamps"),
-    (ReadinessKey::External, "external table"),
+    (ReadinessKey::External, "safe to rename"),
     (ReadinessKey::Engines, "query engines"),
     (ReadinessKey::Catalog, "catalog"),
 ];
@@ -83,6 +83,9 @@ impl<'a> Judge<'a> {
         let is_scanned = || migration.is_some_and(|migration| self.scans.cover(migration));
         let unmoved = || migration.map(|migration| self.scans.unmoved(migration)).unwrap_or_default();
         let moved = |is_left: bool, cure: &str| match (is_left, is_scanned()) {
+            (true, _) if unmoved().has_differences => open(format!(
+                "`skein consumers list --policy {policy}` shows the code that is open or gives another result"
+            )),
             (true, _) => open(cure),
             (false, false) => unknown(format!("run {}", self.scan_command())),
             (false, true) => None,
@@ -250,11 +253,11 @@ impl<'a> Judge<'a> {
     }
 
     fn external(&self, dataset: &TableName) -> Option<Gap> {
-        match self.facts.entries.get(dataset).and_then(|entry| entry.is_external) {
+        match self.facts.entries.get(dataset).and_then(|entry| entry.can_rename) {
             _ if !self.renames => None,
             Some(true) => None,
             Some(false) => open(
-                "Hive would move its files when it is renamed. Unless it is transactional, run in Hive: ALTER TABLE … SET TBLPROPERTIES ('EXTERNAL'='TRUE')",
+                "it is transactional, so Hive would move its files when it is renamed: migrate it with a policy without cutover.rename",
             ),
             None => unknown(format!("its metastore entry could not be read: run {}", self.check_command())),
         }

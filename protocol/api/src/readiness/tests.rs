@@ -27,7 +27,7 @@ fn usual() -> Case {
         zone: Value::Null,
         target: json!({ "hive": { "uris": ["thrift://m:1"] } }),
         times: StoredTimes::Absent,
-        entry: EntryFacts { is_external: Some(true), has_grants: Some(true) },
+        entry: EntryFacts { can_rename: Some(true), has_grants: Some(true) },
         view: ("d.v", "SELECT 1"),
         trino_type: None,
         state: State::default(),
@@ -99,15 +99,15 @@ fn timestamps_are_met_only_where_files_zone_and_type_agree() {
 }
 
 #[test]
-fn a_swap_needs_an_external_table_in_the_same_metastore_and_takes_the_grants_along() {
+fn a_swap_needs_a_table_without_transactions_in_the_same_metastore_and_takes_the_grants_along() {
     use ReadinessKey::{Catalog, External, Grants};
-    let managed = EntryFacts { is_external: Some(false), has_grants: None };
+    let transactional = EntryFacts { can_rename: Some(false), has_grants: None };
     for (number, (key, case, state)) in [
         (External, usual(), Met),
-        (External, Case { entry: managed, ..usual() }, Open),
-        (External, Case { entry: managed, spec: INSTANTS, ..usual() }, Met),
+        (External, Case { entry: transactional, ..usual() }, Open),
+        (External, Case { entry: transactional, spec: INSTANTS, ..usual() }, Met),
         (Grants, usual(), Met),
-        (Grants, Case { entry: managed, ..usual() }, Unknown),
+        (Grants, Case { entry: transactional, ..usual() }, Unknown),
         (Grants, Case { spec: INSTANTS, ..usual() }, Unknown),
         (Catalog, usual(), Met),
         (Catalog, Case { spec: "cutover: { stop: command }", ..usual() }, Open),

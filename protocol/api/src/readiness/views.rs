@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use skein_ledger::State;
-use skein_ledger::consumers::{ConsumerState, ScannedRepository, VIEWS_REPOSITORY, view_file};
+use skein_ledger::consumers::{Consumer, ScannedRepository, VIEWS_REPOSITORY, view_file};
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::source::ViewDefinition;
 
@@ -22,8 +22,8 @@ pub enum ViewDoubt {
 #[derive(Debug)]
 pub struct ViewScan<'a> {
     recorded: Option<&'a ScannedRepository>,
-    /// The state of each view's use of each table.
-    states: BTreeMap<(&'a str, &'a TableName), ConsumerState>,
+    /// Each view's use of each table.
+    uses: BTreeMap<(&'a str, &'a TableName), &'a Consumer>,
 }
 
 impl<'a> ViewScan<'a> {
@@ -32,7 +32,7 @@ impl<'a> ViewScan<'a> {
     pub fn of(state: &'a State, policy: &PolicyName) -> Self {
         let recorded = state.repositories(policy).find(|one| one.repository == VIEWS_REPOSITORY);
         let uses = recorded.into_iter().flat_map(|one| &one.scan.consumers);
-        Self { recorded, states: uses.map(|one| ((one.file.as_str(), &one.table), one.state)).collect() }
+        Self { recorded, uses: uses.map(|one| ((one.file.as_str(), &one.table), one)).collect() }
     }
 
     /// `None` if the view does not read `table`, has moved, or need not move.
@@ -44,8 +44,8 @@ impl<'a> ViewScan<'a> {
         if !view.may_read(table) {
             return None;
         }
-        match self.states.get(&(view_file(name).as_str(), table)) {
-            Some(state) if state.is_left() => Some(ViewDoubt::Unmoved),
+        match self.uses.get(&(view_file(name).as_str(), table)) {
+            Some(found) if !found.has_moved() => Some(ViewDoubt::Unmoved),
             Some(_) if !self.recorded.is_some_and(|scan| scan.is_outdated_for(name, view)) => None,
             _ => Some(ViewDoubt::Unscanned),
         }

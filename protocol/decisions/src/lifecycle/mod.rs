@@ -4,6 +4,7 @@
 //! [round](RoundPlanner). Its [outcome](RoundOutcome) says which files come and go, and its [record](RoundRecord) changes the
 //! index. A first copy is round 0. [`others`] judges the commits of other writers, and [`commit`] Skein's own.
 
+pub mod blocker;
 pub mod commit;
 pub mod compaction;
 pub mod cutover;
@@ -28,6 +29,7 @@ mod record;
 pub mod removal;
 pub mod restore;
 pub mod retire;
+pub mod revert;
 mod round;
 pub(crate) mod rules;
 mod rules_change;

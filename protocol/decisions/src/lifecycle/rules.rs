@@ -106,7 +106,7 @@ pub(super) fn approval(plan: &Plan, are_new: bool, question: Option<String>) -> 
     // An approved drop or rewrite is approved for its round alone.
     let round = plan.round().filter(|_| question.is_some()).map(|round| (round.number, &round.partitions.dropped));
     let key = Hash256::of_document(&(rules, identity, &question, round)).expect("a plan always has a JSON form");
-    RulesApproval { key, are_new, question }
+    RulesApproval { key, are_new, question, removal: None }
 }
 
 /// Marks a plan as one of a changing source. `partitions` are those of the source, of which the plan may read a part.

@@ -152,7 +152,7 @@ mod tests {
         let fence = scenario.fence(id);
         scenario.fact(Entry::PreparationStarted(vec![fence]));
         let question = Some("partitions are gone".to_owned());
-        plan.rules = Some(Box::new(RulesApproval { key: plan.hash, are_new: false, question }));
+        plan.rules = Some(Box::new(RulesApproval { key: plan.hash, are_new: false, question, removal: None }));
         scenario.fact(Entry::Planned { fence, plan, kept: Vec::new() });
         assert_eq!(scenario.migration(id).phase, Phase::Approval);
         assert!(has_tables(&scenario.state, &scenario.migration(id).target_connection, "/"));

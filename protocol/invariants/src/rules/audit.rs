@@ -66,6 +66,7 @@ fn named_tables(entry: &Entry, state: &State) -> Vec<String> {
         Entry::Approved { items, .. } | Entry::Rejected { items, .. } => items.iter().map(|item| item.0).collect(),
         Entry::Requested { migrations, .. }
         | Entry::TaskRequested { migrations, .. }
+        | Entry::RevertRequested { migrations, .. }
         | Entry::CutoverRequested { migrations, .. }
         | Entry::CutoverDecided { migrations, .. } => migrations.clone(),
         _ => Vec::new(),
@@ -85,6 +86,7 @@ fn is_change(entry: &Entry, answer: &Answer, new_generation: bool) -> bool {
         Entry::TaskRequested { task: Task::Verify { repair: false, .. }, .. } => false,
         Entry::Requested { migrations, .. }
         | Entry::TaskRequested { migrations, .. }
+        | Entry::RevertRequested { migrations, .. }
         | Entry::CutoverRequested { migrations, .. }
         | Entry::CutoverDecided { migrations, .. } => some(migrations.len()),
         Entry::JoinTokenIssued { .. }
@@ -120,6 +122,7 @@ fn reason(entry: &Entry) -> &str {
         | Entry::VersionDecided { reason, .. }
         | Entry::Requested { reason, .. }
         | Entry::TaskRequested { reason, .. }
+        | Entry::RevertRequested { reason, .. }
         | Entry::CutoverRequested { reason, .. }
         | Entry::CutoverDecided { reason, .. }
         | Entry::JoinTokenIssued { reason, .. }

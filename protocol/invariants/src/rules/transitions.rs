@@ -55,6 +55,7 @@ fn may_stay(step: &AppliedChange<'_>, phase: Phase) -> bool {
         Entry::IndexStored(..) => phase == P::Committed && !step.after.has_round,
         Entry::LagChanged { .. } | Entry::SyncRequested { .. } | Entry::TaskRequested { .. } => true,
         Entry::CutoverRequested { .. } | Entry::CutoverDecided { .. } | Entry::CutoverAdvanced { .. } => true,
+        Entry::RevertRequested { .. } => true,
         // The purge of an abandoned copy ends, or is repeated.
         Entry::TaskEnded { .. } | Entry::Requested { request: Request::Resume, .. } if phase.is_abandoned() => true,
         // Held partitions are released by the next round.
@@ -82,6 +83,7 @@ fn may_pass(step: &AppliedChange<'_>, from: Phase, to: Phase) -> bool {
         Entry::TaskEnded { .. } => matches!(from, P::Preparation | P::Validation) && to == P::Paused,
         Entry::WrittenLate { .. } => step.after.has_handover && to == P::Paused,
         Entry::TaskRequested { .. } => (from, to) == (P::Paused, P::Committed),
+        Entry::RevertRequested { .. } => from.is_stopped() && matches!(to, P::Committed | P::Queued),
         Entry::Rejected { .. } if has_round => (from, to) == (P::Approval, P::Paused),
         Entry::Differs { .. } if has_round && from == P::Preparation => to == P::Paused,
         Entry::WithdrawRefused { .. } if has_round => (from, to) == (P::RollingBack, P::Commit),

@@ -7,7 +7,7 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::window_of_document;
 use skein_wire::Format;
 
-use super::{Applied, Stamp, rounds, tasks, wrong_phase};
+use super::{Applied, Stamp, reverts, rounds, tasks, wrong_phase};
 use crate::access::forbidden;
 use crate::access::tables::is_same_person;
 use crate::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
@@ -40,6 +40,13 @@ impl State {
             0 => Ok(()),
             held => refuse(format!("{held} of its partitions are rolled back"), "`skein resume` copies them again"),
         }
+    }
+
+    /// The pending version of its policy that keeps a cut-over from stopping the writers of `table`.
+    #[must_use]
+    pub fn version_awaited_by(&self, cutover: &Cutover, table: MigrationId) -> Option<Problem> {
+        let record = self.policies.get(&cutover.policy)?;
+        (cutover.step <= CutoverStep::Stop && record.pending()?.tables.contains(&table)).then(|| awaits_version(record))
     }
 }
 
@@ -77,7 +84,7 @@ impl Cutover {
                 self.step == S::Approval && self.approved_by.len() < self.settings.approvals.into()
             }
             CutoverDecision::Confirm if self.settings.has_command => {
-                matches!(self.step, S::Stop | S::Switch | S::Resume) && self.problem.is_some()
+                matches!(self.step, S::Stop | S::Switch | S::Resume | S::SwitchBack) && self.problem.is_some()
             }
             CutoverDecision::Confirm => self.step == S::Stop,
             CutoverDecision::Abort => self.step < S::HandOver,
@@ -167,11 +174,9 @@ pub(super) fn decided(
     cutover.allows(decision, stamp.actor)?;
     cutover.needs_another(decision, stamp.actor, |one, other| state.access.share_account(one, other))?;
     if decision != CutoverDecision::Abort
-        && cutover.step <= CutoverStep::Stop
-        && let Some(record) = state.policies.get(&cutover.policy)
-        && record.pending().is_some_and(|pending| tables.iter().any(|id| pending.tables.contains(id)))
+        && let Some(problem) = tables.iter().find_map(|id| state.version_awaited_by(&cutover, *id))
     {
-        return Err(awaits_version(record));
+        return Err(problem);
     }
     let given = reason.to_owned();
     let (event, to) = match (decision, cutover.step) {
@@ -182,7 +187,7 @@ pub(super) fn decided(
         (CutoverDecision::Confirm, CutoverStep::Stop) => {
             (HistoryEvent::WritersStopped { number, reason: given }, Some(CutoverStep::LastRound))
         }
-        (CutoverDecision::Confirm, CutoverStep::Switch) => {
+        (CutoverDecision::Confirm, CutoverStep::Switch | CutoverStep::SwitchBack) => {
             (HistoryEvent::WritersStarted { number, reason: given }, Some(CutoverStep::Done))
         }
         (CutoverDecision::Confirm, _) => {
@@ -221,7 +226,11 @@ pub(super) fn advanced(
         (S::Stop, S::Stop | S::LastRound) | (S::Switch, S::Switch) | (S::Resume, S::Resume) => {
             cutover.settings.has_command
         }
-        (S::Quiet, S::LastRound) | (S::Switch, S::Done) | (S::Resume, S::Aborted) => true,
+        (S::Revert, _) => cutover.after_revert(state) == Some(to),
+        (S::SwitchBack, S::SwitchBack | S::Done)
+        | (S::Quiet, S::LastRound)
+        | (S::Switch, S::Done)
+        | (S::Resume, S::Aborted) => true,
         (S::LastRound, S::Quiet) | (S::Proof, S::LastRound) => cutover.is_idle(state),
         (S::Quiet, S::Proof) => cutover.is_idle(state) && cutover.rounds == cutover.rounds_now(state),
         (S::Proof, S::HandOver) => cutover.is_proved(state),
@@ -251,6 +260,9 @@ pub(super) fn advanced(
 fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverStep, problem: Option<Problem>) {
     use CutoverStep as S;
     let (number, from) = (cutover.number, cutover.step);
+    if from.is_reverting() && to == S::Done {
+        return reverts::ended(state, stamp, cutover);
+    }
     let is_first = cutover.began.insert(to, stamp.at_millis).is_none();
     let gives_up = from < S::HandOver && matches!(to, S::Resume | S::Aborted);
     // A note on a late writer stays until the proof holds, and the reason for giving up stays for good.

@@ -19,6 +19,7 @@ mod proposals;
 mod protection;
 mod publish;
 mod requests;
+mod reverts;
 mod rounds;
 mod tasks;
 mod versions;
@@ -121,6 +122,7 @@ pub(super) fn apply(state: &mut State, index: u64, proposal: &Proposal<Entry>) -
     protection::after_entry(state, stamp, &proposal.entry, &answer);
     if answer == Answer::Applied {
         versions::after_entry(state, stamp, &proposal.entry);
+        outages::after_entry(state, stamp, &proposal.entry);
     }
     if let Some(milestone) = ahead.flatten().filter(|_| answer == Answer::Applied).and_then(|one| one.confirmed(state))
     {
@@ -267,6 +269,9 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
         }
         Entry::TaskRequested { migrations, task, reason } => {
             Ok(tasks::requested(state, stamp, migrations, task, reason))
+        }
+        Entry::RevertRequested { migrations, given_up, reason } => {
+            reverts::requested(state, stamp, migrations, given_up, reason)
         }
         Entry::TaskEnded { fence, end } => tasks::ended(state, stamp, *fence, end),
         Entry::WrittenLate { fence, late, problem, files } => {

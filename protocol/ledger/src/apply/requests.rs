@@ -72,6 +72,9 @@ pub(super) fn approved(
                 migration.approved = Some(Box::new((*hash, stamp.actor.to_owned(), stamp.at_millis)));
                 let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
                 migration.approved_rules = rules.map(|rules| Box::new(rules.key));
+                if let Some(removal) = rules.and_then(|rules| rules.removal) {
+                    migration.approved_removal = Some(Box::new(removal));
+                }
                 if is_proposed {
                     migration.revised_in = None;
                 }
@@ -179,6 +182,15 @@ pub(super) fn requested(
                 Request::Resume if migration.is_purge_blocked() => {
                     migration.problem = None;
                     RequestOutcome::Resumed
+                }
+                // The usual answer to a round's question is to correct the source, so its plan is not offered again.
+                Request::Resume
+                    if migration.is_published()
+                        && migration.from == Some(Phase::Approval)
+                        && stamp.format >= Format::DEFERRED_VERSIONS =>
+                {
+                    rounds::discard(migration);
+                    RequestOutcome::RoundRetried
                 }
                 Request::Resume => resume(migration),
                 Request::Cancel => cancel(migration),

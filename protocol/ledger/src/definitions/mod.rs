@@ -54,6 +54,9 @@ pub struct Declaration {
     pub session: SessionNo,
     /// Everything that the node has.
     pub items: BTreeMap<Shared, Definition>,
+    /// The connections that each host reaches in its own way, by a local path or a loopback address.
+    #[serde(default)]
+    pub host_bound: BTreeSet<ConnectionName>,
 }
 
 /// A connection or a masking key, as one node or the whole fleet has it.

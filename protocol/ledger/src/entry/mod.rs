@@ -22,8 +22,8 @@ mod answer;
 mod prose;
 
 pub use super::parts::{
-    AppliedPolicy, DocumentCheck, Fence, FoundSources, PlanSummary, Request, RequestKey, RulesApproval, TransferReason,
-    Work,
+    AppliedPolicy, DocumentCheck, Fence, FoundSources, PlanSummary, RemovalBound, Request, RequestKey, RulesApproval,
+    TransferReason, Work,
 };
 pub use answer::Answer;
 
@@ -589,4 +589,11 @@ pub enum Entry {
     SourcesFound(Vec<FoundSources>),
     /// Another ledger of `skein copy` has these masks. Their connection is named after that ledger, so only their places match.
     MasksInherited(Vec<Protection>),
+    /// A person asks to revert all of these tables, or none. The other tables of their cut-overs stay cut over.
+    RevertRequested {
+        migrations: Vec<MigrationId>,
+        /// The writes that the person gives up.
+        given_up: std::collections::BTreeMap<MigrationId, super::tasks::GivenUp>,
+        reason: String,
+    },
 }

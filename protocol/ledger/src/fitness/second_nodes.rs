@@ -9,6 +9,7 @@ use skein_model::problem::{Code, Problem};
 use super::Obstacle;
 use crate::definitions::{Mismatch, Shared, counts};
 use crate::members::{HostFault, Standing};
+use crate::migration::Migration;
 use crate::state::State;
 
 /// How much a step depends on other nodes.
@@ -24,6 +25,12 @@ pub enum Confirmation {
 }
 
 impl Confirmation {
+    /// The confirmation that a final proof needs of its source.
+    #[must_use]
+    pub fn of_final_source(depends_on_host: bool) -> Self {
+        if depends_on_host { Self::Unanimous } else { Self::Required }
+    }
+
     /// The most nodes that are asked.
     #[must_use]
     pub fn most_asked(self) -> usize {
@@ -45,6 +52,22 @@ pub struct SecondNodes {
 }
 
 impl State {
+    /// The nodes that are down, if a table's final proof would wait for them. A node that is starting does not count.
+    #[must_use]
+    pub fn absence_from_proof(&self, table: &Migration) -> Option<Problem> {
+        let mut expected = self.members.values().filter(|member| counts(member) && !member.draining);
+        if expected.all(|member| member.standing == Standing::Active) {
+            return None;
+        }
+        let source = &self.record_of(table)?.policy.source_connection;
+        let declared = self.definitions().declaration(table.owner);
+        let of_source = Confirmation::of_final_source(declared.is_some_and(|one| one.host_bound.contains(source)));
+        let absence = |connection, confirmation| {
+            self.second_nodes(table.owner, connection, confirmation).filter(|others| others.nodes.is_empty())?.shortage
+        };
+        absence(source, of_source).or_else(|| absence(&table.target_connection, Confirmation::Required))
+    }
+
     /// The nodes that can confirm what `owner` sees behind a connection; `None` if it acts alone.
     #[must_use]
     pub fn second_nodes(

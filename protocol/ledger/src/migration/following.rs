@@ -12,7 +12,7 @@ use skein_model::lifecycle::TargetVersion;
 use skein_model::plan::BatchTotals;
 use skein_model::problem::Problem;
 
-use super::tasks::{Handover, MaskingRound, Task, Verified};
+use super::tasks::{Handover, MaskingRound, RevertOrder, Task, Verified};
 use super::{Batches, Intent, Migration, Phase};
 use crate::parts::PlanSummary;
 
@@ -56,6 +56,8 @@ pub struct Following {
     pub cutover: Option<u64>,
     /// Present once it is handed over.
     pub handover: Option<Handover>,
+    /// The fingerprint of the late writes that were alerted before a copy of them was requested. Their next alert is no news.
+    pub repeated_late: u64,
     /// Present while polls, schedules and the cut-overs of its policy leave it out.
     pub left_out: Option<LeftOut>,
     /// The table's window of partitions after the last recorded round.
@@ -65,6 +67,10 @@ pub struct Following {
     pub removed_rows: u64,
     /// The last round that masked published values.
     pub masking_round: Option<MaskingRound>,
+    /// Present from the request of its revert until it is back.
+    pub revert: Option<RevertOrder>,
+    /// The only version that the present task may repair. Nobody has given up the rows of another one.
+    pub repairable: Option<TargetVersion>,
 }
 
 /// Why a published table is left out.

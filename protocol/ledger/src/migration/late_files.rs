@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_model::problem::Code;
+use skein_model::problem::{Code, Problem};
 
 use super::Migration;
 
@@ -81,11 +81,19 @@ impl Migration {
         }
     }
 
+    /// The warning that the new table has lost whole partitions since its cut-over. Their rows are still in the source, so it
+    /// stands until they are restored or a person retires the source.
+    #[must_use]
+    pub fn lost_partitions(&self) -> Option<&Problem> {
+        let warning = self.following.as_ref()?.lag.problem.as_deref()?;
+        (self.awaits_retirement() && warning.code == Code::TargetModified).then_some(warning)
+    }
+
     /// The code under which lists show the migration. Missing rows keep their code after a `resume`.
     #[must_use]
     pub fn problem_code(&self) -> Option<Code> {
         let own = self.problem.as_ref().map(|problem| problem.code);
-        own.or_else(|| self.lacks_rows().then_some(Code::LateWrite))
+        own.or_else(|| self.lacks_rows().then_some(Code::LateWrite)).or_else(|| Some(self.lost_partitions()?.code))
     }
 }
 

@@ -298,6 +298,8 @@ pub struct Migration {
     pub history: Vec<HistoryItem>,
     /// The rules that were approved last, as [`super::entry::RulesApproval::key`].
     pub approved_rules: Option<Box<Hash256>>,
+    /// The removal of rows that was approved last.
+    pub approved_removal: Option<Box<crate::parts::RemovalBound>>,
     /// The run before this one, if its finished batches may be kept.
     pub earlier: Option<Box<EarlierRun>>,
     /// Rounds and lag of the published table.
@@ -401,6 +403,13 @@ impl Migration {
         }
         let of_rules = || self.plan.as_ref()?.rules.as_ref()?.question.as_ref();
         self.open_review().map(|review| &review.question).or_else(of_rules)
+    }
+
+    /// Whether a person has answered the question of exactly the present plan, which may have waited for a long time.
+    #[must_use]
+    pub fn is_answered(&self) -> bool {
+        let has_question = self.plan.as_ref().and_then(|plan| plan.rules.as_ref()?.question.as_ref()).is_some();
+        has_question && self.approved.as_ref().map(|given| given.0) == self.plan_hash()
     }
 
     /// Whether it changes a table that existed before.

@@ -185,6 +185,30 @@ pub struct Handover {
     pub late_files: Option<Box<LateFiles>>,
 }
 
+/// The request to revert a table. It stays until the table is back, also if its task is refused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RevertOrder {
+    /// The writes that a person has given up.
+    pub given_up: Option<GivenUp>,
+}
+
+/// A person's consent to take the writes since a hand-over out of a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GivenUp {
+    /// The version that the person was shown. The consent holds for no other.
+    pub version: TargetVersion,
+    /// The rows that were written.
+    pub rows: u64,
+}
+
+impl GivenUp {
+    /// The name and the snapshot of the tag that keeps the rows.
+    #[must_use]
+    pub fn tag(&self) -> Option<(String, i64)> {
+        self.version.snapshot.map(|snapshot| (format!("skein-reverted-{snapshot}"), snapshot))
+    }
+}
+
 /// The end of a task that makes no snapshot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TaskEnd {
@@ -238,6 +262,12 @@ impl Migration {
     #[must_use]
     pub fn handover(&self) -> Option<&Handover> {
         self.following.as_ref()?.handover.as_ref()
+    }
+
+    /// The request to revert it, until it is back.
+    #[must_use]
+    pub fn revert_order(&self) -> Option<RevertOrder> {
+        self.following.as_ref()?.revert
     }
 
     /// Whether the new table has taken the source's name.

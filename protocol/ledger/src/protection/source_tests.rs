@@ -107,7 +107,7 @@ impl Lake {
         }
         self.0.fact(Entry::SyncRequested { migrations: vec![id] });
         let source = source(policy, &[table]);
-        let rules = RulesApproval { key: source.key, are_new, question: None };
+        let rules = RulesApproval { key: source.key, are_new, question: None, removal: None };
         self.plan(id, Some(source), Some(rules));
     }
 

@@ -121,7 +121,10 @@ fn a_name_stays_protected_in_its_catalog_after_a_rollback() {
         (Shared::Connection(name.into()), Definition { settings, identity: Identification::Pending })
     });
     let session = scenario.state.members()[&NODE].session;
-    scenario.fact(Entry::Declared(NODE, Box::new(Declaration { session, items: items.into() })));
+    scenario.fact(Entry::Declared(
+        NODE,
+        Box::new(Declaration { session, items: items.into(), host_bound: Default::default() }),
+    ));
     assert!(!outsider_may_write(&scenario, "lake", &table(), &[]));
     assert!(!outsider_may_write(&scenario, "alias", &table(), &[]));
     assert!(outsider_may_write(&scenario, "other", &table(), &[]));

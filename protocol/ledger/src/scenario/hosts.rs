@@ -46,7 +46,7 @@ pub fn declare(scenario: &mut Scenario, node: NodeId, connections: &[&str]) {
     let definition = Definition { settings: Default::default(), identity: Identification::Known(Default::default()) };
     let items = connections.iter().map(|name| (Shared::Connection((*name).into()), definition.clone())).collect();
     let session = scenario.state.members()[&node].session;
-    scenario.fact(Entry::Declared(node, Box::new(Declaration { session, items })));
+    scenario.fact(Entry::Declared(node, Box::new(Declaration { session, items, host_bound: Default::default() })));
 }
 
 /// The entry for a node that cannot write to the lake.

@@ -6,7 +6,7 @@ use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 
 use super::State;
 use crate::Migration;
-use crate::consumers::{RepositoryScan, ScannedRepository};
+use crate::consumers::{RepositoryScan, ScannedRepository, StatementResults, UseStanding};
 use crate::usage::UsageImport;
 
 impl State {
@@ -30,14 +30,24 @@ impl State {
         self.consumers.get(policy).into_iter().flat_map(|scans| scans.values())
     }
 
+    /// The statements of a policy's consumers whose last comparison showed another result.
+    #[must_use]
+    pub fn differences(&self, policy: &PolicyName) -> StatementResults {
+        self.differences.get(policy).cloned().unwrap_or_default()
+    }
+
     /// The repositories that use a migration's tables or have unread files, with those uses alone.
     #[must_use]
     pub fn consumers_of(&self, migration: &Migration) -> Vec<ScannedRepository> {
         let narrowed =
             self.repositories(&migration.policy).map(|ScannedRepository { repository, at_millis, scan, .. }| {
                 let own = scan.consumers.iter().filter(|one| migration.datasets().any(|table| *table == one.table));
-                let (consumers, pull_request) = (own.cloned().collect(), scan.pull_request.clone());
-                let scan = RepositoryScan { consumers, unread_files: scan.unread_files, pull_request };
+                let scan = RepositoryScan {
+                    consumers: own.cloned().collect(),
+                    unread_files: scan.unread_files,
+                    pull_request: scan.pull_request.clone(),
+                    commit: scan.commit.clone(),
+                };
                 ScannedRepository {
                     repository: repository.clone(),
                     at_millis: *at_millis,
@@ -56,7 +66,7 @@ impl State {
             migrations.iter().filter_map(|id| self.migration(*id)).flat_map(Migration::datasets).collect();
         let mut writers = Vec::new();
         for ScannedRepository { repository, scan, .. } in self.repositories(policy) {
-            let left = scan.consumers.iter().filter(|one| one.writes && one.state.is_left());
+            let left = scan.consumers.iter().filter(|one| one.writes && one.standing() == UseStanding::Open);
             let left = left.filter(|one| tables.contains(&one.table));
             writers.extend(left.map(|one| format!("{repository}: {}:{} ({})", one.file, one.line, one.table)));
             match scan.unread_files {
@@ -73,9 +83,9 @@ impl State {
     pub fn unmoved_consumers(&self, migration: &Migration) -> Vec<String> {
         let mut unmoved = Vec::new();
         for ScannedRepository { repository, scan, .. } in self.consumers_of(migration) {
-            for one in scan.consumers.iter().filter(|one| one.state.is_left()) {
+            for one in scan.consumers.iter().filter(|one| !one.has_moved()) {
                 let role = if one.writes { "writer" } else { "reader" };
-                unmoved.push(format!("{repository}: {}:{} ({role}, {})", one.file, one.line, one.state.name()));
+                unmoved.push(format!("{repository}: {}:{} ({role}, {})", one.file, one.line, one.label()));
             }
         }
         unmoved

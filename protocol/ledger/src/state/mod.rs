@@ -86,6 +86,8 @@ pub struct State {
     pub(super) exports: BTreeMap<String, ExportQueue>,
     /// The last scans of consumers, by policy and repository.
     pub(super) consumers: BTreeMap<PolicyName, BTreeMap<String, crate::consumers::ScannedRepository>>,
+    /// The statements whose last comparison showed another result, by policy.
+    pub(super) differences: BTreeMap<PolicyName, crate::consumers::StatementResults>,
     /// The totals of each database's last assessment.
     pub(super) assessed: BTreeMap<(ConnectionName, String), AssessedDatabase>,
     /// The last outage of each connection and disk.

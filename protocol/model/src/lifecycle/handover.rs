@@ -47,6 +47,8 @@ pub struct TagRequest {
     pub properties: BTreeMap<String, String>,
     /// The tag's name and snapshot.
     pub tag: Option<(String, i64)>,
+    /// The earlier version to which the table returns. The commit then fails unless the catalog accepts the tag.
+    pub returns_to: Option<super::TargetVersion>,
     /// Snapshots to expire.
     pub expired: Vec<i64>,
     /// Whether [`HANDOVER_TAG`] is removed, because it is on one of them.
@@ -78,9 +80,9 @@ pub enum EntryChange {
     /// [`Self::CheckSwap`], and the work that can be done while the writers run. It changes neither the source nor the
     /// target, and needs no undoing.
     PrepareSwap,
-    /// The source gets its [`backup_name`], and the target gets the source's.
+    /// The source gets its [`backup_name`], and the target gets the source's. A managed source is made external first.
     Swap,
-    /// Both get their own names back.
+    /// Both get their own names back, and the source is managed again if it was.
     SwapBack,
     /// The source's entry is dropped if it [keeps its files](SourceEntry::KeepsFiles) and has this
     /// [identity](super::PlanFollow::identity).
@@ -103,8 +105,8 @@ pub enum SourceEntry {
 /// What a cut-over must know of a source's entry. `None` is unknown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct EntryFacts {
-    /// Whether a rename leaves its files where they are.
-    pub is_external: Option<bool>,
+    /// Whether the swap can rename it and leave its files where they are.
+    pub can_rename: Option<bool>,
     /// Whether others than its owner have grants on it.
     pub has_grants: Option<bool>,
 }

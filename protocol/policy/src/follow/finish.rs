@@ -58,7 +58,7 @@ choice! {
         Grants = "grants",
         /** Its timestamps keep their meaning. */
         Timestamps = "timestamps",
-        /** A source that gives up its name is an external table. */
+        /** A source that gives up its name is external, or can be made so: it is not transactional. */
         External = "external",
         /** The engines are set up for Iceberg. Skein cannot see that, so it cannot be required. */
         Engines = "engines",

@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use serde_json::{Value, json};
 use skein_tests::{Node, Service, sized};
 
-use super::{WRITER, migrated, shell};
+use super::{WRITER, await_writers, migrated, shell};
 
 static GITEA: LazyLock<Service> = LazyLock::new(|| Service::start("gitea"));
 
@@ -73,6 +73,7 @@ fn each_repository_gets_one_pull_request_and_its_merge_shows_with_the_table() {
     let urls = repositories("url", "jobs", count);
     assert_eq!(deliver(&node, "gitea", &urls), vec!["opened"; count]);
     assert_eq!(deliver(&node, "gitea", &urls), vec!["unchanged"; count]);
+    call("PATCH", "repos/team/jobs0/pulls/1", &json!({ "title": "Merged early, on purpose" }));
     let merge = || {
         call("POST", "repos/team/jobs0/pulls/1/merge", &json!({ "Do": "squash", "delete_branch_after_merge": true }))
     };
@@ -88,6 +89,39 @@ fn each_repository_gets_one_pull_request_and_its_merge_shows_with_the_table() {
     let script = "curl -fsS -H \"Authorization: Bearer $(cat $SKEIN_TOKEN_FILE)\" $SKEIN_SERVER/v1/migrations/music.plays/consumers";
     let scan = shell(&node, GITEA.folder(), script).ended_with(0).json()[0]["scan"].take();
     assert_eq!(json!([scan["pullRequest"]["state"], scan["consumers"][0]["state"]]), json!(["merged", "moved"]));
+}
+
+#[test]
+#[ignore = "needs Gitea: run `tests/run forges`"]
+fn a_pull_request_is_a_draft_except_while_its_tables_are_cut_over_and_its_branch_is_judged() {
+    let (_world, node) = migrated();
+    let forges = [("gitea", "url"), ("github", "front"), ("gitlab", "front")];
+    let urls = forges.map(|(forge, front)| (forge, repositories(front, &format!("draft-{forge}"), 1)));
+    let drafts = || {
+        urls.each_ref().map(|(forge, url)| {
+            deliver(&node, forge, url);
+            call("GET", &format!("repos/team/draft-{forge}0/pulls/1"), &Value::Null)["draft"] == true
+        })
+    };
+    commit("draft-gitea0", "trunk", "repair.sql", "MSCK REPAIR TABLE music.plays");
+    assert_eq!(drafts(), [true; 3]);
+    let dry_run = || node.cli.run(&["cutover", "--policy", "music", "--dry-run"]);
+    assert!(dry_run().ended_with(1).stdout.contains("repair.sql"));
+
+    // A person finishes the branch.
+    let file = "repos/team/draft-gitea0/contents/repair.sql";
+    let sha = call("GET", &format!("{file}?ref=skein/music"), &Value::Null)["sha"].take();
+    assert!(call("DELETE", file, &json!({ "branch": "skein/music", "sha": sha }))["commit"].is_object());
+    assert_eq!(drafts(), [true; 3]);
+    let named = dry_run().ended_with(0).stdout;
+    assert!(named.contains("of skein/music") && named.contains("/team/draft-gitea0/pulls/1"), "{named}");
+
+    await_writers(&node);
+    assert_eq!(drafts(), [true; 3]);
+    node.cli.run(&["cutover", "--policy", "music", "--confirm"]).ended_with(0);
+    assert_eq!(drafts(), [false; 3]);
+    node.cli.run(&["cutover", "--policy", "music", "--revert", "--yes"]).ended_with(0);
+    assert_eq!(drafts(), [true; 3]);
 }
 
 #[test]

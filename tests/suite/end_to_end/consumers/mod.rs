@@ -1,5 +1,6 @@
 //! `skein consumers` without an engine: scans for CI, the cut-over's question, coding agents, dbt, and pull requests.
 
+mod commits;
 mod dbt;
 mod forges;
 mod usage;
@@ -15,8 +16,19 @@ const WRITER: &str = "INSERT INTO music.plays SELECT 1, 'a';\n";
 fn migrated() -> (World, Node) {
     let world = World::with(&[("music.db/plays/0", "SELECT 1 AS id, 'a' AS song")]);
     let node = world.start();
-    node.cli.migrate(&policy("music", "music.*", "schema: { rename: [{ from: song, to: title }] }"));
+    let rules = "schema: { rename: [{ from: song, to: title }] }\ncutover: { quiet: 1s }";
+    node.cli.migrate(&policy("music", "music.*", rules));
     (world, node)
+}
+
+/// Takes a cut-over of the policy to where it waits for the writers to be stopped.
+fn await_writers(node: &Node) {
+    node.cli.run(&["cutover", "--policy", "music", "--yes"]).ended_with(3);
+    let number = node.cli.document(&["cutovers"])[0]["number"].to_string();
+    if node.cli.document(&["cutovers", &number])["waitsFor"] == "approve" {
+        node.cli.run(&["cutover", "--policy", "music", "--approve"]).ended_with(0);
+    }
+    node.cli.run(&["cutovers", &number, "--wait"]).ended_with(3);
 }
 
 fn shell(node: &Node, folder: &Path, script: &str) -> Answer {
@@ -111,7 +123,7 @@ fn a_writer_under_a_keyed_hash_blocks_the_cutover_until_a_person_has_checked_it(
     }
     let edited =
         format!("SET spark.sql.sources.partitionOverwriteMode=dynamic;\n{}", renamed.replace("song", "hmac(song)"));
-    let mark = scan(&edited).ended_with(2).json()["uses"][0]["mark"].as_str().unwrap().to_owned();
+    let mark = scan(&edited).ended_with(2).json()["uses"][0]["doubts"][0]["mark"].as_str().unwrap().to_owned();
     scan(&format!("-- {mark}\n{edited}")).ended_with(0);
     cutover().ended_with(0);
 }

@@ -55,8 +55,11 @@ fn a_table_is_handed_over_with_its_last_rows_alerts_a_late_write_and_goes_back()
     cutover(&node.cli, &[], 3);
     cutover(&node.cli, &["--confirm"], 0);
     world.outside(&["append", PLAYS]);
-    let refused = cutover(&node.cli, &["--revert"], 1)["refused"][0]["problem"]["why"].to_string();
-    assert!(refused.contains("would be lost: dt=") && refused.contains("added 1 row"), "{refused}");
+    let shown = cutover(&node.cli, &["--revert"], 1);
+    assert!(shown["tables"][0]["loss"]["changes"][0].to_string().contains("1 row added"), "{shown}");
+    cutover(&node.cli, &["--revert", "--give-up", shown["giveUp"].as_str().unwrap()], 0);
+    sync(&node.cli);
+    world.agrees(&[PLAYS], &[]);
 }
 
 #[test]
@@ -83,7 +86,11 @@ fn late_partitions_are_copied_beside_the_new_writers_rows_and_never_over_them() 
     let alerted =
         until("the rest is alerted again", || node.cli.show(PLAYS)["problem"]["why"].as_str().map(str::to_owned));
     assert!(alerted.contains("changed: dt=1, dt=2, dt=3"), "{alerted}");
-    assert!(cutover(&node.cli, &["--revert"], 1).to_string().contains("would be lost: dt=1"));
+    let shown = cutover(&node.cli, &["--revert"], 1);
+    assert_eq!(shown["tables"][0]["loss"]["changes"], json!(["dt=1: 99 rows in place of 100 rows"]));
+    cutover(&node.cli, &["--revert", "--give-up", shown["giveUp"].as_str().unwrap()], 0);
+    sync(&node.cli);
+    world.agrees(&[PLAYS], &[]);
 }
 
 #[test]
@@ -93,11 +100,8 @@ fn no_table_is_handed_over_unless_all_are_proved() {
     let node = with_command(&world, "true");
     node.cli.apply(&policy("music", "music.*", &format!("{NO_APPROVAL}\ncutover: {{ stop: command, quiet: 1s }}")));
     world.outside(&["append", "music.songs"]);
-    let given_up = cutover(&node.cli, &[], 3);
-    assert!(
-        given_up["step"] == "aborted" && given_up["problem"]["why"].to_string().contains("music.songs"),
-        "{given_up:#}"
-    );
+    let refused = node.cli.run(&["cutover", "--policy", "music", "--yes"]).ended_with(1).stderr;
+    assert!(refused.contains("music.songs"), "{refused}");
     assert_eq!((follow(&node.cli)["handover"].clone(), calls(&world)), (Value::Null, vec![]));
 
     node.cli.run(&["verify", "music.songs", "--repair"]).ended_with(0);

@@ -94,7 +94,10 @@ fn a_new_column_and_a_large_drop_wait_for_an_approval() {
     drop_day(&world, 1);
     drop_day(&world, 2);
     node.cli.run(&["sync", "--policy", "music", "--wait"]).ended_with(3);
-    assert_eq!(follow(&node.cli)["question"], "2 of 4 partitions are gone from the source");
+    assert_eq!(
+        follow(&node.cli)["question"],
+        "2 of 4 partitions are gone from the source; it would remove 200 of 400 rows (50 %)"
+    );
     node.cli.run(&["reject", PLAYS, "--yes"]).ended_with(0);
     node.cli.expect(PLAYS, "paused", "BY_REQUEST");
     node.cli.run(&["sync", "--policy", "music"]).ended_with(1);

@@ -1,10 +1,12 @@
 //! Tables after their publication: they are followed, verified, rolled back in part, and handed over.
 
 mod adopting;
+mod approving;
 mod column_types;
 mod cutover;
 mod damage;
 mod following;
+mod lost_partitions;
 mod object_store;
 mod owners;
 mod random;

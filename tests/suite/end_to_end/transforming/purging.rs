@@ -319,3 +319,29 @@ fn a_purge_that_cannot_read_its_table_asks_a_person() {
     approve_and_wait(cli, &policy("crm", "crm.*", MASK), 3);
     cli.expect(&rolled_back, "rolled_back", "CLEAR_VALUES_REMAIN");
 }
+
+#[test]
+fn a_mask_deletes_the_files_of_an_earlier_copy_although_its_successor_is_cut_over() {
+    let world = World::with(&[("crm.db/people/a.parquet", &people("0, 5"))]);
+    let node = world.start();
+    let cli = &node.cli;
+    cli.migrate(&policy("crm", "crm.*", ""));
+    cli.act("rollback", "crm.people");
+    let moved = |rules: &str| {
+        let rules = format!("cutover: {{ quiet: 1s }}\n{rules}");
+        policy("crm", "crm.people", &rules).replace("connection: lake", "connection: lake, name: moved.people")
+    };
+    cli.apply(&moved(""));
+    cli.run(&["approve", "--policy", "crm", "--yes"]).ended_with(0);
+    cli.act("retry", "crm.people");
+    cli.migrate(&moved(""));
+    cli.run(&["cutover", "--policy", "crm", "--yes"]).ended_with(3);
+    cli.run(&["approve", "crm", "--yes"]).ended_with(0);
+    cli.run(&["cutovers", "1", "--wait"]).ended_with(3);
+    cli.run(&["cutover", "--policy", "crm", "--confirm", "--yes"]).ended_with(0);
+    assert!(has_clear_files(&world, "crm/people"));
+
+    approve_and_wait(cli, &moved(MASK), 3);
+    assert!(!has_clear_files(&world, "crm/people"));
+    assert_eq!(rows(&world, "moved.people").len(), 5);
+}

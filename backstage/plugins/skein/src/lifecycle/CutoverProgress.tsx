@@ -1,11 +1,13 @@
-import { Text } from '@backstage/ui';
+import { Button, Text } from '@backstage/ui';
 import type { CutoverDecision, CutoverView, NextKind } from '@skein/backstage-plugin-common';
+import { useState } from 'react';
 import { useRights } from '../api/rights';
 import { time } from '../parts/format';
 import { Prose, Rows } from '../parts/layout';
 import { ProblemAlert } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { Ask } from './Confirm';
+import { ConfirmWriters, ScannedCode } from './ScannedCode';
 
 const DECISIONS: Record<CutoverDecision, [string, string]> = {
   approve: [
@@ -28,6 +30,7 @@ const DECISION_OF: Partial<Record<NextKind, CutoverDecision>> = {
 export function CutoverProgress({ cutover, offered }: { cutover: CutoverView; offered?: NextKind }): JSX.Element {
   const rights = useRights();
   const { number, team } = cutover;
+  const [isConfirming, setConfirming] = useState(false);
   return (
     <>
       <Text as="p" weight="bold" role="status">
@@ -37,20 +40,32 @@ export function CutoverProgress({ cutover, offered }: { cutover: CutoverView; of
         {cutover.allowed
           .filter(decision => decision in DECISIONS && decision !== (offered && DECISION_OF[offered]))
           .filter(decision => rights.may(decision === 'approve' ? 'approve' : 'resume', team))
-          .map(decision => (
-            <Ask
-              key={decision}
-              verb={DECISIONS[decision][0]}
-              path={`/cutovers/${number}/decision`}
-              body={{ decision }}
-              destructive={decision === 'abort'}
-            >
-              <Text as="p">{DECISIONS[decision][1]}</Text>
-            </Ask>
-          ))}
+          .map(decision =>
+            decision === 'confirm' && cutover.step === 'stop' ? (
+              <Button key={decision} variant="secondary" onPress={() => setConfirming(true)}>
+                {DECISIONS.confirm[0]}
+              </Button>
+            ) : (
+              <Ask
+                key={decision}
+                verb={DECISIONS[decision][0]}
+                path={`/cutovers/${number}/decision`}
+                body={{ decision }}
+                destructive={decision === 'abort'}
+              >
+                <Text as="p">{DECISIONS[decision][1]}</Text>
+              </Ask>
+            ),
+          )}
       </div>
+      {isConfirming && (
+        <ConfirmWriters number={number} verb={DECISIONS.confirm[0]} onClose={() => setConfirming(false)}>
+          <Text as="p">{DECISIONS.confirm[1]}</Text>
+        </ConfirmWriters>
+      )}
       {cutover.problem && <ProblemAlert problem={cutover.problem} />}
       <CutoverSteps cutover={cutover} />
+      <ScannedCode scans={cutover.scans} />
     </>
   );
 }

@@ -7,6 +7,7 @@ import { Await, ProblemAlert } from '../parts/problems';
 import { Confirm } from './Confirm';
 import { CutoverSteps } from './CutoverProgress';
 import { Readiness } from './Readiness';
+import { useCommits } from './ScannedCode';
 
 type Props = { migrations: string[]; onClose: () => void; children?: ReactNode };
 
@@ -21,7 +22,8 @@ export function CutoverRequest({ migrations, onClose, children }: Props): JSX.El
   const writers = preview.value?.unmovedWriters ?? [];
   const shownWindow = preview.value ? preview.value.window : acceptedWindow;
   const mayBegin = preview.value && !preview.value.problem && (writers.length === 0 || ignoreWriters);
-  const body = mayBegin ? { ...request, ignoreWriters } : undefined;
+  const { question, answer } = useCommits(preview.value?.scans);
+  const body = mayBegin && answer ? { ...request, ...answer, ignoreWriters } : undefined;
   return (
     <Confirm verb="Cut over" path="/cutovers" body={body} onClose={onClose}>
       {children}
@@ -36,6 +38,7 @@ export function CutoverRequest({ migrations, onClose, children }: Props): JSX.El
           </>
         )}
       </Await>
+      {question}
       {shownWindow && (
         <Checkbox
           isSelected={acceptedWindow === shownWindow}

@@ -3,8 +3,7 @@ import { counted, type CutoverView, type MigrationDetail, type Retirement } from
 import { useState } from 'react';
 import { useRead } from '../api/hooks';
 import { useRights } from '../api/rights';
-import { Usage } from '../migration/Usage';
-import { bytes, number, time } from '../parts/format';
+import { bytes, number } from '../parts/format';
 import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
 import { Ask } from './Confirm';
@@ -12,6 +11,8 @@ import { CutoverProgress } from './CutoverProgress';
 import { CutoverRequest } from './CutoverRequest';
 import { TableReadiness } from './Readiness';
 import { RemovalSteps } from './RemovalSteps';
+import { RetirementChecks, RetirementFindings } from './RetirementChecks';
+import { Revert } from './Revert';
 
 export function CutoverTab({ detail: { row, next } }: { detail: MigrationDetail }): JSX.Element {
   const mayOperate = useRights().may('resume', row.team);
@@ -26,18 +27,13 @@ export function CutoverTab({ detail: { row, next } }: { detail: MigrationDetail 
         <div className={styles.wrap}>
           {handover ? (
             <>
-              {!row.follow?.missingRows && next?.kind !== 'retire' && (
+              {!row.follow?.missingRows && next?.kind !== 'retire' && handover.probationUntil <= Date.now() && (
                 <Ask verb="Retire" path="/retire" body={body} destructive>
-                  <Text as="p">
-                    Its probation lasts until {time(handover.probationUntil)}. Once it is retired, late writes are no
-                    longer noticed and the cut-over cannot be reverted.
-                  </Text>
-                  <Usage id={row.id} />
+                  <Text as="p">Late writes are no longer noticed, and the cut-over cannot be reverted.</Text>
+                  <RetirementChecks migrations={[row.id]} />
                 </Ask>
               )}
-              <Ask verb="Revert" path="/revert" body={body} destructive>
-                <Text as="p">The source counts again. Skein refuses this if the new table has writes of its own.</Text>
-              </Ask>
+              <Revert migration={row.id} />
             </>
           ) : (
             next?.kind !== 'cutOver' && (
@@ -63,6 +59,7 @@ export function CutoverTab({ detail: { row, next } }: { detail: MigrationDetail 
           )}
         </div>
       )}
+      {mayOperate && cutover?.[1] === 'revert' && handover && <Revert migration={row.id} />}
       {isAsked && <CutoverRequest migrations={[row.id]} onClose={() => setAsked(false)} />}
       {mayOperate && handover?.retiredAt && <Space key={row.follow?.task} id={row.id} />}
       {row.stage && !handover && (!isOpen || cutover[1] === 'approval') && <TableReadiness id={row.id} />}
@@ -72,23 +69,6 @@ export function CutoverTab({ detail: { row, next } }: { detail: MigrationDetail 
         <Text color="secondary">A cut-over moves the writers from the old table to the new one.</Text>
       )}
     </>
-  );
-}
-
-/** A node of an earlier release sends no `lines`. */
-function Findings({ heading, lines }: { heading: string; lines?: string[] }): JSX.Element | null {
-  if (!lines?.length) return null;
-  return (
-    <section aria-label={heading}>
-      <Text as="p" weight="bold">
-        {heading}
-      </Text>
-      <ul>
-        {lines.map(line => (
-          <li key={line}>{line}</li>
-        ))}
-      </ul>
-    </section>
   );
 }
 
@@ -103,11 +83,7 @@ function Space({ id }: { id: string }): JSX.Element {
           {source.sharedFiles > 0 && (
             <Text as="p">Do not delete them: the new table has adopted {number(source.sharedFiles)} of them.</Text>
           )}
-          <Findings heading="No removal is advised" lines={source.withheld} />
-          <Findings heading="Only in the source" lines={source.onlyInSource} />
-          <Findings heading="Consumers that have not moved" lines={source.unmovedConsumers} />
-          <Findings heading="Recent readers" lines={source.recentReaders} />
-          <Findings heading="Notes" lines={source.notes} />
+          <RetirementFindings source={source} />
           <RemovalSteps source={source} />
         </>
       )}

@@ -1,4 +1,4 @@
-import { Alert, Button, Text } from '@backstage/ui';
+import { Alert, Button } from '@backstage/ui';
 import {
   type PortalAction,
   type ActionAnswer,
@@ -10,7 +10,7 @@ import {
 import { useState } from 'react';
 import { useRead, useWrite } from '../api/hooks';
 import { useRights } from '../api/rights';
-import { Ask } from '../lifecycle/Confirm';
+import { LateCopy } from '../lifecycle/LateCopy';
 import { NextStepBox } from '../next/NextStepBox';
 import { ActionDialog, type ActionRequest, ACTIONS } from '../parts/ActionDialog';
 import { sentence, withNames } from '../parts/format';
@@ -30,6 +30,7 @@ export function Actions({ detail: { row, allowed, withoutRounds, next } }: { det
     },
   ).value;
   const [request, setRequest] = useState<ActionRequest>();
+  const [isCopyingLate, setCopyingLate] = useState(false);
   const sync = useWrite<ActionAnswer>();
   const maySync =
     row.phase === 'committed' &&
@@ -53,12 +54,9 @@ export function Actions({ detail: { row, allowed, withoutRounds, next } }: { det
   const buttons = (
     <div className={styles.wrap}>
       {mayCopyLate && (
-        <Ask verb="Copy late writes" path="/late" body={{ migrations: [row.id] }} isPrimary={!next}>
-          <Text as="p">
-            Partitions of the old table that got new files are copied and proved. Skein refuses this if the writers of
-            the new table have changed one of them.
-          </Text>
-        </Ask>
+        <Button variant={next ? 'secondary' : 'primary'} onPress={() => setCopyingLate(true)}>
+          Copy late writes
+        </Button>
       )}
       {maySync && (
         <Button
@@ -92,6 +90,7 @@ export function Actions({ detail: { row, allowed, withoutRounds, next } }: { det
       {sync.value?.refused.map(({ migration, problem }) => (
         <ProblemAlert key={migration} problem={problem} />
       ))}
+      {isCopyingLate && <LateCopy migrations={[row.id]} onClose={() => setCopyingLate(false)} />}
       {request && <ActionDialog {...request} onClose={() => setRequest(undefined)} />}
     </>
   );

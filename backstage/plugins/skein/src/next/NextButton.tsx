@@ -5,6 +5,9 @@ import { useState } from 'react';
 import { useRights } from '../api/rights';
 import { Confirm } from '../lifecycle/Confirm';
 import { CutoverRequest } from '../lifecycle/CutoverRequest';
+import { LateCopy } from '../lifecycle/LateCopy';
+import { RetirementChecks } from '../lifecycle/RetirementChecks';
+import { ConfirmWriters } from '../lifecycle/ScannedCode';
 import { Prose } from '../parts/layout';
 import { rootRouteRef } from '../routes';
 import { pageOf, requestOf } from './kinds';
@@ -41,9 +44,22 @@ function StepDialog({ step, onClose }: { step: NextStep; onClose: () => void }):
         {effect}
       </CutoverRequest>
     );
+  if (step.kind === 'copyLate')
+    return (
+      <LateCopy migrations={step.migrations ?? []} onClose={onClose}>
+        {effect}
+      </LateCopy>
+    );
+  if (step.kind === 'confirmWriters' && step.cutover)
+    return (
+      <ConfirmWriters number={step.cutover} verb={step.label} onClose={onClose}>
+        {effect}
+      </ConfirmWriters>
+    );
   return (
     <Confirm verb={step.label} {...request} onClose={onClose}>
       {effect}
+      {step.kind === 'retire' && <RetirementChecks migrations={step.migrations ?? []} />}
     </Confirm>
   );
 }

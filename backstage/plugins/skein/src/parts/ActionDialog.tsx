@@ -11,24 +11,14 @@ import styles from './styles.module.css';
 
 const SHOWN = 8;
 
-export const ACTIONS: Record<PortalAction, { verb: string; effect: string; destructive?: boolean }> = {
-  approve: { verb: 'Approve', effect: 'With all its approvals, a table is copied, checked and published.' },
-  reject: { verb: 'Reject', effect: 'A rejected migration ends, and publishes nothing.', destructive: true },
-  pause: { verb: 'Pause', effect: 'Finished batches are kept until you resume.' },
-  resume: { verb: 'Resume', effect: 'A migration goes on where it was paused.' },
-  retry: { verb: 'Retry', effect: 'The table is planned again. A changed plan needs a new approval.' },
-  cancel: {
-    verb: 'Cancel',
-    effect:
-      'A cancelled migration ends, and its copied files are deleted. Policies that run after its policy no longer wait for it; pause it instead to keep them waiting.',
-    destructive: true,
-  },
-  rollback: {
-    verb: 'Roll back',
-    effect:
-      'The published table is removed from the catalog. For some minutes its readers find an empty table. A table that existed before stays, without the change. The source stays as it is.',
-    destructive: true,
-  },
+export const ACTIONS: Record<PortalAction, { verb: string; destructive?: boolean }> = {
+  approve: { verb: 'Approve' },
+  reject: { verb: 'Reject', destructive: true },
+  pause: { verb: 'Pause' },
+  resume: { verb: 'Resume' },
+  retry: { verb: 'Retry' },
+  cancel: { verb: 'Cancel', destructive: true },
+  rollback: { verb: 'Roll back', destructive: true },
 };
 
 export type ActionRequest = {
@@ -45,7 +35,7 @@ export function ActionDialog({
   plan,
   onClose,
 }: ActionRequest & { onClose: (acted: boolean) => void }): JSX.Element {
-  const { verb, effect, destructive } = ACTIONS[action];
+  const { verb, destructive } = ACTIONS[action];
   const preview = useRead<Preview>('/actions/preview', { body: { action, ...scope } });
   const write = useWrite<ActionAnswer>();
   const [reason, setReason] = useState('');
@@ -78,7 +68,7 @@ export function ActionDialog({
           {write.value ? (
             <Outcome answer={write.value} />
           ) : (
-            <Await loaded={preview}>{value => <Affected preview={value} effect={effect} />}</Await>
+            <Await loaded={preview}>{value => <Affected preview={value} />}</Await>
           )}
           {!write.value && needsVersions && (
             <Await loaded={versions}>
@@ -116,14 +106,14 @@ export function ActionDialog({
   );
 }
 
-function Affected({ preview, effect }: { preview: Preview; effect: string }): JSX.Element {
+function Affected({ preview }: { preview: Preview }): JSX.Element {
   const more = preview.seen.length - SHOWN;
   return (
     <>
       {preview.seen.length > 0 && (
         <>
           <Text as="p">
-            {effect} Size of the sources: {bytes(preview.bytes)}.
+            {preview.effect} Size of the sources: {bytes(preview.bytes)}.
           </Text>
           <ul className={styles.lines}>
             {preview.datasets.slice(0, SHOWN).map((dataset, index) => (

@@ -15,7 +15,8 @@ use skein_consumers::verify::Verifier;
 use skein_consumers::views::NewView;
 use skein_consumers::{Files, Finding, Options, Scan, report, views};
 use skein_ledger::consumers::{
-    Consumer, ConsumerState, ProofLevel, RepositoryScan, ScannedRepository, VIEWS_REPOSITORY, view_file,
+    Consumer, ConsumerState, ProofLevel, RepositoryScan, ScannedRepository, StatementResult, StatementResults,
+    VIEWS_REPOSITORY, view_file,
 };
 use skein_model::connection::LegacyEngine;
 use skein_model::hash::Hash256;
@@ -58,6 +59,26 @@ impl Tables {
 
     fn path(&self, last: &str) -> String {
         format!("/v1/policies/{}/{last}", self.options.mapping.policy)
+    }
+
+    /// The scan with what earlier verifications have shown.
+    fn judged(&self, scan: Scan) -> Scan {
+        scan.with_differences(&self.options.mapping.differences)
+    }
+
+    fn scan(&self, files: &Files) -> Scan {
+        self.judged(Scan::of(files, &self.options))
+    }
+
+    /// Tells the node the differences that a verification has found or ended. Other results need no record, and so no right to write.
+    fn report_results(&self, mut results: StatementResults) -> Result<()> {
+        let known = &self.options.mapping.differences;
+        results.retain(|statement, result| *result != StatementResult::Same || known.contains_key(statement));
+        if results.is_empty() || !self.is_applied {
+            return Ok(());
+        }
+        self.send(&json!({ "repository": "", "scan": null, "results": results }))
+            .context("the results are not recorded for the cut-over")
     }
 
     fn scan_to_edit(&self, files: &Files, verifier: Option<&Verifier<'_>>) -> Result<Scan> {
@@ -122,10 +143,10 @@ impl Tables {
             return Ok(());
         }
         let uses = self.record_views(&[], views::fingerprints(&self.options.mapping))?;
-        for one in uses.iter().filter(|one| one.state.is_left()) {
+        for one in uses.iter().filter(|one| !one.has_moved()) {
             note!(
                 "{}",
-                output::one_line(&format!("{} reads {}, and {}: {}", one.file, one.table, one.state.name(), one.note))
+                output::one_line(&format!("{} reads {}, and {}: {}", one.file, one.table, one.label(), one.note))
             );
         }
         Ok(())
@@ -138,8 +159,7 @@ impl Tables {
             "the source's views are not known\nnext: name an applied policy, and check its source's connection";
         let others = self.options.mapping.other_views.take().context(unread)?;
         let (left, settled): (Vec<_>, Vec<_>) = others.into_iter().partition(|view| {
-            view.definition.is_unreadable
-                || uses.iter().any(|one| one.state.is_left() && one.file == view_file(&view.old))
+            view.definition.is_unreadable || uses.iter().any(|one| !one.has_moved() && one.file == view_file(&view.old))
         });
         self.options.mapping.views.extend(left);
         self.options.mapping.other_views = Some(settled);
@@ -190,13 +210,15 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
         if code.report.is_some() && !tables.is_applied {
             bail!("--report needs an applied policy\nnext: give its name with --policy");
         }
-        Ok((files, tables))
+        // The commit is read with the files, before any edit.
+        let commit = if code.report.is_some() { files.commit() } else { None };
+        Ok((files, tables, move |scan: &Scan| RepositoryScan { commit, ..scan.recorded(None) }))
     };
     match command {
         ConsumersCommand::Scan { code, sarif, baseline } => {
-            let (files, tables) = read(code)?;
-            let mut scan = Scan::of(&files, &tables.options);
-            tables.report(repository_name(code)?.as_ref(), || scan.recorded(None))?;
+            let (files, tables, recorded) = read(code)?;
+            let mut scan = tables.scan(&files);
+            tables.report(repository_name(code)?.as_ref(), || recorded(&scan))?;
             if code.report.is_some() {
                 tables.report_views()?;
             }
@@ -217,7 +239,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             Ok(Exit::Changes.unless(scan.is_clean()))
         }
         ConsumersCommand::Rewrite { code, engine, diff } => {
-            let (files, tables) = read(code)?;
+            let (files, tables, recorded) = read(code)?;
             let scan =
                 engine::with_verifier(engine, &tables.options, |verifier| tables.scan_to_edit(&files, verifier))?;
             let new = scan.rewritten(&files);
@@ -228,7 +250,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
                 report::changed(&files, &new).try_for_each(|(_, file)| file.save())?;
                 show::scan(&scan)?;
             }
-            tables.report(repository_name(code)?.as_ref(), || scan.recorded(None))?;
+            tables.report(repository_name(code)?.as_ref(), || recorded(&scan))?;
             let changed = output::counted(report::changed(&files, &new).count() as u64, "file");
             note!(
                 "{changed} {}; {} left to a person",
@@ -246,14 +268,14 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             Ok(Exit::Success)
         }
         ConsumersCommand::Verify { code, engine, since } => {
-            let (files, tables) = read(code)?;
+            let (files, tables, recorded) = read(code)?;
             let verified = |verifier: Option<&Verifier<'_>>| {
                 verify(&tables, &files, since.as_deref(), verifier.context("no engine is named")?)
             };
             let (old, new) = engine::with_verifier(engine, &tables.options, verified)?;
-            tables
-                .report(repository_name(code)?.as_ref(), || if since.is_some() { &new } else { &old }.recorded(None))?;
             show::scan(&old)?;
+            tables.report_results(results_of(&old, &new, since.is_none()))?;
+            tables.report(repository_name(code)?.as_ref(), || recorded(if since.is_some() { &new } else { &old }))?;
             Ok(Exit::NotCommitted.unless(is_proved(&old)?))
         }
         ConsumersCommand::PullRequests { repositories, forge, gitlab_root, forge_ca_file, commit, tables, engine } => {
@@ -279,7 +301,8 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             }
             show::views(&views)?;
             let is_done = views.iter().all(|view| view.statement.is_some() && view.is_created == *create);
-            Ok(Exit::NotCommitted.unless(is_done))
+            let differs = views.iter().any(|view| view.level == Some(ProofLevel::Differs) && !view.is_created);
+            Ok(Exit::NotCommitted.unless(is_done && !differs))
         }
         ConsumersCommand::Mapping(tables) => {
             output::json(&Tables::of(&client, tables)?.options.mapping).map(|()| Exit::Success)
@@ -312,11 +335,12 @@ fn verify(tables: &Tables, files: &Files, since: Option<&str>, verifier: &Verifi
         }
     };
     verifier.verify(&mut old, &mut new)?;
+    let (mut old, new) = (old.with_differences(&StatementResults::new()), tables.judged(new));
     let known: BTreeSet<String> = old.unread.iter().map(|one| one.file.clone()).collect();
     old.unread.extend(new.unread.iter().filter(|one| !known.contains(&one.file)).cloned());
     // An old use that has no edit is in the new code too, and is not shown twice.
     let is_news = |one: &&Finding| {
-        let is_shown = one.consumer.state.is_left() || one.mark.is_some();
+        let is_shown = !one.consumer.has_moved() || one.mark.is_some();
         match since {
             Some(_) => is_shown || one.consumer.level == Some(ProofLevel::Parses),
             None => is_shown && one.consumer.level.is_some(),
@@ -324,6 +348,16 @@ fn verify(tables: &Tables, files: &Files, since: Option<&str>, verifier: &Verifi
     };
     old.new_code = new.uses.iter().filter(is_news).cloned().collect();
     Ok((old, new))
+}
+
+/// The results of the new statements. Those of Skein's own edits also hold for the old ones, which are still in the files.
+fn results_of(old: &Scan, new: &Scan, are_own_edits: bool) -> StatementResults {
+    let mut results = StatementResults::new();
+    new.add_results_to(&mut results);
+    if are_own_edits {
+        old.add_results_to(&mut results);
+    }
+    results
 }
 
 /// Whether each use of an old table gave the same result, and nothing is open or uncompared in the new code.
@@ -338,7 +372,7 @@ fn is_proved(old: &Scan) -> Result<bool> {
     // Code that needs no edit and has none gets no level if the verifier cannot run it, as with Trino's queries.
     let is_excused = |one: &Consumer| one.level.is_none() && one.state == ConsumerState::Fine;
     let is_old_proved = uses().any(is_same) && uses().all(|one| is_same(one) || is_excused(one));
-    let is_new_proved = old.new_code.iter().all(|one| is_same(&one.consumer) && !one.consumer.state.is_left());
+    let is_new_proved = old.new_code.iter().all(|one| is_same(&one.consumer) && one.consumer.has_moved());
     Ok(old.unread.is_empty() && is_old_proved && is_new_proved)
 }
 

@@ -6,14 +6,14 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, bail};
 use serde_json::json;
 use skein_consumers::delivery::{
-    CommitSettings, Delivery, Forge, ForgeKind, Repository, TOKEN_VARIABLE, default_message, deliver,
+    CommitSettings, Delivered, Delivery, Forge, ForgeKind, Repository, TOKEN_VARIABLE, default_message, deliver,
 };
 use skein_consumers::verify::Verifier;
 use skein_consumers::{Files, Scan};
 use skein_ledger::consumers::ConsumerState;
 use skein_trust::Authorities;
 
-use super::Tables;
+use super::{Tables, results_of};
 use crate::args::{CommitArgs, ForgeName};
 use crate::exit::Exit;
 use crate::output::{self, Table, note, one_line};
@@ -101,26 +101,29 @@ pub(super) fn run(
         author: commit.author.clone().unwrap_or_default(),
         signs: commit.sign,
     };
-    let scan = |name: &str, files: &Files| {
+    let scan = |name: &str, files: &Files, finished: Option<&Files>| {
         for warning in files.warnings() {
             note!("warning: {name}: {warning}");
         }
-        let mut scan = tables.scan_to_edit(files, verifier)?;
-        let mut new = Scan::of(&scan.rewritten(files), &tables.options);
+        let mut scan =
+            if finished.is_some() { Scan::of(files, &tables.options) } else { tables.scan_to_edit(files, verifier)? };
+        let mut new = Scan::of(finished.unwrap_or(&scan.rewritten(files)), &tables.options);
         verifier.map(|verifier| verifier.verify(&mut scan, &mut new)).transpose()?;
-        Ok(scan)
+        tables.report_results(results_of(&scan, &new, finished.is_none()))?;
+        Ok((tables.judged(scan), tables.judged(new)))
     };
     let (mut table, mut rows, mut exit) =
         (Table::new(&["REPOSITORY", "DONE", ">EDITS", ">PEOPLE", "~PULL REQUEST"]), Vec::new(), Exit::Success);
     for repository in repositories {
         let name = repository.name();
-        let outcome =
-            deliver(forge, repository, &commit, &|files| scan(&name, files)).and_then(|(done, scan, pull)| {
-                tables.report(tables.is_applied.then_some(&name), || scan.recorded(pull.clone()))?;
-                Ok((done, scan, pull))
+        let mergeable = &tables.options.mapping.mergeable;
+        let outcome = deliver(forge, repository, &commit, mergeable, &|files, finished| scan(&name, files, finished))
+            .and_then(|delivered| {
+                tables.report(tables.is_applied.then_some(&name), || delivered.recorded.clone())?;
+                Ok(delivered)
             });
         // One repository that refuses holds up no other.
-        let (done, scan, pull) = match outcome {
+        let Delivered { done, scan, recorded, is_draft } = match outcome {
             Ok(outcome) => outcome,
             Err(error) => {
                 rows.push(json!({ "repository": name, "error": format!("{error:#}") }));
@@ -132,9 +135,13 @@ pub(super) fn run(
         if !scan.questions().is_empty() {
             output::tell(&format!("{}:\n{}", one_line(&name), super::show::questions(&scan)));
         }
+        if let Some(coverage) = scan.coverage {
+            note!("{}: {coverage}", one_line(&name));
+        }
+        let pull = recorded.pull_request;
         let (edits, people) = (scan.count(ConsumerState::NeedsEdit), scan.count(ConsumerState::NeedsPerson));
         rows.push(
-            json!({ "repository": name, "done": done, "edits": edits, "needsPerson": people, "pullRequest": pull }),
+            json!({ "repository": name, "done": done, "edits": edits, "needsPerson": people, "pullRequest": pull, "draft": is_draft, "coverage": scan.coverage }),
         );
         let done = match done {
             Delivery::NothingToEdit => "nothing to edit",
@@ -143,7 +150,11 @@ pub(super) fn run(
             Delivery::Unchanged => "unchanged",
             Delivery::LeftToPeople => "left to people",
         };
-        let pull = pull.map(|pull| format!("{} ({})", pull.url, pull.state)).unwrap_or_default();
+        let pull = pull
+            .map(|pull| {
+                format!("{} ({})", pull.url, if is_draft { "draft".to_owned() } else { pull.state.to_string() })
+            })
+            .unwrap_or_default();
         table.row(&[&name, &done, &edits, &people, &pull]);
     }
     if !output::document(&rows)? {

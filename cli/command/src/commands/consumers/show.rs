@@ -6,7 +6,7 @@ use anyhow::Result;
 use itertools::Itertools;
 use skein_consumers::views::NewView;
 use skein_consumers::{Finding, Scan, SetAside};
-use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, ScannedRepository};
+use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, ScannedRepository, UseStanding};
 
 use crate::output::{self, Table, counted, field, one_line};
 
@@ -48,10 +48,11 @@ pub(super) fn scan(scan: &Scan) -> Result<()> {
             levels.iter().rev().map(|(level, uses)| format!("{}: {}", level.name(), uses.len())).join(", ")
         );
     }
+    summary.extend(scan.coverage.map(|coverage| format!("{coverage}\n")));
     output::print(&format!("{text}{}{}", if text.is_empty() { "" } else { "\n" }, output::fitted_lines(&summary)))
 }
 
-fn finding(Finding { consumer: one, open, evidence, engine, mark, .. }: &Finding) -> String {
+fn finding(Finding { consumer: one, open, evidence, engine, doubts, mark, .. }: &Finding) -> String {
     let access = match (one.writes, open) {
         (true, true) => "may write",
         (true, false) => "writes",
@@ -61,23 +62,26 @@ fn finding(Finding { consumer: one, open, evidence, engine, mark, .. }: &Finding
         "{}  {access} {}: {}{}\n",
         output::bold(&one_line(&place(one))),
         one_line(&one.table.to_string()),
-        if *open { "open mention, needs a person" } else { one.state.name() },
+        if *open { "open mention, needs a person" } else { one.label() },
         if one.by_model { ", by a model" } else { "" }
     );
     let proof = one.level.zip(evidence.as_ref()).map(|(level, evidence)| format!("{}: {evidence}", level.name()));
     let engine = if one.state == ConsumerState::NeedsEdit { engine.as_deref() } else { None };
     let note = if one.state == ConsumerState::Fine { "" } else { &one.note };
-    let notes = note.split("; ").filter(|note| !note.is_empty()).chain(engine).chain(proof.as_deref());
-    text.extend(notes.map(|note| field("", 2, note)));
-    match mark {
-        Some(mark) if one.state.is_left() => text + &person_mark(mark),
-        Some(mark) => text + &field("", 2, &format!("for later scans, add the comment: {mark}")),
-        None => text,
+    let is_doubt = |note: &str| doubts.iter().any(|doubt| doubt.why.split("; ").contains(&note));
+    for doubt in doubts {
+        text += &(field("", 2, &doubt.why) + &person_mark(&doubt.mark));
     }
+    let notes =
+        note.split("; ").filter(|note| !note.is_empty() && !is_doubt(note)).chain(engine).chain(proof.as_deref());
+    text.extend(notes.map(|note| field("", 2, note)));
+    text.extend(mark.iter().map(|mark| format!("  for later scans, add the comment:\n    {mark}\n")));
+    text
 }
 
+/// The mark has a line of its own, so that no line break divides it.
 fn person_mark(mark: &str) -> String {
-    field("", 2, &format!("if you have checked that it is right, add the comment: {mark}"))
+    format!("    if you have checked this, add the comment:\n    {mark}\n")
 }
 
 /// One paragraph for each reason, with the files that have the most lines.
@@ -160,7 +164,7 @@ pub(super) fn repositories(repositories: &[ScannedRepository]) -> Result<()> {
         Table::new(&["REPOSITORY", "SCANNED", ">EDITS", ">PEOPLE", ">FINE", ">MOVED", ">UNREAD", "~PULL REQUEST"]);
     for ScannedRepository { repository, at_millis, scan, .. } in repositories {
         let [edits, people, fine, moved] =
-            STATES.map(|state| scan.consumers.iter().filter(|one| one.state == state).count());
+            STATES.map(|state| scan.consumers.iter().filter(|one| one.counted_as() == state).count());
         let pull = scan.pull_request.as_ref().map(|pull| format!("{} ({})", pull.url, pull.state)).unwrap_or_default();
         table.row(&[repository, &output::time(*at_millis), &edits, &people, &fine, &moved, &scan.unread_files, &pull]);
     }
@@ -171,12 +175,15 @@ pub(super) fn repositories(repositories: &[ScannedRepository]) -> Result<()> {
     })
 }
 
-/// A table of the writers that have not moved, after an empty line. With `--verbose`, the readers follow.
+/// A table of the uses that block a cut-over, after an empty line. With `--verbose`, the other open readers follow.
 fn unmoved_uses(repositories: &[ScannedRepository]) -> String {
     let mut uses = Vec::new();
     for ScannedRepository { repository, scan, .. } in repositories {
-        let left = scan.consumers.iter().filter(|one| one.state.is_left());
-        uses.extend(left.filter(|one| one.writes || output::is_verbose()).map(|one| (repository, one)));
+        let left = scan.consumers.iter().filter(|one| !one.has_moved());
+        uses.extend(
+            left.filter(|one| one.writes || one.standing() == UseStanding::Differs || output::is_verbose())
+                .map(|one| (repository, one)),
+        );
     }
     if uses.is_empty() {
         return String::new();
@@ -184,7 +191,7 @@ fn unmoved_uses(repositories: &[ScannedRepository]) -> String {
     uses.sort_by_key(|(_, one)| !one.writes);
     let mut table = Table::new(&["NOT MOVED", "REPOSITORY", "USE", "~STATE"]);
     for (repository, one) in uses {
-        table.row(&[&place(one), repository, &access(one), &one.state.name()]);
+        table.row(&[&place(one), repository, &access(one), &one.label()]);
     }
     let advice = "A scan replaces only the record with the same name. `--forget REPOSITORY` removes an outdated one.\n";
     format!("\n{}\n{}", table.render(), output::fitted(advice))

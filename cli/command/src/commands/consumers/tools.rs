@@ -1,4 +1,4 @@
-//! Scans and verifications as answers for a coding agent. They print nothing, edit no file and record nothing.
+//! Scans and verifications as answers for a coding agent. They print nothing, edit no file and record no scan.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -9,7 +9,7 @@ use skein_consumers::verify::Verifier;
 use skein_consumers::{Files, Finding, Scan, Unread, report};
 use skein_ledger::consumers::ConsumerState;
 
-use super::{Tables, engine, is_proved};
+use super::{Tables, engine, is_proved, results_of};
 use crate::args::{EngineArgs, TablesArgs};
 use crate::client::Client;
 
@@ -19,17 +19,16 @@ pub(crate) struct Checkout {
     tables: Tables,
 }
 
-/// A use, without the mark that only a person may set.
+/// A use, without the marks that only a person may set.
 fn described(finding: &Finding) -> Value {
     let mut value = json!(finding);
-    if finding.consumer.state.is_left() {
-        value["mark"] = Value::Null;
-    }
+    value["doubts"] = Value::Null;
     if let Some(fields) = value.as_object_mut() {
         // In a list of open uses, the name `open` would mislead.
         if let Some(is_mention) = fields.remove("open") {
             fields.insert("isMention".to_owned(), is_mention);
         }
+        fields.remove("statement");
         fields.retain(|_, value| !value.is_null());
     }
     value
@@ -49,8 +48,8 @@ impl Checkout {
 
     /// The open uses, the writers first.
     pub(crate) fn scan(&self) -> Value {
-        let scan = Scan::of(&self.files, &self.tables.options);
-        let mut open: Vec<&Finding> = scan.uses.iter().filter(|one| one.consumer.state.is_left()).collect();
+        let scan = self.tables.scan(&self.files);
+        let mut open: Vec<&Finding> = scan.uses.iter().filter(|one| !one.consumer.has_moved()).collect();
         open.sort_by_key(|one| !one.consumer.writes);
         let questions: Vec<_> = scan.questions().into_iter().map(|(question, _)| question).collect();
         json!({
@@ -91,19 +90,22 @@ impl Checkout {
 
     /// Runs the code of a git revision and the present code on the engine.
     pub(crate) fn verify(&self, engine: &EngineArgs, since: &str) -> Result<Value> {
-        let (old, _) = engine::with_verifier(engine, &self.tables.options, |verifier| {
+        let (old, new) = engine::with_verifier(engine, &self.tables.options, |verifier| {
             let verifier = verifier.context("this server has no engine\nnext: ask a person to start `skein mcp` with --hiveserver2 and --scratch; `scan` checks edits without one")?;
             super::verify(&self.tables, &self.files, Some(since), &Verifier { conceals_values: true, ..*verifier })
         })?;
+        let refusal = self.tables.report_results(results_of(&old, &new, false)).err();
         let result = |one: &Finding| {
             let consumer = &one.consumer;
-            json!({ "file": consumer.file, "oldLine": consumer.line, "table": consumer.table, "level": consumer.level, "evidence": one.evidence })
+            json!({ "file": consumer.file, "oldLine": consumer.line, "table": consumer.table, "level": consumer.level, "evidence": one.evidence, "causes": one.causes })
         };
         let mut compared: Vec<&Finding> = old.uses.iter().filter(|one| !one.is_done()).collect();
         compared.sort_by_key(|one| one.consumer.level);
         Ok(json!({
             "proved": is_proved(&old)?, "results": Vec::from_iter(compared.into_iter().map(result)),
             "newCode": Vec::from_iter(old.new_code.iter().map(described)), "unread": unread(&old),
+            "warnings": Vec::from_iter(refusal.map(|error| format!("{error:#}"))),
+            "coverage": old.coverage,
             "movedBeforeRevision": old.count(ConsumerState::Moved),
         }))
     }

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use anyhow::{Result, bail};
-use skein_protocol::api::MigrationRow;
 use skein_protocol::usage::{MAX_FILE_BYTES, NOT_IMPORTED, TableUsage, UsageImportRow, day};
 
 use crate::args::{UsageCommand, UsageFileArgs};
@@ -52,17 +51,6 @@ pub(crate) fn import(
     query.extend(reading.dates.as_deref().map(|order| ("dates", order)));
     query.extend(days.as_deref().map(|days| ("recentDays", days)));
     client.post_csv(&format!("/v1/connections/{connection}/usage"), &query, &bytes)
-}
-
-/// Names the recent readers of tables before they are retired, because a retirement may drop their entries.
-pub(crate) fn warn_of_readers(client: &Client, tables: &[MigrationRow]) {
-    for row in tables {
-        match of_table(client, &row.id.to_string()) {
-            Ok(usage) if usage.recent_readers > 0 => warn(&[format!("{}: {}", row.dataset, usage.summary)]),
-            Ok(_) => {}
-            Err(error) => return warn(&[format!("the recent readers are unknown: {error:#}")]),
-        }
-    }
 }
 
 fn of_table(client: &Client, migration: &str) -> Result<TableUsage> {

@@ -20,6 +20,9 @@ use crate::input::require_consent;
 use crate::next_step;
 use crate::output::{self, note};
 
+/// Tables whose effect is asked for in one request, whose body is limited.
+const ITEMS_PER_REQUEST: usize = 5_000;
+
 pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs) -> Result<Exit> {
     carry_out(client, action, &chosen(client, action, arguments)?, arguments)
 }
@@ -81,8 +84,8 @@ pub(super) fn carry_out(
         [row] => format!("{verb} {}?", row.dataset),
         several => format!("{verb} {} tables?", several.len()),
     };
-    if asks && action == Action::Cancel && !chosen.iter().all(is_published) {
-        note!("Policies with `run.after` do not wait for cancelled tables. To keep them waiting, use `skein pause`.");
+    if asks && !arguments.yes {
+        tell_effect(client, action.into(), chosen)?;
     }
     require_consent(&question, !asks || arguments.yes)?;
     let mut whole = client.post_in_parts("/v1/actions", &ids, |part| ActionRequest {
@@ -96,6 +99,16 @@ pub(super) fn carry_out(
     }
     let goes_on = matches!(action, Action::Resume | Action::Retry);
     finish(&whole, verb, if goes_on { Then::Wait } else { Then::List }, chosen, &selection.skipped)
+}
+
+/// Prints what an action would do to these tables, in the node's words.
+pub(super) fn tell_effect(client: &Client, action: BulkAction, rows: &[MigrationRow]) -> Result<()> {
+    for part in rows.chunks(ITEMS_PER_REQUEST) {
+        let request = PreviewRequest { action, migrations: part.iter().map(|row| row.id).collect(), filter: None };
+        let Preview { effect, .. } = client.post("/v1/actions/preview", &request)?;
+        note!("{effect}");
+    }
+    Ok(())
 }
 
 /// What a person does after an action.

@@ -53,7 +53,7 @@ struct Scope<'a> {
 impl Scope<'_> {
     fn tell(&self, status: &Status) -> Result<()> {
         let has = |phase| status.phases.get(&phase).is_some_and(|count| *count > 0);
-        if status.lacking_rows > 0 {
+        if status.lacking_rows + status.lacking_partitions > 0 {
             let query = self.query(&[("state", "attention"), ("stage", "handed-over,retired")]);
             let rows = self.client.all_migrations(&query)?;
             output::tell(&format!("\n{}", output::fitted_lines(&warnings::missing_rows(&rows))));

@@ -7,10 +7,11 @@ use skein_ledger::Phase;
 use skein_ledger::policies::versions::VersionEffect;
 use skein_model::hash::Hash256;
 use skein_protocol::api::{
-    ActionAnswer, ApprovalRow, DecisionRequest, MigrationRow, Page, PendingVersion, PlanDecision, split_values,
+    ActionAnswer, ApprovalRow, BulkAction, CutoverView, DecisionRequest, MigrationRow, Page, PendingVersion,
+    PlanDecision, split_values,
 };
 
-use super::act::{Then, finish};
+use super::act::{Then, finish, tell_effect};
 use super::lifecycle::cutover;
 use super::selection::{Selection, filter_of, is_published};
 use super::{approvals, attention};
@@ -42,7 +43,33 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
     if options.plan.is_none() && !pending.is_empty() {
         versions = chosen_versions(client, choice, &pending, &selection.tables)?;
     }
-    let verb = if options.approve { "approve" } else { "reject" };
+    let has_plans = selection.tables.iter().any(|row| row.phase == Phase::Approval);
+    let may_mean_cutover = options.approve && options.plan.is_none() && options.then != Then::Continue;
+    let has_others = has_plans || !versions.is_empty();
+    if may_mean_cutover
+        && (choice.is_policy_an_argument || !has_others)
+        && let Some(waiting) = cutover::waiting_for_approval(client, choice)?
+    {
+        let CutoverView { number, policy, tables, .. } = &waiting;
+        let table = tables.first().context("the cut-over has no table")?;
+        let command = format!("skein cutover {} --approve", table.target);
+        if has_others {
+            let others = if has_plans { "plans" } else { "change to the policy" };
+            bail!(
+                "nothing was approved, because this could mean cut-over {number} or the waiting {others}\nnext: `{command}` \
+                 approves the cut-over; `skein approve --policy {}` approves the {others}",
+                choice.policy.as_deref().unwrap_or(&policy.0)
+            );
+        }
+        // A script that approves new plans must not begin to approve cut-overs, which can stop the writers.
+        let is_meant = choice.is_policy_an_argument || !options.yes && is_dialogue();
+        if is_meant && !pending.iter().any(|version| version.policy == *policy) {
+            return cutover::approve(client, &waiting, options.reason, options.yes);
+        }
+        output::note!("Cut-over {number} waits for an approval: `{command}` gives it.");
+    }
+    let action = if options.approve { BulkAction::Approve } else { BulkAction::Reject };
+    let verb = action.as_str();
     let asks = options.plan.is_none() && !options.yes;
     let declined = || if options.then == Then::Continue { Ok(Exit::NotCommitted) } else { bail!("nothing was done") };
 
@@ -66,24 +93,6 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
         });
     }
     let skipped = selection.skipped.clone();
-    let has_plans = selection.tables.iter().any(|row| row.phase == Phase::Approval);
-    let may_mean_cutover = options.approve && options.plan.is_none() && options.then != Then::Continue;
-    if may_mean_cutover
-        && !has_plans
-        && versions.is_empty()
-        && let Some(waiting) = cutover::waiting_for_approval(client, choice)?
-        && !pending.iter().any(|version| version.policy == waiting.policy)
-    {
-        // A script that approves new plans must not begin to approve cut-overs, which can stop the writers.
-        if choice.is_policy_an_argument || !options.yes && is_dialogue() {
-            return cutover::approve(client, &waiting, options.reason, options.yes);
-        }
-        output::note!(
-            "Cut-over {} waits for an approval: `skein approve {}` gives it.",
-            waiting.number,
-            waiting.policy
-        );
-    }
     let is_empty = selection.tables.is_empty() && versions.is_empty();
     if !is_empty && !output::is_verbose() {
         // Nobody expects a decision about a table that is published and needs none.
@@ -112,6 +121,9 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
         for plans in waiting.chunk_by(|one, other| one.row.policy == other.row.policy) {
             output::print(&format!("{}\n", approvals::of_policy(plans).trim_start()))?;
         }
+    }
+    if asks {
+        tell_effect(client, action, &rows)?;
     }
     let size = output::bytes(rows.iter().map(|row| row.bytes).sum());
     let question = format!("{verb} {} ({size})?", output::counted(rows.len() as u64, "plan"));

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, bail};
 use skein_ledger::cause::Cause;
-use skein_protocol::api::{ActionAnswer, CauseRow, MAX_PAGE, Page, QuarantineFilter, QuarantineRequest, QuarantineRow};
+use skein_protocol::api::{
+    ActionAnswer, BulkAction, CauseRow, MAX_PAGE, Page, QuarantineFilter, QuarantineRequest, QuarantineRow,
+};
 
-use super::act::{Then, finish};
+use super::act::{Then, finish, tell_effect};
 use super::outcome::await_ends;
 use super::show;
 use crate::args::{QuarantineAction, QuarantineCommand, QuarantineFilterArgs};
@@ -103,13 +105,10 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction) -> Result<Exit> {
         if total > PREVIEW as u64 {
             note!("… and {} more", total - PREVIEW as u64);
         }
+        let effect = if verb == "discard" { BulkAction::Cancel } else { BulkAction::Replay };
+        tell_effect(client, effect, &Vec::from_iter(chosen.iter().map(|row| row.row.clone())))?;
     }
-    let what = if verb == "discard" {
-        "They end as cancelled, and no later policy waits for them."
-    } else {
-        "Each restarts from the beginning. A table that is already published only repeats its round."
-    };
-    require_consent(&format!("{verb} {}? {what}", output::counted(total, "table")), action.yes)?;
+    require_consent(&format!("{verb} {}?", output::counted(total, "table")), action.yes)?;
     let named = !action.migrations.is_empty();
     let request = QuarantineRequest {
         migrations: if named { chosen.iter().map(|row| row.row.id).collect() } else { Vec::new() },
@@ -124,10 +123,11 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction) -> Result<Exit> {
     finish(&answer, verb, if verb == "replay" { Then::Wait } else { Then::List }, &rows, &[])
 }
 
-/// What is chosen (of a filter the first page), and how many that are.
+/// What is chosen (with `--yes`, only the first page of a filter), and how many that are.
 fn preview(client: &Client, action: &QuarantineAction) -> Result<(Vec<QuarantineRow>, u64)> {
     if action.migrations.is_empty() {
-        let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query(&action.filter), PREVIEW as u32)?;
+        let limit = if action.yes { PREVIEW as u32 } else { u32::MAX };
+        let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query(&action.filter), limit)?;
         return Ok((page.items, page.total));
     }
     if !query(&action.filter).is_empty() {

@@ -1,6 +1,6 @@
 //! Tells the node of each ledger where the others keep their masks. Its own ledger then decides who may read their files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
@@ -9,9 +9,9 @@ use serde_json::Value;
 use skein_model::connection::is_object;
 
 use super::{IN_TARGET, LOCK, LedgerFolder, are_nested};
-use crate::local::OwnNode;
 use crate::local::connections::absolute;
 use crate::local::copy::kept_rules::KeptRules;
+use crate::local::{OwnNode, secrets};
 
 impl LedgerFolder {
     fn masks(&self) -> PathBuf {
@@ -57,8 +57,9 @@ impl LedgerFolder {
             let are_folders = reads_folder(connections) && reads_folder(&other.connections()?);
             if !are_folders || other.sources()?.iter().any(|earlier| are_nested(earlier, source)) {
                 let _lock = other.lock()?;
-                OwnNode::launch(&other.config(), BTreeMap::new()).and_then(OwnNode::stop).with_context(|| {
-                    format!("the masks of the earlier copy in {} cannot be read", other.path.display())
+                let keys = secrets::move_to_variables(&mut connections.clone());
+                OwnNode::launch(&other.config(), keys).and_then(OwnNode::stop).with_context(|| {
+                    format!("the earlier copy in {} must be repeated once, to record its masks", other.path.display())
                 })?;
             }
         }

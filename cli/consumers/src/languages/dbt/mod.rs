@@ -9,6 +9,7 @@ use itertools::Itertools;
 use skein_protocol::consumers::TableMapping;
 
 use crate::Unread;
+use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::code::{Hole, range_in};
 use crate::mentions::{expects_table, words_before};
 use crate::names::{Named, Tables, catalog_in, has_same_shape};
@@ -260,53 +261,37 @@ impl Graph<'_> {
                 tables.namesakes(alias).filter(is_unclaimed).filter(|_| setting(node, "materialized") != "view");
             return namesakes.filter_map(|table| Use::open(Named::Moved(table), 0..0, true, &why)).collect();
         };
-        let obstacle = self.build_obstacle(node);
         if found.is_moved {
-            found.faults.extend(obstacle);
-            found.faults.extend(computed_columns(found.table).map(rules::unapplied));
+            found.faults.extend(self.format_fault(node));
+            found.doubts.extend(build_doubt(node).map(|why| Doubt::new(DoubtKind::Deletion, why)));
+            found.doubts.extend(computed_columns(found.table).map(rules::unapplied));
             if !has_same_shape(found.table) {
                 let names = found.table.new_columns.iter().map(|new| &new.name).join(", ");
-                found.object(format!("check that it gives exactly the new columns: {names}"));
+                found.doubt(DoubtKind::Columns, format!("check that it gives exactly the new columns: {names}"));
             }
             if hooks(node).any(|sql| has_write(sql) && pattern!(r"\bthis\b").is_match(sql)) {
-                found.object("a hook of it writes its table: check that it keeps the other rows");
+                let why = "a hook of it writes its table: check that it keeps the other rows";
+                found.doubts.insert(Doubt::about(DoubtKind::Deletion, "hook", why));
             }
             found.catalog = catalog_in(&name);
             check_catalog(tables, self.runner, &mut found);
         } else {
             found.refuse(format!("dbt builds the old table from the {} {}", node.resource_type, node.name));
-            found.changes.extend(obstacle);
+            found.changes.extend(self.format_fault(node).or_else(|| build_doubt(node).map(str::to_owned)));
         }
         vec![found]
     }
 
-    /// Why a node's way of building would not keep the new table and its other rows.
-    fn build_obstacle(&self, node: &Node) -> Option<String> {
+    /// Why a node would not build an Iceberg table.
+    fn format_fault(&self, node: &Node) -> Option<String> {
         let adapter = self.manifest.metadata.adapter_type.as_deref().unwrap_or_default();
         let format_key = match self.runner {
             _ if adapter == "athena" => Some("table_type"),
             Runner::Spark => Some("file_format"),
             _ => None,
         };
-        if let Some(key) = format_key.filter(|key| !setting(node, key).eq_ignore_ascii_case("iceberg")) {
-            return Some(format!("set {key}='iceberg' for {}, or dbt builds a Hive table", node.name));
-        }
-        let key = &node.config["unique_key"];
-        let has_key = key.as_str().is_some_and(|name| !name.is_empty()) || key.get(0).is_some();
-        let why = match (setting(node, "materialized"), setting(node, "incremental_strategy")) {
-            ("snapshot", _) => return None,
-            ("incremental", "merge" | "delete+insert") if has_key => return None,
-            ("incremental", "append" | "merge" | "delete+insert") => {
-                "it appends, or has no unique_key: check that a repeated run adds no row twice"
-            }
-            ("incremental", _) => {
-                "set incremental_strategy='merge' and a unique_key, since an overwrite may fail or erase other partitions"
-            }
-            _ => {
-                "dbt creates the table anew in each run: check that its settings have the new columns and partitioning"
-            }
-        };
-        Some(why.to_owned())
+        let key = format_key.filter(|key| !setting(node, key).eq_ignore_ascii_case("iceberg"))?;
+        Some(format!("set {key}='iceberg' for {}, or dbt builds a Hive table", node.name))
     }
 
     fn add_read<'m>(&self, reader: Reader<'_, 'm>, node: &Node, parent: &Node, reading: &mut Reading<'m>) {
@@ -339,10 +324,10 @@ impl Graph<'_> {
         }
         for mut found in places.into_iter().filter_map(|range| Use::new(named, range, false)) {
             if !found.is_moved {
-                found.refuse(format!(
-                    "dbt's {} {} reads it in code that no rule can rewrite",
-                    node.resource_type, node.name
-                ));
+                found.doubt(
+                    DoubtKind::Unchecked,
+                    format!("dbt's {} {} reads it in code that no rule can rewrite", node.resource_type, node.name),
+                );
                 unchanged::release_unparsed(tables, self.runner, text, &mut found);
                 reading.pinned.extend(value.iter().flat_map(Value::places));
             }
@@ -353,4 +338,22 @@ impl Graph<'_> {
             });
         }
     }
+}
+
+/// Why a node's way of building may not keep the new table and its other rows.
+fn build_doubt(node: &Node) -> Option<&'static str> {
+    let key = &node.config["unique_key"];
+    let has_key = key.as_str().is_some_and(|name| !name.is_empty()) || key.get(0).is_some();
+    let why = match (setting(node, "materialized"), setting(node, "incremental_strategy")) {
+        ("snapshot", _) => return None,
+        ("incremental", "merge" | "delete+insert") if has_key => return None,
+        ("incremental", "append" | "merge" | "delete+insert") => {
+            "it appends, or has no unique_key: check that a repeated run adds no row twice"
+        }
+        ("incremental", _) => {
+            "set incremental_strategy='merge' and a unique_key, since an overwrite may fail or erase other partitions"
+        }
+        _ => "dbt creates the table anew in each run: check that its settings have the new columns and partitioning",
+    };
+    Some(why)
 }

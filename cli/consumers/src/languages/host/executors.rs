@@ -21,7 +21,7 @@ const CONNECTION_METHODS: &str = "execute|executemany|executeQuery|executeUpdate
 
 impl Program<'_> {
     /// The words of a chain such as `Hook(id).run(`, up to the bracket `open`.
-    fn chain(&self, open: usize) -> Vec<usize> {
+    pub(super) fn chain(&self, open: usize) -> Vec<usize> {
         let mut words = vec![open - 1];
         while words[0] > 1 && self.follows(words[0], ".") {
             let before = words[0] - 2;

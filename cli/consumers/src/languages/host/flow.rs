@@ -127,7 +127,8 @@ impl Program<'_> {
 
     /// The variable that the token `equals` assigns, or the keyword that it passes.
     pub(super) fn assigned(&self, equals: usize) -> usize {
-        let is_typed = equals > 2 && self.sees(equals - 2, ":") && self.sees(equals - 1, "str|String");
+        let is_typed =
+            equals > 2 && self.sees(equals - 2, ":") && self.sees(equals - 1, "str|String|SparkSession|SparkConf");
         if is_typed { equals - 3 } else { equals.saturating_sub(1) }
     }
 

@@ -7,13 +7,14 @@ use itertools::Itertools;
 use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 
 use super::lexer::{Program, Text, variable};
+use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::edit::{Edit, Nesting};
 use crate::lexer;
 use crate::mentions::has_word;
 use crate::names::{Legacy, Named, has_same_shape, lost_columns, lost_name, old_shape, quoted, was_partitioned};
 use crate::reader::{Reader, Reading, unchanged};
 use crate::repository::{Engine, Runner};
-use crate::sql::moved::{check_catalog, overwrite_fault, repartitioned};
+use crate::sql::moved::{check_catalog, check_overwrite, repartitioned};
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
 use crate::sql::writes::{has_same_layout, new_items};
 use crate::sql::{Rewrite, Use};
@@ -105,7 +106,9 @@ pub(super) fn read<'m>(
         };
         let Some(mut found) = found else { return rewrite };
         // Only a table of Spark's newer API takes `writeTo`.
-        found.is_moved |= method == "writeTo" && site.tables.keeps_name(found.table) && found.obstacles.is_empty();
+        found.needs_iceberg = method == "writeTo";
+        found.is_moved |= found.needs_iceberg && site.tables.keeps_name(found.table) && found.obstacles.is_empty();
+        found.reads_rows &= method != "refreshTable";
         if method == "table" {
             unchanged::release_unparsed(site.tables, Runner::Spark, program.code.original, &mut found);
         }
@@ -113,20 +116,20 @@ pub(super) fn read<'m>(
             check_catalog(site.tables, Runner::Spark, &mut found);
             check_moved(program, call, &mut found);
         } else if found.is_pending() && found.obstacles.is_empty() {
+            let table = found.table;
             let outcome = match method {
                 "refreshTable" => Ok(Vec::new()),
-                "writeTo" | "toTable" => Err(format!("no rule knows what {method} did with the old table")),
+                "writeTo" | "toTable" => {
+                    found.doubt(DoubtKind::Unchecked, format!("no rule knows what {method} did with the old table"));
+                    Ok(Vec::new())
+                }
                 "insertInto" | "saveAsTable" if reader.source().name.ends_with(".java") => {
                     Err("it needs writeTo, which throws a checked exception in Java".to_owned())
                 }
                 "insertInto" | "saveAsTable" => write(program, call, &mut found),
-                _ => select(program, call, &mut found),
+                _ => Ok(select(program, call, &mut found, method == "table" && site.tables.keeps_name(table))),
             };
-            let is_edited = outcome.as_ref().is_ok_and(|edits| !edits.is_empty());
             match outcome {
-                Ok(_) if is_edited && method == "table" && site.tables.keeps_name(found.table) => {
-                    found.refuse("its table keeps its name, so a second run could not tell that it is rewritten")
-                }
                 Ok(edits) => rewrite.edits = edits,
                 Err(why) => found.refuse(why),
             }
@@ -156,10 +159,11 @@ pub(super) fn read<'m>(
     }
     (unit.sql, unit.anchor) = (None, Some(program.anchor(call.method)));
     if unit.rewrite.writes() {
-        unit.known_mode = program.mode_at(call.method);
+        unit.known_mode = program.mode_at(call.method + 1);
     }
     // Any line of the program can change a DataFrame, so a mark vouches for the whole file.
-    if !unit.rewrite.uses.iter().any(|one| one.writes || !one.faults.is_empty()) {
+    let is_plain = |one: &Use<'_>| !one.writes && one.doubts.is_empty() && rules::missing_rows(one.table).is_none();
+    if unit.rewrite.uses.iter().all(is_plain) {
         unit.checked_text = Some(statement(program, call).to_owned());
     }
     let name = program.function_name(call.method + 1);
@@ -173,7 +177,7 @@ pub(super) fn read<'m>(
     if let Some(question) = engine.question() {
         unit.ask(question);
     } else if engine.runner != Runner::Spark {
-        unit.rewrite.hold("the rules know this call only as one of Spark's");
+        unit.rewrite.leave_unchecked("the rules know this call only as one of Spark's");
     }
     unit.engine = Some(engine);
     reading.units.push(unit);
@@ -223,26 +227,29 @@ fn statement<'a>(program: &Program<'a>, call: &Call) -> &'a str {
 }
 
 /// Gives the DataFrame its old columns. What the program does with them is not known.
-fn select(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<Edit>, String> {
+fn select(program: &Program<'_>, call: &Call, found: &mut Use<'_>, keeps_name: bool) -> Vec<Edit> {
     let table = found.table;
     let is_other = |column: &&OldColumn| column.padding().is_some() || matches!(column.now, ColumnFate::Changed(_));
-    if let Some(column) =
-        table.columns.iter().filter(is_other).find(|column| has_word(program.code.original, &column.name))
-    {
-        return Err(format!("the program names {}, whose values or comparisons change", column.name));
+    for column in table.columns.iter().filter(is_other).filter(|column| has_word(program.code.original, &column.name)) {
+        let why = format!("the program names {}, whose values or comparisons change", column.name);
+        found.doubts.insert(Doubt::about(DoubtKind::ChangedValues, &column.name, why));
     }
-    lost_columns(table).map_or(Ok(()), Err)?;
     if has_same_shape(table) {
-        return Ok(Vec::new());
+        return Vec::new();
+    }
+    let by_hand = "its table keeps its name, so a second run could not tell that it is rewritten: give it the old columns with selectExpr";
+    if let Some(why) = lost_columns(table).or_else(|| keeps_name.then(|| by_hand.to_owned())) {
+        found.doubt(DoubtKind::Columns, why);
+        return Vec::new();
     }
     found.change("selectExpr gives the old columns");
     let qualifies = program.texts.iter().any(|text| program.content(text).contains(&format!("{}.", table.old.table)));
     let alias = if qualifies { format!(".alias({})", literal(&table.old.table)) } else { String::new() };
-    Ok(vec![Edit::insert(
+    vec![Edit::insert(
         program.tokens[call.arguments.end].end(),
         Nesting::EndsTable,
         format!(".selectExpr({}){alias}", list(old_shape(table, ""))),
-    )])
+    )]
 }
 
 /// The token of `write` in the chain before the call, and the mode that the chain sets.
@@ -361,14 +368,16 @@ fn check_moved(program: &Program<'_>, call: &Call, found: &mut Use<'_>) {
         let converts = after.eat(". selectExpr") && after.group().is_some();
         if !converts {
             let named = table.columns.iter().filter(|old| has_word(program.code.original, &old.name));
-            found.faults.extend(named.filter_map(|old| lost_name(table, &old.name)));
+            let lost =
+                |old: &OldColumn| Some(Doubt::about(DoubtKind::Columns, &old.name, lost_name(table, &old.name)?));
+            found.doubts.extend(named.filter_map(lost));
         }
         let own = program.bytes(&(call.method..after.at));
         let others = [&program.code.original[..own.start], &program.code.original[own.end..]];
         for column in rules::changed_columns(table) {
             let names = [column.name.as_str(), column.successor().unwrap_or(&column.name)];
             if names.iter().any(|name| others.iter().any(|code| has_word(code, name))) {
-                found.object(rules::computes_with(column));
+                found.doubts.insert(rules::computes_with(column));
             }
         }
         return;
@@ -380,34 +389,43 @@ fn check_moved(program: &Program<'_>, call: &Call, found: &mut Use<'_>) {
         found.faults.extend(missing.map(|new| format!("its DataFrame lacks the column {new}")));
     }
     let mode = chain(program, call).map(|(_, mode)| mode);
-    found.faults.extend(match (method, mode.as_deref()) {
-        ("writeTo", _) if after.eat(". append (") => None,
-        ("writeTo", _) if after.eat(". overwritePartitions (") => table.is_repartitioned.then(|| repartitioned(table)),
-        ("writeTo", _) if after.eat(". overwrite (") => was_partitioned(table).then(|| {
+    let replaces = "replace the table or erase rows: use writeTo(…) directly with append() or overwritePartitions()";
+    match (method, mode.as_deref()) {
+        ("writeTo", _) if after.eat(". append (") => {}
+        ("writeTo", _) if after.eat(". overwritePartitions (") => {
+            found.faults.extend(table.is_repartitioned.then(|| repartitioned(table)));
+        }
+        ("writeTo", _) if after.eat(". overwrite (") => {
             let advice = match table.is_repartitioned {
                 true => "check that its condition selects only the rows that the old code replaced",
                 false => "call overwritePartitions(), unless its condition is meant",
             };
-            format!("its overwrite may erase other partitions: {advice}")
-        }),
-        ("insertInto", Some("overwrite")) => {
-            overwrite_fault(table, !was_partitioned(table), program.mode_at(call.method).as_deref())
+            if was_partitioned(table) {
+                found.doubt(DoubtKind::Deletion, format!("its overwrite may erase other partitions: {advice}"));
+            }
         }
-        ("insertInto", Some(_)) | ("saveAsTable", Some("append")) => None,
-        _ => Some(
-            "it may replace the table or erase rows: use writeTo(…) directly with append() or overwritePartitions()"
-                .to_owned(),
-        ),
-    });
+        ("writeTo", _) if after.sees(".") && program.sees(after.at + 1, "replace|createOrReplace") => {
+            found.object(format!("it would {replaces}"));
+        }
+        ("saveAsTable", Some("overwrite")) => found.object(format!("it would {replaces}")),
+        ("insertInto", Some("overwrite")) => {
+            check_overwrite(found, !was_partitioned(table), program.mode_at(call.method + 1).as_deref());
+        }
+        ("insertInto", Some(_)) | ("saveAsTable", Some("append")) => {}
+        _ => found.doubt(DoubtKind::Deletion, format!("it may {replaces}")),
+    }
     // A formatter may change the quotes, the line breaks and the last comma.
     let squeezed = |code: &str| code.replace(|c: char| c.is_whitespace() || "\"',\\".contains(c), "");
     let converts = conversion(table).ok().flatten().is_some_and(|call_text| {
         squeezed(statement(program, call)).contains(&format!("{}.write", squeezed(&call_text)))
     });
     if !converts {
-        found.faults.extend(computed_columns(table).map(rules::unapplied));
+        found.doubts.extend(computed_columns(table).map(rules::unapplied));
         if method == "insertInto" && !has_same_layout(table) {
-            found.object("insertInto goes by position, and the columns have changed: use writeTo, which goes by name");
+            found.doubt(
+                DoubtKind::Columns,
+                "insertInto goes by position, and the columns have changed: use writeTo, which goes by name",
+            );
         }
     }
 }

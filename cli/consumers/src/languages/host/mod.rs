@@ -25,7 +25,7 @@ pub(crate) use definitions::definitions;
 use flow::Flow;
 use itertools::Itertools;
 use lexer::{Program, Text};
-pub(crate) use mode::sets_mode;
+pub(crate) use mode::{names_mode, sets_mode};
 
 impl Program<'_> {
     /// Where the statement of a token begins.

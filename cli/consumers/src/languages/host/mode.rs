@@ -3,19 +3,27 @@
 use super::flow::Flow;
 use super::lexer::Program;
 use crate::code::indentation;
-use crate::edit::{Edit, Nesting};
+use crate::edit::{COMMENT, Edit, Nesting};
 use crate::lexer::Kind;
 use crate::reader::script::mode_statements;
 use crate::reader::{Reader, Unit};
-use crate::repository::{MODE, Source};
+use crate::repository::{MODE, MODE_KEY, Source};
 use crate::sql::Session;
 
 const NO_PLACE: &str = "no rule finds a place for that";
 
 /// Whether a file is a program that may change the mode in a running session. `RESET` would undo that, but keeps a builder's value.
 pub(crate) fn sets_mode(file: &Source<'_>) -> bool {
-    let changes = |line: &str| line.contains(MODE) && !line.contains(".config(");
-    file.language.is_program() && file.text.lines().any(changes)
+    file.language.is_program() && own_lines(file).any(|line| line.contains(MODE) && !line.contains(".config("))
+}
+
+pub(crate) fn names_mode(file: &Source<'_>) -> bool {
+    own_lines(file).any(|line| line.contains(MODE_KEY))
+}
+
+/// The lines without Skein's comments, which name the mode as advice.
+fn own_lines<'a>(file: &'a Source<'_>) -> impl Iterator<Item = &'a str> {
+    file.text.lines().filter(|line| !line.trim_start_matches([' ', '\t', '#', '/', '-']).starts_with(COMMENT))
 }
 
 /// Drops a unit's need for the static mode, if the user states that every session has it and no code may change it.
@@ -55,20 +63,97 @@ impl Program<'_> {
         }
     }
 
-    /// The mode of overwriting that the program certainly has at a token: the statement before sets it, or nothing else does.
-    pub(super) fn mode_at(&self, token: usize) -> Option<String> {
-        let first = self.starts[token];
+    /// The mode of overwriting that the session of the call at `open` certainly has: the statement before sets it, or nothing else does.
+    pub(super) fn mode_at(&self, open: usize) -> Option<String> {
+        let first = self.starts[open];
         let setters: Vec<usize> = (0..self.tokens.len()).filter(|at| self.tokens[*at].text.contains(MODE)).collect();
         let setter = *setters.iter().rfind(|at| **at < first)?;
         let setting =
             pattern!(r#"^["']+(?i:set\s+)?spark\.sql\.sources\.partitionOverwriteMode\W+(?i:(dynamic|static))["']"#);
         let mode = setting.captures(&self.code.original[self.tokens[setter].start..])?[1].to_lowercase();
         let call = self.parents[setter].filter(|open| self.calls(*open, "set|setConf|config|sql"))?;
-        let comes_first =
-            !self.is_branch(setter) && (setter..=first).all(|between| self.depth(between) >= self.depth(setter));
-        let is_builder = self.calls(call, "config") && !self.is_within_branch(setter);
-        let is_adjacent = self.starts[first - 1] == self.starts[setter];
-        (comes_first && is_adjacent || setters.len() == 1 && (comes_first || is_builder)).then_some(mode)
+        let comes_first = self.comes_first(setter, first);
+        let is_adjacent = comes_first && self.starts[first - 1] == self.starts[setter];
+        let (session, since) = match self.session_of(call) {
+            Some(session) if comes_first => (Some(session), call),
+            Some(_) => return None,
+            None => {
+                let builder = self.builder_of(call, first)?;
+                let is_certain = |at: usize| self.comes_first(at, first) || !self.is_within_branch(at);
+                if !is_certain(setter) || !is_certain(builder) {
+                    return None;
+                }
+                (self.built_session(builder).filter(|_| self.comes_first(builder, first)), builder)
+            }
+        };
+        let is_own = self.runs_in(open, session.as_deref(), since, is_adjacent);
+        (is_own && (is_adjacent || setters.len() == 1)).then_some(mode)
+    }
+
+    /// Whether the statement of `token` always runs before the one that begins with `first`.
+    fn comes_first(&self, token: usize, first: usize) -> bool {
+        !self.is_branch(token) && (token..=first).all(|between| self.depth(between) >= self.depth(token))
+    }
+
+    /// The name of the running session that a call uses or configures. A `SparkConf` is none: a session copies it at its start.
+    fn session_of(&self, open: usize) -> Option<String> {
+        let name = self.function_name(open);
+        let method = pattern!(r"(?:^|\.)(?:sqlContext\.)?(?:sql|setConf)$|\.conf\.set$").find(&name)?;
+        let is_context = pattern!(r"(?:^|\.)(?:sparkContext|sc)\.conf\.set$").is_match(&name);
+        (!is_context).then(|| name[..method.start()].to_owned())
+    }
+
+    /// The call that gives a setting to a new session before `first`: the builder's own, or one that gets the setting's `SparkConf`.
+    fn builder_of(&self, call: usize, first: usize) -> Option<usize> {
+        let is_builder = |open: &usize| self.calls(*open, "config|SparkContext");
+        let holder = self.variable_of(call).unwrap_or_else(|| self.chain(call)[0]);
+        // A keyword argument may have the variable's name.
+        let later = self.namesakes(holder).filter(|at| (call..first).contains(at) && !self.sees(at + 1, "="));
+        let around = [call].into_iter().chain(self.brackets_around(call));
+        around.chain(later.filter_map(|at| self.parents[at])).find(is_builder)
+    }
+
+    /// The token of the variable that gets the value of a token's statement.
+    fn variable_of(&self, token: usize) -> Option<usize> {
+        let start = self.starts[token];
+        let equals = (start + 1..token).find(|at| self.sees(*at, "=") && self.parents[*at] == self.parents[start])?;
+        Some(self.assigned(equals)).filter(|name| self.tokens[*name].kind == Kind::Word)
+    }
+
+    /// The name of the session that the statement of a builder's call creates.
+    fn built_session(&self, builder: usize) -> Option<String> {
+        let mut rest = (builder..self.tokens.len()).take_while(|at| self.starts[*at] == self.starts[builder]);
+        rest.find(|at| self.sees(*at, "getOrCreate|create"))?;
+        Some(self.function_name(self.variable_of(builder)? + 1))
+    }
+
+    /// Whether the call at `open` runs in the session that was configured at the token `since`, and has that name if any.
+    fn runs_in(&self, open: usize, session: Option<&str>, since: usize, is_adjacent: bool) -> bool {
+        let end = self.tokens.len();
+        // A DataFrame or a helper does not show its session, so the program must have only one.
+        let (calls, forks) = match self.calls(open, "sql") {
+            true if is_adjacent => (open..open + 1, self.starts[since]..open),
+            true => (open..open + 1, self.starts[since]..end),
+            false => (0..end, 0..end),
+        };
+        if forks.into_iter().any(|at| self.sees(at, "newSession|cloneSession")) {
+            return false;
+        }
+        let Some(session) = session else { return true };
+        let query = pattern!(
+            r"(?:^|\.)(?:sqlContext\.)?(?:sql|createDataFrame|(?:read\.)?table|read\.(?:parquet|orc|csv|json|format|option|load))$"
+        );
+        let is_of_other = |open: usize| {
+            let name = self.function_name(open);
+            query.find(&name).is_some_and(|method| name[..method.start()] != *session)
+        };
+        let is_assigned_anew = |at: usize| {
+            self.starts[at] != self.starts[since]
+                && self.variable_of(at + 2) == Some(at)
+                && self.function_name(at + 1) == session
+        };
+        !calls.filter(|at| self.callee(*at).is_some()).any(is_of_other)
+            && !(since..self.starts[open].saturating_sub(2)).any(is_assigned_anew)
     }
 
     /// Whether a token's statement chooses what runs.

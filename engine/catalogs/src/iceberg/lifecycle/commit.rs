@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use skein_engine_storage::failure::of_io;
 use skein_engine_storage::files::{Files, MetadataSource, table_bucket, try_side_by_side};
 use skein_model::data_plane::{Class, CommitRequest, Failure, SnapshotExpiry};
-use skein_model::lifecycle::{HANDOVER_TAG, TagRequest};
+use skein_model::lifecycle::{HANDOVER_TAG, TagRequest, TargetVersion};
 use skein_model::problem::{Code, Problem};
 
 use super::{Head, is_gc_disabled, retention};
@@ -33,14 +33,7 @@ pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> 
     }
     let metadata: TableMetadata = parse(&base, &bytes)?;
     let mut updates = staged.updates.clone();
-    // Setting the branch replaces its retention settings too.
-    for update in updates.iter_mut().filter(|update| update["action"] == "set-snapshot-ref") {
-        for (name, value) in head.refs.get("main").and_then(Value::as_object).into_iter().flatten() {
-            if update.get(name).is_none() {
-                update[name] = value.clone();
-            }
-        }
-    }
+    keep_retention(&head, &mut updates);
     let expired = request.expiry.map(|expiry| expired_snapshots(&metadata, &head, expiry)).unwrap_or_default();
     updates.extend(expiring(&metadata, &expired));
     let next = updated(&metadata, &base, &updates).map_err(|failure| unsendable(failure.problem.why))?;
@@ -58,6 +51,33 @@ pub fn commit(files: &Files, catalog: &dyn Catalog, request: &CommitRequest) -> 
     catalog.commit(&commit).map(drop)
 }
 
+/// Setting the main branch replaces its retention settings too, so the update must repeat them.
+fn keep_retention(head: &Head, updates: &mut [Value]) {
+    for update in updates.iter_mut().filter(|update| update["action"] == "set-snapshot-ref") {
+        for (name, value) in head.refs.get("main").and_then(Value::as_object).into_iter().flatten() {
+            if update.get(name).is_none() {
+                update[name] = value.clone();
+            }
+        }
+    }
+}
+
+/// The updates that take a table back to an earlier version.
+fn returning(metadata: &TableMetadata, head: &Head, version: TargetVersion) -> Vec<Value> {
+    let mut updates = vec![match version.snapshot {
+        Some(id) => json!({"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": id}),
+        None => json!({"action": "remove-snapshot-ref", "ref-name": "main"}),
+    }];
+    keep_retention(head, &mut updates);
+    if metadata.current_schema_id() != version.schema {
+        updates.push(json!({"action": "set-current-schema", "schema-id": version.schema}));
+    }
+    if metadata.default_partition_spec_id() != version.spec {
+        updates.push(json!({"action": "set-default-spec", "spec-id": version.spec}));
+    }
+    updates
+}
+
 /// The updates that expire snapshots. Each snapshot has its own, because Java's catalogs take no more.
 fn expiring(metadata: &TableMetadata, expired: &[i64]) -> Vec<Value> {
     let with_statistics = expired.iter().filter(|id| metadata.statistics_for_snapshot(**id).is_some());
@@ -65,7 +85,8 @@ fn expiring(metadata: &TableMetadata, expired: &[i64]) -> Vec<Value> {
     statistics.chain(expired.iter().map(|id| json!({"action": "remove-snapshots", "snapshot-ids": [id]}))).collect()
 }
 
-/// Expires snapshots, or sets properties and a tag, if the table is still as the request has it. A catalog that refuses the tag gets the properties alone.
+/// Expires snapshots, or sets properties and a tag, if the table is still as the request has it. A catalog that refuses the tag gets the properties alone,
+/// unless the table returns to an earlier version: only the tag keeps the later rows then.
 ///
 /// # Errors
 /// When the snapshot is gone, the catalog refuses, or nobody knows whether it applied the commit.
@@ -74,7 +95,8 @@ pub fn tag(files: &Files, catalog: &dyn Catalog, request: &TagRequest) -> Result
     if catalog.load(name)?.is_none_or(|table| table.metadata_location != *base) {
         return Ok(());
     }
-    let metadata = metadata_at(&files.with_metadata_from(MetadataSource::Cache), base)?;
+    let cached = files.with_metadata_from(MetadataSource::Cache);
+    let metadata = metadata_at(&cached, base)?;
     if !request.expired.is_empty() {
         let mut updates = expiring(&metadata, &request.expired);
         if request.removes_tag {
@@ -83,25 +105,35 @@ pub fn tag(files: &Files, catalog: &dyn Catalog, request: &TagRequest) -> Result
         return send_updates(files, catalog, name, base, &updates);
     }
     let properties = json!({"action": "set-properties", "updates": request.properties});
-    if let Some((tag, snapshot)) = &request.tag {
-        if metadata.snapshot_by_id(*snapshot).is_none() {
-            let what = format!("recording who writes {name}");
-            let next = "Run `skein cutover --revert` for the table, and find out who changed it";
-            let problem = Problem::new(Code::TargetModified, what, "the snapshot has been expired", next);
-            return Err(Failure::permanent(problem));
-        }
-        // S3 Tables accepts a tag, but then expires no snapshot of the table.
-        if !catalog.lacks_tags()? && table_bucket(metadata.location()).is_none() {
-            let tag = json!({"action": "set-snapshot-ref", "ref-name": tag, "type": "tag", "snapshot-id": snapshot});
-            match send_updates(files, catalog, name, base, &[properties.clone(), tag]) {
-                Err(failure) if failure.class == Class::Permanent && failure.code() == Code::CatalogUnavailable => {
-                    tracing::warn!(table = %name, why = failure.problem.why, "the hand-over is sent again without its tag");
-                }
-                sent => return sent,
+    let mut updates = vec![properties];
+    if let Some(version) = request.returns_to {
+        updates.extend(returning(&metadata, &parse(base, &read(&cached, base)?)?, version));
+    }
+    let Some((tag, snapshot)) = &request.tag else { return send_updates(files, catalog, name, base, &updates) };
+    let refused = |why: &str, next: &str| {
+        let what = format!("recording who writes {name}");
+        Err(Failure::permanent(Problem::new(Code::TargetModified, what, why, next)))
+    };
+    if metadata.snapshot_by_id(*snapshot).is_none() {
+        let next = "Run `skein cutover --revert` for the table, and find out who changed it";
+        return refused("the snapshot has been expired", next);
+    }
+    // S3 Tables accepts a tag, but then expires no snapshot of the table.
+    if !catalog.lacks_tags()? && table_bucket(metadata.location()).is_none() {
+        let mut tagged = updates.clone();
+        tagged.push(json!({"action": "set-snapshot-ref", "ref-name": tag, "type": "tag", "snapshot-id": snapshot}));
+        match send_updates(files, catalog, name, base, &tagged) {
+            Err(failure) if failure.class == Class::Permanent && failure.code() == Code::CatalogUnavailable => {
+                tracing::warn!(table = %name, why = failure.problem.why, "the catalog refuses a commit with a tag");
             }
+            sent => return sent,
         }
     }
-    send_updates(files, catalog, name, base, &[properties])
+    if request.returns_to.is_some() {
+        let next = "save its new rows elsewhere and undo those commits yourself, then revert again";
+        return refused("its catalog refuses the tag that would keep its new rows", next);
+    }
+    send_updates(files, catalog, name, base, &updates)
 }
 
 fn unsendable(why: String) -> Failure {

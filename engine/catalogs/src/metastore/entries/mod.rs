@@ -1,6 +1,7 @@
-//! Renames and drops the entries of source tables. Only external tables are touched, whose files Hive neither moves nor deletes.
+//! Renames and drops the entries of source tables. They are external by then, so that Hive neither moves nor deletes their files.
 
 mod grants;
+mod managed;
 
 use std::time::Duration;
 
@@ -78,10 +79,11 @@ pub fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -
                 renames(request, [source, backup, session.table_of(catalog, &request.target)?])
             }
         };
-        if let Ok(renames) = &renames {
-            session.rename_all(request, renames, WithoutLocks::Proceed(metastore.service()))?;
-        }
-        Ok(renames.map(|_| entry))
+        let outcome = match renames {
+            Ok(renames) => session.swap(request, &renames, WithoutLocks::Proceed(metastore.service()))?,
+            Err(why) => Err(why),
+        };
+        Ok(outcome.map(|()| entry))
     };
     apply().map_err(MetastoreError::into_failure)?.map_err(refused)
 }
@@ -93,6 +95,12 @@ fn is_set(table: &Table, property: &str) -> bool {
 /// Hive 4 also moves the files of a table that it has translated to an external one.
 fn is_external(table: &Table) -> bool {
     table.kind == "EXTERNAL_TABLE" && is_set(table, "EXTERNAL") && !is_set(table, "TRANSLATED_TO_EXTERNAL")
+}
+
+/// Only a transactional table cannot be made external.
+fn can_rename(table: &Table) -> bool {
+    is_external(table)
+        || !table.properties.keys().any(|name| name.eq_ignore_ascii_case("transactional") && is_set(table, name))
 }
 
 /// The renames that are still to be done, given the tables under the source's, the backup's and the target's name.
@@ -125,10 +133,8 @@ fn renames(
         }
         (Some(_), Some(_)) => return Err(format!("the name {aside} is taken")),
         (None, None) => return Err("its metastore no longer has it".to_owned()),
-        (Some(table), None) if !is_external(table) => {
-            return Err("it is not an external table, so Hive would move its files. Unless it is transactional, \
-                `ALTER TABLE … SET TBLPROPERTIES ('EXTERNAL'='TRUE')` makes it one"
-                .to_owned());
+        (Some(table), None) if !can_rename(table) => {
+            return Err("it is transactional, so Hive would move its files".to_owned());
         }
         (Some(_), None) => steps.push((dataset.clone(), aside)),
         (None, Some(_)) => {}
@@ -145,7 +151,39 @@ impl Session {
             Err(MetastoreError::Told { .. } | MetastoreError::UnknownCall { .. }) => None,
             answer => Some(!answer?.is_empty()),
         };
-        Ok(EntryFacts { is_external: Some(is_external(&table)), has_grants })
+        Ok(EntryFacts { can_rename: Some(can_rename(&table)), has_grants })
+    }
+
+    /// Hive decides by a table's kind before a call whether to move its files. So the kind changes in a call of its own, and the
+    /// source is external whenever it is renamed.
+    fn swap(
+        &mut self,
+        request: &EntryRequest,
+        renames: &[(TableName, TableName)],
+        without: WithoutLocks<'_>,
+    ) -> Result<Result<(), String>, MetastoreError> {
+        let dataset = &request.dataset;
+        let read_managed =
+            |session: &mut Self| session.table_of(None, dataset).map(|table| table.filter(|table| !is_external(table)));
+        if request.change == EntryChange::Swap
+            && let Some(table) = read_managed(self)?
+        {
+            self.set_kind(dataset, &managed::made_external(table))?;
+            if read_managed(self)?.is_some() {
+                return Ok(Err("its metastore does not make it external, so Hive would move its files".to_owned()));
+            }
+        }
+        self.rename_all(request, renames, without)?;
+        if request.change == EntryChange::SwapBack
+            && let Some(table) = self.table_of(None, dataset)?
+        {
+            match managed::restored(table) {
+                Ok(Some(table)) => self.set_kind(dataset, &table)?,
+                Ok(None) => {}
+                Err(why) => return Ok(Err(why)),
+            }
+        }
+        Ok(Ok(()))
     }
 
     /// In a swap, the Iceberg table gets the old table's grants before any name is free, and its owner with the name.
@@ -210,17 +248,18 @@ mod tests {
     use super::*;
     use skein_model::ids::TableUuid;
 
-    /// The renames for tables written as `h` (external Hive), `m` (managed), `i` (our Iceberg table) or `-`.
+    /// The renames for tables written as `h` (external Hive), `m` (managed), `t` (transactional), `i` (our Iceberg table) or `-`.
     fn planned(change: EntryChange, tables: &str) -> Result<Vec<String>, String> {
         let uuid = TableUuid(uuid::Uuid::from_u128(7));
         let table = |at: usize| {
             let letter = tables.as_bytes()[at];
             let mut table = Table {
-                kind: if letter == b'm' { "MANAGED_TABLE" } else { "EXTERNAL_TABLE" }.to_owned(),
+                kind: if b"mt".contains(&letter) { "MANAGED_TABLE" } else { "EXTERNAL_TABLE" }.to_owned(),
                 ..Table::default()
             };
             table.properties.insert("EXTERNAL".to_owned(), "TRUE".to_owned());
             table.properties.extend((letter == b'i').then(|| ("uuid".to_owned(), uuid.to_string())));
+            table.properties.insert("transactional".to_owned(), (letter == b't').to_string());
             (letter != b'-').then_some(table)
         };
         let (dataset, target) = (TableName::new("d", "t"), TableName::new("d", "new"));
@@ -234,6 +273,7 @@ mod tests {
     #[test]
     fn a_swap_finishes_from_every_state_that_a_crash_can_leave_and_refuses_others() {
         assert_eq!(planned(EntryChange::Swap, "h-i").unwrap(), ["t>t_skein_backup", "new>t"]);
+        assert_eq!(planned(EntryChange::Swap, "m-i"), planned(EntryChange::Swap, "h-i"));
         assert_eq!(planned(EntryChange::Swap, "-hi").unwrap(), ["new>t"]);
         assert_eq!(planned(EntryChange::SwapBack, "ih-").unwrap(), ["t>new", "t_skein_backup>t"]);
         assert_eq!(planned(EntryChange::SwapBack, "-hi").unwrap(), ["t_skein_backup>t"]);
@@ -245,7 +285,7 @@ mod tests {
         ] {
             assert_eq!(planned(change, tables), Ok(Vec::new()));
         }
-        for tables in ["m-i", "hhi", "h--", "h-h", "--i"] {
+        for tables in ["t-i", "hhi", "h--", "h-h", "--i"] {
             assert!(planned(EntryChange::CheckSwap, tables).is_err(), "{tables}");
         }
         for tables in ["i--", "ihh", "hhi", "im-"] {

@@ -276,7 +276,7 @@ pub(crate) fn refused(property: &str) -> Problem {
         Code::FormatUnsupported,
         format!("The table has the property {property}"),
         "it may change what the rows are, and is not supported",
-        "Remove the property if nothing depends on it (ALTER TABLE … UNSET), or copy the table to a plain one in Hive first",
+        "If nothing depends on the property, stop the writers and remove it (ALTER TABLE … UNSET), or copy the table to a plain one in Hive first",
     )
 }
 

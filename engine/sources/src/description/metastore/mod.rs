@@ -141,7 +141,7 @@ impl MetastoreTables {
     /// The entry of each table. Glue never moves files, and Lake Formation's grants are not read.
     pub(crate) fn entries(&self, names: &[TableName]) -> Result<Vec<EntryFacts>, Failure> {
         if self.glue.is_some() {
-            return Ok(vec![EntryFacts { is_external: Some(true), has_grants: None }; names.len()]);
+            return Ok(vec![EntryFacts { can_rename: Some(true), has_grants: None }; names.len()]);
         }
         let mut session = self.session()?;
         let each = names.iter().map(|name| session.entry_facts(self.config.catalog.as_deref(), name));
@@ -568,7 +568,7 @@ pub(crate) fn report(placed: &[PlacedPartition], findings: &mut Findings) {
                 Code::SchemaConflict,
                 format!("Partition {:?} is not like its table", partition.name()),
                 format!("the metastore says that {why}"),
-                "Write the partition again in Hive, or alter it to what the table is (ALTER TABLE … CASCADE)",
+                "Write the partition again in Hive, or stop the writers and alter it to what the table is (ALTER TABLE … CASCADE)",
             ),
         }
     }

@@ -15,6 +15,7 @@ use skein_protocol::api::{
     ActionAnswer, ActionRequest, BulkAction, DecisionRequest, IncompleteTable, MissingRows, Preview, PreviewRequest,
     Refusals, Seen,
 };
+use skein_protocol::next_step;
 
 use super::actions::{MAX_ITEMS, Rules, act_on, decide_on};
 use crate::Api;
@@ -50,7 +51,12 @@ pub fn preview_of(api: &Api, caller: &Caller, request: PreviewRequest) -> Result
             ));
         }
     };
-    Ok(api.core.ledger.read(|state| Examination { state, caller, action, rules: Rules::default() }.of(&ids)))
+    Ok(preview_named(api, caller, action, &ids))
+}
+
+/// The same of migrations that are named. There may be none.
+pub fn preview_named(api: &Api, caller: &Caller, action: BulkAction, ids: &[MigrationId]) -> Preview {
+    api.core.ledger.read(|state| Examination { state, caller, action, rules: Rules::default() }.of(ids))
 }
 
 /// Looks at migrations with an action in mind.
@@ -70,6 +76,7 @@ impl Examination<'_> {
         };
         let mut preview = Preview {
             action: self.action,
+            effect: String::new(),
             allowed_phases: Phase::ALL.into_iter().filter(fits).collect(),
             seen: Vec::with_capacity(ids.len()),
             phases: BTreeMap::new(),
@@ -80,6 +87,7 @@ impl Examination<'_> {
             still_missing: Vec::new(),
         };
         let mut refused = BTreeMap::new();
+        let mut affected = Vec::new();
         for id in ids {
             let policies = self.state.policies();
             let rights = &self.caller.rights;
@@ -102,6 +110,7 @@ impl Examination<'_> {
             {
                 preview.still_missing.push(IncompleteTable { dataset: migration.dataset.clone(), missing_rows });
             }
+            affected.push(migration);
             preview.seen.push(Seen::of(migration, self.action));
             *preview.phases.entry(migration.phase).or_default() += 1;
             match preview.policies.get_mut(&migration.policy) {
@@ -113,6 +122,7 @@ impl Examination<'_> {
                 preview.datasets.push(migration.dataset.clone());
             }
         }
+        preview.effect = next_step::effect(self.state, self.action, &affected);
         preview.refused = refused.into_values().collect();
         preview.refused.sort_by_key(|refusals| std::cmp::Reverse(refusals.count));
         preview

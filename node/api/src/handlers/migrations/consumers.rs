@@ -7,7 +7,7 @@ use axum::extract::Path;
 use futures::stream::{self, StreamExt};
 use skein_ledger::access::Permission;
 use skein_ledger::consumers::{ConsumersReport, ScannedRepository};
-use skein_ledger::{Answer, Entry, Migration};
+use skein_ledger::{Answer, Entry, Migration, State};
 use skein_model::ids::{ConnectionName, PolicyName, TableName};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
@@ -41,10 +41,16 @@ pub(crate) async fn mapping(Call(api, caller): Call, Path(name): Path<String>) -
         // A table's newest migration counts.
         let all = state.all_migrations_of(record);
         let newest: BTreeMap<&TableName, &Migration> = all.map(|one| (&one.dataset, one)).collect();
-        Some((core.parsed_policy(record)?, newest.into_values().cloned().collect::<Vec<_>>()))
+        let mergeable = newest.values().filter(|one| are_writers_moving(state, one)).flat_map(|one| one.datasets());
+        let known = Mapping {
+            differences: state.differences(&name),
+            mergeable: mergeable.cloned().collect(),
+            ..Mapping::default()
+        };
+        Some((core.parsed_policy(record)?, newest.into_values().cloned().collect::<Vec<_>>(), known))
     });
     let unreadable = || Problem::bug("the mapping", "its policy does not read back");
-    let (policy, migrations) = found.ok_or_else(unreadable)?;
+    let (policy, migrations, known) = found.ok_or_else(unreadable)?;
     core.require_policy(&policy).await?;
     let spec = &policy.spec;
     let mut mapping = Mapping {
@@ -53,7 +59,7 @@ pub(crate) async fn mapping(Call(api, caller): Call, Path(name): Path<String>) -
         keeps_names: spec.renames(),
         has_model: core.model.is_some(),
         records_views: true,
-        ..Mapping::default()
+        ..known
     };
     let each = stream::iter(migrations).map(|migration| mapped(core, &spec.source.connection, migration));
     let mut each = each.buffered(READ_AT_ONCE);
@@ -64,6 +70,11 @@ pub(crate) async fn mapping(Call(api, caller): Call, Path(name): Path<String>) -
     }
     mapping.other_views = other_views(core, &policy, &mapping).await;
     Ok(Json(mapping))
+}
+
+/// Whether the table is cut over, or its writers are stopped for that.
+fn are_writers_moving(state: &State, table: &Migration) -> bool {
+    table.is_handed_over() || state.cutover_of(table).is_some_and(|cutover| cutover.step.holds_writers())
 }
 
 /// The views on the mapping's tables that the policy does not select, and that its team may see.

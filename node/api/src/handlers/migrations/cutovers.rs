@@ -5,11 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::Json;
 use axum::extract::Path;
 use futures::stream::{self, StreamExt};
-use skein_decisions::lifecycle::cutover;
+use skein_decisions::lifecycle::blocker::{Blocker, BlockerKind};
 use skein_ledger::access::Permission;
-use skein_ledger::consumers::{MOVE_WRITERS, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
-use skein_ledger::outage::Outage;
 use skein_ledger::{Entry, Migration, State as LedgerState};
 use skein_model::connection::Connection;
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
@@ -20,10 +18,12 @@ use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
+use skein_protocol::consumers::{CodeGate, difference_of};
 use skein_protocol::next_step;
 use skein_protocol::readiness::{commit_obstacle, rename_obstacle, source_obstacle};
 
 use super::actions::{MAX_ITEMS, check_decision};
+use super::cutover_blockers::{check_confirmation, check_request};
 use super::{Api, ApiError, Caller};
 use crate::error::JsonResult;
 use crate::request::extract::{Call, JsonBody, reason};
@@ -44,16 +44,18 @@ pub(crate) async fn create(
 /// When the caller may not, the tables are not of one policy, or one of them cannot be handed over.
 pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Result<CutoverView, ApiError> {
     let core = &api.core;
-    let mut reason = reason(&asked.reason)?;
+    let given = reason(&asked.reason)?;
     let mut preview = preview(api, caller, &asked).await?;
     let mut migrations: Vec<MigrationId> = preview.tables.iter().map(|table| table.migration).collect();
     migrations.sort_unstable();
-    preview.unmoved_writers.extend(core.ledger.read(|state| state.unmoved_writers(&preview.policy, &migrations)));
-    let mut problem = preview.tables.iter().find_map(|table| table.problem.clone());
-    if let Some(refusal) = writers_problem(&preview.unmoved_writers) {
-        reason = format!("{reason} ({})", refusal.why).trim_start().to_owned();
-        problem = problem.or((!asked.ignore_writers).then_some(refusal));
-    }
+    let mut code = core.ledger.read(|state| CodeGate::of(state, &preview.policy, &migrations, &asked.commits));
+    code.unmoved_writers.append(&mut preview.unmoved_writers);
+    let of_code = if asked.dry_run { code.obstacle(asked.ignore_writers) } else { code.refusal(asked.ignore_writers) };
+    let mut problem = preview.tables.iter().find_map(|table| table.problem.clone()).or(of_code);
+    let mut reason = code.noted(&given);
+    preview.unmoved_writers = code.unmoved_writers;
+    preview.scans = code.scans;
+    preview.settings.checks_writers = !asked.ignore_writers;
     if let Some(refusal) = preview.window.as_deref().map(window_problem) {
         reason = format!("{reason} ({})", refusal.why).trim_start().to_owned();
         if asked.accepted_window == preview.window {
@@ -68,6 +70,7 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
         return Ok(CutoverView { summary, problem, waits_for: None, ..preview });
     }
     problem.map_or(Ok(()), Err)?;
+    let migrations = check_request(core, &mut preview, asked.skip_blocked).await?;
     let first = migrations.first().copied();
     source::record(core, Entry::CutoverRequested { migrations, settings: preview.settings, reason }, &caller.name)
         .await?;
@@ -139,17 +142,25 @@ async fn preview(api: &Api, caller: &Caller, asked: &CutoverRequest) -> Result<C
 
 /// The ledger's obstacles to a table's cut-over. One that may be skipped is also spared where it would probably fail.
 fn obstacle(state: &LedgerState, table: &Migration, asked: &CutoverRequest) -> Option<Problem> {
-    let refusal = state.allows_cutover(table).err();
+    let blocker =
+        Blocker::of_table(state, table, None).filter(|one| asked.skip_blocked || one.kind != BlockerKind::Doubt);
+    let refusal = blocker.map(|blocker| blocker.problem).or_else(|| difference_of(state, table));
     if refusal.is_some() || !asked.skip_blocked {
         return refusal;
     }
-    let writers = if asked.ignore_writers { Vec::new() } else { state.unmoved_writers(&table.policy, &[table.id]) };
-    cutover::doubt(table).or_else(|| writers_problem(&writers)).map(|problem| problem.of(&table.dataset))
+    let of_code = CodeGate::of(state, &table.policy, &[table.id], &asked.commits).obstacle(asked.ignore_writers);
+    of_code.map(|problem| problem.of(&table.dataset))
 }
 
-fn writers_problem(writers: &[String]) -> Option<Problem> {
-    let next = format!("{MOVE_WRITERS}. Or go on with --ignore-writers (`ignoreWriters` in the API)");
-    (!writers.is_empty()).then(|| Problem::new(Code::WrongPhase, "the cut-over", writers_in_words(writers), next))
+/// Judges the code again when the writers are stopped, and returns the decision's reason for the history.
+fn check_code(state: &LedgerState, cutover: &Cutover, asked: &CutoverDecisionRequest) -> Result<String, ApiError> {
+    let given = reason(&asked.reason)?;
+    if asked.decision != CutoverDecision::Confirm || cutover.step != CutoverStep::Stop {
+        return Ok(given);
+    }
+    let code = CodeGate::of(state, &cutover.policy, &cutover.tables, &asked.commits);
+    code.refusal(asked.ignore_writers || !cutover.settings.checks_writers).map_or(Ok(()), Err)?;
+    Ok(code.noted(&given))
 }
 
 fn window_problem(window: &str) -> Problem {
@@ -215,9 +226,8 @@ fn view(api: &Api, state: &LedgerState, caller: &Caller, cutover: &Cutover) -> C
         .filter(|decision| !cutover.step.is_end() && check(state, caller, cutover, *decision).is_ok())
         .collect();
     let mut view = CutoverView { allowed, ..CutoverView::of(state, cutover, api.core.now()) };
-    // The tables get no problem for an outage, because released clients stop waiting when a table has one.
-    if view.problem.is_none() && !cutover.step.is_end() {
-        view.problem = cutover.migrations(state).find_map(|table| state.outage_of(table)).map(Outage::problem);
+    if cutover.waits_for() != view.waits_for {
+        view.allowed.retain(|decision| *decision != CutoverDecision::Confirm);
     }
     view
 }
@@ -288,14 +298,18 @@ pub async fn decide(
     asked: CutoverDecisionRequest,
 ) -> Result<CutoverView, ApiError> {
     source::read_current(&api.core).await?;
-    let migrations = api.core.ledger.read(|state| {
+    let (cutover, reason) = api.core.ledger.read(|state| {
         let cutover = seen(state, caller, number)?;
         check(state, caller, cutover, asked.decision)?;
-        Ok::<_, ApiError>(cutover.tables.clone())
+        Ok::<_, ApiError>((cutover.clone(), check_code(state, cutover, &asked)?))
     })?;
+    if asked.decision == CutoverDecision::Confirm {
+        check_confirmation(&api.core, &cutover).await?;
+    }
+    let migrations = cutover.tables;
     source::record(
         &api.core,
-        Entry::CutoverDecided { number, migrations, decision: asked.decision, reason: reason(&asked.reason)? },
+        Entry::CutoverDecided { number, migrations, decision: asked.decision, reason },
         &caller.name,
     )
     .await?;

@@ -1,4 +1,4 @@
-//! Tasks of published tables: verifications, partial rollbacks, reverts and retirements.
+//! Tasks of published tables: verifications, partial rollbacks and retirements.
 
 use std::collections::BTreeSet;
 

@@ -11,8 +11,8 @@ use skein_model::ids::{Generation, PolicyName};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_api::error::ApiError;
-use skein_node_api::handlers::migrations::actions;
 use skein_node_api::handlers::migrations::approvals::{Waiting, waiting};
+use skein_node_api::handlers::migrations::{actions, bulk};
 use skein_node_api::{Api, MAX_ITEMS};
 use skein_protocol::api::{ActionAnswer, ApprovalFilter, BulkAction, DecisionRequest, PendingVersion, PlanDecision};
 
@@ -138,14 +138,16 @@ pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Reply 
     let asked = items.len();
     let action = if approve { BulkAction::Approve } else { BulkAction::Reject };
     let (words, back) = (words(action), back::address(&fields).unwrap_or(AT));
+    let ids = Vec::from_iter(items.iter().map(|item| item.migration));
+    let effect = bulk::preview_named(&api, &caller, action, &ids).effect;
     let (does, done) = match &version {
         Some(_) if approve => (APPROVES_VERSION, Done::VersionApproved),
         Some(_) => (REJECTS_VERSION, Done::VersionRejected),
-        None => (words.does, Done::Action(action)),
+        None => (effect.as_str(), Done::Action(action)),
     };
     let preview = match &version {
         Some(version) => versions::describe(version),
-        None => versions::of_plans(&api, &visitor, action, items.iter().map(|item| item.migration)),
+        None => versions::of_plans(&api, &visitor, action, ids.into_iter()),
     };
     let subject = match &version {
         Some(version) => format!("version {}", version.generation),

@@ -11,7 +11,7 @@ use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::cutovers;
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverView};
 
-use super::consequence;
+use super::{commits, consequence};
 use crate::live::{About, live};
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
 use crate::parts::form::{Fields, invalid};
@@ -56,6 +56,7 @@ fn badge(cutover: &CutoverView) -> Markup {
         CutoverStep::Done => ("good", "✓", "done"),
         CutoverStep::Aborted => ("over", "–", "aborted"),
         CutoverStep::Reverted | CutoverStep::PartlyReverted => ("back", "↶", cutover.step.name()),
+        CutoverStep::Revert | CutoverStep::SwitchBack => ("asks", "↶", "being reverted"),
         _ if cutover.waits_for.is_some() => ("asks", "?", "needs a person"),
         _ => ("runs", "▶", "under way"),
     };
@@ -91,7 +92,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(number): Path<String>)
                 }
             }
         }
-        section.card.next-steps { (plan(&cutover)) }
+        section.card.next-steps { (plan(&cutover)) (commits::list(&cutover.scans)) }
     };
     Ok(inside(
         &visitor,
@@ -187,7 +188,7 @@ fn words(cutover: &CutoverView, decision: CutoverDecision) -> (&'static str, &'s
 }
 
 pub(crate) async fn decide(Visit(api, visitor): Visit, Path(number): Path<String>, fields: Fields) -> Reply {
-    fields.only(&["decision", "reason", CONFIRMED])?;
+    fields.only(&["decision", "reason", commits::FIELD, CONFIRMED])?;
     let cutover = cutovers::number(&number).and_then(|number| cutovers::one(&api, &visitor.caller, number))?;
     let all = [CutoverDecision::Approve, CutoverDecision::Confirm, CutoverDecision::Abort];
     let decision = all.into_iter().find(|one| words(&cutover, *one).0 == fields.one("decision"));
@@ -196,12 +197,16 @@ pub(crate) async fn decide(Visit(api, visitor): Visit, Path(number): Path<String
     let awaited = if cutover.waits_for == Some(decision) { cutover.next.as_ref() } else { None };
     let does = awaited.and_then(|step| step.confirmation.as_deref()).unwrap_or(does);
     let (title, ends) = (format!("Cut-over {}: {button}?", cutover.number), decision == CutoverDecision::Abort);
-    if let Some(page) =
-        (Question { at: AT, address: &address, title, does, button, ends, back: &address }).page(&visitor, &fields)
-    {
+    let stops_writers = decision == CutoverDecision::Confirm && cutover.step == CutoverStep::Stop;
+    let preview = html! { @if stops_writers { (commits::question(&cutover.scans)) } };
+    let question = Question { at: AT, address: &address, title, does, button, ends, back: &address };
+    if let Some(page) = question.page_with(&visitor, &fields, preview) {
         return Ok(page.into_response());
     }
-    let request = CutoverDecisionRequest { decision, reason: fields.one("reason").to_owned() };
+    let request = CutoverDecisionRequest {
+        commits: commits::confirmed(&fields),
+        ..CutoverDecisionRequest::new(decision, fields.one("reason"))
+    };
     cutovers::decide(&api, &visitor.caller, cutover.number, request).await?;
     Ok(Done::Decided.once().at(&address))
 }
@@ -221,6 +226,7 @@ pub(crate) async fn request(
         migrations,
         dry_run,
         ignore_writers: dry_run || fields.has(IGNORE_WRITERS),
+        commits: commits::confirmed(fields),
         accepted_window: fields.has(ACCEPTED_WINDOW).then(|| fields.one(ACCEPTED_WINDOW).replace("\r\n", "\n")),
         skip_blocked: fields.has(SKIP_BLOCKED),
         reason: fields.one("reason").to_owned(),
@@ -256,6 +262,7 @@ pub(crate) async fn request(
             p { "The new tables have only the partitions for which " code { (window) } " is true. Each table's report lists the others, which stay only in the source." }
             p { label { input type="checkbox" name=(ACCEPTED_WINDOW) value=(window) required; " Cut over without the other partitions" } }
         }
+        (commits::question(&cutover.scans))
         @if !cutover.unmoved_writers.is_empty() {
             h2 { "Writers that have not moved" }
             ul { @for writer in &cutover.unmoved_writers { li { (writer) } } }

@@ -64,7 +64,7 @@ fn repository(ScannedRepository { repository, at_millis, scan, .. }: &ScannedRep
             (Table::new(format!("Consumers in {repository}"), &scan.consumers)
                 .wrapped_heading("Place", |one| html! { (one.file) ":" (one.line) })
                 .column("Access", |one| html! { @if one.writes { "writes" } @else { "reads" } })
-                .column("State", |one| html! { (one.state.name()) @if one.by_model { ", by a model" } })
+                .column("State", |one| html! { (one.label()) @if one.by_model { ", by a model" } })
                 .column("Proof", |one| one.level.map_or("–", ProofLevel::name))
                 .wrapped("Note", |one| html! { (one.note) }))
         }

@@ -162,7 +162,7 @@ fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
         }
         match follow.and_then(|follow| follow.handover.as_ref()) {
             Some(handover) if handover.retired_at.is_none() => {
-                if !lacks_rows {
+                if !lacks_rows && visitor.now >= handover.probation_until {
                     verbs.push(("retire", "Retire", ""));
                 }
                 verbs.push(("revert", "Revert", "danger"));

@@ -134,8 +134,9 @@ pub(crate) fn chosen(filter: &Filter, names: &NodeNames) -> Markup {
     if let Some(text) = filter.text.as_deref().filter(|text| !text.trim().is_empty()) {
         all.push((format!("“{text}”"), address(&Filter { text: None, ..filter.clone() }, None)));
     }
-    if filter.consumers.as_deref().is_some_and(|consumers| !consumers.is_empty()) {
-        all.push(("Scans show no consumer".to_owned(), address(&Filter { consumers: None, ..filter.clone() }, None)));
+    if let Some(consumers) = filter.consumers.as_deref().filter(|consumers| !consumers.is_empty()) {
+        let label = if consumers == "writers" { "Writers have not moved" } else { "Scans show no consumer" };
+        all.push((label.to_owned(), address(&Filter { consumers: None, ..filter.clone() }, None)));
     }
     if filter.superseded == Some(true) {
         all.push(("Superseded too".to_owned(), address(&Filter { superseded: None, ..filter.clone() }, None)));

@@ -28,7 +28,9 @@ pub(super) fn line(item: &InboxItem) -> Markup {
         InboxKind::Cutover => ("asks", "cut-over"),
         InboxKind::Quarantined => ("bad", "quarantined"),
         InboxKind::Paused => ("held", "paused"),
-        InboxKind::Lagging if item.is_about_missing_rows() => ("bad", "rows missing"),
+        InboxKind::Lagging if item.is_about_missing_rows() || item.is_about_lost_partitions() => {
+            ("bad", "rows missing")
+        }
         InboxKind::Lagging if item.is_about_outage() => ("bad", "outage"),
         InboxKind::Lagging => ("bad", "lagging"),
         InboxKind::Approval => ("asks", "approval"),

@@ -46,7 +46,7 @@ impl Worker {
         };
         let plan = Box::new(core.compute(plan).await?.ok_or_else(impossible)?);
         let (document, plan) = core.store_plan(plan).await?;
-        let rules = RulesApproval { key: document, are_new: false, question: None };
+        let rules = RulesApproval { key: document, are_new: false, question: None, removal: None };
         Ok(outcome::prepared(self.context.fence, (&Planned::Ready(plan), document), Some(rules), Vec::new()))
     }
 

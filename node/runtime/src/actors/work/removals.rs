@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use skein_decisions::lifecycle::removal::{DisplacedKeys, KeyCounts, RemovalVerdict};
-use skein_decisions::lifecycle::{RoundOutcome, RoundPlanner, RoundPlanning};
+use skein_decisions::lifecycle::{RoundOutcome, RoundPlanner, RoundPlanning, SourceTables};
 use skein_ledger::entry::RulesApproval;
 use skein_ledger::migration::RunKind;
 use skein_ledger::{Entry, Migration};
@@ -15,6 +15,7 @@ use skein_model::problem::Code;
 use skein_policy::Policy;
 
 use super::{WorkError, Worker, defect};
+use crate::lifecycle::list_all;
 
 impl Worker {
     pub(super) fn policy_in_force(&self, migration: &Migration) -> Option<Arc<Policy>> {
@@ -36,13 +37,37 @@ impl Worker {
             RemovalVerdict::Passes { unapproved_loss } => unapproved_loss,
             RemovalVerdict::Asks(question) => {
                 let approval = outcome.removal_approval(plan, question);
-                if migration.approved_rules.as_deref() != Some(&approval.key) {
+                let bounds = migration.approved_removal.as_deref().zip(approval.removal);
+                let is_covered = bounds.is_some_and(|(approved, asked)| approved.covers(asked));
+                if !is_covered && migration.approved_rules.as_deref() != Some(&approval.key) {
                     return Ok(Some(Entry::ApprovalAsked(self.context.fence, Box::new(approval))));
                 }
                 0
             }
         };
         Ok(None)
+    }
+
+    /// Returns the outcome, unless it removes rows with an approval and the source has changed there while the plan waited.
+    ///
+    /// The plan that replaces it has not waited, so it is not checked. The approval covers it if it removes no more, which lets a
+    /// table that is written all the time get by with one approval.
+    pub(super) async fn unless_overtaken(
+        &self,
+        plan: &Arc<Plan>,
+        outcome: RoundOutcome,
+    ) -> Result<Option<RoundOutcome>, WorkError> {
+        let migration = self.migration()?;
+        // Any change of a source stops a first copy that is not followed.
+        if outcome.removal.is_none() || plan.follow.is_none() || !migration.is_answered() {
+            return Ok(Some(outcome));
+        }
+        let policy = self.core.ledger.read(|state| self.core.policy_of(&migration, state));
+        let policy = policy.ok_or_else(|| defect("its policy cannot be read"))?;
+        let sources = SourceTables::of_index(&outcome.index, &[]).under(&policy);
+        let listing = list_all(&self.core, &policy.metadata.owner, &sources, PartitionScope::All, None).await?;
+        let plan = plan.clone();
+        Ok(self.core.compute(move || (!outcome.is_overtaken(&plan, &listing)).then_some(outcome)).await?)
     }
 
     /// Stops the round of an upsert that would delete keys of the table, or adds a question if that cannot be ruled out.

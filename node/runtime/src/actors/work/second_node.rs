@@ -88,9 +88,7 @@ impl Worker {
         listing: &SourceListing,
     ) -> Result<SecondView, WorkError> {
         let mut second_node = self.second_node(Confirmation::Required);
-        if second_node.depends_on_host(sources.connection()) {
-            second_node.confirmation = Confirmation::Unanimous;
-        }
+        second_node.confirmation = Confirmation::of_final_source(second_node.depends_on_host(sources.connection()));
         if second_node.is_missing(sources.connection()) {
             return Ok(SecondView::Confirmed);
         }

@@ -104,6 +104,9 @@ impl Worker {
         if let Some(entry) = self.ask_about_removal(&plan, &mut outcome)? {
             return Ok(entry);
         }
+        let Some(mut outcome) = Box::pin(self.unless_overtaken(&plan, outcome)).await? else {
+            return Ok(self.replanned("the source changed while the plan waited for its approval"));
+        };
         let removed_rows = outcome.removal.map_or(0, |removal| removal.rows);
 
         // Stage both outputs. A table without rows has had no batch that could have reserved it.

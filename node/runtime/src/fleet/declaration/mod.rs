@@ -14,6 +14,7 @@ use tokio::time::{sleep, timeout};
 
 use crate::config::Config;
 use crate::core::{Core, Recorded};
+use crate::lifecycle::second_node::depends_on_host;
 use crate::task::Task;
 
 const IDENTIFY_INTERVAL: Duration = Duration::from_secs(10);
@@ -91,7 +92,11 @@ fn unrecorded(core: &Core, items: &Items) -> Option<Declaration> {
     let session = core.session_number()?;
     let is_current = |recorded: &Declaration| recorded.session == session && recorded.items == *items;
     let is_recorded = core.ledger.read(|state| state.definitions().declaration(core.node).is_some_and(is_current));
-    (!is_recorded).then(|| Declaration { session, items: items.clone() })
+    if is_recorded {
+        return None;
+    }
+    let host_bound = core.config.connections.iter().filter(|(_, connection)| depends_on_host(connection));
+    Some(Declaration { session, items: items.clone(), host_bound: host_bound.map(|(name, _)| name.clone()).collect() })
 }
 
 /// Each connection has its own task, because a call to a lost mount may never return.

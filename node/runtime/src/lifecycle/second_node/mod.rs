@@ -300,7 +300,7 @@ fn judge_all(
 }
 
 /// Whether a connection has a local path or a loopback address.
-fn depends_on_host(connection: &Connection) -> bool {
+pub(crate) fn depends_on_host(connection: &Connection) -> bool {
     let mut places = connection.places();
     let mut urls: Vec<String> = connection.store_endpoint().map(str::to_owned).into_iter().collect();
     urls.extend(connection.glue().and_then(|glue| glue.endpoint));

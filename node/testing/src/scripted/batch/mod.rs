@@ -432,9 +432,9 @@ pub(super) fn finish(
 ) -> Result<BatchResult, Failure> {
     let Running { inputs, mut result, .. } = running;
     let BatchResult { files: written, evidence, .. } = &mut result;
-    if let Some((_, file)) =
-        inputs.iter().find(|(dataset, file)| !list(inner, dataset).iter().any(|listed| listed == *file))
-    {
+    // Files are read by their paths, so a source that has its backup name still has them.
+    let files_of = |dataset: &TableName| list(inner, &inner.entries.present_name(dataset));
+    if let Some((_, file)) = inputs.iter().find(|(dataset, file)| !files_of(dataset).iter().any(|one| one == *file)) {
         return Err(changed(&request.plan, file));
     }
     let mut shares = Vec::new();

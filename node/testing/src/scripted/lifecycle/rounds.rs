@@ -12,7 +12,7 @@ use skein_model::lifecycle::{
     HANDOVER_REVERTED, ListRequest, Ownership, Partition, PlannedVerification, SourceListing, TagRequest, TargetFile,
     TargetHead, TargetVersion, Writer,
 };
-use skein_model::problem::Code;
+use skein_model::problem::{Code, ProblemKind};
 use skein_model::source::SourceFiles;
 
 use crate::scripted::data::cells::{self, Cell};
@@ -28,8 +28,10 @@ const SNAPSHOTS_KEPT: usize = 4;
 const ALWAYS_RECENT: u64 = u64::MAX / 2;
 
 pub(in crate::scripted) fn list_partitions(inner: &Inner, request: &ListRequest) -> Result<SourceListing, Failure> {
-    let source =
-        inner.source(&request.dataset).ok_or_else(|| refuse(Code::SourceUnreadable, "the table", "there is none"))?;
+    let source = inner.source(&request.dataset).ok_or_else(|| {
+        let failure = refuse(Code::SourceUnreadable, "the table", "there is none");
+        Failure { problem: failure.problem.with_kind(ProblemKind::NoSuchTable), ..failure }
+    })?;
     source.format(request.reading.spark)?;
     let (skipped, files): (SourceFiles, _) =
         list(inner, &request.dataset).into_iter().partition(|file| request.scope.skips(&file.partition));
@@ -124,6 +126,16 @@ pub(in crate::scripted) fn prepare_mark(
     next.history.commit = Commit::Mark;
     next.history.properties.extend(request.properties.clone());
     next.history.tags.extend(request.tag.clone());
+    if let Some(version) = request.returns_to {
+        let tables = inner.store.tables().map(|(_, table)| table);
+        let same = tables.filter(|table| table.uuid == next.uuid && table.history.version == version);
+        // A staged snapshot has only its added files, and the version of a first publication.
+        let proved = same.max_by_key(|table| table.history.commit != Commit::Creation);
+        next.files.clone_from(&proved.expect("the proved snapshot has a metadata file").files);
+        next.history.version = version;
+        next.history.before_foreign = None;
+        inner.record.mark("writes given up");
+    }
     next.history.earlier.retain(|earlier| snapshot_id(earlier).is_none_or(|id| !request.expired.contains(&id)));
     if !request.expired.is_empty() {
         inner.record.mark("clear snapshots expired");

@@ -1,6 +1,7 @@
 //! Followed tables in virtual time: first copies under change, commits without an answer, lag, and what stops growing.
 
 mod record;
+mod reverting;
 
 use std::time::Duration;
 

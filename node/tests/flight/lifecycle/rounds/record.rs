@@ -13,7 +13,7 @@ use crate::support::browser::Browser;
 use crate::support::site::{Site, policy, simulate, table};
 
 /// Requests cut-over `number` of both tables, and answers its question about the writers.
-async fn cut_over(site: &Site, number: u64, decision: &str) {
+pub(super) async fn cut_over(site: &Site, number: u64, decision: &str) {
     site.post("/v1/cutovers", json!({ "migrations": [site.id("a"), site.id("b")] }).to_string()).await;
     site.until("it is verified", |state| state.cutovers()[&number].step == CutoverStep::Stop).await;
     site.post(&format!("/v1/cutovers/{number}/decision"), json!({ "decision": decision }).to_string()).await;
@@ -22,8 +22,8 @@ async fn cut_over(site: &Site, number: u64, decision: &str) {
 
 async fn revert(site: &Site, dataset: &str) {
     let id = site.id(dataset);
-    site.post("/v1/revert", json!({ "migrations": [id] }).to_string()).await;
-    site.until("it is reverted", |state| state.migration(id).is_some_and(|table| !table.is_handed_over())).await;
+    site.post("/v1/revert", json!({ "migrations": [id], "others": "stay" }).to_string()).await;
+    site.until("it is reverted", |state| state.cutovers().values().all(|cutover| cutover.step.is_end())).await;
 }
 
 #[test]

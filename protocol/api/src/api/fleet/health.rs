@@ -13,6 +13,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
 use super::{FleetView, NodeRow};
+use crate::course::is_all_drained;
 
 /// The causes that fit into the status line.
 const MOST_SHOWN: usize = 5;
@@ -27,6 +28,8 @@ pub enum FleetCauseKind {
     Stalled,
     /// Nothing can be recorded.
     NoQuorum,
+    /// Every node is drained, so no work begins.
+    Drained,
     /// A node does not answer.
     Unreachable,
     /// A node has another release, or does not match the fleet's definition of a connection or a masking key.
@@ -77,6 +80,10 @@ impl FleetCause {
             let differences = state.mismatches(member.node).into_iter().map(|(item, how)| Obstacle::Differs(item, how));
             let obstacles = differences.chain(member.faults.iter().cloned().map(Obstacle::Sick));
             causes.extend(obstacles.map(|obstacle| Self::of_obstacle(state, member.node, &obstacle)));
+        }
+        if is_all_drained(state) {
+            let summary = "every node is drained, so no work begins; `skein node drain NAME --cancel` ends a drain";
+            causes.push(Self { kind: FleetCauseKind::Drained, node: None, summary: summary.to_owned() });
         }
         if state.checks_fitness() {
             causes.extend(Self::of_paused_table(state));

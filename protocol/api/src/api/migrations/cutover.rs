@@ -2,16 +2,18 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_decisions::lifecycle::blocker::{Blocker, BlockerKind};
 #[cfg(doc)]
 use skein_decisions::lifecycle::retire::Retirement;
 use skein_decisions::lifecycle::staging;
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{MigrationId, PolicyName, TableName};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 use skein_model::shown;
 use skein_model::source::with_window;
 
+use crate::consumers::{JudgedScan, SeenCommits};
 use crate::readiness::ReadinessItem;
 
 /// Asks to hand tables of one policy over together.
@@ -22,8 +24,10 @@ pub struct CutoverRequest {
     pub migrations: Vec<MigrationId>,
     /// Only tell what it would do, and what is in its way.
     pub dry_run: bool,
-    /// Go on although scans found writers that have not moved, or although the writers were not scanned. The history names them.
+    /// Go on although scans found writers that have not moved, are stale, or are missing. The history names them.
     pub ignore_writers: bool,
+    /// The commits of the `scans` that a dry run names, as the caller has checked or confirmed them.
+    pub commits: SeenCommits,
     /// Go on although the new tables have only the partitions in this window, which must be the `window` of a dry run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub accepted_window: Option<String>,
@@ -40,12 +44,26 @@ pub struct CutoverRequest {
 pub struct CutoverDecisionRequest {
     /// The decision.
     pub decision: CutoverDecision,
+    /// In the confirmation that the writers are stopped: as in the request.
+    #[serde(default)]
+    pub ignore_writers: bool,
+    /// In that confirmation: as in the request.
+    #[serde(default)]
+    pub commits: SeenCommits,
     /// Why, for the history.
     #[serde(default)]
     pub reason: String,
 }
 
-/// Asks to revert the hand-over of tables, to retire their sources, to detach them from those, or to stop or resume following them.
+impl CutoverDecisionRequest {
+    /// A decision that says nothing about code.
+    #[must_use]
+    pub fn new(decision: CutoverDecision, reason: &str) -> Self {
+        Self { decision, ignore_writers: false, commits: SeenCommits::default(), reason: reason.to_owned() }
+    }
+}
+
+/// Asks to retire the sources of tables, to detach them from those, or to stop or resume following them.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct HandoverRequest {
@@ -89,6 +107,9 @@ pub struct CutoverView {
     pub problem: Option<Problem>,
     /// In a dry run: the code that still writes the sources, by the last scans.
     pub unmoved_writers: Vec<String>,
+    /// The scans on which it relies. After its end, only those that have not been replaced since.
+    #[serde(default)]
+    pub scans: Vec<JudgedScan>,
     /// The window of partitions. The new tables lack the others, so a request needs `acceptedWindow`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub window: Option<String>,
@@ -151,9 +172,10 @@ impl CutoverView {
             dataset: table.dataset.clone(),
             target: if settings.rename { &table.dataset } else { &table.target }.clone(),
             summary: summary(state, table, cutover),
-            problem: match table.phase {
-                Phase::Committed => None,
-                Phase::Approval if !step.is_end() => Some(awaits_approval(table)),
+            problem: match Blocker::of_table(state, table, Some(cutover)) {
+                Some(blocker) if blocker.kind < BlockerKind::Wait => Some(blocker.problem),
+                _ if step.is_reverting() => table.revert_problem().cloned(),
+                _ if table.phase == Phase::Committed => None,
                 _ => table.problem.as_deref().cloned(),
             },
         };
@@ -172,7 +194,8 @@ impl CutoverView {
             what: what(step, &settings),
             began_at: cutover.began.get(&step).copied(),
         };
-        let waits_for = cutover.waits_for();
+        let blocker = Blocker::of_cutover(state, cutover);
+        let waits_for = Blocker::awaited_decision(cutover, blocker.as_ref());
         let waited_millis = cutover.waited_millis(now);
         let waited = waited_millis.map(|millis| {
             format!(
@@ -186,12 +209,16 @@ impl CutoverView {
                 format!("waits for approval ({} of {})", cutover.approved_by.len(), settings.approvals)
             }
             (Some(_), _) => "verified; waits until somebody confirms that the writers are stopped".to_owned(),
+            _ if blocker.is_some() => format!("held up at the step `{}`", step.name()),
             (_, S::Approval) => "begins as soon as its tables are idle".to_owned(),
             (_, S::Done) => format!("done at {}", shown::time(cutover.since())),
             (_, S::Aborted) => format!("given up at {}", shown::time(cutover.since())),
             (_, S::Reverted | S::PartlyReverted) => {
                 format!("{} after its hand-over at {}", step.name(), shown::time(cutover.since()))
             }
+            (_, S::Revert) => cutover
+                .revert_warning(state)
+                .map_or_else(|| "its tables are back".to_owned(), |warning| format!("being reverted; {warning}")),
             _ => step.name().to_owned(),
         };
         let mut tables: Vec<CutoverTable> = cutover.migrations(state).map(table).collect();
@@ -217,12 +244,13 @@ impl CutoverView {
             waited_millis,
             waits_for,
             allowed: Vec::new(),
-            problem: cutover.problem.clone(),
+            problem: blocker.map(|blocker| blocker.problem).or_else(|| cutover.problem.clone()),
             unmoved_writers: Vec::new(),
+            scans: JudgedScan::all(state, &cutover.policy, if step.is_end() { cutover.since() } else { u64::MAX }),
             readiness: Vec::new(),
             skipped: Vec::new(),
             now,
-            stopped_at: if step.is_end() { None } else { cutover.stopped_at },
+            stopped_at: if step.is_end() || step.is_reverting() { None } else { cutover.stopped_at },
             quiet_until: Self::end_of_quiet_time(cutover),
             timeout_at: match cutover.stopped_at {
                 Some(since) if step < S::HandOver => Some(since.saturating_add(settings.timeout_millis)),
@@ -235,13 +263,6 @@ impl CutoverView {
     pub(crate) fn end_of_quiet_time(cutover: &Cutover) -> Option<u64> {
         (cutover.step == CutoverStep::Quiet).then(|| cutover.since().saturating_add(cutover.settings.quiet_millis))
     }
-}
-
-/// The obstacle of a table whose round waits for a person, which the cut-over would otherwise wait for in silence.
-fn awaits_approval(table: &Migration) -> Problem {
-    let next = "`skein show TABLE` shows what the round would do. Approve or reject it";
-    Problem::new(Code::WrongPhase, "the cut-over", "a round of the table waits for an approval", next)
-        .of(&table.dataset)
 }
 
 fn summary(state: &State, table: &Migration, cutover: &Cutover) -> String {

@@ -4,6 +4,7 @@ pub(super) mod anomalies;
 pub(super) mod cutover;
 pub(super) mod evidence_rows;
 pub(super) mod missing_rows;
+pub(super) mod revert;
 pub(super) mod rounds;
 pub(super) mod traffic;
 pub(super) mod verification;

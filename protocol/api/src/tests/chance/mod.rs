@@ -154,7 +154,7 @@ fn plan(chance: &mut Random, migration: &Migration) -> PlanSummary {
         rules: (migration.round().is_some() || chance.one_in(3)).then(|| {
             let (key, question) =
                 (Hash256::of(&[chance.below(2) as u8]), chance.one_in(4).then(|| "a new column".to_owned()));
-            Box::new(RulesApproval { key, are_new: migration.round().is_none(), question })
+            Box::new(RulesApproval { key, are_new: migration.round().is_none(), question, removal: None })
         }),
         is_change: Default::default(),
         is_inference: false,
@@ -443,7 +443,7 @@ fn of_data(chance: &mut Random, state: &State, ids: &[MigrationId]) -> Entry {
             }
             return Entry::ConsumersReported {
                 policy,
-                report: skein_ledger::consumers::ConsumersReport { repository, scan, views: Default::default() },
+                report: skein_ledger::consumers::ConsumersReport { repository, scan, ..Default::default() },
             };
         }
         0 => ExportStep::Subscribed,

@@ -166,7 +166,7 @@ pub enum HandoverMark {
 }
 
 /// The commit that records a mark.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Marking {
     /// Table properties.
     pub properties: BTreeMap<String, String>,

@@ -107,6 +107,10 @@ pub fn of_abandoned(id: MigrationId, target: &TableName, cause: Problem) -> Prob
 /// stays while another tag or a branch points at it.
 #[must_use]
 pub fn expiry(request: &PurgeRequest, remains: &ClearRemains) -> Option<TagRequest> {
+    // A rollback has dropped this migration's table. Snapshots with its id are then another ledger's, as ids before format 10 can be.
+    if !request.is_guest && request.clear_sequences.is_empty() {
+        return None;
+    }
     let head = remains.head.as_ref().filter(|_| !remains.is_gc_disabled)?;
     let refs = &head.ownership.refs;
     // The tag of a cut-over that was reverted serves nobody.
@@ -122,6 +126,7 @@ pub fn expiry(request: &PurgeRequest, remains: &ClearRemains) -> Option<TagReque
         base: head.metadata_location.clone(),
         properties: BTreeMap::new(),
         tag: None,
+        returns_to: None,
         expired,
         removes_tag,
     })

@@ -167,7 +167,12 @@ pub fn approval(plan: &Plan) -> Option<RulesApproval> {
     let change = plan.change.as_ref().filter(|change| change.mode == ChangeMode::Upsert)?;
     let rules = Plan { generation: Generation::default(), ..plan.with_source(plan.source.clone()) };
     let key = Hash256::of_document(&(rules, &plan.rules, &plan.masking, &plan.rejects, change.base.uuid));
-    Some(RulesApproval { key: key.expect("a plan always has a JSON form"), are_new: true, question: None })
+    Some(RulesApproval {
+        key: key.expect("a plan always has a JSON form"),
+        are_new: true,
+        question: None,
+        removal: None,
+    })
 }
 
 #[cfg(test)]

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_ledger::entry::RulesApproval;
+use skein_ledger::entry::{RemovalBound, RulesApproval};
 use skein_model::data_plane::FileDelta;
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::{FileGroup, FileId, GroupKind, GroupSource, Partition, TargetFile};
+use skein_model::lifecycle::{
+    FileGroup, FileId, GroupKind, GroupSource, Partition, SourceListing, TargetFile, partition_name,
+};
 use skein_model::note::{NoteKind, RoundNote};
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{Plan, PlanKind};
@@ -13,7 +15,7 @@ use skein_model::source::SourceFiles;
 use skein_policy::Policy;
 
 use super::{RowBalance, RowRemoval};
-use crate::lifecycle::RoundOutcome;
+use crate::lifecycle::{CopiedPartitions, RoundOutcome};
 
 impl RoundOutcome {
     /// `None` for a run that copies nothing from the source, such as a rollback or a compaction.
@@ -79,14 +81,31 @@ impl RoundOutcome {
         Some(balance)
     }
 
-    /// The approval of the run's removal. It holds for these files and counts, also if the run is planned again.
+    /// The approval of the run's removal. If the run is planned again, it holds for the same files and no more rows.
     #[must_use]
     pub fn removal_approval(&self, plan: &Plan, question: String) -> RulesApproval {
         let files: BTreeSet<&String> = self.target.removed.iter().map(|file| &file.location).collect();
-        let covered = (plan.round().map(|round| round.number), files, self.removal.map(|removal| removal.rows));
+        let number = plan.round().map(|round| round.number);
+        let bound = RemovalBound {
+            files: Hash256::of_document(&(number, &files)).expect("locations and numbers have a JSON form"),
+            rows: self.removal.map_or(0, |removal| removal.rows),
+        };
+        let covered = (number, files, self.removal.map(|removal| removal.rows));
         let added: u64 = self.target.added.iter().map(|file| file.rows).sum();
         let key = Hash256::of_document(&(covered, added)).expect("locations and numbers have a JSON form");
-        RulesApproval { key, are_new: false, question: Some(question) }
+        RulesApproval { key, are_new: false, question: Some(question), removal: Some(bound) }
+    }
+
+    /// Whether the source has changed again in a partition from which the run may remove rows, as when a dropped one is back.
+    #[must_use]
+    pub fn is_overtaken(&self, plan: &Plan, listing: &SourceListing) -> bool {
+        let mut differing = CopiedPartitions::of(&self.index).changed(listing).into_iter();
+        let Some(round) = plan.round() else {
+            let read = plan.source.files.partitions();
+            return differing.any(|partition| read.contains(&partition));
+        };
+        let names: BTreeSet<&String> = round.partitions.changed.iter().chain(&round.partitions.dropped).collect();
+        differing.any(|partition| names.contains(&partition_name(&plan.source.columns, &partition)))
     }
 }
 
@@ -175,7 +194,7 @@ fn kept_rows(source: &GroupSource) -> u64 {
 }
 
 /// The rows that a group has of dropped source partitions.
-pub(super) fn dropped_rows(group: &FileGroup, is_dropped: impl Fn(&Partition) -> bool) -> u64 {
+pub(in crate::lifecycle) fn dropped_rows(group: &FileGroup, is_dropped: impl Fn(&Partition) -> bool) -> u64 {
     if group.kind != GroupKind::Copied {
         return 0;
     }

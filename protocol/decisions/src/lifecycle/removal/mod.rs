@@ -15,6 +15,7 @@ use skein_model::plan::change::ChangeMode;
 use skein_model::shown;
 use skein_policy::Percent;
 
+pub(super) use count::dropped_rows;
 pub use keys::{DisplacedKeys, KeyCounts};
 
 /// The rows that leave a table without being written again.
@@ -41,7 +42,7 @@ impl RowRemoval {
     }
 }
 
-fn share(rows: u64, all: u64) -> String {
+pub(super) fn share(rows: u64, all: u64) -> String {
     let percent = u128::from(rows) * 100 / u128::from(all.max(1));
     format!("{} of {} ({percent} %)", shown::number(rows), shown::counted(all, "row"))
 }

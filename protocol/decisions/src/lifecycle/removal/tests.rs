@@ -12,7 +12,7 @@ use crate::lifecycle::fixture::{files, head, index, plan};
 use crate::lifecycle::rules;
 
 fn unasked() -> RulesApproval {
-    RulesApproval { key: Hash256::default(), are_new: false, question: None }
+    RulesApproval { key: Hash256::default(), are_new: false, question: None, removal: None }
 }
 
 fn percent(value: f64) -> Percent {

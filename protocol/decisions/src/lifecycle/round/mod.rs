@@ -36,7 +36,7 @@ use super::groups::tainted;
 use super::index::Known;
 use super::rules_change::{self, Outdated, RulesChange};
 use super::{CopiedPartitions, TableIndex};
-use super::{reading, rules};
+use super::{reading, removal, rules};
 use choice::Choice;
 use replacement::Replacement;
 pub use verification::add_target_batches;
@@ -286,8 +286,9 @@ impl RoundPlanner {
             **fingerprint == 0 && !listing.is_outside_window(partition)
         };
         let of_window = self.window_question(&listing, &choice, &partitions);
-        let dropped = choice.ready.iter().filter(is_gone).count();
-        let question = self.question(&change, of_window, dropped, round.partitions.added.len(), copied);
+        let dropped: BTreeSet<&Partition> = choice.ready.iter().filter(is_gone).map(|(gone, _)| gone).collect();
+        let question = self.question(&change, of_window, dropped.len(), round.partitions.added.len(), copied);
+        let question = question.map(|question| self.with_rows(question, &dropped));
         plan.notes.extend(question.clone().map(|question| RoundNote::Question { question }));
         if is_rewritten {
             plan.notes.push(RoundNote::CopiesEveryPartition);
@@ -494,6 +495,15 @@ impl RoundPlanner {
         change.added.retain(|group| !ids.contains(&group.id));
         for group in self.index.groups.loaded().iter().filter(|group| ids.contains(&group.id)) {
             change.replace(tainted(group));
+        }
+    }
+
+    /// Adds the rows of the `dropped` partitions to a question.
+    fn with_rows(&self, question: String, dropped: &BTreeSet<&Partition>) -> String {
+        let groups = self.index.groups.loaded().iter();
+        match groups.map(|group| removal::dropped_rows(group, |one| dropped.contains(one))).sum() {
+            0 => question,
+            rows => format!("{question}; it would remove {}", removal::share(rows, self.index.size().0)),
         }
     }
 

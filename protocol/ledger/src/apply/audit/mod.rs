@@ -64,6 +64,7 @@ pub(super) fn has_room(state: &State, entry: &Entry) -> Result<(), Problem> {
             | Entry::RowsRead { .. }
             | Entry::Requested { .. }
             | Entry::TaskRequested { .. }
+            | Entry::RevertRequested { .. }
             | Entry::CutoverRequested { .. }
             | Entry::ProposalDismissed { .. }
             | Entry::AnomaliesMarked { .. }
@@ -170,6 +171,7 @@ fn changes<'a>(state: &State, stamp: Stamp<'_>, entry: &'a Entry, answer: &Answe
             };
             return (of_all(action, migrations), reason);
         }
+        Entry::RevertRequested { migrations, reason, .. } => return (of_all(Action::Reverted, migrations), reason),
         Entry::CutoverRequested { migrations, reason, .. } => {
             return (of_all(Action::CutoverRequested, migrations), reason);
         }
@@ -251,11 +253,11 @@ fn changes<'a>(state: &State, stamp: Stamp<'_>, entry: &'a Entry, answer: &Answe
             (Change::of(Action::ConsumersReported, subject), "")
         }
         Entry::ConsumersReported { policy, report } => {
-            let found = report
-                .scan
-                .as_ref()
-                .map_or_else(|| "forgotten".to_owned(), |scan| format!("{} uses", scan.consumers.len()));
-            let subject = format!("{}: {found}", report.repository);
+            let subject = match &report.scan {
+                Some(scan) => format!("{}: {} uses", report.repository, scan.consumers.len()),
+                None if report.results.is_empty() => format!("{}: forgotten", report.repository),
+                None => format!("the results of {} statements", report.results.len()),
+            };
             (Change::in_policy(Action::ConsumersReported, policy, subject), "")
         }
         Entry::NodeNamed { .. }

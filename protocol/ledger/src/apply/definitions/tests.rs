@@ -60,7 +60,8 @@ impl ThreeNodes {
         for node in nodes.iter().copied().map(NodeId) {
             let items = definition.into_iter().map(|definition| (legacy(), definition.clone())).collect();
             let session = self.0.state.members[&node].session;
-            self.0.fact(Entry::Declared(node, Box::new(Declaration { session, items })));
+            self.0
+                .fact(Entry::Declared(node, Box::new(Declaration { session, items, host_bound: Default::default() })));
         }
     }
 

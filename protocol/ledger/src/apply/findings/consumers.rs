@@ -6,7 +6,8 @@ use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
 
 use crate::consumers::{
-    ConsumerState, ConsumersReport, MAX_TEXT_CHARS, PullState, RepositoryScan, ScannedRepository, view_file,
+    ConsumerState, ConsumersReport, MAX_TEXT_CHARS, PullState, RepositoryScan, ScannedRepository, StatementResult,
+    StatementResults, view_file,
 };
 use crate::{Answer, State};
 
@@ -14,12 +15,22 @@ use crate::{Answer, State};
 const MAX_OF_REPOSITORY: usize = 5_000;
 
 const MAX_IN_ALL: usize = 100_000;
+const MAX_OF_COMMIT: usize = 100;
 
 impl RepositoryScan {
     fn check(&self, repository: &str, others: usize) -> Result<(), String> {
         let url = self.pull_request.as_ref().map(|pull| pull.url.as_str());
         let texts = self.consumers.iter().flat_map(|one| [&one.file, &one.note, &one.table.database, &one.table.table]);
-        let mut texts = texts.map(String::as_str).chain(url).chain([repository]);
+        let of_commit: Vec<&String> = match &self.commit {
+            Some(one) => {
+                [&one.id, &one.tree].into_iter().chain(&one.branch).chain(&one.remote).chain(&one.contains).collect()
+            }
+            None => Vec::new(),
+        };
+        if of_commit.len() > MAX_OF_COMMIT {
+            return Err("its commit contains too many heads".to_owned());
+        }
+        let mut texts = texts.chain(of_commit).map(String::as_str).chain(url).chain([repository]);
         if repository.is_empty() || texts.any(|text| text.chars().count() > MAX_TEXT_CHARS) {
             return Err(format!("its name is empty, or a string has more than {MAX_TEXT_CHARS} characters"));
         }
@@ -41,12 +52,20 @@ pub(in crate::apply) fn reported(
     state: &mut State,
     at_millis: u64,
     policy: &PolicyName,
-    ConsumersReport { repository, scan, views }: &ConsumersReport,
+    ConsumersReport { repository, scan, views, results }: &ConsumersReport,
 ) -> Result<Answer, Problem> {
     if !state.policies().contains_key(policy) {
         return Err(Problem::new(Code::NotFound, format!("policy {policy}"), "there is none", "list the policies"));
     }
+    if results.len() + state.differences.get(policy).map_or(0, StatementResults::len) > MAX_IN_ALL {
+        let why = format!("a policy can have the results of {MAX_IN_ALL} statements");
+        return Err(Problem::new(Code::RequestInvalid, "the verification", why, "verify fewer files at once"));
+    }
     let Some(mut scan) = scan.clone() else {
+        if !results.is_empty() {
+            record_results(state, policy, results);
+            return Ok(Answer::Applied);
+        }
         let known = state.consumers.get_mut(policy).and_then(|scans| scans.remove(repository));
         return Ok(if known.is_some() { Answer::Applied } else { Answer::Unchanged });
     };
@@ -56,10 +75,13 @@ pub(in crate::apply) fn reported(
     let next = "report its folders under names of their own, or forget repositories that have moved";
     let checked = scan.check(repository, all - last.map_or(0, size));
     checked.map_err(|why| Problem::new(Code::RequestInvalid, "the scan", why, next))?;
-    // A scan without a forge does not know the pull request. An open one is of no use once nothing is left to edit.
-    let has_edits = scan.consumers.iter().any(|one| one.state == ConsumerState::NeedsEdit);
+    // A scan without a forge does not know the pull request. Without git, an open one is dropped once nothing is left to edit.
+    let keeps_open = scan.commit.is_some() || scan.consumers.iter().any(|one| one.state == ConsumerState::NeedsEdit);
     let known =
-        last.and_then(|last| last.pull_request.clone()).filter(|pull| has_edits || pull.state != PullState::Open);
+        last.and_then(|last| last.pull_request.clone()).filter(|pull| keeps_open || pull.state != PullState::Open);
+    if let Some(differences) = state.differences.get(policy) {
+        scan.consumers.iter_mut().for_each(|one| one.take_result(differences));
+    }
     scan.pull_request = scan.pull_request.or(known);
     // The limits on the uses then hold for the fingerprints too.
     let files: BTreeSet<&String> = scan.consumers.iter().map(|one| &one.file).collect();
@@ -67,5 +89,19 @@ pub(in crate::apply) fn reported(
     views.retain(|name, _| files.contains(&view_file(name)));
     let scanned = ScannedRepository { repository: repository.clone(), at_millis, scan, views };
     state.consumers.entry(policy.clone()).or_default().insert(repository.clone(), scanned);
+    record_results(state, policy, results);
     Ok(Answer::Applied)
+}
+
+/// Gives the results to the recorded uses, and keeps the differences for later scans.
+fn record_results(state: &mut State, policy: &PolicyName, results: &StatementResults) {
+    if results.is_empty() {
+        return;
+    }
+    for scanned in state.consumers.get_mut(policy).into_iter().flat_map(|scans| scans.values_mut()) {
+        scanned.scan.consumers.iter_mut().for_each(|one| one.take_result(results));
+    }
+    let differences = state.differences.entry(policy.clone()).or_default();
+    differences.extend(results);
+    differences.retain(|_, result| *result != StatementResult::Same);
 }

@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 
 use skein_model::ids::MigrationId;
 use skein_model::problem::Problem;
+use skein_wire::Format;
 
 use super::progress::stale_attempt;
 use super::{Stamp, ownership, wrong_phase};
 use crate::BatchState;
-use crate::entry::{Answer, Fence};
+use crate::entry::{Answer, Entry, Fence};
 use crate::migration::Migration;
 use crate::migration::history::HistoryEvent;
 use crate::outage::{BlockedJob, Outage, OutageCause, OutageChange, OutageSpell, Resource};
@@ -59,6 +60,33 @@ pub(super) fn changed(
         ownership::try_another_owner(state, stamp, fence.migration);
     }
     Ok(Answer::Applied)
+}
+
+/// Wakes the tables that wait for a second node when a member returns, recovers or is no longer needed. A table that still lacks
+/// one finds that out at its next try.
+pub(super) fn after_entry(state: &mut State, stamp: Stamp<'_>, entry: &Entry) {
+    let may_end_wait = matches!(
+        entry,
+        Entry::SessionOpened { .. }
+            | Entry::Declared(..)
+            | Entry::FaultsFound(..)
+            | Entry::DrainRequested { .. }
+            | Entry::MemberRemoved { .. }
+    );
+    if !may_end_wait || stamp.format < Format::WAKING {
+        return;
+    }
+    let waiting = state.outages.values().flat_map(|spell| spell.waiting(state));
+    let woken: Vec<MigrationId> =
+        waiting.filter(|(_, outage)| outage.lacks_second_node()).map(|(table, _)| table.id).collect();
+    for id in woken {
+        state.change(id, stamp, |migration| {
+            migration.outage = None;
+            migration.work.not_before = 0;
+            migration.update_batches(|_| true, |batch| batch.not_before = 0);
+            None
+        });
+    }
 }
 
 /// Whether the owner's host may be at fault although its probes pass: its scratch space is too small, or its credentials may only

@@ -89,7 +89,10 @@ fn read(document: &str) -> Option<Policy> {
 
 fn make_due(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
     let Some(table) = state.migration(id) else { return };
-    let marked = state.earlier_copies(table).filter(|copy| copy.policy == table.policy && copy.mask_status.is_some());
+    // A table that is cut over runs no task, so it cannot take over the purge of its earlier copies.
+    let is_taken_over =
+        |copy: &&Migration| copy.policy == table.policy && copy.mask_status.is_some() && !table.is_handed_over();
+    let marked = state.earlier_copies(table).filter(is_taken_over);
     for copy in marked.map(|copy| copy.id).collect::<Vec<_>>() {
         state.change(copy, stamp, |migration| {
             migration.mask_status = None;

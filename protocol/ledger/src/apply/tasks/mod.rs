@@ -25,20 +25,33 @@ impl State {
     /// # Errors
     /// `WRONG_PHASE`.
     pub fn allows_task(&self, migration: &Migration, task: &Task, now: u64) -> Result<(), Problem> {
+        let step = self.cutover_of(migration).map(|cutover| cutover.step);
+        // A revert needs the table's index. Without it, only unfollowing can take the table out of a hand-over that fails.
+        let is_way_out = *task == Task::Revert || *task == Task::Unfollow && self.lacks_essential_documents(migration);
+        let is_stuck =
+            migration.phase != Phase::Committed && matches!(step, Some(CutoverStep::HandOver | CutoverStep::Revert));
+        self.check_task(migration, task, now, is_way_out && is_stuck)
+    }
+
+    /// `interrupts` says whether the task may begin although the table's cut-over is under way.
+    pub(super) fn check_task(
+        &self,
+        migration: &Migration,
+        task: &Task,
+        now: u64,
+        interrupts: bool,
+    ) -> Result<(), Problem> {
         let refuse = |why: String, next: &str| {
             Err(Problem::new(Code::WrongPhase, format!("the {}", task.name()), why, next).of(&migration.dataset))
         };
         let is_stopped = migration.phase != Phase::Committed;
         let code = migration.problem.as_ref().map(|problem| problem.code).filter(|_| is_stopped);
         let step = self.cutover_of(migration).map(|cutover| cutover.step);
-        // A revert needs the table's index. Without it, only unfollowing can take the table out of a hand-over that fails.
-        let is_way_out = *task == Task::Revert || *task == Task::Unfollow && self.lacks_essential_documents(migration);
-        let is_stuck = is_way_out && is_stopped && step == Some(CutoverStep::HandOver);
         if !migration.is_published() {
             return Err(wrong_phase(migration, task.name()));
         }
         self.has_rounds(migration, &format!("the {}", task.name()))?;
-        if step.is_some_and(|step| step != CutoverStep::Approval && !step.is_end()) && !is_stuck {
+        if step.is_some_and(|step| step != CutoverStep::Approval && !step.is_end()) && !interrupts {
             return refuse(
                 "its cut-over is under way".to_owned(),
                 "wait for it, or give it up with `skein cutover --abort`",
@@ -103,7 +116,7 @@ impl State {
             (_, Some(Handover { retired: Some((at, _)), .. })) => {
                 refuse(format!("it was retired at {}", shown::time(*at)), "nothing: its migration is over")
             }
-            (Task::Revert, _) if migration.is_handed_over() => Ok(()),
+            (Task::Revert, _) if migration.is_handed_over() || migration.revert_order().is_some() => Ok(()),
             (Task::CopyLate(_), Some(_)) if migration.task() == Some(&Task::Revert) => {
                 refuse("its revert is not finished".to_owned(), "read its problem, then retry it")
             }
@@ -129,7 +142,7 @@ impl State {
 }
 
 pub(super) fn handed_over(migration: &Migration, what: &str) -> Problem {
-    let next = "`skein sync --late` copies late writes; `skein cutover --revert` takes the table back, unless it has been written since";
+    let next = "`skein sync --late` copies late writes; `skein cutover --revert` takes the table back";
     Problem::new(Code::WrongPhase, what, "the table is handed over to its writers", next).of(&migration.dataset)
 }
 
@@ -153,14 +166,18 @@ pub(super) fn requested(
     })
 }
 
-fn request_round(state: &mut State, stamp: Stamp<'_>, id: MigrationId, task: &Task, reason: &str) {
+pub(super) fn request_round(state: &mut State, stamp: Stamp<'_>, id: MigrationId, task: &Task, reason: &str) {
     state.change(id, stamp, |migration| {
         if migration.phase != Phase::Committed {
             rounds::discard(migration);
         }
         begin(migration, stamp, task.clone());
         // Late writes that it leaves behind are alerted again.
-        if let (Task::CopyLate(_), Some(handover)) = (task, &mut migration.following.get_or_insert_default().handover) {
+        let following = migration.following.get_or_insert_default();
+        if let (Task::CopyLate(_), Some(handover)) = (task, &mut following.handover) {
+            if handover.late != 0 && stamp.format >= Format::DEFERRED_VERSIONS {
+                following.repeated_late = handover.late;
+            }
             handover.late = 0;
         }
         None
@@ -179,6 +196,7 @@ fn request_round(state: &mut State, stamp: Stamp<'_>, id: MigrationId, task: &Ta
 pub(super) fn begin(migration: &mut Migration, stamp: Stamp<'_>, task: Task) {
     let following = migration.following.get_or_insert_default();
     (following.task, following.task_problem) = (Some(task), None);
+    following.repairable = None;
     // A round that is already open was not opened for this task, so its end must not end the task.
     if stamp.format >= Format::KINDS
         && let Some(round) = &mut following.round
@@ -211,8 +229,10 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
     }
     let task = migration.open_task().filter(|_| matches!(migration.step(), Phase::Preparation | Phase::Validation));
     let Some(name) = task.map(TaskName::from) else { return Err(wrong_phase(migration, "end of a task")) };
+    let repairable = migration.following.as_ref().and_then(|following| following.repairable);
     let next = match (task, end) {
         (Some(Task::Verify { depth, repair }), TaskEnd::Verified(verified, _)) => (*repair
+            && repairable.is_none_or(|version| version == verified.version)
             && matches!(verified.result, Comparison::Behind | Comparison::Differs))
         .then_some(Task::Repair(*depth)),
         (Some(Task::Retire), TaskEnd::Retired { drops, .. }) => drops.then_some(Task::DropEntry),
@@ -265,6 +285,13 @@ pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, fence: Fence, end: &Tas
             }
             TaskEnd::Reverted => {
                 following.handover = None;
+                // The proved snapshot lacks the late writes that Skein has copied since, so they are copied again.
+                if following.revert.take().is_some_and(|order| order.given_up.is_some())
+                    && let Some(proof) = following.verified.as_ref().filter(|proof| proof.rounds < following.rounds)
+                {
+                    following.repairable = Some(proof.version);
+                    following.task = Some(Task::Verify { depth: Depth::Quick, repair: true });
+                }
                 migration.mask_status = migration.mask_status.and(Some(MaskStatus::Due));
                 HistoryEvent::Reverted
             }
@@ -307,6 +334,7 @@ pub(super) fn written_late(
     if !is_news || migration.phase != Phase::Committed || migration.task().is_some_and(|task| *task != Task::Retire) {
         return Err(wrong_phase(migration, "late write"));
     }
+    let is_repeated = migration.following.as_ref().is_some_and(|following| following.repeated_late == late);
     state.change(fence.migration, stamp, |migration| {
         rounds::discard(migration);
         let following = migration.following.get_or_insert_default();
@@ -323,7 +351,7 @@ pub(super) fn written_late(
         Some(HistoryEvent::paused_by(problem))
     });
     // The expiry of old partitions is alerted too, but it is no forgotten writer, and would keep the probation from ending.
-    if problem.code == Code::LateWrite && files.is_none_or(|files| !files.is_empty()) {
+    if problem.code == Code::LateWrite && !is_repeated && files.is_none_or(|files| !files.is_empty()) {
         restart_probation(state, stamp, fence.migration);
     }
     Ok(Answer::Applied)

@@ -24,7 +24,7 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()
     }
     for example in shown
         .iter()
-        .filter(|item| item.is_about_missing_rows() || item.is_about_outage())
+        .filter(|item| item.is_about_missing_rows() || item.is_about_lost_partitions() || item.is_about_outage())
         .filter_map(|item| item.example.as_ref())
     {
         let why = example.why.as_deref().unwrap_or_default();

@@ -14,7 +14,6 @@ use super::super::selection::Selection;
 use super::{ask, handover, run_tasks, select};
 use crate::args::RetireArgs;
 use crate::client::{Client, given};
-use crate::commands::consumers::usage;
 use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
@@ -36,11 +35,9 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
             if shown.is_empty() && output::is_text() {
                 refuse_during_probation(client, &open)?;
             }
+            output::tell(&findings(&read_advice(client, &open)?));
             let general = "After this, late writes are no longer noticed and the cut-over cannot be reverted.";
             let own = next_step::matching(client, NextKind::Retire, &open).and_then(|step| step.confirmation);
-            if own.is_none() {
-                usage::warn_of_readers(client, &open);
-            }
             note!("{}", own.as_deref().unwrap_or(general));
         }
         ask("retire", &open, arguments.yes)?;
@@ -133,6 +130,17 @@ fn read_one(client: &Client, id: MigrationId, mut since: Option<u64>) -> Result<
     }
 }
 
+fn findings(sources: &[Retirement]) -> String {
+    let mut text = String::new();
+    let findings =
+        sources.iter().flat_map(|source| source.findings().map(|finding| (finding, source.dataset.to_string())));
+    for ((heading, lines), names) in output::by_key(findings) {
+        text += &output::fitted(&format!("\n{}: {}\n", names.join(", "), heading.to_lowercase()));
+        lines.iter().for_each(|line| text += &format!("  {}\n", output::one_line(line)));
+    }
+    text
+}
+
 fn text(sources: &[Retirement]) -> String {
     let mut table = Table::new(&["SOURCE", ">FILES", ">SIZE", "~STATE"]);
     for source in sources {
@@ -146,12 +154,7 @@ fn text(sources: &[Retirement]) -> String {
     let bytes =
         output::bytes(sources.iter().filter(|source| source.withheld.is_empty()).map(|source| source.bytes).sum());
     let mut text = format!("{}\n{bytes} can be freed. Skein deletes no source file.\n", table.render());
-    let findings =
-        sources.iter().flat_map(|source| source.findings().map(|finding| (finding, source.dataset.to_string())));
-    for ((heading, lines), names) in output::by_key(findings) {
-        text += &output::fitted(&format!("\n{}: {}\n", names.join(", "), heading.to_lowercase()));
-        lines.iter().for_each(|line| text += &format!("  {}\n", output::one_line(line)));
-    }
+    text += &findings(sources);
     let premature: Vec<String> =
         sources.iter().filter(|source| source.is_premature()).map(|source| source.dataset.to_string()).collect();
     if !premature.is_empty() {

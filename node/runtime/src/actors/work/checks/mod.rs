@@ -41,7 +41,7 @@ impl Worker {
     }
 
     /// Gives `parts`, which have these `keys`, the aggregates that this node remembers.
-    pub(super) fn recall_aggregates(&self, keys: &[String], parts: &mut [CheckPart]) {
+    pub(in crate::actors::work) fn recall_aggregates(&self, keys: &[String], parts: &mut [CheckPart]) {
         let mut known: BTreeMap<String, Aggregates> =
             self.core.recall(&ValuesOf::Checks(self.context.id)).unwrap_or_default();
         for (key, part) in keys.iter().zip(parts).filter(|(_, part)| part.known.is_none()) {

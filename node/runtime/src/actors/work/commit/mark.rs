@@ -1,8 +1,9 @@
 //! Records in a table who writes it.
 
 use skein_decisions::lifecycle::commit::{HandoverMark, Marking, marking};
+use skein_ledger::tasks::GivenUp;
 use skein_model::data_plane::Failure;
-use skein_model::lifecycle::TagRequest;
+use skein_model::lifecycle::{TagRequest, TargetVersion};
 use skein_model::problem::{Code, Problem};
 
 use super::{Effect, Goal, Sent, Verdict};
@@ -14,14 +15,25 @@ impl Worker {
         &self,
         published: &Published,
         mark: HandoverMark,
+        reverting: Option<Reverting>,
     ) -> Result<(), WorkError> {
-        self.commit(Marked { published, mark }).await
+        self.commit(Marked { published, mark, reverting }).await
     }
+}
+
+/// The verdict under which a revert marks its table.
+#[derive(Clone, Copy)]
+pub(in crate::actors::work) struct Reverting {
+    /// The version that was judged.
+    pub(in crate::actors::work) judged: TargetVersion,
+    /// The writes that the same commit gives up, and the proved version to which it returns.
+    pub(in crate::actors::work) undone: Option<(GivenUp, TargetVersion)>,
 }
 
 struct Marked<'a> {
     published: &'a Published,
     mark: HandoverMark,
+    reverting: Option<Reverting>,
 }
 
 impl Goal for Marked<'_> {
@@ -42,15 +54,29 @@ impl Goal for Marked<'_> {
             .into());
         };
         let guest = worker.context.is_change.then_some(worker.context.id);
-        let Some(Marking { properties, tag }) = marking(&head, guest, worker.context.fence.run, self.mark) else {
-            return Ok(Verdict::End(()));
-        };
+        let mut marking = marking(&head, guest, worker.context.fence.run, self.mark);
+        let mut returns_to = None;
+        match self.reverting {
+            Some(Reverting { undone: Some((_, proved)), .. }) if head.version == proved => {}
+            Some(Reverting { judged, .. }) if head.version != judged => {
+                let (why, next) = ("it was written during its revert", "stop its writers; the table is checked again");
+                let problem = Problem::new(Code::TargetModified, format!("target {name}"), why, next);
+                return Err(Failure::transient(problem).into());
+            }
+            Some(Reverting { undone: Some((given_up, proved)), .. }) => {
+                marking.get_or_insert_default().tag = given_up.tag();
+                returns_to = Some(proved);
+            }
+            _ => {}
+        }
+        let Some(Marking { properties, tag }) = marking else { return Ok(Verdict::End(())) };
         let request = TagRequest {
             connection: connection.clone(),
             name: name.clone(),
             base: head.metadata_location,
             properties,
             tag,
+            returns_to,
             expired: Vec::new(),
             removes_tag: false,
         };

@@ -21,6 +21,7 @@ use skein_model::lifecycle::TagRequest;
 use skein_model::problem::{Code, Problem};
 
 use super::{WorkError, Worker};
+pub(super) use mark::Reverting;
 
 /// A conditional change of a catalog.
 enum Effect {

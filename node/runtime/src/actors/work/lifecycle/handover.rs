@@ -1,23 +1,20 @@
 //! Hands a table over, and reverts that. Every effect here can be repeated.
 
-use skein_decisions::lifecycle::TableIndex;
 use skein_decisions::lifecycle::commit::HandoverMark;
-use skein_decisions::lifecycle::verify::{foreign_changes, target_name};
+use skein_decisions::lifecycle::{TableIndex, revert};
 use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_ledger::tasks::TaskEnd;
 use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::ConnectionName;
-use skein_model::lifecycle::{EntryChange, EntryRequest, Output, SourceEntry};
+use skein_model::lifecycle::{EntryChange, EntryRequest, SourceEntry};
 use skein_model::problem::{Code, Problem};
-use skein_model::shown;
 
-use crate::actors::work::WorkError;
-use crate::actors::work::{Worker, defect};
+use crate::actors::work::commit::Reverting;
+use crate::actors::work::{WorkError, Worker, defect};
 use crate::core::DocumentError;
-use crate::lifecycle::cutover;
-use crate::lifecycle::others::Judgement;
 use crate::lifecycle::published::Published;
+use crate::lifecycle::revert::{CheckedRevert, check};
 
 impl Worker {
     /// The table's last cut-over.
@@ -83,7 +80,7 @@ impl Worker {
         // The names are swapped after the tag, so a table that has left its own name is tagged.
         if !(renames && published.head(core).await?.is_none()) {
             let snapshot = migration.verified().and_then(|verified| verified.version.snapshot);
-            self.mark_table(published, HandoverMark::HandedOver(snapshot)).await?;
+            self.mark_table(published, HandoverMark::HandedOver(snapshot), None).await?;
         }
         if renames {
             let connection = self.source_connection(migration, published).await?;
@@ -110,68 +107,40 @@ impl Worker {
     }
 
     pub(super) async fn revert(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
-        let core = &self.core;
         let cutover = self.cutover(migration).ok_or_else(|| defect("it is handed over without a cut-over"))?;
-        let (index, mut head) = (published.index(core).await?, published.head(core).await?);
-        if head.is_none() && cutover.settings.rename {
-            head = core.act(|plane| plane.target_head(published.connection.clone(), migration.dataset.clone())).await?;
-        }
-        let refused = |why: String| {
-            let next =
-                "the table stays with its writers. Skein cannot copy rows back: undo those commits, or keep the table";
-            Ok(self.task_refused(Problem::new(Code::TargetModified, "the revert", why, next)))
-        };
-        let Some(head) = head else { return refused("the new table was dropped".to_owned()) };
-        if head.uuid != published.uuid {
-            return refused(format!("another table has its name, with metadata {}", head.metadata_location));
-        }
+        let CheckedRevert { loss, head, source } = check(&self.core, migration, published).await?;
         // A disk snapshot of the lake would hide the writers' commits.
-        if migration.handover().is_some()
+        if let Some(head) = head.as_ref().filter(|_| migration.handover().is_some())
             && let Some(problem) = self.unshared_files(vec![head.metadata_location.clone()]).await?
         {
             return Ok(self.task_refused(problem));
         }
-        // In an open table, the rows of its writers stay as rows of others.
-        let mut judged = Judgement::default();
-        if !published.is_as_recorded(&head) {
-            judged = published.judge_target(core, &index, &head, false).await?;
-        }
-        if let Some(why) = judged.accepted.refusal {
-            let mut compacted = index.clone();
-            compacted.change(&judged.accepted.change);
-            compacted.strike_known(Output::Target, &mut judged.survey);
-            let changes =
-                if judged.accepted.is_open { Default::default() } else { foreign_changes(&compacted, &judged.survey) };
-            let lost: Vec<String> =
-                changes.iter().map(|(partition, what)| format!("{}: {what}", target_name(&index, partition))).collect();
-            let lost = if lost.is_empty() { why } else { shown::shortened(&lost.join("; "), 2_000) };
-            // An earlier attempt may have stopped between its renames, and left no table under the writers' name.
-            if cutover.settings.rename && migration.handover().is_some() {
-                match self.change_entry(published, &index.rules.source.connection, EntryChange::Swap).await {
-                    Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {
-                        tracing::warn!(dataset = %migration.dataset, %problem, "the names cannot be checked");
+        let given_up = match loss.and_then(|loss| revert::consent(migration, loss.as_ref())) {
+            Ok(given_up) => given_up,
+            Err(refusal) => {
+                // An earlier attempt may have renamed the tables. A table that is not back must be under the writers' name.
+                if cutover.settings.rename && migration.handover().is_some() && head.is_some() {
+                    match self.change_entry(published, &source, EntryChange::Swap).await {
+                        Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {
+                            tracing::warn!(dataset = %migration.dataset, %problem, "the names cannot be checked");
+                        }
+                        outcome => drop(outcome?),
                     }
-                    outcome => drop(outcome?),
                 }
+                return Ok(self.task_refused(refusal));
             }
-            return refused(format!("the new table has writes of its own, which would be lost: {lost}"));
-        }
+        };
         if cutover.settings.rename {
-            match self.change_entry(published, &index.rules.source.connection, EntryChange::SwapBack).await {
+            match self.change_entry(published, &source, EntryChange::SwapBack).await {
                 Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {
                     return Ok(self.task_refused(problem));
                 }
                 outcome => drop(outcome?),
             }
         }
-        if cutover.settings.has_command {
-            let next = "repair the command, then retry the migration".to_owned();
-            cutover::run_command(core, &cutover, &[migration.id], "revert")
-                .await
-                .map_err(|problem| Failure::transient(Problem { next, ..problem }))?;
-        }
-        if head.ownership.handed_over(migration.as_guest()).is_some() {
-            self.mark_table(published, HandoverMark::Reverted).await?;
+        if let Some(head) = head {
+            let reverting = Reverting { judged: head.version, undone: given_up.zip(revert::proved_version(migration)) };
+            self.mark_table(published, HandoverMark::Reverted, Some(reverting)).await?;
         }
         Ok(self.task_ended(TaskEnd::Reverted))
     }

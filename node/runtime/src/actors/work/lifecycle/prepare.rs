@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use skein_decisions::guard::{self, JudgedPartitions};
+use skein_decisions::lifecycle::blocker::is_missing_table;
 use skein_decisions::lifecycle::{CopiedPartitions, RoundPlanner, RoundPlanning};
 use skein_ledger::following::Lag;
 use skein_ledger::migration::RoundTrigger;
@@ -12,7 +13,7 @@ use skein_model::data_plane::Failure;
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{PartitionScope, SourceListing};
 use skein_model::plan::Planned;
-use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::problem::{Code, Problem};
 use skein_model::source::InspectionPurpose;
 
 use crate::actors::work::{WorkError, Worker, defect};
@@ -129,9 +130,7 @@ impl Worker {
     /// Whether the polls wait for a source that a round cannot find. They alert once it is gone for longer than `maxLag`.
     fn awaits_source(&self, migration: &Migration, failure: &Failure) -> bool {
         let is_polled = migration.round().is_some_and(|round| round.trigger() == RoundTrigger::Poll);
-        let is_missing = failure.code() == Code::NotFound
-            || failure.problem.kind() == Some(ProblemKind::NoSuchTable)
-            || is_polled && failure.code() == Code::SourceUnreadable;
+        let is_missing = is_missing_table(&failure.problem) || is_polled && failure.code() == Code::SourceUnreadable;
         is_missing && migration.open_task().is_none() && self.core.ledger.read(|state| state.follows(migration))
     }
 

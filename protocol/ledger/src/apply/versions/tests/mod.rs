@@ -122,7 +122,12 @@ impl Team {
             seconds: 0,
             files: 0,
             notes: 0,
-            rules: Some(Box::new(RulesApproval { key: hash, are_new, question: question.map(str::to_owned) })),
+            rules: Some(Box::new(RulesApproval {
+                key: hash,
+                are_new,
+                question: question.map(str::to_owned),
+                removal: None,
+            })),
             without_rounds: None,
             is_change: false,
             spark: None,

@@ -1,5 +1,7 @@
 //! `cutover` and `cutovers`: hand tables over to their writers, and take them back.
 
+mod commits;
+mod revert;
 mod view;
 
 use std::collections::BTreeSet;
@@ -10,13 +12,11 @@ use itertools::Itertools;
 use skein_ledger::Phase;
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_model::problem::{Code, Problem};
-use skein_protocol::api::{
-    CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, HandoverRequest, MigrationRow, NextKind,
-};
+use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, MigrationRow, NextKind};
 use skein_protocol::readiness::ReadinessState;
 
 use super::super::selection::{Selection, SkippedTable};
-use super::{ask, handover, run_tasks, select};
+use super::{ask, handover};
 use crate::args::{Choice, CutoverArgs};
 use crate::client::{Client, ids};
 use crate::exit::Exit;
@@ -34,7 +34,7 @@ pub(crate) fn run(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         CutoverArgs { approve: true, .. } => decide(client, arguments, CutoverDecision::Approve),
         CutoverArgs { confirm: true, .. } => decide(client, arguments, CutoverDecision::Confirm),
         CutoverArgs { abort: true, .. } => decide(client, arguments, CutoverDecision::Abort),
-        CutoverArgs { revert: true, .. } => revert(client, arguments),
+        CutoverArgs { revert: true, .. } => revert::run(client, arguments),
         _ => request(client, arguments),
     }
 }
@@ -61,11 +61,15 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         migrations: ids(&tables),
         dry_run: true,
         ignore_writers: arguments.ignore_writers,
-        accepted_window: None,
         skip_blocked: arguments.skip_blocked,
         reason: arguments.reason.clone(),
+        ..CutoverRequest::default()
     };
     let mut preview: CutoverView = client.post("/v1/cutovers", &request)?;
+    request.commits = commits::seen(&preview.scans);
+    if !request.commits.heads.is_empty() {
+        preview = client.post("/v1/cutovers", &request)?;
+    }
     let may_ask = is_dialogue() && !arguments.yes && !arguments.dry_run;
     if let Some(window) = preview.window.clone() {
         let asks = may_ask && !arguments.window_only;
@@ -89,6 +93,7 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     if arguments.dry_run || preview.problem.is_some() {
         print(&preview)?;
         if output::is_text() {
+            commits::confirm(&preview.scans, &mut request.commits, true)?;
             suggest_after_preview(client, &preview, &tables);
         }
         return Ok(if preview.problem.is_some() { Exit::Failure } else { Exit::Success });
@@ -103,6 +108,7 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
             note!("warning: \"{}\" is open: {}", item.name, output::one_line(&item.cure));
         }
     }
+    commits::confirm(&preview.scans, &mut request.commits, arguments.yes)?;
     ask("cut over", &tables, arguments.yes)?;
     let migrations = ids(&tables);
     let mut cutover: CutoverView =
@@ -122,9 +128,26 @@ fn read(client: &Client, number: u64) -> Result<CutoverView> {
     client.get(&format!("/v1/cutovers/{number}"), &[])
 }
 
-fn send(client: &Client, number: u64, decision: CutoverDecision, reason: &str) -> Result<CutoverView> {
-    let request = CutoverDecisionRequest { decision, reason: reason.to_owned() };
-    client.post(&format!("/v1/cutovers/{number}/decision"), &request)
+fn send(client: &Client, number: u64, request: &CutoverDecisionRequest) -> Result<CutoverView> {
+    client.post(&format!("/v1/cutovers/{number}/decision"), request)
+}
+
+/// Sends a decision. The confirmation that the writers are stopped also says which code will run.
+fn send_checked(
+    client: &Client,
+    number: u64,
+    decision: CutoverDecision,
+    arguments: &CutoverArgs,
+) -> Result<CutoverView> {
+    let mut request = CutoverDecisionRequest::new(decision, &arguments.reason);
+    if decision == CutoverDecision::Confirm
+        && let CutoverView { step: CutoverStep::Stop, scans, .. } = read(client, number)?
+    {
+        request.ignore_writers = arguments.ignore_writers;
+        request.commits = commits::seen(&scans);
+        commits::confirm(&scans, &mut request.commits, arguments.yes || !is_dialogue())?;
+    }
+    send(client, number, &request)
 }
 
 /// Follows a cut-over. A person at a terminal is asked for each decision that is theirs to make.
@@ -147,7 +170,7 @@ fn accompany(client: &Client, mut cutover: CutoverView, arguments: &CutoverArgs)
             break;
         }
         cutover =
-            CutoverView { skipped: cutover.skipped, ..send(client, cutover.number, decision, &arguments.reason)? };
+            CutoverView { skipped: cutover.skipped, ..send_checked(client, cutover.number, decision, arguments)? };
     }
     follow(client, cutover)
 }
@@ -233,11 +256,11 @@ fn decide(client: &Client, arguments: &CutoverArgs, decision: CutoverDecision) -
     };
     if is_confirmation {
         let cutover = read(client, number)?;
-        if cutover.step > CutoverStep::Stop && !cutover.settings.has_command {
+        if cutover.step > CutoverStep::Stop && !cutover.step.is_reverting() && !cutover.settings.has_command {
             return follow(client, cutover);
         }
     }
-    let cutover = send(client, number, decision, &arguments.reason)?;
+    let cutover = send_checked(client, number, decision, arguments)?;
     if decision == CutoverDecision::Approve {
         return show_approved(cutover);
     }
@@ -273,7 +296,7 @@ pub(crate) fn approve(client: &Client, cutover: &CutoverView, reason: &str, yes:
         output::tell(&text(cutover, true));
     }
     require_consent(&format!("approve cut-over {}?", cutover.number), yes)?;
-    show_approved(send(client, cutover.number, CutoverDecision::Approve, reason)?)
+    show_approved(send(client, cutover.number, &CutoverDecisionRequest::new(CutoverDecision::Approve, reason))?)
 }
 
 fn show_approved(mut cutover: CutoverView) -> Result<Exit> {
@@ -283,25 +306,6 @@ fn show_approved(mut cutover: CutoverView) -> Result<Exit> {
     print(&cutover)?;
     suggest(&cutover);
     Ok(Exit::Success)
-}
-
-fn revert(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
-    let is_stuck = |row: &MigrationRow| {
-        row.follow.as_ref().and_then(|follow| follow.cutover).is_some_and(|(_, step)| step == CutoverStep::HandOver)
-    };
-    let Selection { tables, skipped } = select(client, &arguments.choice, "on probation", |row| {
-        handover(row).map_or(is_stuck(row), |one| one.retired_at.is_none())
-    })?;
-    ask("revert the cut-over of", &tables, arguments.yes)?;
-    let outcome = run_tasks(client, "/v1/revert", tables, |migrations| HandoverRequest {
-        migrations,
-        reason: arguments.reason.clone(),
-    })?;
-    let exit = super::tasks::tell("revert", &outcome, &skipped, "writers must use the sources again")?;
-    if output::is_text() {
-        next_step::after(client, &outcome.done);
-    }
-    Ok(exit)
 }
 
 pub(crate) fn show(client: &Client, number: u64, wait: bool) -> Result<Exit> {
@@ -326,7 +330,7 @@ pub(crate) fn await_rest(client: &Client, mut cutover: CutoverView) -> Result<Cu
     let skipped = std::mem::take(&mut cutover.skipped);
     let (mut progress, mut told) = (Progress::new(), None);
     let is_stuck = |cutover: &CutoverView| {
-        matches!(cutover.step, CutoverStep::Approval | CutoverStep::HandOver)
+        matches!(cutover.step, CutoverStep::Approval | CutoverStep::HandOver | CutoverStep::Revert)
             && cutover.tables.iter().any(|table| table.problem.is_some())
     };
     while !cutover.step.is_end() && cutover.waits_for.is_none() && !is_stuck(&cutover) {

@@ -97,11 +97,12 @@ pub(super) fn text(cutover: &CutoverView, with_steps: bool) -> String {
     let is_own = cutover.number > 0 || cutover.tables.iter().all(|table| table.problem.is_none());
     let own = cutover.problem.as_ref().filter(|_| is_own).map(|problem| output::explained(problem, false));
     let writers = cutover.unmoved_writers.iter().map(|writer| format!("has not moved: {}\n", output::one_line(writer)));
+    let scans = cutover.scans.iter().map(|scan| format!("scanned: {}\n", output::one_line(&scan.summary)));
     let parts = [
         own.unwrap_or_default(),
         output::all_by_cause("held up", of_tables),
         output::all_by_cause("left out", skipped),
-        writers.collect(),
+        writers.chain(scans).collect(),
         tables(cutover),
         readiness(&cutover.readiness),
         if with_steps || output::is_verbose() { steps(cutover) } else { String::new() },

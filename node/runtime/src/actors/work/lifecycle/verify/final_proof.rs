@@ -40,7 +40,9 @@ impl Worker {
                 if let Some(verdicts) = self.verdicts_of_cutover(migration, planner).await? {
                     return Ok(verdicts);
                 }
-                (_, parts) = planner.index.check_parts();
+                let keys;
+                (keys, parts) = planner.index.check_parts();
+                self.recall_aggregates(&keys, &mut parts);
             }
         }
         Ok(self.check(&plan, table, parts, &Arc::default()).await?.checks)

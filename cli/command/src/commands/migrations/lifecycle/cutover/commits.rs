@@ -1,0 +1,33 @@
+//! Finds out whether the scanned commits are the code that will run: from their remotes, or else from the person.
+
+use anyhow::Result;
+use skein_consumers::delivery::remote_heads;
+use skein_protocol::consumers::{JudgedScan, SeenCommits};
+
+use crate::input::require_consent;
+use crate::output::{self, note};
+
+const ASKED_AT_ONCE: usize = 16;
+
+/// The heads of the repositories that git can reach from here.
+pub(super) fn seen(scans: &[JudgedScan]) -> SeenCommits {
+    let heads_of = |scan: &JudgedScan| Some((scan.repository.clone(), remote_heads(scan.commit.as_ref()?)?));
+    let mut seen = SeenCommits::default();
+    for some in scans.chunks(ASKED_AT_ONCE) {
+        std::thread::scope(|scope| {
+            let calls: Vec<_> = some.iter().map(|scan| scope.spawn(move || heads_of(scan))).collect();
+            seen.heads.extend(calls.into_iter().filter_map(|call| call.join().expect("no thread panics")));
+        });
+    }
+    seen
+}
+
+/// Names the commits that no remote vouches for, and confirms them. Unless `yes`, the person is asked first.
+pub(super) fn confirm(scans: &[JudgedScan], seen: &mut SeenCommits, yes: bool) -> Result<()> {
+    for scan in scans {
+        let Some(commit) = scan.to_confirm(seen) else { continue };
+        note!("Skein cannot check that this is the code that will run: {}", output::one_line(&scan.summary));
+        seen.confirmed.push(commit.to_owned());
+    }
+    require_consent("is this the code that will run?", yes || seen.confirmed.is_empty())
+}

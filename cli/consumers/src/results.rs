@@ -1,0 +1,57 @@
+//! Carries the results of verifications to the node, and from there into later scans of the same statements.
+
+use skein_ledger::consumers::{ProofLevel, StatementResult, StatementResults};
+use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
+
+use crate::names::MOVED_MARK;
+use crate::{Finding, Scan};
+
+/// The evidence of a result that comes from the node.
+const RECORDED: &str = "an earlier `skein consumers verify` has shown this";
+
+/// Identifies a statement's use of a table in any file and on any line. Layout and lines of comments do not count.
+pub(crate) fn statement_digest(table: &TableName, code: &str) -> Hash256 {
+    let code = code.replace(MOVED_MARK, "");
+    let code = pattern!(r"(?m)^\s*--.*|--[ \t]*skein:.*|/\*[ \t]*skein:.*?\*/").replace_all(&code, "");
+    Hash256::of(format!("{table} {}", code.split_whitespace().collect::<String>()).as_bytes())
+}
+
+impl Finding {
+    /// The result that the engine has just shown. A level without evidence comes from a `skein:verified` comment.
+    fn compared(&self) -> Option<StatementResult> {
+        self.evidence.as_ref().filter(|evidence| *evidence != RECORDED)?;
+        match self.consumer.level? {
+            ProofLevel::SameResult => Some(StatementResult::Same),
+            ProofLevel::Differs if self.causes.is_empty() => Some(StatementResult::Differs),
+            ProofLevel::Differs => Some(StatementResult::ChangedByRule),
+            ProofLevel::Parses | ProofLevel::Binds => None,
+        }
+    }
+}
+
+impl Scan {
+    /// Adds the results of its verification. Where equal statements have several, the worst counts.
+    pub fn add_results_to(&self, results: &mut StatementResults) {
+        for (statement, result) in self.uses.iter().filter_map(|one| one.consumer.statement.zip(one.compared())) {
+            let known = results.entry(statement).or_insert(result);
+            *known = result.max(*known);
+        }
+    }
+
+    /// Gives each statement the result that has just been shown, or else its recorded difference.
+    #[must_use]
+    pub fn with_differences(mut self, differences: &StatementResults) -> Self {
+        for one in &mut self.uses {
+            one.consumer.result = one.compared();
+            if one.consumer.result.is_none() {
+                one.consumer.take_result(differences);
+                if one.consumer.result.is_some() {
+                    one.evidence = Some(RECORDED.to_owned());
+                    one.offer_rule_review();
+                }
+            }
+        }
+        self
+    }
+}

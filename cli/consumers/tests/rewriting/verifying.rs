@@ -1,0 +1,125 @@
+//! What a verification sends to the engine, and what it concludes. `tests/suite/metastore/verifying_jobs.rs` has real Spark.
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use anyhow::{Result, bail};
+use skein_consumers::verify::{Coverage, EngineSession, Rows, RuleEffect, Verifier};
+use skein_consumers::{Options, Scan};
+use skein_ledger::consumers::ProofLevel;
+
+use crate::checks::masked;
+use crate::{ON_SPARK, files, options};
+
+const INSERT: &str = "INSERT INTO music.towns SELECT 1, 2";
+
+#[derive(Clone, Copy, PartialEq)]
+enum Fault {
+    None,
+    /// The session ends at the first write of the job.
+    Timeout,
+    /// A new table gets the folder of the source.
+    SharedFolder,
+    RefusedDrop,
+}
+
+/// An engine on which the new tables have other values than the old ones, and `LIMIT 1` changes a result again.
+struct Scripted {
+    log: Rc<RefCell<Vec<String>>>,
+    fault: Fault,
+    has_ended: bool,
+}
+
+impl EngineSession for Scripted {
+    fn run(&mut self, sql: &str, _: bool) -> Result<Result<Rows, String>> {
+        self.has_ended |= self.fault == Fault::Timeout && sql.contains("SELECT 1, 2");
+        if self.has_ended {
+            bail!("the session has ended");
+        }
+        self.log.borrow_mut().push(sql.to_owned());
+        let row = |values: &[&str]| Ok(vec![values.iter().map(|value| Some((*value).to_owned())).collect()]);
+        Ok(match sql {
+            _ if sql.starts_with("DESCRIBE TABLE") && self.fault == Fault::SharedFolder => row(&["Location", "/towns"]),
+            _ if sql.starts_with("DESCRIBE TABLE") => row(&["Location", sql]),
+            _ if sql.starts_with("DESCRIBE") => row(&["id", "string"]),
+            _ if sql.contains("skein_old") && sql.starts_with("DROP") && self.fault == Fault::RefusedDrop => {
+                Err("no right to drop".to_owned())
+            }
+            _ if sql.contains("LIMIT 1)") => row(&["1", "1", "1"]),
+            _ if sql.contains("music_v2.") => row(&["2", "7", "2"]),
+            _ => row(&["2", "2", "2"]),
+        })
+    }
+}
+
+/// The old scan after the verification of Skein's edits and then `edit`, and the statements that ran.
+fn verified(options: &Options, code: &[(&str, &str)], fault: Fault, edit: &str) -> (Result<Scan>, Vec<String>) {
+    let log = Rc::new(RefCell::new(Vec::new()));
+    let connect = || Ok(Box::new(Scripted { log: log.clone(), fault, has_ended: false }) as Box<dyn EngineSession>);
+    let verifier =
+        Verifier { options, connect: &connect, scratch: Some("tmp"), conceals_values: false, progress: &|_| {} };
+    let before = files(&[code, &[ON_SPARK]].concat());
+    let mut old = Scan::of(&before, options);
+    let mut after = old.rewritten(&before);
+    after.read[0] = skein_consumers::File::new(code[0].0, [&after.read[0].bytes, edit.as_bytes()].concat());
+    let outcome = verifier.verify(&mut old, &mut Scan::of(&after, options));
+    (outcome.map(|()| old), log.take())
+}
+
+fn drops(log: &[String]) -> Vec<&String> {
+    log.iter().filter(|sql| sql.starts_with("DROP")).collect()
+}
+
+#[test]
+fn a_rule_is_the_cause_only_if_the_code_reads_its_column_and_the_edit_adds_no_difference() {
+    let hashed = masked(Some("sha2(`id`, 256)"));
+    let mut filtered = options();
+    filtered.mapping.tables[1].kept_rows = Some("SELECT * FROM skein_source WHERE `id` > 0".to_owned());
+    let mask = || Some(RuleEffect::Changes("id".to_owned()));
+    for (options, query, edit, cause) in [
+        (&hashed, "SELECT id FROM music.towns", "", mask()),
+        (&hashed, "SELECT * FROM music.towns", "", mask()),
+        (&masked(None), "SELECT id FROM music.towns", "", mask()),
+        (&filtered, "SELECT count(*) FROM music.towns", "", Some(RuleEffect::LeavesOutRows)),
+        (&hashed, "SELECT count(*) FROM music.towns", "", None),
+        (&hashed, "SELECT id FROM music.towns", " LIMIT 1", None),
+    ] {
+        let (scan, log) = verified(options, &[("a.sql", query)], Fault::None, edit);
+        let found = &scan.unwrap().uses[0];
+        assert_eq!(found.consumer.level, Some(ProofLevel::Differs), "{query}");
+        assert_eq!(found.causes.first().map(|rule| rule.effect.clone()), cause, "{query}{edit}");
+        assert_eq!(log[0], format!("DESCRIBE QUERY {query}"), "the old code runs as it is");
+    }
+}
+
+#[test]
+fn edits_that_cannot_run_are_counted() {
+    let code = [
+        ("a.sql", INSERT),
+        ("b.sql", "SELECT id FROM music.towns WHERE dt = '${day}'; MSCK REPAIR TABLE music.plays"),
+        ("c.py", "df.write.insertInto('music.towns')"),
+    ];
+    let scan = verified(&options(), &code, Fault::None, "").0.unwrap();
+    assert_eq!(scan.coverage, Some(Coverage { edits: 3, not_run: 2 }));
+    assert!(scan.description("p").contains("could not run 2 of the 3 edits"));
+}
+
+#[test]
+fn both_scratch_tables_are_purged_whatever_fails() {
+    for (fault, error) in [(Fault::None, ""), (Fault::Timeout, "has ended"), (Fault::RefusedDrop, "may be left")] {
+        let (scan, log) = verified(&options(), &[("a.sql", INSERT)], fault, "");
+        assert_eq!(scan.is_ok(), error.is_empty());
+        assert!(scan.err().is_none_or(|found| found.to_string().contains(error)), "{error}");
+        let [old, new] = drops(&log)[..] else { panic!("{log:?}") };
+        assert!(old.starts_with("DROP TABLE IF EXISTS tmp.skein_old_"), "{old}");
+        assert!(new.starts_with("DROP TABLE IF EXISTS lake.tmp.skein_new_"), "{new}");
+        assert!([old, new].iter().all(|sql| sql.ends_with(" PURGE")));
+    }
+}
+
+#[test]
+fn a_scratch_table_in_another_tables_folder_is_neither_written_nor_dropped() {
+    let (scan, log) = verified(&options(), &[("a.sql", INSERT)], Fault::SharedFolder, "");
+    assert!(scan.unwrap_err().to_string().contains("no folder of its own"));
+    assert!(log.last().unwrap().starts_with("DESCRIBE TABLE"), "{log:?}");
+}

@@ -1,0 +1,233 @@
+//! Writers stop only for a cut-over that can finish.
+
+use std::time::Duration;
+
+use axum::http::{Method, StatusCode};
+use serde_json::{Value, json};
+use skein_ledger::Phase;
+use skein_ledger::access::tables::{ConnectionRules, CutoverRights};
+use skein_ledger::cutover::CutoverStep;
+use skein_testing::scripted::Change;
+use tokio::time::{Instant, sleep};
+
+use super::stale_hosts::followed_table;
+use crate::support::company::Company;
+use crate::support::site::{DAWN, Ground, Site, policy, simulate, table};
+
+const MINUTE: Duration = Duration::from_secs(60);
+const REQUEST: &str = "/v1/cutovers";
+const DECISION: &str = "/v1/cutovers/1/decision";
+const CONFIRM: &str = r#"{"decision": "confirm"}"#;
+/// Changes that only a person can settle, and how a refusal names them.
+const CHANGES: [(Change, &str); 2] =
+    [(Change::Vanish, "its source is missing"), (Change::DropPartition, "a round of the table waits for an approval")];
+
+/// Two tables whose next poll is hours away.
+async fn rarely_polled() -> Site {
+    stopped_by("confirm").await
+}
+
+async fn stopped_by(stop: &str) -> Site {
+    let mut ground = Ground::new(3);
+    let cutover = Some(CutoverRights { command: vec!["/writers".to_owned()], ..CutoverRights::default() });
+    ground.config.connection_rules.insert("legacy".into(), ConnectionRules { cutover, ..ConnectionRules::default() });
+    for name in ["a", "b"] {
+        ground.world.add_partitioned(&table(name), &[vec![1], vec![2]], 2);
+        ground.world.expect(&table(name), &table(name), Default::default());
+    }
+    let site = ground.start(DAWN).await.unwrap();
+    site.apply(&policy(&format!("  follow: {{ every: 24h, maxLag: 48h }}\n  cutover: {{ quiet: 10s, stop: {stop} }}")))
+        .await;
+    site.until_committed().await;
+    sleep(MINUTE).await;
+    site
+}
+
+fn all_tables(site: &Site) -> Value {
+    json!({ "migrations": site.node.read(|state| Vec::from_iter(state.migrations().keys().copied())) })
+}
+
+async fn reach(site: &Site, step: CutoverStep) {
+    site.until(step.name(), |state| state.cutovers().get(&1).is_some_and(|one| one.step == step)).await;
+}
+
+async fn verify(site: &Site) {
+    site.post(REQUEST, all_tables(site).to_string()).await;
+    reach(site, CutoverStep::Stop).await;
+}
+
+async fn refusal(site: &Site, path: &str, body: String) -> String {
+    let (status, text) = site.call(Method::POST, path, body).await;
+    assert_eq!(status, StatusCode::CONFLICT, "{text}");
+    text
+}
+
+#[track_caller]
+fn assert_names(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "{part} in {text}");
+    }
+}
+
+#[test]
+fn a_change_since_the_last_poll_refuses_the_request_or_is_skipped() {
+    for (change, _) in CHANGES {
+        simulate(async {
+            let site = rarely_polled().await;
+            site.world.change(&table("b"), &change);
+            assert_names(&refusal(&site, REQUEST, all_tables(&site).to_string()).await, &["db.b"]);
+            assert_eq!(site.get(REQUEST).await, json!([]));
+        });
+        simulate(async {
+            let site = rarely_polled().await;
+            site.world.change(&table("b"), &change);
+            let mut request = all_tables(&site);
+            request["skipBlocked"] = json!(true);
+            let begun = site.post(REQUEST, request.to_string()).await;
+            assert_eq!(begun["tables"].as_array().unwrap().len(), 1);
+            assert_eq!(begun["skipped"][0]["dataset"], "db.b");
+        });
+    }
+}
+
+#[test]
+fn a_change_since_the_verification_refuses_the_confirmation() {
+    for (change, cause) in CHANGES {
+        simulate(async {
+            let site = rarely_polled().await;
+            verify(&site).await;
+            site.world.change(&table("b"), &change);
+            assert_names(&refusal(&site, DECISION, CONFIRM.into()).await, &["db.b", cause, "let the writers go on"]);
+            assert_eq!(site.node.read(|state| state.cutovers()[&1].stopped_at), None);
+            assert_names(&site.get("/v1/inbox").await.to_string(), &["db.b"]);
+        });
+    }
+}
+
+#[test]
+fn the_command_stops_no_writer_after_a_change_during_the_verification() {
+    simulate(async {
+        let site = stopped_by("command").await;
+        site.post(REQUEST, all_tables(&site).to_string()).await;
+        site.world.change(&table("b"), &Change::DropPartition);
+        reach(&site, CutoverStep::Aborted).await;
+        let cutover = site.get("/v1/cutovers/1").await;
+        assert_names(&cutover["problem"].to_string(), &["db.b", "waits for an approval"]);
+        assert_eq!(cutover["waitedMillis"], Value::Null);
+    });
+}
+
+#[test]
+fn a_source_that_is_back_can_be_confirmed() {
+    simulate(async {
+        let site = rarely_polled().await;
+        verify(&site).await;
+        site.world.change(&table("b"), &Change::Vanish);
+        refusal(&site, DECISION, CONFIRM.into()).await;
+        site.world.change(&table("b"), &Change::ComeBack);
+        site.post(DECISION, CONFIRM).await;
+        reach(&site, CutoverStep::Done).await;
+    });
+}
+
+#[test]
+fn a_change_after_the_stop_aborts_at_once_and_names_the_table() {
+    for (change, cause) in CHANGES {
+        simulate(async {
+            let site = rarely_polled().await;
+            verify(&site).await;
+            site.post(DECISION, CONFIRM).await;
+            site.world.change(&table("b"), &change);
+            reach(&site, CutoverStep::Aborted).await;
+            let cutover = site.get("/v1/cutovers/1").await;
+            assert_names(cutover["problem"]["why"].as_str().unwrap(), &["db.b", cause]);
+            assert!(cutover["waitedMillis"].as_u64().unwrap() < 5_000, "{cutover}");
+            assert_names(&site.get("/v1/inbox").await.to_string(), &["db.b"]);
+        });
+    }
+}
+
+#[test]
+fn only_the_table_that_is_behind_is_synced_again() {
+    simulate(async {
+        let site = rarely_polled().await;
+        verify(&site).await;
+        site.world.change(&table("b"), &Change::BeginOverwrite(vec![3], vec![4]));
+        site.post(DECISION, CONFIRM).await;
+        sleep(MINUTE).await;
+        let run = site.look("a", |table| table.run);
+        sleep(MINUTE).await;
+        assert_eq!(site.get("/v1/cutovers/1").await["step"], "last_round");
+        assert_eq!(site.look("a", |table| table.run), run);
+        site.world.change(&table("b"), &Change::FinishJobs);
+        reach(&site, CutoverStep::Done).await;
+        site.assert_whole("b");
+    });
+}
+
+#[test]
+fn a_dead_node_refuses_the_request_and_the_confirmation_until_it_is_drained() {
+    for is_verified in [false, true] {
+        simulate(async {
+            let (mut company, hosts) = followed_table().await;
+            if is_verified {
+                verify(&company.sites[0]).await;
+            }
+            let absent = company.sites[hosts[2]].node.id();
+            company.crash(hosts[2]);
+            sleep(2 * MINUTE).await;
+            let site = &company.sites[0];
+            let (path, body) =
+                if is_verified { (DECISION, CONFIRM.to_owned()) } else { (REQUEST, all_tables(site).to_string()) };
+            let down = format!("node host{} is down", hosts[2]);
+            assert_names(&refusal(site, path, body.clone()).await, &[&down, "skein node drain"]);
+            if is_verified {
+                let cutover = site.get("/v1/cutovers/1").await;
+                assert_eq!(cutover["waitsFor"], Value::Null);
+                assert_eq!(cutover["allowed"], json!(["abort"]));
+                assert_names(&cutover["next"].to_string(), &[&down, "skein node drain"]);
+                assert_names(&site.get("/v1/inbox").await.to_string(), &["db.a", &down]);
+            }
+            site.post(&format!("/v1/nodes/{absent}/drain"), "{}").await;
+            site.post(path, body).await;
+            reach(site, if is_verified { CutoverStep::Done } else { CutoverStep::Stop }).await;
+        });
+    }
+}
+
+#[test]
+fn a_cutover_goes_on_as_soon_as_a_node_is_back() {
+    simulate(async {
+        let (mut company, hosts) = followed_table().await;
+        verify(&company.sites[0]).await;
+        company.sites[0].post(DECISION, CONFIRM).await;
+        let ground = company.ground(hosts[2]);
+        company.crash(hosts[2]);
+        let site = &company.sites[0];
+        sleep(3 * MINUTE).await;
+        // The next try is now most of a minute away.
+        let tried = site.look("a", |table| table.work.not_before);
+        site.until("it has tried again", |state| state.migrations().values().all(|one| one.work.not_before > tried))
+            .await;
+        assert_eq!(site.phase("a"), Phase::Committed);
+        assert_names(&site.get("/v1/cutovers/1").await["problem"].to_string(), &["db.a", "is down"]);
+
+        ground.host.storage.restart();
+        let _back = ground.start(site.clock.wall_millis()).await.unwrap();
+        let returned = Instant::now();
+        reach(site, CutoverStep::Done).await;
+        assert!(returned.elapsed() < Duration::from_secs(15), "{:?}", returned.elapsed());
+    });
+}
+
+#[test]
+fn a_fleet_whose_nodes_are_all_drained_is_not_healthy() {
+    simulate(async {
+        let company = Company::of(3).await;
+        let site = &company.sites[0];
+        for node in &company.sites {
+            site.post(&format!("/v1/nodes/{}/drain", node.node.id()), "{}").await;
+        }
+        assert_names(&site.get("/v1/fleet").await["causes"].to_string(), &["every node is drained"]);
+    });
+}

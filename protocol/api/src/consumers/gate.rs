@@ -1,0 +1,210 @@
+//! Decides whether the code that uses some tables lets their cut-over go on, at its request and at its confirmation.
+//!
+//! A scan speaks only for its commit. The node reaches no repository, so the caller says which commits it has seen.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use skein_ledger::consumers::{
+    MOVE_WRITERS, NAMED_PLACES, PullState, ScannedCommit, ScannedRepository, UseStanding, VIEWS_REPOSITORY,
+    writers_in_words,
+};
+use skein_ledger::{Migration, State};
+use skein_model::ids::{MigrationId, PolicyName};
+use skein_model::note::NameList;
+use skein_model::problem::{Code, Problem};
+
+const IGNORE: &str = "Or go on with --ignore-writers (`ignoreWriters` in the API)";
+
+/// The caller's knowledge of the code that will run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct SeenCommits {
+    /// For each repository that was reached, the heads of its default branch and of the scanned branch.
+    pub heads: BTreeMap<String, Vec<BranchHead>>,
+    /// The ids of the scanned commits that a person confirms as the code that will run.
+    pub confirmed: Vec<String>,
+}
+
+/// The newest commit of a branch.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct BranchHead {
+    /// The branch.
+    pub branch: String,
+    /// The commit's id.
+    pub commit: String,
+    /// The id of its tree, if that was read.
+    pub tree: Option<String>,
+}
+
+/// A scan on which a cut-over relies.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct JudgedScan {
+    /// The repository's name.
+    pub repository: String,
+    /// The commit that was scanned; null without git.
+    pub commit: Option<ScannedCommit>,
+    /// The repository, its commit and its open pull request, in words.
+    pub summary: String,
+}
+
+/// How a scanned commit stands to the heads of its repository.
+enum Currency<'a> {
+    Current,
+    Unknown,
+    Stale(&'a BranchHead),
+}
+
+/// Say that `main` is at A, and its branch `edits` was scanned at B. The scan is current while the heads are A and B, and also
+/// once `main` is at a merge with B's tree. Any other commit on either branch has code that the scan has not read.
+fn currency<'a>(scanned: &ScannedCommit, heads: &'a [BranchHead]) -> Currency<'a> {
+    let is_same = |head: &BranchHead| head.commit == scanned.id || head.tree.as_ref() == Some(&scanned.tree);
+    match heads.iter().find(|head| !is_same(head) && !scanned.contains.contains(&head.commit)) {
+        Some(head) => Currency::Stale(head),
+        None if !scanned.has_changes && heads.iter().any(is_same) => Currency::Current,
+        None => Currency::Unknown,
+    }
+}
+
+fn short(commit: &str) -> &str {
+    commit.get(..12).unwrap_or(commit)
+}
+
+impl JudgedScan {
+    /// The scans of a policy's repositories that were recorded until this time.
+    #[must_use]
+    pub fn all(state: &State, policy: &PolicyName, until: u64) -> Vec<Self> {
+        let scans = state.repositories(policy).filter(|one| one.repository != VIEWS_REPOSITORY);
+        scans.filter(|one| one.at_millis <= until).map(Self::of).collect()
+    }
+
+    fn of(ScannedRepository { repository, scan, .. }: &ScannedRepository) -> Self {
+        let mut summary = match &scan.commit {
+            Some(commit) => {
+                let branch = commit.branch.as_ref().map(|branch| format!(" of {branch}")).unwrap_or_default();
+                let changes = if commit.has_changes { ", with uncommitted changes" } else { "" };
+                format!("{repository} at commit {}{branch}{changes}", short(&commit.id))
+            }
+            None => format!("{repository} without a git commit"),
+        };
+        if let Some(pull) = scan.pull_request.as_ref().filter(|pull| pull.state == PullState::Open) {
+            summary += &format!(" (its pull request {} was open at the last check)", pull.url);
+        }
+        Self { repository: repository.clone(), commit: scan.commit.clone(), summary }
+    }
+
+    fn currency<'a>(&self, seen: &'a SeenCommits) -> Option<(&ScannedCommit, Currency<'a>)> {
+        let commit = self.commit.as_ref()?;
+        Some((commit, currency(commit, seen.heads.get(&self.repository).map_or(&[], Vec::as_slice))))
+    }
+
+    /// Its commit, if only a person can tell that this is the code that will run.
+    #[must_use]
+    pub fn to_confirm(&self, seen: &SeenCommits) -> Option<&str> {
+        let (commit, currency) = self.currency(seen)?;
+        matches!(currency, Currency::Unknown).then_some(&commit.id)
+    }
+}
+
+/// The obstacle of a table that has a use with another result.
+#[must_use]
+pub fn difference_of(state: &State, table: &Migration) -> Option<Problem> {
+    let mut places = Vec::new();
+    for ScannedRepository { repository, scan, .. } in state.repositories(&table.policy) {
+        let differing = scan.consumers.iter().filter(|one| one.standing() == UseStanding::Differs);
+        let own = differing.filter(|one| table.datasets().any(|dataset| *dataset == one.table));
+        places.extend(own.map(|one| format!("{repository}: {}:{}", one.file, one.line)));
+    }
+    if places.is_empty() {
+        return None;
+    }
+    let why = format!("code gives another result on the new table: {}", NameList::first(NAMED_PLACES, &places));
+    let next = "correct it, and run `skein consumers verify` and the scan again. If a rule of the policy is meant to change \
+                the result, add the review that the scan prints";
+    Some(Problem::new(Code::WrongPhase, "the cut-over", why, next).of(&table.dataset))
+}
+
+/// The verdict on the code of some tables of one policy.
+#[derive(Debug)]
+pub struct CodeGate {
+    /// The scans that were judged.
+    pub scans: Vec<JudgedScan>,
+    /// The code that would go on writing the sources.
+    pub unmoved_writers: Vec<String>,
+    difference: Option<Problem>,
+    stale: Vec<String>,
+    unconfirmed: Vec<String>,
+}
+
+impl CodeGate {
+    /// Judges the recorded scans against the commits that the caller has seen.
+    #[must_use]
+    pub fn of(state: &State, policy: &PolicyName, tables: &[MigrationId], seen: &SeenCommits) -> Self {
+        let scans = JudgedScan::all(state, policy, u64::MAX);
+        let mut stale = Vec::new();
+        let mut unconfirmed = Vec::new();
+        for scan in &scans {
+            let Some((commit, currency)) = scan.currency(seen) else { continue };
+            match currency {
+                Currency::Stale(head) => stale.push(format!(
+                    "{} was scanned at {}, which lacks commit {} of {}",
+                    scan.repository,
+                    short(&commit.id),
+                    short(&head.commit),
+                    head.branch
+                )),
+                Currency::Unknown if !seen.confirmed.contains(&commit.id) => unconfirmed.push(scan.summary.clone()),
+                Currency::Unknown | Currency::Current => {}
+            }
+        }
+        let difference = tables.iter().find_map(|id| difference_of(state, state.migration(*id)?));
+        Self { scans, unmoved_writers: state.unmoved_writers(policy, tables), difference, stale, unconfirmed }
+    }
+
+    /// Why the cut-over cannot go on, whatever a person confirms. A stale scan only hides writers, so it is ignored with them.
+    #[must_use]
+    pub fn obstacle(&self, ignores_writers: bool) -> Option<Problem> {
+        self.difference.clone().or(if ignores_writers { None } else { self.writers_problem() })
+    }
+
+    /// The obstacle, or else the lack of a person's confirmation.
+    #[must_use]
+    pub fn refusal(&self, ignores_writers: bool) -> Option<Problem> {
+        let obstacle = self.obstacle(ignores_writers);
+        if obstacle.is_some() || ignores_writers || self.unconfirmed.is_empty() {
+            return obstacle;
+        }
+        let scans = NameList::first(NAMED_PLACES, &self.unconfirmed);
+        let why = format!("nobody has confirmed that the scanned code is the code that will run: {scans}");
+        let next = "ask again, and confirm these commits (`commits.confirmed` in the API)";
+        Some(Problem::new(Code::WrongPhase, "the cut-over", why, next))
+    }
+
+    /// A caller's reason for the history, with the commits that were judged and with what was ignored.
+    #[must_use]
+    pub fn noted(&self, reason: &str) -> String {
+        let in_git = self.scans.iter().filter(|scan| scan.commit.is_some());
+        let commits: Vec<String> = in_git.map(|scan| scan.summary.clone()).collect();
+        let scanned = (!commits.is_empty()).then(|| format!("scanned: {}", NameList::first(NAMED_PLACES, &commits)));
+        let notes = self.writers_problem().map(|problem| problem.why).into_iter().chain(scanned);
+        notes.fold(reason.to_owned(), |text, note| format!("{text} ({note})")).trim_start().to_owned()
+    }
+
+    fn writers_problem(&self) -> Option<Problem> {
+        let (why, next) = if !self.unmoved_writers.is_empty() {
+            (writers_in_words(&self.unmoved_writers), MOVE_WRITERS)
+        } else if !self.stale.is_empty() {
+            let why = format!("a scan is stale: {}", NameList::first(NAMED_PLACES, &self.stale));
+            (why, "bring that commit into the checkout, and scan again under the same name")
+        } else {
+            return None;
+        };
+        Some(Problem::new(Code::WrongPhase, "the cut-over", why, format!("{next}. {IGNORE}")))
+    }
+}

@@ -1,0 +1,135 @@
+#![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+
+use skein_ledger::Entry;
+use skein_ledger::consumers::{Consumer, ConsumerState, ConsumersReport, PullRequest, RepositoryScan, StatementResult};
+use skein_ledger::scenario::Scenario;
+use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
+
+use super::*;
+
+struct Jobs {
+    scenario: Scenario,
+    tables: Vec<MigrationId>,
+}
+
+impl Jobs {
+    fn new() -> Self {
+        let mut scenario = crate::lake::tests::published().0;
+        let tables = scenario.policy("q", &["a"], |_| {});
+        Self { scenario, tables }
+    }
+
+    fn report(&mut self, report: ConsumersReport) {
+        self.scenario.fact(Entry::ConsumersReported { policy: "q".into(), report });
+    }
+
+    fn scan(&mut self, scan: RepositoryScan) {
+        self.report(ConsumersReport { repository: "jobs".to_owned(), scan: Some(scan), ..ConsumersReport::default() });
+    }
+
+    fn scan_use(&mut self, consumer: Consumer) {
+        self.scan(RepositoryScan { consumers: vec![consumer], ..RepositoryScan::default() });
+    }
+
+    fn verify(&mut self, statement: &str, result: StatementResult) {
+        let results = [(Hash256::of(statement.as_bytes()), result)].into();
+        self.report(ConsumersReport { results, ..ConsumersReport::default() });
+    }
+
+    fn gate(&self, seen: &SeenCommits) -> CodeGate {
+        CodeGate::of(&self.scenario.state, &"q".into(), &self.tables, seen)
+    }
+
+    fn is_blocked(&self) -> bool {
+        self.gate(&SeenCommits::default()).refusal(true).is_some()
+    }
+}
+
+fn moved(statement: &str) -> Consumer {
+    let plain = Consumer::new(TableName::new("d", "a"), "a.sql".to_owned(), ConsumerState::Moved);
+    Consumer { statement: Some(Hash256::of(statement.as_bytes())), ..plain }
+}
+
+fn branch() -> ScannedCommit {
+    ScannedCommit { id: "B".into(), tree: "tree".into(), contains: vec!["A".into()], ..ScannedCommit::default() }
+}
+
+#[test]
+fn a_difference_outlasts_scans_until_its_statement_changes_or_gives_the_same_result() {
+    for writes in [false, true] {
+        let mut jobs = Jobs::new();
+        jobs.scan_use(Consumer { writes, ..moved("x") });
+        assert!(!jobs.is_blocked());
+        jobs.verify("x", StatementResult::Differs);
+        assert!(jobs.is_blocked());
+        jobs.scan_use(Consumer { writes, ..moved("y") });
+        assert!(!jobs.is_blocked());
+        jobs.report(ConsumersReport { repository: "jobs".to_owned(), ..ConsumersReport::default() });
+        jobs.scan_use(Consumer { writes, line: 7, ..moved("x") });
+        assert!(jobs.is_blocked());
+        jobs.verify("x", StatementResult::Same);
+        assert!(!jobs.is_blocked());
+        jobs.scan_use(Consumer { writes, ..moved("x") });
+        assert!(!jobs.is_blocked());
+    }
+}
+
+#[test]
+fn a_review_ends_only_a_difference_that_a_rule_causes() {
+    for (result, accepts_rule, is_blocked) in [
+        (StatementResult::ChangedByRule, true, false),
+        (StatementResult::ChangedByRule, false, true),
+        (StatementResult::Differs, true, true),
+    ] {
+        let mut jobs = Jobs::new();
+        jobs.verify("x", result);
+        jobs.scan_use(Consumer { accepts_rule, ..moved("x") });
+        assert_eq!(jobs.is_blocked(), is_blocked, "{result:?} {accepts_rule}");
+    }
+}
+
+#[test]
+fn a_scan_counts_while_no_branch_has_other_code_and_else_needs_a_confirmation() {
+    let (stale, unconfirmed) = (Some("is stale"), Some("nobody has confirmed"));
+    for (heads, has_changes, confirmed, refusal) in [
+        (&[("A", None), ("B", None)][..], false, "", None),
+        (&[("merge", Some("tree"))], false, "", None),
+        (&[("newer", Some("other")), ("B", None)], false, "B", stale),
+        (&[("A", None), ("newer", None)], false, "B", stale),
+        (&[("A", None)], false, "", unconfirmed),
+        (&[("B", None)], true, "", unconfirmed),
+        (&[], false, "A", unconfirmed),
+        (&[], false, "B", None),
+    ] {
+        let mut jobs = Jobs::new();
+        jobs.scan(RepositoryScan {
+            commit: Some(ScannedCommit { has_changes, ..branch() }),
+            ..RepositoryScan::default()
+        });
+        let head = |(commit, tree): &(&str, Option<&str>)| BranchHead {
+            branch: "main".to_owned(),
+            commit: (*commit).to_owned(),
+            tree: tree.map(str::to_owned),
+        };
+        let seen = SeenCommits {
+            heads: [("jobs".to_owned(), heads.iter().map(head).collect())].into(),
+            confirmed: vec![confirmed.to_owned()],
+        };
+        let why = jobs.gate(&seen).refusal(false).map(|problem| problem.why);
+        assert_eq!(why.is_some(), refusal.is_some(), "{heads:?}: {why:?}");
+        assert!(why.unwrap_or_default().contains(refusal.unwrap_or_default()), "{heads:?}");
+    }
+}
+
+#[test]
+fn an_open_pull_request_is_still_named_after_a_scan_of_its_branch() {
+    let mut jobs = Jobs::new();
+    let pull = PullRequest { url: "https://forge.example/1".to_owned(), state: PullState::Open };
+    jobs.scan(RepositoryScan { pull_request: Some(pull), ..RepositoryScan::default() });
+    jobs.scan(RepositoryScan { commit: Some(branch()), ..RepositoryScan::default() });
+    assert_eq!(
+        jobs.gate(&SeenCommits::default()).noted("why"),
+        "why (scanned: jobs at commit B (its pull request https://forge.example/1 was open at the last check))"
+    );
+}

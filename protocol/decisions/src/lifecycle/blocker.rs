@@ -1,0 +1,133 @@
+//! Decides what keeps a cut-over from finishing. Its request, its confirmation, its driver and all that show it ask here.
+
+use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
+use skein_ledger::tasks::Comparison;
+use skein_ledger::{Migration, Phase, State};
+use skein_model::problem::{Code, Problem, ProblemKind};
+
+/// How a blocker ends, the gravest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum BlockerKind {
+    /// Only a person can help. The cut-over is aborted, because writers never wait for one.
+    NeedsPerson,
+    /// The source is gone. A job may create it again, but not once the writers are stopped.
+    MissingSource,
+    /// A node, a service or a decision on the policy is awaited. No writer is stopped meanwhile.
+    Wait,
+    /// The cut-over may fail. Only a request that skips blocked tables heeds this.
+    Doubt,
+}
+
+/// What keeps one table from being cut over.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Blocker {
+    /// How it ends.
+    pub kind: BlockerKind,
+    /// The cause and its remedy. It has the table's name as its dataset.
+    pub problem: Problem,
+}
+
+impl Blocker {
+    /// The blocker of a table in `cutover`, or else of a new request for it.
+    #[must_use]
+    pub fn of_table(state: &State, table: &Migration, cutover: Option<&Cutover>) -> Option<Self> {
+        let blocker = |kind, problem: Problem| Self { kind, problem: problem.of(&table.dataset) };
+        let outage = || {
+            let problem = state.outage_of(table)?.problem();
+            Some(blocker(BlockerKind::Wait, refusal(problem.brief(), &problem.next)))
+        };
+        let stopped = match cutover {
+            Some(cutover) if cutover.step == CutoverStep::HandOver => return outage(),
+            Some(cutover) if cutover.step > CutoverStep::HandOver => return None,
+            Some(cutover) => needs_person(table, cutover),
+            None => state.allows_cutover(table).err(),
+        };
+        if let Some(problem) = stopped {
+            return Some(blocker(BlockerKind::NeedsPerson, problem));
+        }
+        if let Some(problem) = missing_source(table) {
+            let why = format!("its source is missing: {}", problem.brief());
+            let next = "restore the source and run `skein sync`, or cut over without the table";
+            return Some(blocker(BlockerKind::MissingSource, refusal(why, next)));
+        }
+        if let Some(problem) = state.absence_from_proof(table) {
+            let why = format!("{}, so the final proof cannot finish", problem.why);
+            return Some(blocker(BlockerKind::Wait, refusal(why, &problem.next)));
+        }
+        outage().or_else(|| match cutover {
+            Some(cutover) => Some(blocker(BlockerKind::Wait, state.version_awaited_by(cutover, table.id)?)),
+            None => Some(blocker(BlockerKind::Doubt, doubt(table)?)),
+        })
+    }
+
+    /// The gravest blocker among the tables of a cut-over.
+    #[must_use]
+    pub fn of_cutover(state: &State, cutover: &Cutover) -> Option<Self> {
+        let blockers = cutover.migrations(state).filter_map(|table| Self::of_table(state, table, Some(cutover)));
+        blockers.min_by_key(|blocker| blocker.kind)
+    }
+
+    /// The decision that people are asked for. Nobody is asked to stop writers for a cut-over that has a blocker.
+    #[must_use]
+    pub fn awaited_decision(cutover: &Cutover, blocker: Option<&Self>) -> Option<CutoverDecision> {
+        cutover.waits_for().filter(|decision| *decision != CutoverDecision::Confirm || blocker.is_none())
+    }
+
+    /// The table and the cause, in one clause.
+    #[must_use]
+    pub fn cause(&self) -> String {
+        format!("{}: {}", self.problem.dataset.as_deref().unwrap_or_default(), self.problem.why)
+    }
+}
+
+/// Whether this problem of a listing says that the table is gone.
+#[must_use]
+pub fn is_missing_table(problem: &Problem) -> bool {
+    problem.code == Code::NotFound || problem.kind() == Some(ProblemKind::NoSuchTable)
+}
+
+/// The problem of a source that the last poll or sync did not find.
+#[must_use]
+pub fn missing_source(table: &Migration) -> Option<&Problem> {
+    table.following.as_ref()?.lag.problem.as_deref().filter(|problem| is_missing_table(problem))
+}
+
+fn refusal(why: impl Into<String>, next: &str) -> Problem {
+    Problem::new(Code::WrongPhase, "the cut-over", why, next)
+}
+
+fn needs_person(table: &Migration, cutover: &Cutover) -> Option<Problem> {
+    let Some(following) = table.following.as_deref().filter(|_| cutover.is_last_of(table) && table.is_published())
+    else {
+        return Some(refusal("it was rolled back", "cut over without the table"));
+    };
+    match table.phase {
+        Phase::Approval => {
+            let next = "`skein show TABLE` shows what the round would do. Approve or reject it";
+            Some(refusal("a round of the table waits for an approval", next))
+        }
+        Phase::Committed if table.held() > 0 => {
+            Some(refusal("it has partitions that are rolled back", "`skein resume` copies them again"))
+        }
+        Phase::Committed => {
+            let is_verified =
+                matches!(cutover.step, CutoverStep::Verify | CutoverStep::Proof) && table.task().is_none();
+            let unproved = table.verified().filter(|last| last.result > Comparison::Behind).map(|last| &last.summary);
+            let why = following.task_problem.as_ref().map(|problem| &problem.why).or(unproved)?;
+            is_verified
+                .then(|| refusal(format!("it is not proved: {why}"), "remove the cause, then run `skein verify`"))
+        }
+        phase => Some(match table.problem.as_deref() {
+            Some(problem) => Problem { why: format!("it is {phase}: {}", problem.why), ..problem.clone() },
+            None => refusal(format!("it is {phase}"), "`skein show TABLE` shows what it waits for"),
+        }),
+    }
+}
+
+fn doubt(table: &Migration) -> Option<Problem> {
+    let lag = &table.following.as_ref()?.lag;
+    let unproved = table.verified().filter(|last| last.result > Comparison::Behind && last.at_millis >= lag.as_of);
+    let next = "remove the cause, then run `skein verify`";
+    let unproved = unproved.map(|last| Problem::new(Code::CutoverFailed, "its last verification", &last.summary, next));
+    lag.problem.as_deref().cloned().or(unproved)
+}
