@@ -55,7 +55,7 @@ pub struct Finding {
     pub doubts: Vec<OpenDoubt>,
     /// The comment that `verify` has earned for it.
     pub mark: Option<String>,
-    /// The doubt that arises if a rule makes its result differ, since it passes changed values on.
+    /// The doubt that arises if a rule makes its result differ.
     #[serde(skip)]
     pub(crate) doubt_if_differs: Option<OpenDoubt>,
     /// The positions of its file and of its statement.
@@ -323,11 +323,10 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
         names_new_table: found.is_moved,
         mark_to_earn: unit.review.to_earn.clone().filter(|_| awaits_run),
     };
-    let code = unit.sql.as_ref().map(|_| &source.text[unit.range.clone()]);
     let of_table = |table: &TableMapping| {
         let mut finding = finding.clone();
         finding.consumer.table = table.old.clone();
-        finding.consumer.statement = code.map(|code| results::statement_digest(&table.old, code));
+        finding.consumer.statement = results::statement_digest(&table.old, unit);
         finding
     };
     found.meant(tables).map(of_table).collect()

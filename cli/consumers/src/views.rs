@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use itertools::Itertools;
 use serde::Serialize;
-use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, ScannedRepository, StatementResult, view_file};
+use skein_ledger::consumers::{
+    Consumer, ConsumerState, ProofLevel, ScannedRepository, StatementResult, UseStanding, view_file,
+};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_protocol::consumers::{ColumnFate, Mapping, TableMapping, ViewMapping};
@@ -13,10 +15,12 @@ use skein_protocol::consumers::{ColumnFate, Mapping, TableMapping, ViewMapping};
 use crate::Options;
 use crate::edit::{Edit, applied_to_text};
 use crate::names::{MOVED_MARK, Tables, lost_columns, old_shape, quoted, quoted_table};
-use crate::sql::{self, Session};
+use crate::sql::{self, Session, rules::missing_rows};
 use crate::verify::{PolicyRule, Sessions, Verdict, Verifier, before_cutover, compare, control};
 
 const OF_TRINO: &str = "it is a view of Trino or Athena: create it again there, over the new tables";
+const LACKS_ROWS: &str =
+    "the policy leaves out rows that it may need: verify and accept it with `skein consumers views --all --create`";
 
 /// One view over the new tables.
 #[derive(Debug, Clone, Serialize)]
@@ -227,6 +231,9 @@ pub fn uses(options: &Options) -> Vec<Consumer> {
                     );
                     (ConsumerState::NeedsPerson, note)
                 }
+                _ if changes.is_empty() && missing_rows(table).is_some() && !view.definition.is_of_trino => {
+                    (ConsumerState::NeedsEdit, LACKS_ROWS.to_owned())
+                }
                 _ if changes.is_empty() => (ConsumerState::Fine, String::new()),
                 _ if view.definition.is_of_trino => (ConsumerState::NeedsPerson, OF_TRINO.to_owned()),
                 _ => (ConsumerState::NeedsEdit, changes.join("; ")),
@@ -274,10 +281,18 @@ pub fn still_valid(mapping: &Mapping, recorded: &ScannedRepository) -> Vec<Consu
 pub fn uses_to_record(options: &Options, earlier: &[Consumer], attempted: &[NewView]) -> Vec<Consumer> {
     let mut all = uses(options);
     let is_source_unread = options.mapping.other_views.is_none();
-    // A view that was created under a new name leaves the old one as it was.
-    let was_created = |one: &Consumer| one.state == ConsumerState::Moved && !options.mapping.keeps_names;
-    let kept = earlier.iter().filter(|one| is_source_unread || was_created(one)).cloned();
-    for known in kept.chain(attempted.iter().flat_map(NewView::consumers)) {
+    let is_kept = |one: &&Consumer| match one.standing() {
+        UseStanding::Differs => all_views(&options.mapping).any(|view| view_file(&view.old) == one.file),
+        // The definition does not show that a view was created under a new name, or was created again without an edit.
+        _ if one.state == ConsumerState::Moved => {
+            let needs_no_edit =
+                |now: &Consumer| now.file == one.file && now.table == one.table && now.note == LACKS_ROWS;
+            !options.mapping.keeps_names || all.iter().any(needs_no_edit)
+        }
+        _ => false,
+    };
+    let kept = earlier.iter().filter(|one| is_source_unread || is_kept(one)).cloned().collect_vec();
+    for known in kept.into_iter().chain(attempted.iter().flat_map(NewView::consumers)) {
         all.retain(|one| (&one.file, &one.table) != (&known.file, &known.table));
         all.push(known);
     }

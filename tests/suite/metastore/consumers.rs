@@ -214,7 +214,10 @@ fn code_that_only_gets_the_new_name_is_caught_and_the_rewritten_code_gives_the_s
         let script =
             format!("cat >a.sql <<'END'\n{hasty}\nEND\nskein consumers verify . --since HEAD {{policy}} {{engine}}");
         let caught = SHOP.in_repository(policy, ("a.sql", old), &script);
-        if right.code != 0
+        // The policy drops a duplicate that this query counts.
+        let is_changed_by_rule = old.contains("count(*) AS n FROM shop.parts");
+        if right.code != if is_changed_by_rule { 3 } else { 0 }
+            || right.stdout.contains("leavesOutRows") != is_changed_by_rule
             || !right.stdout.contains(warning)
             || !caught.stdout.contains("\"differs\"")
             || !caught.stdout.contains(harm)

@@ -18,6 +18,8 @@ pub(crate) enum DoubtKind {
     ChangedValues,
     /// May it miss the rows that the policy leaves out?
     MissingRows,
+    /// May its result change, as a verification has shown that a rule makes it?
+    ChangedResult,
     /// Does it stay stopped while its table's name is that of the Hive table?
     EarlyWrite,
     /// Is a model's edit right?
@@ -38,6 +40,7 @@ impl DoubtKind {
             Self::RowRule => "row-rule",
             Self::ChangedValues => "changed-values",
             Self::MissingRows => "missing-rows",
+            Self::ChangedResult => "changed-result",
             Self::EarlyWrite => "early-write",
             Self::Model => "model",
             Self::Unchecked => "unchecked",
@@ -49,13 +52,8 @@ impl DoubtKind {
         match self {
             Self::Deletion | Self::Columns | Self::ColumnRule | Self::MissingRows | Self::Model => true,
             Self::Name | Self::ChangedValues => !writes,
-            Self::ClusterMode | Self::RowRule | Self::EarlyWrite | Self::Unchecked => false,
+            Self::ClusterMode | Self::RowRule | Self::ChangedResult | Self::EarlyWrite | Self::Unchecked => false,
         }
-    }
-
-    /// Whether its review accepts that a rule of the policy changes the statement's result.
-    pub(crate) fn is_rule_effect(self) -> bool {
-        matches!(self, Self::RowRule | Self::ChangedValues | Self::MissingRows)
     }
 }
 

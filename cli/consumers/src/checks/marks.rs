@@ -35,14 +35,14 @@ pub(crate) struct Review {
     pub(crate) mark: Option<Mark>,
     /// The mark that the same result on the engine earns.
     pub(crate) to_earn: Option<String>,
-    /// Whether a person has accepted each change that the policy's rules make to its result.
+    /// Whether a person has accepted that the policy's rules change its result.
     pub(crate) accepts_rule_effects: bool,
-    /// The doubt about changed values that it only passes on, with its mark. It arises once a rule makes the results differ.
+    /// The doubt that arises once a rule makes the results differ, with its mark. No other review answers it.
     pub(crate) if_differs: Option<(String, String)>,
 }
 
 /// Layout and Skein's own comments do not count.
-fn digest(code: &str) -> Hash256 {
+pub(crate) fn digest(code: &str) -> Hash256 {
     let code = code.replace(MOVED_MARK, "");
     let code = pattern!(r"(?:<!--|--|\{?#|//|/\*)[ \t]*skein:.*").replace_all(&code, "");
     Hash256::of(code.split_whitespace().collect::<String>().as_bytes())
@@ -123,8 +123,8 @@ fn add_views(text: &str, units: &mut [Unit<'_>]) {
         let code = &text[unit.range.clone()];
         let words: BTreeSet<String> = code.split(|c| !is_word_char(c)).map(str::to_lowercase).collect();
         unit.view_digests = words.iter().filter_map(|word| views.get(word)).map(String::as_str).collect();
-        if let Some(name) = &unit.temporary {
-            views.insert(name.clone(), digest(&format!("{} {code}", unit.view_digests)).to_string());
+        if let (Some(name), Some(own)) = (&unit.temporary, &unit.tokens_digest) {
+            views.insert(name.clone(), digest(&format!("{} {own}", unit.view_digests)).to_string());
         }
     }
 }
@@ -179,13 +179,10 @@ pub(crate) fn apply(reader: Reader<'_, '_>, reading: &mut Reading<'_>) {
 fn settle(source: &Source<'_>, tables: &Tables<'_>, unit: &mut Unit<'_>) {
     unit.review.to_earn = verified(&unit.review.code, unit, &unit.rewrite.uses);
     let is_verified = unit.review.to_earn.as_ref().is_some_and(|mark| Mark::is_in(source, mark));
-    // For each doubt about the effect of a rule, whether a person has accepted that effect.
-    let mut effects = Vec::new();
     for position in 0..unit.rewrite.uses.len() {
         for doubt in unit.rewrite.uses[position].doubts.clone() {
             let found = &unit.rewrite.uses[position];
             let is_checked = found.accepts_mark(tables) && Mark::is_in(source, &checked(unit, found, &doubt));
-            effects.extend(doubt.kind.is_rule_effect().then_some(is_checked));
             if is_checked {
                 unit.review.mark = Some(Mark::Checked);
             } else if is_verified && found.accepts_mark(tables) && doubt.kind.is_verifiable(found.writes) {
@@ -196,11 +193,10 @@ fn settle(source: &Source<'_>, tables: &Tables<'_>, unit: &mut Unit<'_>) {
             unit.rewrite.uses[position].doubts.remove(&doubt);
         }
     }
-    if let Some(found) = unit.rewrite.uses.iter().find(|one| one.reads_rows).filter(|_| effects.is_empty()) {
-        let doubt = Doubt::new(DoubtKind::ChangedValues, "its result has values that the policy changes");
-        let mark = checked(unit, found, &doubt);
-        effects.push(Mark::is_in(source, &mark));
-        unit.review.if_differs = Some((doubt.why, mark));
-    }
-    unit.review.accepts_rule_effects = !effects.is_empty() && !effects.contains(&false);
+    let uses = &unit.rewrite.uses;
+    let windows = uses.iter().flat_map(|one| &one.table.window).join(" ");
+    let doubt = Doubt::about(DoubtKind::ChangedResult, &windows, "a rule of the policy changes its result");
+    let mark = checked(unit, &uses[0], &doubt);
+    unit.review.accepts_rule_effects = Mark::is_in(source, &mark);
+    unit.review.if_differs = Some((doubt.why, mark));
 }

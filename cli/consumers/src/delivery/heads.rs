@@ -5,6 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
+use anyhow::Result;
 use itertools::Itertools;
 use skein_ledger::consumers::{MAX_TEXT_CHARS, ScannedCommit};
 use skein_protocol::consumers::BranchHead;
@@ -27,32 +28,44 @@ fn plain_remote(url: &str) -> Option<String> {
 }
 
 impl Files {
-    /// The commit that is checked out. `None` unless git tracks files below each path, in one repository.
-    #[must_use]
-    pub fn commit(&self) -> Option<ScannedCommit> {
-        let paths: Vec<_> =
-            self.paths.iter().map(|path| self.root.join(path).canonicalize().ok()).collect::<Option<_>>()?;
-        let first = paths.first()?;
-        let mut git = Git::at(if first.is_dir() { first } else { first.parent()? });
-        git.folder = git.run(&["rev-parse", "--show-toplevel"]).ok()?.into();
-        let paths: Vec<&str> = paths.iter().map(|path| path.to_str()).collect::<Option<_>>()?;
-        let of_paths =
-            |arguments: &[&str]| git.run(&[&["--literal-pathspecs"], arguments, &["--"], &paths].concat()).ok();
-        of_paths(&["ls-files", "--error-unmatch"])?;
-        let merged = ["for-each-ref", "--merged=HEAD", "--sort=-committerdate", "--count=40", "--format=%(objectname)"];
-        let merged = git.run(&[&merged[..], &["refs/heads", "refs/remotes"]].concat()).ok()?;
+    /// The commit that is checked out. `None` if the first path is in no checkout.
+    ///
+    /// # Errors
+    /// When git cannot read the checkout, or another path is outside of it.
+    pub fn commit(&self) -> Result<Option<ScannedCommit>> {
+        let paths: Vec<_> = self.paths.iter().map(|path| self.root.join(path).canonicalize()).try_collect()?;
+        let top = paths.first().and_then(|first| first.ancestors().find(|folder| folder.join(".git").exists()));
+        let Some(git) = top.map(Git::at) else { return Ok(None) };
+        // This also says why git refuses the checkout, as for another user's.
+        git.run(&["rev-parse", "--show-toplevel"])?;
+        let paths: Vec<String> = paths.iter().map(|path| format!(":(literal){}", path.display())).collect();
+        let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
+        let of_paths = |arguments: &[&str]| git.run(&[arguments, &["--"], &paths].concat());
+        let is_modified = !of_paths(&["status", "--porcelain", "--untracked-files=normal"])?.is_empty();
+        // The status leaves out an ignored path, such as dbt's `target`.
+        let has_untracked_path = of_paths(&["ls-files", "--error-unmatch"]).is_err();
         // A relative path begins at the top of the checkout.
         let absolute = |path: &str| plain_remote(git.folder.join(path).canonicalize().ok()?.to_str()?);
         let url = git.run(&["ls-remote", "--get-url"]).ok();
-        Some(ScannedCommit {
-            id: git.run(&["rev-parse", "--verify", "HEAD"]).ok()?,
-            tree: git.run(&["rev-parse", "--verify", "HEAD^{tree}"]).ok()?,
+        Ok(Some(ScannedCommit {
+            id: git.run(&["rev-parse", "--verify", "HEAD"])?,
+            tree: git.run(&["rev-parse", "--verify", "HEAD^{tree}"])?,
             branch: git.run(&["symbolic-ref", "--short", "HEAD"]).ok(),
             remote: url.and_then(|url| plain_remote(&url).or_else(|| absolute(&url))),
-            contains: merged.lines().unique().map(str::to_owned).collect(),
-            has_changes: !of_paths(&["status", "--porcelain", "--untracked-files=normal"])?.is_empty(),
-        })
+            contains: contained(&git)?,
+            has_changes: is_modified || has_untracked_path,
+        }))
     }
+}
+
+/// The ancestors of `HEAD` at which a remote's branch is most likely to be. The ledger stores fewer than 100.
+fn contained(git: &Git) -> Result<Vec<String>> {
+    let merged = ["for-each-ref", "--merged=HEAD", "--sort=-committerdate", "--count=40", "--format=%(objectname)"];
+    let merged = git.run(&[&merged[..], &["refs/heads", "refs/remotes"]].concat())?;
+    // In a clone of one branch, a pull of another leaves no reference. Without a fetch there is no such commit.
+    let fetched = git.run(&["merge-base", "HEAD", "FETCH_HEAD"]).unwrap_or_default();
+    let recent = git.run(&["rev-list", "--max-count=50", "HEAD", "--"])?;
+    Ok(merged.lines().chain(fetched.lines()).chain(recent.lines()).unique().map(str::to_owned).collect())
 }
 
 /// The output of a call to a remote, if it succeeds in time and without a prompt.

@@ -52,6 +52,8 @@ pub struct Delivered {
     pub recorded: RepositoryScan,
     /// Whether it has an open pull request that is a draft.
     pub is_draft: bool,
+    /// Why nothing was pushed, if an edit was shown to change a result. The scan must be recorded even then.
+    pub refusal: Option<String>,
 }
 
 /// Scans the default branch and the new code, which is a person's if there is any, and else has the first scan's edits.
@@ -104,10 +106,20 @@ fn stays_draft(new: &Scan, mergeable: &BTreeSet<TableName>) -> bool {
     })
 }
 
+/// Names an edit that was shown to change a result. A difference that a rule causes is no fault of the edit, and only keeps the
+/// pull request a draft until it is reviewed.
+fn wrong_edit(new: &Scan) -> Option<String> {
+    let one = new.uses.iter().find(|one| one.consumer.result == Some(StatementResult::Differs))?;
+    let (file, line, why) = (&one.consumer.file, one.consumer.line, one.evidence.as_deref().unwrap_or_default());
+    Some(format!(
+        "the edit of {file}:{line} is wrong, so nothing is pushed: {why}\nnext: rewrite that statement by hand"
+    ))
+}
+
 /// Clones a repository, lets `scan` find its edits, and delivers them. The pull request is a draft until its tables are `mergeable`.
 ///
 /// # Errors
-/// When git or the forge refuses, or an edit was shown to change a result.
+/// When git or the forge refuses.
 pub fn deliver(
     forge: &Forge,
     repository: &Repository,
@@ -145,25 +157,23 @@ pub fn deliver(
     let (old, new) = scan(&files, finished.as_ref())?;
     let is_draft = stays_draft(&new, mergeable);
     let set_draft = || open.as_ref().map_or(Ok(false), |pull| forge.set_draft(repository, pull, is_draft));
-    let of_checkout = |scan: &Scan| RepositoryScan { commit: files.commit(), ..scan.recorded(known.clone()) };
+    let of_checkout =
+        |scan: &Scan| files.commit().map(|commit| RepositoryScan { commit, ..scan.recorded(known.clone()) });
     let rewritten = old.rewritten(&files);
     let has_edits = report::changed(&files, &rewritten).next().is_some();
-    if is_foreign || !has_edits || known.as_ref().is_some_and(|pull| pull.state == PullState::Closed) {
+    let is_left = is_foreign || !has_edits || known.as_ref().is_some_and(|pull| pull.state == PullState::Closed);
+    let refusal = if is_left { None } else { wrong_edit(&new) };
+    if is_left || refusal.is_some() {
         set_draft()?;
         let done = if has_edits || finished.is_some() { Delivery::LeftToPeople } else { Delivery::NothingToEdit };
-        let recorded = of_checkout(if finished.is_some() { &new } else { &old });
-        return Ok(Delivered { done, scan: old, recorded, is_draft: is_draft && open.is_some() });
+        let recorded = of_checkout(if finished.is_some() { &new } else { &old })?;
+        return Ok(Delivered { done, scan: old, recorded, is_draft: is_draft && open.is_some(), refusal });
     }
     // It becomes a draft before anything can fail, and ready only once it has the edits.
     let became_draft = is_draft && set_draft()?;
-    // A difference that a rule causes is no fault of the edit. It keeps the pull request a draft until it is reviewed.
-    if let Some(one) = new.uses.iter().find(|one| one.consumer.result == Some(StatementResult::Differs)) {
-        let (file, line, why) = (&one.consumer.file, one.consumer.line, one.evidence.as_deref().unwrap_or_default());
-        bail!("the edit of {file}:{line} is wrong, so nothing is pushed: {why}\nnext: rewrite that statement by hand");
-    }
     report::changed(&files, &rewritten).try_for_each(|(_, file)| file.save())?;
     let has_pushed = push(&git, commit, tip.as_deref(), pushed.as_ref())?;
-    let mut recorded = of_checkout(&new);
+    let mut recorded = of_checkout(&new)?;
     if !has_pushed {
         recorded.commit = recorded.commit.zip(tip).map(|(made, id)| ScannedCommit { id, ..made });
     }
@@ -177,5 +187,5 @@ pub fn deliver(
         recorded.pull_request = Some(forge.open(repository, [branch, &base, title, &description], is_draft)?.request);
         Delivery::Opened
     };
-    Ok(Delivered { done, scan: old, recorded, is_draft })
+    Ok(Delivered { done, scan: old, recorded, is_draft, refusal: None })
 }

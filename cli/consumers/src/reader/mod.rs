@@ -9,6 +9,7 @@ use std::ops::Range;
 
 use itertools::Itertools;
 use skein_ledger::consumers::ProofLevel;
+use skein_model::hash::Hash256;
 
 use crate::aside::AsideReason;
 use crate::checks::marks::Review;
@@ -42,6 +43,8 @@ pub(crate) struct Unit<'m> {
     pub(crate) deletion_before: Option<String>,
     /// Its SQL as the engine gets it, or why that is not known.
     pub(crate) sql: Option<Result<String, String>>,
+    /// Identifies its text, if it is a statement of SQL.
+    pub(crate) tokens_digest: Option<Hash256>,
     /// An open mention has none.
     pub(crate) engine: Option<Engine>,
     pub(crate) question: Option<Question>,

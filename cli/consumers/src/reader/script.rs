@@ -134,6 +134,7 @@ impl<'m> Reader<'_, 'm> {
         reading.session.database_variable = None;
         for tokens in sql::statements(&all) {
             let bytes = tokens[0].start..tokens[tokens.len() - 1].end();
+            let tokens_digest = crate::results::tokens_digest(code, tokens);
             let mut parsed = match parse(code, tokens) {
                 Ok(parsed) => parsed,
                 Err(why) => {
@@ -151,6 +152,7 @@ impl<'m> Reader<'_, 'm> {
             let Parsed { tokens, statement, .. } = &parsed;
             let mut unit = reader.unit(code, tokens, reading, |site| site.rewrite(statement));
             unit.engine = Some(engine.clone());
+            unit.tokens_digest = Some(tokens_digest);
             let value = |hole: &Hole| self.only_value(hole);
             let site = Site { tables: reader.tables, code, tokens, session: &reading.session, value: &value };
             unit.known_mode = site.known_mode().map(str::to_owned);

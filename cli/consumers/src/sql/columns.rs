@@ -170,7 +170,7 @@ impl<'m> Walker<'_, 'm> {
         match column.now {
             ColumnFate::Dropped => found.refuse(format!("the policy drops the column {name}")),
             ColumnFate::Changed(_) if !is_output => {
-                found.doubts.insert(rules::computes_with(column));
+                found.doubts.insert(rules::computes_with(found.table, column));
             }
             _ => {}
         }

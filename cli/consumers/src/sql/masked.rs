@@ -9,10 +9,10 @@ use sqlparser::ast::Expr;
 use super::columns::path;
 use super::parse::token_of;
 use super::scopes::{Relation, Walker};
-use super::{Rewrite, rules};
+use super::{Rewrite, Use, rules};
 use crate::lexer::Cursor;
 use crate::mentions::has_word;
-use crate::names::{Legacy, successors};
+use crate::names::Legacy;
 
 /// A column of a relation whose values the policy has changed.
 #[derive(Debug, Clone)]
@@ -36,6 +36,16 @@ impl<'m> MaskedColumn<'m> {
 
     pub(super) fn may_be(&self, name: &str) -> bool {
         self.name.as_ref().is_none_or(|own| own.eq_ignore_ascii_case(name))
+    }
+
+    /// Whether it is the output `name`, and has the values of a column that is called like `source`.
+    pub(super) fn passes_on(&self, source: &OldColumn, name: &str) -> bool {
+        self.source.name == source.name && self.name.is_some() && self.may_be(name)
+    }
+
+    fn object(&self, uses: &mut [Use<'m>]) {
+        let found = &mut uses[self.position];
+        found.doubts.insert(rules::computes_with(found.table, self.source));
     }
 }
 
@@ -64,7 +74,7 @@ impl<'m> Relation<'m> {
 pub(crate) fn check_later_uses(rewrite: &mut Rewrite<'_>, around: [&str; 2]) {
     for masked in &rewrite.masked_results {
         if masked.name.as_ref().is_none_or(|name| around.iter().any(|code| has_word(code, name))) {
-            rewrite.uses[masked.position].doubts.insert(rules::computes_with(masked.source));
+            masked.object(&mut rewrite.uses);
         }
     }
 }
@@ -107,7 +117,7 @@ impl<'m> Walker<'_, 'm> {
         candidates.into_iter().flat_map(|one| &one.masked).filter(|one| one.may_be(&name.value)).cloned().collect()
     }
 
-    /// Objects to a masked column, unless it is only an output or is compared with the policy's expression.
+    /// Objects to a masked column, unless it is only an output or is compared with the policy's hash of another value.
     pub(super) fn check_masked_values(&mut self, expr: &Expr) {
         let names = path(expr);
         let first = names.first().and_then(|name| token_of(name.span));
@@ -118,8 +128,8 @@ impl<'m> Walker<'_, 'm> {
         let is_call = other_side.eat("=|==|<=>") && other_side.name().is_some() && other_side.group().is_some();
         for masked in self.masked_values(expr) {
             let table = self.rewrite.uses[masked.position].table;
-            let mut new = successors(table, masked.source);
-            if !is_call || !new.any(|new| rules::is_expression_of(table, new, &tokens[start..other_side.at])) {
+            let hash = rules::hash_of(table, masked.source);
+            if !is_call || !hash.is_some_and(|new| rules::is_expression_of(table, new, &tokens[start..other_side.at])) {
                 self.object_to(&masked);
             }
         }
@@ -134,6 +144,6 @@ impl<'m> Walker<'_, 'm> {
     }
 
     pub(super) fn object_to(&mut self, masked: &MaskedColumn<'m>) {
-        self.rewrite.uses[masked.position].doubts.insert(rules::computes_with(masked.source));
+        masked.object(&mut self.rewrite.uses);
     }
 }

@@ -7,7 +7,7 @@ use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 use super::deletion::names_partitions;
 use super::statement::{Insert, Removal, STAGE, Statement, Verb};
 use super::writes::{SHOW_COLUMNS, has_same_layout};
-use super::{Site, Use};
+use super::{Rewrite, Site, Use};
 use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::code::open_blocks;
 use crate::lexer::{Cursor, Span, Token, has_token};
@@ -23,8 +23,8 @@ const STALE_ON_HIVE: &str =
 const OTHER_DELETION: &str = "the DELETE before it must remove the rows of exactly this partition: compare each partition column with its value in the PARTITION clause, and with nothing else";
 const READS_OWN_ON_HIVE: &str = "on Hive, the partition's old rows stay when it gets none, and its query reads the table, so a DELETE before it may remove its input: put the query's rows into a staging table first";
 
-/// `others` are the statement's uses of tables in its queries.
-pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, others: &[Use<'_>], found: &mut Use<'_>) {
+/// `reads` has the statement's uses of tables in its queries.
+pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, reads: &Rewrite<'_>, found: &mut Use<'_>) {
     let is_spark = site.tables.is_spark();
     if may_erase_partitions(site, statement, verb, found.table) {
         found.doubt(
@@ -33,7 +33,7 @@ pub(super) fn check(site: Site<'_, '_>, statement: &Statement, verb: &Verb, othe
         );
     }
     match verb {
-        Verb::Insert(insert) => check_insert(site, statement, insert, others, found),
+        Verb::Insert(insert) => check_insert(site, statement, insert, reads, found),
         Verb::Change => check_change(site.tokens, statement, found),
         Verb::Delete(_) => found.object("Iceberg has no partitions to drop: use DELETE FROM with a condition"),
         Verb::ShowPartitions(_) if is_spark => found.object("Iceberg has no SHOW PARTITIONS: query the table instead"),
@@ -71,7 +71,7 @@ pub(crate) fn check_catalog(tables: &Tables<'_>, runner: Runner, found: &mut Use
     }
 }
 
-fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, others: &[Use<'_>], found: &mut Use<'_>) {
+fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, reads: &Rewrite<'_>, found: &mut Use<'_>) {
     let (table, tokens) = (found.table, site.tokens);
     let items = |list: &Option<Span>| list.clone().map(|list| Cursor::new(tokens).items(list)).unwrap_or_default();
     let name = |item: &Span| tokens[item.start].content();
@@ -90,7 +90,7 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, othe
             // Hive always overwrites the partitions that get rows.
             LegacyEngine::Hive if table.is_repartitioned => found.object(repartitioned(table)),
             LegacyEngine::Hive if was_partitioned(table) && names_partition => {
-                check_on_hive(site, &partition, others, found);
+                check_on_hive(site, &partition, &reads.uses, found);
             }
             LegacyEngine::Hive => {}
         }
@@ -115,26 +115,30 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, othe
         }
         return;
     }
-    found.doubts.extend(rules::reads_masked_values(table, others).map(|why| Doubt::new(DoubtKind::ColumnRule, why)));
-    let is_masked_already = |new: &NewColumn| {
-        let read = others.iter().flat_map(|one| rules::changed_columns(one.table));
-        read.filter_map(|other| old_column(table, &other.name))
-            .any(|own| matches!(&own.now, ColumnFate::Changed(name) if *name == new.name))
-    };
+    let masked = MaskedReads::of(site, reads, found);
+    let again = rules::reads_masked_values(table, &masked.uses);
+    found.doubts.extend(again.map(|why| Doubt::new(DoubtKind::ColumnRule, why)));
     // A partition's value that only changes its form is converted by the clause that gives it.
     let is_converted = |new: &NewColumn| {
         let mut sources = table.columns.iter().filter(|old| old.successor() == Some(&new.name));
         is_fixed(&new.name) && sources.any(|old| !matches!(old.now, ColumnFate::Changed(_)))
     };
-    let computed = || computed_columns(table).filter(|new| !is_converted(new) && !is_masked_already(new));
+    let computed = || computed_columns(table).filter(|new| !is_converted(new));
     let Some(lists) = lists.filter(|lists| lists.iter().all(|list| positions.is_in_order(list))) else {
         found.doubts.insert(positions.demand());
-        return found.doubts.extend(computed().map(rules::unapplied));
+        let unmasked = computed().filter(|new| !masked.gives(new, &new.name, None));
+        return found.doubts.extend(unmasked.map(rules::unapplied));
     };
     for new in computed() {
         let position = filled.iter().position(|other| other.name == new.name);
-        let is_applied = |list: &Vec<Span>| position.is_some_and(|at| computes(tokens, table, new, &list[at]));
-        if !lists.iter().all(is_applied) {
+        let is_applied = |item: &Span| {
+            // The branches of a union may use one alias for different tables.
+            let is_qualified = lists.len() == 1 && item.len() > 2 && tokens[item.start + 1].is(".");
+            let qualifier = is_qualified.then(|| &tokens[item.start]);
+            computes(tokens, table, new, item)
+                || positions.name_of(item).is_some_and(|name| masked.gives(new, &name, qualifier))
+        };
+        if !position.is_some_and(|at| lists.iter().all(|list| is_applied(&list[at]))) {
             found.doubts.insert(rules::unapplied(new));
         }
     }
@@ -148,6 +152,41 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, othe
                 format!("it may write the clear value of {copy}"),
             ));
         }
+    }
+}
+
+/// An insert's reads of new tables, whose values the policy has masked already.
+struct MaskedReads<'a, 'm> {
+    tokens: &'a [Token<'a>],
+    written: &'a TableMapping,
+    all: &'a Rewrite<'m>,
+    uses: Vec<&'a Use<'m>>,
+    /// How many tables the query names, also outside of the policy.
+    table_count: usize,
+}
+
+impl<'a, 'm> MaskedReads<'a, 'm> {
+    fn of<'t: 'a>(site: Site<'a, '_>, all: &'a Rewrite<'m>, found: &Use<'t>) -> Self {
+        // A kept name means the new table once the job runs.
+        let uses = all.uses.iter().filter(|one| one.is_moved || site.tables.keeps_name(one.table)).collect();
+        let table_count = all.names.iter().filter(|name| **name != found.range).unique().count();
+        Self { tokens: site.tokens, written: found.table, all, uses, table_count }
+    }
+
+    /// Whether the query's output `name` certainly has the masked values for `new`: it passes them on, and either its `qualifier`
+    /// is such a read or the query has no other table.
+    fn gives(&self, new: &NewColumn, name: &str, qualifier: Option<&Token<'_>>) -> bool {
+        let mut changed = rules::changed_columns(self.written);
+        let Some(old) = changed.find(|old| old.successor() == Some(&new.name)) else { return false };
+        let mut sources = self.uses.iter().filter(|one| rules::changes(one.table, old));
+        let is_qualifier = |read: &&Use<'_>| {
+            let after = self.tokens.partition_point(|token| token.start < read.range.end);
+            let mut rest = self.tokens[after - usize::from(read.lacks_alias)..].iter();
+            let alias = rest.find(|token| !token.is("AS"));
+            alias.zip(qualifier).is_some_and(|(alias, qualifier)| alias.names(&qualifier.content()))
+        };
+        self.all.masked_results.iter().any(|masked| masked.passes_on(old, name))
+            && (sources.clone().count() == self.table_count || sources.any(is_qualifier))
     }
 }
 

@@ -3,8 +3,8 @@
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
 use crate::checks::doubt::{Doubt, DoubtKind};
-use crate::lexer::{self, Cursor, FILLER, Kind, Token};
-use crate::names::Legacy;
+use crate::lexer::{self, Cursor, FILLER, Kind, Token, has_token};
+use crate::names::{Legacy, successors};
 use crate::sql::Use;
 
 /// Describes an edit of a writer that leaves out the policy's filter and cleaning.
@@ -32,12 +32,26 @@ pub(crate) fn changed_columns(table: &TableMapping) -> impl Iterator<Item = &Old
     table.columns.iter().filter(|old| matches!(old.now, ColumnFate::Changed(_)))
 }
 
+/// The new column that is a plain hash of this one. Only such a rule keeps different values apart: under `redact`, a comparison
+/// with the policy's expression of one address matches every row.
+pub(crate) fn hash_of<'a>(table: &'a TableMapping, column: &OldColumn) -> Option<&'a NewColumn> {
+    let is_plain = |token: &Token<'_>| {
+        token.is("sha2|CAST|AS|string|(|)|,") || token.kind == Kind::Number || token.names(&column.name)
+    };
+    let is_hash = |sql: &String| {
+        lexer::lex(sql, 0..sql.len()).is_ok_and(|tokens| has_token(&tokens, "sha2") && tokens.iter().all(is_plain))
+    };
+    successors(table, column).find(|new| new.sql.as_ref().is_some_and(is_hash))
+}
+
 /// The doubt about code that may take the new values of such a column for the old ones.
-pub(crate) fn computes_with(column: &OldColumn) -> Doubt {
+pub(crate) fn computes_with(table: &TableMapping, column: &OldColumn) -> Doubt {
     let name = column.successor().unwrap_or(&column.name);
-    let why = format!(
-        "it computes with {name}, whose values the policy changes: write `{name} =` and then the policy's expression of the other value"
-    );
+    let advice = match hash_of(table, column) {
+        Some(_) => format!("write `{name} =` and then the policy's expression of the other value"),
+        None => "a comparison may now match other rows, so use another column or check the result".to_owned(),
+    };
+    let why = format!("it computes with {name}, whose values the policy changes: {advice}");
     Doubt::about(DoubtKind::ChangedValues, &column.name, why)
 }
 
@@ -51,11 +65,14 @@ pub(crate) fn missing_rows(table: &TableMapping) -> Option<Doubt> {
     (!kept.is_empty()).then(|| Doubt::about(DoubtKind::MissingRows, table.window.as_deref().unwrap_or_default(), why))
 }
 
+/// Whether the policy changes a column of this name in `table`.
+pub(crate) fn changes(table: &TableMapping, column: &OldColumn) -> bool {
+    changed_columns(table).any(|other| other.name == column.name)
+}
+
 /// Why no rule can tell whether a writer of `table` must mask its rows, if it reads values that are masked already.
-pub(crate) fn reads_masked_values(table: &TableMapping, reads: &[Use<'_>]) -> Option<String> {
-    let is_read = |column: &&OldColumn| {
-        reads.iter().flat_map(|one| changed_columns(one.table)).any(|other| other.name == column.name)
-    };
+pub(crate) fn reads_masked_values(table: &TableMapping, reads: &[&Use<'_>]) -> Option<String> {
+    let is_read = |column: &&OldColumn| reads.iter().any(|one| changes(one.table, column));
     let name = &changed_columns(table).find(is_read)?.name;
     Some(format!(
         "it reads a table whose {name} the policy has changed already: do not apply the rule a second time, but do apply it to rows from elsewhere"

@@ -83,7 +83,7 @@ pub(super) fn rewrite<'m>(
     let Some(mut found) = site.find(name, verb.writes(), rewrite) else { return };
     found.gives_rows &= statement::gives_rows(site.tokens) && !matches!(verb, Verb::CreateIfMissing);
     if found.is_moved {
-        moved::check(site, statement, verb, &rewrite.uses, &mut found);
+        moved::check(site, statement, verb, rewrite, &mut found);
     } else if found.obstacles.is_empty() {
         let table = found.table;
         let mut writer = Writer { site, statement, name, found: &mut found, rewrite };
@@ -119,7 +119,7 @@ pub(super) fn rewrite<'m>(
 fn change(site: Site<'_, '_>, statement: &Statement, found: &mut Use<'_>) {
     found.gives_rows = statement::gives_rows(site.tokens);
     if found.is_moved {
-        moved::check(site, statement, &Verb::Change, &[], found);
+        moved::check(site, statement, &Verb::Change, &Rewrite::default(), found);
     } else if found.gives_rows && (computed_columns(found.table).next().is_some() || found.table.kept_rows.is_some()) {
         found.refuse("it updates or merges rows, to which no edit applies the policy's rules");
     } else {
@@ -319,8 +319,9 @@ impl<'m> Writer<'_, '_, 'm> {
                 (false, false) => self.mode("static", "in static mode, or old rows would stay when it has none"),
             }
         }
-        if let Some(why) =
-            rules::reads_masked_values(table, &self.rewrite.uses).or_else(|| early::masks_already(self.site, table))
+        // Reads of old tables count too, because they are edited with the writer.
+        let reads: Vec<_> = self.rewrite.uses.iter().collect();
+        if let Some(why) = rules::reads_masked_values(table, &reads).or_else(|| early::masks_already(self.site, table))
         {
             return Err(why);
         }

@@ -1,6 +1,7 @@
 //! Scans and rewrites of files in memory. `tests/suite/metastore/consumers.rs` runs such code on Spark.
 
 mod checks;
+mod commits;
 mod dbt;
 mod early;
 mod engines;
@@ -9,6 +10,7 @@ mod listing;
 mod masks;
 mod mentions;
 mod model;
+mod results;
 mod reviews;
 mod unchanged;
 mod verifying;

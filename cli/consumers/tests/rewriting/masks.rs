@@ -96,3 +96,40 @@ fn a_writer_of_a_table_that_only_renames_columns_must_fill_each_with_its_own_val
         ],
     );
 }
+
+#[test]
+fn only_a_hash_may_be_compared_with_the_policys_expression() {
+    for (sql, keeps_values_apart) in [
+        ("CAST(CASE WHEN `id` IS NOT NULL THEN '***' END AS string)", false),
+        ("right(`id`, 2)", false),
+        ("sha2(left(`id`, 1), 256)", false),
+        ("CAST(sha2(CAST(`id` AS string), 256) AS string)", true),
+    ] {
+        let options = masked(Some(sql));
+        let compared = format!("DELETE FROM NEW WHERE dt = 'a' AND id = {}", sql.replace("`id`", "'a@b'"));
+        assert_eq!(scan(&options, "a.sql", &compared).is_clean(), keeps_values_apart, "{sql}");
+        let clear = scan(&options, "a.sql", "SELECT 1 FROM NEW WHERE id = 'a@b'");
+        assert_eq!(clear.uses[0].consumer.note.contains("write `id =`"), keeps_values_apart, "{sql}");
+    }
+}
+
+#[test]
+fn a_writer_need_not_mask_only_the_values_that_come_from_a_new_table() {
+    for (query, must_mask) in [
+        ("SELECT id, dt FROM music.towns", true),
+        ("SELECT s.id, s.dt FROM x.y s LEFT ANTI JOIN NEW u ON s.dt = u.dt", true),
+        ("SELECT id, dt FROM x.y LEFT ANTI JOIN NEW USING (dt)", true),
+        ("SELECT u.id, dt FROM NEW u UNION ALL SELECT u.id, dt FROM x.y u", true),
+        ("SELECT * FROM x.y LEFT ANTI JOIN NEW USING (dt)", true),
+        ("SELECT 'a@b' AS id, dt FROM NEW", true),
+        ("SELECT id, dt FROM NEW", false),
+        ("SELECT * FROM NEW", false),
+        ("SELECT u.id, s.dt FROM x.y s JOIN NEW AS u ON s.dt = u.dt", false),
+        ("SELECT cities.id, s.dt FROM x.y s JOIN NEW ON s.dt = cities.dt", false),
+    ] {
+        let scan = scan(&masked(Some(HASH)), "a.sql", &format!("INSERT INTO NEW {query}"));
+        let note = &scan.uses[0].consumer.note;
+        assert_eq!(note.contains("write id as"), must_mask, "{query}: {note}");
+        assert_eq!(note.contains("a second time"), query.contains("NEW"), "{query}: {note}");
+    }
+}

@@ -34,14 +34,12 @@ fn a_review_of_a_read_leaves_the_writers_edit_and_outlasts_it() {
     let before = scan(&options, "a.sql", JOB);
     assert_eq!(before.uses[0].doubts, []);
     assert!(before.uses[1].doubts[0].mark.starts_with("skein:checked changed-values-"), "{before:?}");
-    assert!(!before.uses[0].consumer.accepts_rule);
 
     let (reviewed, new) = rewrite_with(&options, &[("a.sql", &marked(&options, "a.sql", JOB)), ON_SPARK]);
     assert_eq!(states(&reviewed)[0].0, NeedsEdit);
     assert!(new[0].contains(&format!("SET {MODE}=dynamic")), "{new:?}");
     let after = scan(&options, "a.sql", &new[0]);
     assert!(after.is_clean(), "{after:?}");
-    assert!(after.uses.iter().all(|one| one.consumer.accepts_rule));
 }
 
 #[test]
@@ -135,7 +133,7 @@ fn an_unchanged_reader_of_a_window_needs_a_review_until_the_window_changes() {
         judged(&options, &[(name, text, "the window")]);
         let reviewed = scan(&options, name, &marked(&options, name, text));
         assert_eq!(states(&reviewed)[0].0, Moved, "{text}");
-        assert!(reviewed.uses[0].consumer.accepts_rule, "{text}");
+        assert!(!reviewed.uses[0].consumer.accepts_rule, "{text}");
     }
     let job = marked(&options, "a.sql", "SELECT id FROM music.towns");
     options.mapping.tables[1].window = Some("`dt` >= '2026'".to_owned());
@@ -164,6 +162,8 @@ fn a_mode_counts_only_on_the_session_that_runs_the_statement() {
         ("A.scala", "spark.conf SET\nval own = spark.cloneSession()\nown.RUN", erases),
         ("A.java", "spark.sparkContext().conf()SET;\nspark.RUN;", erases),
         ("A.java", "spark.conf()SET;\nspark.newSession().RUN;", erases),
+        ("a.py", "spark = builder.getOrCreate()\nb = builder.config(\"MODE\", \"dynamic\")\nspark.RUN", erases),
+        ("a.py", "def unused():\n    return BUILD\nspark = builder.getOrCreate()\nspark.RUN", erases),
         ("a.py", "self.spark.conf SET\nself.spark.RUN", ""),
         ("a.py", "own = spark.newSession()\nown.conf SET\nlog()\nown.RUN", ""),
         ("a.py", "spark = BUILD\nspark.RUN", ""),

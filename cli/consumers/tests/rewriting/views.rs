@@ -1,7 +1,7 @@
 //! Tests the record of the source's views after some of the views were created.
 
 use skein_consumers::{Options, report, views};
-use skein_ledger::consumers::{Consumer, ConsumerState, ScannedRepository};
+use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, ScannedRepository};
 use skein_model::source::ViewDefinition;
 use skein_protocol::consumers::ViewMapping;
 
@@ -99,4 +99,33 @@ fn a_view_of_trino_needs_no_edit_under_the_old_name_if_its_columns_stay() {
         definition.trino = Some(Box::default());
         assert_eq!(views::uses(&options)[0].state, state, "{columns}");
     }
+}
+
+#[test]
+fn a_view_that_differs_stays_recorded_until_it_is_gone() {
+    let mut options = options();
+    let mut attempted = views::migrate(&options, None, false).unwrap();
+    attempted[0].level = Some(ProofLevel::Differs);
+    let earlier = views::uses_to_record(&options, &[], &attempted);
+    let differs =
+        |options: &Options| views::uses_to_record(options, &earlier, &[]).iter().any(|one| one.level.is_some());
+    assert!(differs(&options));
+    options.mapping.views.clear();
+    assert!(!differs(&options));
+}
+
+#[test]
+fn an_unchanged_view_over_a_window_is_open_until_it_is_created() {
+    let mut options = options();
+    options.mapping.keeps_names = true;
+    options.mapping.views[0].definition.query = "SELECT id FROM music.plays".to_owned();
+    assert_eq!(views::uses(&options)[0].state, ConsumerState::Fine);
+    options.mapping.tables[0].window = Some("`dt` >= '2025'".to_owned());
+    assert!(views::uses(&options)[0].note.contains("leaves out rows"));
+    assert!(!views::uses(&options)[0].has_moved());
+
+    let mut created = views::migrate(&options, None, false).unwrap();
+    created[0].is_created = true;
+    let later = views::uses_to_record(&options, &views::uses_to_record(&options, &[], &created), &[]);
+    assert!(later.iter().find(|one| one.file == "view music.selected").unwrap().has_moved());
 }

@@ -211,7 +211,11 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             bail!("--report needs an applied policy\nnext: give its name with --policy");
         }
         // The commit is read with the files, before any edit.
-        let commit = if code.report.is_some() { files.commit() } else { None };
+        let commit = if code.report.is_some() { files.commit() } else { Ok(None) };
+        let commit = commit.unwrap_or_else(|error| {
+            note!("warning: the scan names no commit, so the cut-over cannot tell when it is stale: {error:#}");
+            None
+        });
         Ok((files, tables, move |scan: &Scan| RepositoryScan { commit, ..scan.recorded(None) }))
     };
     match command {
@@ -273,9 +277,12 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
                 verify(&tables, &files, since.as_deref(), verifier.context("no engine is named")?)
             };
             let (old, new) = engine::with_verifier(engine, &tables.options, verified)?;
-            show::scan(&old)?;
-            tables.report_results(results_of(&old, &new, since.is_none()))?;
-            tables.report(repository_name(code)?.as_ref(), || recorded(if since.is_some() { &new } else { &old }))?;
+            // A closed pipe must not lose the results, nor a refusal of the node hide them.
+            let reported = tables.report_results(results_of(&old, &new, since.is_none())).and_then(|()| {
+                tables.report(repository_name(code)?.as_ref(), || recorded(if since.is_some() { &new } else { &old }))
+            });
+            let shown = show::scan(&old);
+            reported.and(shown)?;
             Ok(Exit::NotCommitted.unless(is_proved(&old)?))
         }
         ConsumersCommand::PullRequests { repositories, forge, gitlab_root, forge_ca_file, commit, tables, engine } => {

@@ -120,10 +120,13 @@ pub(super) fn run(
         let outcome = deliver(forge, repository, &commit, mergeable, &|files, finished| scan(&name, files, finished))
             .and_then(|delivered| {
                 tables.report(tables.is_applied.then_some(&name), || delivered.recorded.clone())?;
+                if let Some(why) = delivered.refusal {
+                    bail!(why);
+                }
                 Ok(delivered)
             });
         // One repository that refuses holds up no other.
-        let Delivered { done, scan, recorded, is_draft } = match outcome {
+        let Delivered { done, scan, recorded, is_draft, .. } = match outcome {
             Ok(outcome) => outcome,
             Err(error) => {
                 rows.push(json!({ "repository": name, "error": format!("{error:#}") }));

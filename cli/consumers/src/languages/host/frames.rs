@@ -377,7 +377,7 @@ fn check_moved(program: &Program<'_>, call: &Call, found: &mut Use<'_>) {
         for column in rules::changed_columns(table) {
             let names = [column.name.as_str(), column.successor().unwrap_or(&column.name)];
             if names.iter().any(|name| others.iter().any(|code| has_word(code, name))) {
-                found.doubts.insert(rules::computes_with(column));
+                found.doubts.insert(rules::computes_with(found.table, column));
             }
         }
         return;

@@ -80,7 +80,9 @@ impl Program<'_> {
             None => {
                 let builder = self.builder_of(call, first)?;
                 let is_certain = |at: usize| self.comes_first(at, first) || !self.is_within_branch(at);
-                if !is_certain(setter) || !is_certain(builder) {
+                // Another call may make the session, while this builder is never used.
+                let is_rival = |at: usize| self.sees(at, "getOrCreate") && self.starts[at] != self.starts[builder];
+                if !is_certain(setter) || !is_certain(builder) || (0..self.tokens.len()).any(is_rival) {
                     return None;
                 }
                 (self.built_session(builder).filter(|_| self.comes_first(builder, first)), builder)
