@@ -115,7 +115,8 @@ impl<'a> PolicyScans<'a> {
     pub(crate) fn cover(&self, migration: &Migration) -> bool {
         let mut scans =
             self.state.repositories(self.policy).filter(|one| one.repository != VIEWS_REPOSITORY).peekable();
-        scans.peek().is_some() && scans.all(|one| one.scan.unread_files == 0 && one.at_millis >= migration.created_at)
+        let since = migration.created_at.max(migration.rules_changed_at());
+        scans.peek().is_some() && scans.all(|one| one.scan.unread_files == 0 && one.at_millis >= since)
     }
 
     pub(crate) fn unmoved(&self, migration: &Migration) -> UnmovedUses {

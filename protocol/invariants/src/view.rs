@@ -82,6 +82,8 @@ pub struct MigrationView {
     pub verified: Option<(Depth, Comparison, u64)>,
     /// Whether its hand-over is recorded.
     pub has_handover: bool,
+    /// Whether its revert is requested, and it is not back yet.
+    pub has_revert_order: bool,
     /// Whether its plan changes a table that exists.
     pub is_change: bool,
     /// The first stage of check batches, while its validation has some.
@@ -133,7 +135,9 @@ impl MigrationView {
     /// Whether its table is handed over, or is being handed over or taken back.
     #[must_use]
     pub fn is_handed_over(&self) -> bool {
-        self.has_handover || matches!(self.task.as_deref(), Some(Task::HandOver | Task::Revert))
+        self.has_handover
+            || self.has_revert_order
+            || matches!(self.task.as_deref(), Some(Task::HandOver | Task::Revert))
     }
 
     /// What is seen of a migration.
@@ -187,6 +191,7 @@ impl MigrationView {
             is_inferring: migration.is_inferring(),
             first_check_stage: migration.checking.as_ref().map(|checking| checking.first_stage as usize),
             has_handover: migration.handover().is_some(),
+            has_revert_order: migration.revert_order().is_some(),
             has_round: migration.round().is_some(),
             rounds: migration.following.as_ref().filter(|one| one.first.is_some()).map(|one| one.rounds),
             rules: migration.plan.as_ref().and_then(|plan| plan.rules.clone()),

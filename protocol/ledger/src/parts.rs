@@ -205,7 +205,7 @@ pub struct RulesApproval {
 /// The most that an approved run may remove if it is planned again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RemovalBound {
-    /// Hash of the round's number and of the data files that leave the table.
+    /// Hash of the round's number, the data files that leave the table, and the partitions that lose rows.
     pub files: Hash256,
     /// The rows of those files that are not written again.
     pub rows: u64,

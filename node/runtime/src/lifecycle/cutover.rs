@@ -113,7 +113,7 @@ async fn carry_out(core: &Core, cutover: Cutover, decided: Next) -> u64 {
         Next::Go(to, problem) => record(advanced(*to, problem.clone())).await,
         Next::Run(action, to) => {
             let run = async {
-                let Err(mut problem) = run_command(core, &cutover, action).await else {
+                let Err(mut problem) = run_command(core, &cutover, action, None).await else {
                     return record(advanced(*to, None)).await;
                 };
                 if let Some(earlier) = &cutover.problem {
@@ -161,12 +161,19 @@ pub async fn sync_tables(core: &Core, tables: &[MigrationId], limit: Duration) -
 }
 
 /// Runs the command of the tables' source connection. Its input has a line for each table: the source, a tab, the new name.
-async fn run_command(core: &Core, cutover: &Cutover, action: &str) -> Result<(), Problem> {
+/// With `only`, that table takes the place of those that the action is for.
+pub(crate) async fn run_command(
+    core: &Core,
+    cutover: &Cutover,
+    action: &str,
+    only: Option<MigrationId>,
+) -> Result<(), Problem> {
     let call = core.ledger.read(|state| {
         let policy = &state.policies().get(&cutover.policy)?.policy;
         let command = core.config.rules_of(&policy.source_connection).cutover.as_ref()?.command.clone();
         // A table that was reverted in the middle of the hand-over has nothing to switch to.
         let tables = cutover.migrations(state).filter(|table| match action {
+            _ if only.is_some() => only == Some(table.id),
             "switch" => table.is_handed_over(),
             "revert" => cutover.reverting.contains(&table.id) && cutover.is_last_of(table) && table.is_back(),
             _ => true,

@@ -25,7 +25,7 @@ use crate::core::Core;
 pub enum FirstPlan {
     /// A plan or a refusal. The approval is present if it is of rules: for a followed table, or an upsert. The number is
     /// of the bytes that adopting would not copy.
-    Made(Planned, Option<RulesApproval>, u64),
+    Made(Planned, Option<Box<RulesApproval>>, u64),
     /// The source is being written: try again at this time.
     Wait(u64, String),
 }
@@ -98,7 +98,7 @@ async fn plan_knowing(
             (planned, _) => Ok(match tried(core, policy, core.admit_plan(planned).await?, deletes).await? {
                 Planned::Ready(plan) => {
                     let approval = guest::approval(&plan);
-                    FirstPlan::Made(Planned::Ready(plan), approval, adoptable)
+                    FirstPlan::Made(Planned::Ready(plan), approval.map(Box::new), adoptable)
                 }
                 refused @ Planned::Refused(_) => FirstPlan::Made(refused, None, 0),
             }),
@@ -127,9 +127,11 @@ async fn plan_knowing(
     let of = policy.clone();
     let plan = move || first::plan(&of, (id, generation, &target), (&listing, busy), inspection);
     Ok(match core.compute(plan).await?.filter(|_| !has_moved) {
-        Some((planned, approval)) => {
-            FirstPlan::Made(tried(core, policy, core.admit_plan(planned).await?, deletes).await?, approval, 0)
-        }
+        Some((planned, approval)) => FirstPlan::Made(
+            tried(core, policy, core.admit_plan(planned).await?, deletes).await?,
+            approval.map(Box::new),
+            0,
+        ),
         None => {
             FirstPlan::Wait(core.now() + follow.settle.millis(), "the source changed while it was inspected".to_owned())
         }

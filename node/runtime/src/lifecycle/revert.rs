@@ -2,6 +2,7 @@
 
 use skein_decisions::lifecycle::revert::{self, RevertFacts, RevertLoss};
 use skein_ledger::Migration;
+use skein_model::connection::{AbilitiesRequest, Ability};
 use skein_model::ids::ConnectionName;
 use skein_model::lifecycle::{EntryChange, EntryRequest, SourceEntry, TargetHead, backup_name};
 use skein_model::problem::Problem;
@@ -31,10 +32,12 @@ pub async fn check(core: &Core, table: &Migration, published: &Published) -> Res
     let renames = core.ledger.read(|state| state.cutover_of(table).is_some_and(|cutover| cutover.settings.rename));
     let named = |name| core.act(|plane| plane.target_head(published.connection.clone(), name));
     let is_ours = |head: &TargetHead| head.uuid == published.uuid;
-    let mut head = named(table.target.clone()).await?;
+    let mut name = &table.target;
+    let mut head = named(name.clone()).await?;
     let mut is_source_gone = false;
     if renames && head.is_none() {
-        head = named(table.dataset.clone()).await?;
+        name = &table.dataset;
+        head = named(name.clone()).await?;
         if head.as_ref().is_some_and(is_ours) {
             let request = EntryRequest {
                 connection: source.clone(),
@@ -50,11 +53,19 @@ pub async fn check(core: &Core, table: &Migration, published: &Published) -> Res
     if let Some(head) = head.as_ref().filter(|head| is_ours(head) && !published.is_as_recorded(head)) {
         judged = published.judge_target(core, &index, head, false).await?;
     }
+    let proved = revert::proved_version(table);
+    let mut lacks_tags = false;
+    if judged.accepted.refusal.is_some() && proved.is_some_and(|proved| proved.snapshot.is_none()) {
+        let connection = published.connection.clone();
+        let request = AbilitiesRequest { connection, name: name.clone(), new_format: None };
+        lacks_tags = matches!(core.act(|plane| plane.abilities(request)).await?.tags, Ability::Missing(_));
+    }
     let loss = revert::loss(RevertFacts {
         head: head.as_ref(),
         uuid: published.uuid,
-        proved: revert::proved_version(table),
+        proved,
         is_source_gone,
+        lacks_tags,
         index: &index,
         survey: &judged.survey,
         accepted: &judged.accepted,

@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_decisions::lifecycle::blocker::difference_of;
+use skein_ledger::State;
 use skein_ledger::consumers::{
-    MOVE_WRITERS, NAMED_PLACES, PullState, ScannedCommit, ScannedRepository, UseStanding, VIEWS_REPOSITORY,
-    writers_in_words,
+    MOVE_WRITERS, NAMED_PLACES, PullState, ScannedCommit, ScannedRepository, VIEWS_REPOSITORY, writers_in_words,
 };
-use skein_ledger::{Migration, State};
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::note::NameList;
 use skein_model::problem::{Code, Problem};
@@ -110,24 +110,6 @@ impl JudgedScan {
         let (commit, currency) = self.currency(seen)?;
         matches!(currency, Currency::Unknown).then_some(&commit.id)
     }
-}
-
-/// The obstacle of a table that has a use with another result.
-#[must_use]
-pub fn difference_of(state: &State, table: &Migration) -> Option<Problem> {
-    let mut places = Vec::new();
-    for ScannedRepository { repository, scan, .. } in state.repositories(&table.policy) {
-        let differing = scan.consumers.iter().filter(|one| one.standing() == UseStanding::Differs);
-        let own = differing.filter(|one| table.datasets().any(|dataset| *dataset == one.table));
-        places.extend(own.map(|one| format!("{repository}: {}:{}", one.file, one.line)));
-    }
-    if places.is_empty() {
-        return None;
-    }
-    let why = format!("code gives another result on the new table: {}", NameList::first(NAMED_PLACES, &places));
-    let next = "correct it, and run `skein consumers verify` and the scan again. If a rule of the policy is meant to change \
-                the result, add the review that the scan prints";
-    Some(Problem::new(Code::WrongPhase, "the cut-over", why, next).of(&table.dataset))
 }
 
 /// The verdict on the code of some tables of one policy.

@@ -6,7 +6,7 @@ mod mapping;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use gate::{BranchHead, CodeGate, JudgedScan, SeenCommits, difference_of};
+pub use gate::{BranchHead, CodeGate, JudgedScan, SeenCommits};
 pub use mapping::{ColumnFate, Mapping, NewColumn, OldColumn, TableMapping, ViewMapping};
 
 /// Asks the agent's model to rewrite a statement that no rule can.

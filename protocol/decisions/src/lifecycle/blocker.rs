@@ -1,8 +1,10 @@
 //! Decides what keeps a cut-over from finishing. Its request, its confirmation, its driver and all that show it ask here.
 
+use skein_ledger::consumers::{MOVE_WRITERS, NAMED_PLACES, ScannedRepository, UseStanding, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, Phase, State};
+use skein_model::note::NameList;
 use skein_model::problem::{Code, Problem, ProblemKind};
 
 /// How a blocker ends, the gravest first.
@@ -14,6 +16,8 @@ pub enum BlockerKind {
     MissingSource,
     /// A node, a service or a decision on the policy is awaited. No writer is stopped meanwhile.
     Wait,
+    /// A scan or a verification since the request has found code that must not run. No writer is stopped meanwhile.
+    UnmovedCode,
     /// The cut-over may fail. Only a request that skips blocked tables heeds this.
     Doubt,
 }
@@ -47,7 +51,8 @@ impl Blocker {
         }
         if let Some(problem) = missing_source(table) {
             let why = format!("its source is missing: {}", problem.brief());
-            let next = "restore the source and run `skein sync`, or cut over without the table";
+            let next = "restore the source and run `skein sync`. To go on without the table, end any open cut-over with --abort, \
+                        and request one with --except TABLE";
             return Some(blocker(BlockerKind::MissingSource, refusal(why, next)));
         }
         if let Some(problem) = state.absence_from_proof(table) {
@@ -64,7 +69,19 @@ impl Blocker {
     #[must_use]
     pub fn of_cutover(state: &State, cutover: &Cutover) -> Option<Self> {
         let blockers = cutover.migrations(state).filter_map(|table| Self::of_table(state, table, Some(cutover)));
-        blockers.min_by_key(|blocker| blocker.kind)
+        blockers.min_by_key(|blocker| blocker.kind).or_else(|| Self::of_code(state, cutover))
+    }
+
+    fn of_code(state: &State, cutover: &Cutover) -> Option<Self> {
+        if cutover.step > CutoverStep::Stop || cutover.stopped_at.is_some() {
+            return None;
+        }
+        let mut problem = cutover.migrations(state).find_map(|table| difference_of(state, table));
+        if problem.is_none() && cutover.settings.checks_writers {
+            let writers = state.unmoved_writers(&cutover.policy, &cutover.tables);
+            problem = (!writers.is_empty()).then(|| refusal(writers_in_words(&writers), MOVE_WRITERS));
+        }
+        Some(Self { kind: BlockerKind::UnmovedCode, problem: problem? })
     }
 
     /// The decision that people are asked for. Nobody is asked to stop writers for a cut-over that has a blocker.
@@ -76,8 +93,29 @@ impl Blocker {
     /// The table and the cause, in one clause.
     #[must_use]
     pub fn cause(&self) -> String {
-        format!("{}: {}", self.problem.dataset.as_deref().unwrap_or_default(), self.problem.why)
+        match &self.problem.dataset {
+            Some(table) => format!("{table}: {}", self.problem.why),
+            None => self.problem.why.clone(),
+        }
     }
+}
+
+/// The obstacle of a table that has a use with another result.
+#[must_use]
+pub fn difference_of(state: &State, table: &Migration) -> Option<Problem> {
+    let mut places = Vec::new();
+    for ScannedRepository { repository, scan, .. } in state.repositories(&table.policy) {
+        let differing = scan.consumers.iter().filter(|one| one.standing() == UseStanding::Differs);
+        let own = differing.filter(|one| table.datasets().any(|dataset| *dataset == one.table));
+        places.extend(own.map(|one| format!("{repository}: {}:{}", one.file, one.line)));
+    }
+    if places.is_empty() {
+        return None;
+    }
+    let why = format!("code gives another result on the new table: {}", NameList::first(NAMED_PLACES, &places));
+    let next = "correct it, and run `skein consumers verify` and the scan again. If a rule of the policy is meant to change \
+                the result, add the review that the scan prints";
+    Some(refusal(why, next).of(&table.dataset))
 }
 
 /// Whether this problem of a listing says that the table is gone.

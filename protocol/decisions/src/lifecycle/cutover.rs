@@ -106,7 +106,7 @@ fn reason_to_abort(state: &State, cutover: &Cutover, blocker: Option<&Blocker>, 
         }
         BlockerKind::NeedsPerson => true,
         BlockerKind::MissingSource => cutover.stopped_at.is_some(),
-        BlockerKind::Wait | BlockerKind::Doubt => false,
+        BlockerKind::Wait | BlockerKind::UnmovedCode | BlockerKind::Doubt => false,
     };
     if let Some(blocker) = blocker.filter(is_fatal) {
         return Some(blocker.cause());

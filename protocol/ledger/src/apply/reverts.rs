@@ -32,12 +32,28 @@ impl State {
         self.check_task(table, &Task::Revert, now, interrupts).map(|()| true)
     }
 
-    /// The tables of the same cut-overs that a revert of `named` leaves cut over.
+    /// The tables that a revert of `named` leaves cut over: those of the same cut-overs, and those that their reverts wait for.
     #[must_use]
     pub fn left_by_revert(&self, named: &BTreeSet<MigrationId>) -> Vec<&Migration> {
-        let cutovers = self.cutovers_of(named).into_iter();
-        let tables = cutovers.flat_map(|one| one.migrations(self).filter(|table| one.is_last_of(table)));
-        tables.filter(|table| !table.is_back() && !named.contains(&table.id)).collect()
+        let mut left = BTreeMap::new();
+        for cutover in self.cutovers_of(named) {
+            let own = cutover.migrations(self).filter(|table| cutover.is_last_of(table));
+            left.extend(own.chain(cutover.awaited_reverts(self)).map(|table| (table.id, table)));
+        }
+        left.into_values().filter(|table| !table.is_back() && !named.contains(&table.id)).collect()
+    }
+
+    /// Refuses a revert of `named` that leaves out a table which is on neither side.
+    ///
+    /// # Errors
+    /// `WRONG_PHASE`.
+    pub fn allows_split(&self, named: &BTreeSet<MigrationId>) -> Result<(), Problem> {
+        let is_in_between = |table: &&Migration| {
+            table.task() == Some(&Task::Revert) || table.revert_order().is_some() && table.handover().is_none()
+        };
+        let Some(table) = self.left_by_revert(named).into_iter().find(is_in_between) else { return Ok(()) };
+        let why = "an earlier revert has left it between the old and the new table, so it cannot stay cut over";
+        Err(Problem::new(Code::WrongPhase, "the revert", why, "name it too").of(&table.dataset))
     }
 
     /// The last cut-overs of these tables.
@@ -52,7 +68,7 @@ impl Migration {
     /// Whether it is neither handed over nor in an unfinished revert.
     #[must_use]
     pub fn is_back(&self) -> bool {
-        !self.is_handed_over() && self.revert_order().is_none()
+        !self.is_handed_over()
     }
 
     /// The problem that keeps it from going back without a person.
@@ -69,7 +85,13 @@ impl Cutover {
         self.reverting.iter().filter_map(|id| state.migration(*id))
     }
 
-    /// The step after [`CutoverStep::Revert`], once it is due. A revert that every table has refused changed nothing, and ends too.
+    /// The tables that its revert still waits for. Some may be those of other cut-overs.
+    pub fn awaited_reverts<'a>(&'a self, state: &'a State) -> impl Iterator<Item = &'a Migration> {
+        self.reverted_tables(state).filter(|table| table.revert_order().is_some())
+    }
+
+    /// The step after [`CutoverStep::Revert`], once it is due. A revert that every table has refused changed nothing, and ends too,
+    /// unless a hand-over had failed: that table is on neither side.
     #[must_use]
     pub fn after_revert(&self, state: &State) -> Option<CutoverStep> {
         let mut tables = self.reverted_tables(state);
@@ -81,14 +103,13 @@ impl Cutover {
                 CutoverStep::Done
             });
         }
-        tables.all(|table| !table.is_back() && table.task().is_none()).then_some(CutoverStep::Done)
+        tables.all(|table| table.handover().is_some() && table.task().is_none()).then_some(CutoverStep::Done)
     }
 
     /// The warning of an unfinished revert, with the tables that are not back.
     #[must_use]
     pub fn revert_warning(&self, state: &State) -> Option<String> {
-        let open = self.reverted_tables(state).filter(|table| table.revert_order().is_some());
-        let mut names: Vec<String> = open.map(|table| table.dataset.to_string()).collect();
+        let mut names: Vec<String> = self.awaited_reverts(state).map(|table| table.dataset.to_string()).collect();
         names.sort();
         let count = shown::counted_as(names.len() as u64, "table is", "tables are");
         let list = shown::shortened(&names.join(", "), 500);
@@ -110,12 +131,8 @@ pub(super) fn requested(
             due.push(*id);
         }
     }
-    let left = state.left_by_revert(&named);
-    if let Some(table) = left.iter().find(|table| table.task() == Some(&Task::Revert)) {
-        let why = "an earlier revert has begun to change it, so it cannot stay cut over";
-        return Err(Problem::new(Code::WrongPhase, "the revert", why, "name it too").of(&table.dataset));
-    }
-    let left: Vec<MigrationId> = left.iter().map(|table| table.id).collect();
+    state.allows_split(&named)?;
+    let left: Vec<MigrationId> = state.left_by_revert(&named).iter().map(|table| table.id).collect();
     let cutovers: Vec<Cutover> = state.cutovers_of(&named).into_iter().cloned().collect();
     for mut cutover in cutovers {
         if !cutover.step.is_reverting() {

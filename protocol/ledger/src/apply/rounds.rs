@@ -123,6 +123,9 @@ pub(super) fn closed(
     };
     let task = migration.open_task().filter(|_| behind.is_some()).cloned();
     let is_update = !round.is_task && !migration.is_proposed;
+    // Every round of an upsert calls its rules new.
+    let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
+    let has_new_rules = rules.is_some_and(|rules| rules.are_new) && !migration.is_change();
     // A sync that has caught up goes on to plan the pending version.
     let proposes = is_update && round.settled.is_none() && behind.is_some() && versions::may_propose(state, migration);
     if recorded.is_some() && matches!(task, Some(Task::CopyLate(_))) {
@@ -143,6 +146,9 @@ pub(super) fn closed(
                 migration.mask_status = Some(MaskStatus::Due);
             }
             following.masking_round = recorded.masking.or(following.masking_round);
+            if stamp.format >= Format::LATE_MASKS && (has_new_rules || recorded.masking.is_some()) {
+                following.rules_changed_at = stamp.at_millis;
+            }
             following.rounds += 1;
             if following.records.len() >= ROUNDS_KEPT {
                 following.records.remove(0);

@@ -67,6 +67,8 @@ pub struct Following {
     pub removed_rows: u64,
     /// The last round that masked published values.
     pub masking_round: Option<MaskingRound>,
+    /// When a round last gave the table other rules, in milliseconds since 1970; 0 if none has.
+    pub rules_changed_at: u64,
     /// Present from the request of its revert until it is back.
     pub revert: Option<RevertOrder>,
     /// The only version that the present task may repair. Nobody has given up the rows of another one.
@@ -170,6 +172,12 @@ pub struct EarlierRun {
 }
 
 impl Migration {
+    /// When a round last gave the table other rules, or 0. An earlier scan has checked its jobs against the old ones.
+    #[must_use]
+    pub fn rules_changed_at(&self) -> u64 {
+        self.following.as_ref().map_or(0, |following| following.rules_changed_at)
+    }
+
     /// The open round.
     #[must_use]
     pub fn round(&self) -> Option<&OpenRound> {

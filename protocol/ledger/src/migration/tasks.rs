@@ -294,10 +294,12 @@ impl Migration {
         if self.works_under_swapped_names() { &self.dataset } else { &self.target }
     }
 
-    /// Whether its table is handed over, or is being handed over. Skein then changes rows only to copy late writes.
+    /// Whether its table is handed over, or is being handed over or reverted. Skein then changes rows only to copy late writes.
     #[must_use]
     pub fn is_handed_over(&self) -> bool {
-        self.handover().is_some() || matches!(self.task(), Some(Task::HandOver | Task::Revert))
+        self.handover().is_some()
+            || self.revert_order().is_some()
+            || matches!(self.task(), Some(Task::HandOver | Task::Revert))
     }
 
     /// When its retirement was last requested. The tables of one request share this time, whenever their tasks run.

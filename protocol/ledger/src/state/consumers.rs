@@ -6,7 +6,7 @@ use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 
 use super::State;
 use crate::Migration;
-use crate::consumers::{RepositoryScan, ScannedRepository, StatementResults, UseStanding};
+use crate::consumers::{RepositoryScan, ScannedRepository, StatementResults, UseStanding, VIEWS_REPOSITORY};
 use crate::usage::UsageImport;
 
 impl State {
@@ -59,13 +59,21 @@ impl State {
     }
 
     /// The code that would go on writing the sources of these migrations, each as `repository: file:line (table)`.
-    /// Files that were not understood may write any table, so they count too.
+    /// Files that were not understood may write any table, so they count too. So does a scan from before a table's present rules.
     #[must_use]
     pub fn unmoved_writers(&self, policy: &PolicyName, migrations: &[MigrationId]) -> Vec<String> {
         let tables: BTreeSet<&TableName> =
             migrations.iter().filter_map(|id| self.migration(*id)).flat_map(Migration::datasets).collect();
+        let last_changed =
+            migrations.iter().filter_map(|id| self.migration(*id)).max_by_key(|one| one.rules_changed_at());
         let mut writers = Vec::new();
-        for ScannedRepository { repository, scan, .. } in self.repositories(policy) {
+        for ScannedRepository { repository, scan, at_millis, .. } in self.repositories(policy) {
+            if let Some(table) = last_changed
+                && *at_millis < table.rules_changed_at()
+                && repository != VIEWS_REPOSITORY
+            {
+                writers.push(format!("{repository}: any job, because {} got new rules after the scan", table.dataset));
+            }
             let left = scan.consumers.iter().filter(|one| one.writes && one.standing() == UseStanding::Open);
             let left = left.filter(|one| tables.contains(&one.table));
             writers.extend(left.map(|one| format!("{repository}: {}:{} ({})", one.file, one.line, one.table)));

@@ -1,5 +1,7 @@
 //! The cut-over's gate and a git remote: a scan speaks only for its commit.
 
+use skein_tests::{World, policy};
+
 use super::{WRITER, await_writers, migrated, shell};
 
 const GIT: &str = "export GIT_AUTHOR_NAME=t GIT_COMMITTER_NAME=t EMAIL=t@example.org";
@@ -44,6 +46,8 @@ fn a_commit_that_no_scan_has_read_stops_the_request_and_the_confirmation() {
     add("third.sql");
     assert!(cutover(&["--confirm"]).ended_with(1).stderr.contains("stale"));
     sh("mine", &format!("git pull -q --no-rebase --no-edit origin main && {SCAN}")).ended_with(2);
+    let waiting = node.cli.run(&["cutovers", "1"]).stdout;
+    assert!(waiting.contains("third.sql") && !waiting.contains("First stop every job"), "{waiting}");
     assert!(cutover(&["--confirm"]).ended_with(1).stderr.contains("third.sql"));
     sh("mine", &format!("{mend} && {SCAN}")).ended_with(0);
 
@@ -53,4 +57,24 @@ fn a_commit_that_no_scan_has_read_stops_the_request_and_the_confirmation() {
     sh("theirs", merge).ended_with(0);
     let done = cutover(&["--confirm"]).ended_with(0);
     assert!(done.stdout.contains(&head("mine")) && !done.stderr.contains("cannot check"), "{done:?}");
+}
+
+#[test]
+fn a_mask_that_comes_after_the_first_copy_makes_scans_stale_and_reaches_the_edits() {
+    let world = World::with(&[("crm.db/people/a.parquet", "SELECT 1 AS id, 'secret' AS phone")]);
+    let node = world.start();
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join(".skein-engines"), "*.sql: spark\n").unwrap();
+    std::fs::write(folder.path().join("load.sql"), "INSERT INTO crm.people SELECT id, phone FROM staging.people;\n")
+        .unwrap();
+    let scan = "skein consumers scan . --policy crm --report jobs";
+    node.cli.migrate(&policy("crm", "crm.*", ""));
+    shell(&node, folder.path(), &format!("skein consumers rewrite . --policy crm && {scan}")).ended_with(0);
+
+    node.cli.migrate(&policy("crm", "crm.*", "schema: { mask: [{ column: phone, with: redact }] }"));
+    node.cli.run(&["wait", "crm"]).ended_with(0);
+    let dry_run = node.cli.run(&["cutover", "--policy", "crm", "--dry-run"]).stdout;
+    assert!(dry_run.contains("it cannot begin") && dry_run.contains("new rules"), "{dry_run}");
+    let found = shell(&node, folder.path(), scan).ended_with(2).stdout;
+    assert!(found.contains("phone"), "{found}");
 }

@@ -117,6 +117,14 @@ fn an_approved_mask_rewrites_every_table_and_removes_only_skeins_clear_history()
         }
     }
     cli.act("resume", "crm.compacted");
+    cli.run(&["wait", "crm"]).ended_with(3);
+    // Its manifests have the bounds of those files.
+    for path in contents(&world.lake().join("crm/compacted/metadata")).into_keys() {
+        if cli.show("crm.compacted")["problem"]["why"].to_string().contains(&*path.to_string_lossy()) {
+            std::fs::remove_file(path).expect("it can be removed");
+        }
+    }
+    cli.act("resume", "crm.compacted");
 
     cli.run(&["wait", "crm"]).ended_with(0);
     for table in ["crm.tagged", "crm.held", "crm.shrunk"] {

@@ -91,7 +91,13 @@ pub fn purge(
     if remains.is_gc_disabled {
         return Ok(remains);
     }
-    metadata_files.retain(|location| metadata_try(location).is_some() && !needed.contains(key(location)));
+    metadata_files.retain(|location| !needed.contains(key(location)));
+    let (metadata_files, foreign): (Vec<_>, Vec<_>) =
+        metadata_files.into_iter().partition(|location| metadata_try(location).is_some());
+    // Another writer's manifests have the bounds of its files.
+    if !request.is_guest {
+        remains.orphan_files.extend(foreign.into_iter().filter(|location| is_manifest(location)));
+    }
     // Other runs may be waiting for their commit. While the name is free, one of them may be adopting files.
     let is_gone = |file: &String| {
         !needed.contains(key(file)) && if is_staged(file) { is_before_mask(request, file) } else { table.is_some() }
@@ -132,8 +138,7 @@ fn clear_metadata(
     unlisted: Vec<String>,
     is_gone: impl Fn(&String) -> bool,
 ) -> Result<(Vec<String>, Vec<String>), Failure> {
-    let is_manifest = |location: &String| location.ends_with(".avro") && !name_of(location).starts_with("snap-");
-    let (candidates, mut lists): (Vec<_>, Vec<_>) = unlisted.into_iter().partition(is_manifest);
+    let (candidates, mut lists): (Vec<_>, Vec<_>) = unlisted.into_iter().partition(|location| is_manifest(location));
     let mut manifests = Vec::new();
     for location in candidates {
         let decode = |bytes: &[u8]| read_locations(bytes).map_err(|why| unreadable(&location, &why));
@@ -144,6 +149,11 @@ fn clear_metadata(
     let tries: BTreeSet<_> = manifests.iter().map(|location| metadata_try(location)).collect();
     lists.retain(|location| tries.contains(&metadata_try(location)));
     Ok((lists, manifests))
+}
+
+fn is_manifest(location: &str) -> bool {
+    let name = name_of(location);
+    name.strip_suffix(".avro").is_some() && !name.starts_with("snap-") && !name.starts_with('.')
 }
 
 fn name_of(location: &str) -> &str {

@@ -9,9 +9,9 @@ use skein_ledger::access::Permission;
 use skein_ledger::consumers::{ConsumersReport, ScannedRepository};
 use skein_ledger::{Answer, Entry, Migration, State};
 use skein_model::ids::{ConnectionName, PolicyName, TableName};
-use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
+use skein_node_runtime::lifecycle::drift;
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_policy::Policy;
 use skein_protocol::consumers::{Mapping, RewriteQuestion, RewriteReply, TableMapping, ViewMapping};
@@ -101,7 +101,7 @@ async fn mapped(
     migration: Migration,
 ) -> Result<(Vec<TableMapping>, Option<ViewMapping>), ApiError> {
     if let Some(summary) = migration.table_plan().or(migration.first_publication().map(|first| &first.plan)) {
-        return Ok((TableMapping::of(&core.document::<Plan>("the plan", summary.hash).await?), None));
+        return Ok((TableMapping::of(&drift::plan_in_force(core, summary.hash).await?), None));
     }
     let (old, new) = (migration.dataset.clone(), migration.target.clone());
     if migration.has_problem(Code::NotATable) {

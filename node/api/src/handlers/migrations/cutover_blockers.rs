@@ -39,7 +39,9 @@ pub(super) async fn check_confirmation(core: &Core, cutover: &Cutover) -> Result
         return Ok(());
     }
     sync_tables(core, &cutover.tables, SYNC_LIMIT).await?;
-    let Some(blocker) = core.ledger.read(|state| Blocker::of_cutover(state, cutover)) else { return Ok(()) };
+    let blocker = core.ledger.read(|state| Blocker::of_cutover(state, cutover));
+    // The confirmation has judged the code already, together with its own commits and `ignoreWriters`.
+    let Some(blocker) = blocker.filter(|blocker| blocker.kind != BlockerKind::UnmovedCode) else { return Ok(()) };
     let next = format!("let the writers go on with the old tables; {}", blocker.problem.next);
     Err(Problem::new(Code::WrongPhase, format!("cut-over {}", cutover.number), blocker.cause(), next))
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::Json;
 use axum::extract::Path;
 use futures::stream::{self, StreamExt};
-use skein_decisions::lifecycle::blocker::{Blocker, BlockerKind};
+use skein_decisions::lifecycle::blocker::{Blocker, BlockerKind, difference_of};
 use skein_ledger::access::Permission;
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_ledger::{Entry, Migration, State as LedgerState};
@@ -18,7 +18,7 @@ use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::readiness::{self, Freshness};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView};
-use skein_protocol::consumers::{CodeGate, difference_of};
+use skein_protocol::consumers::CodeGate;
 use skein_protocol::next_step;
 use skein_protocol::readiness::{commit_obstacle, rename_obstacle, source_obstacle};
 

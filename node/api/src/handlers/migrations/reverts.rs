@@ -57,10 +57,10 @@ async fn preview(api: &Api, caller: &Caller, asked: &RevertRequest) -> Result<Re
         ));
     }
     source::read_current(&api.core).await?;
-    let (tables, staying, cutovers) = api.core.ledger.read(|state| {
+    let (tables, staying, cutovers, split) = api.core.ledger.read(|state| {
         let mut ids = BTreeSet::from_iter(asked.migrations.iter().copied());
-        // A cut-over has one policy, so these rights cover its other tables too.
-        for id in &ids {
+        // An unfinished revert may wait for tables of other policies, and this request decides about those too.
+        for id in ids.iter().chain(state.left_by_revert(&ids).iter().map(|table| &table.id)) {
             let name = id.to_string();
             let record = state.record_of(named(state, &caller.rights, &name)?).ok_or_else(|| none(&name))?;
             caller.rights_in(&record.policy.owner, Permission::Operate, "the revert")?;
@@ -73,7 +73,7 @@ async fn preview(api: &Api, caller: &Caller, asked: &RevertRequest) -> Result<Re
         let tables: Vec<Migration> = ids.iter().filter_map(|id| state.migration(*id)).cloned().collect();
         let staying = state.left_by_revert(&ids).iter().map(|table| table.dataset.clone()).collect();
         let cutovers = state.cutovers_of(&ids).iter().map(|cutover| cutover.number).collect();
-        Ok::<_, ApiError>((tables, staying, cutovers))
+        Ok::<_, ApiError>((tables, staying, cutovers, state.allows_split(&ids)))
     })?;
     let checks = tables.into_iter().map(|table| async move { (Box::pin(loss(api, &table)).await, table) });
     let mut checked = stream::iter(checks).buffered(CHECKED_AT_ONCE);
@@ -85,7 +85,8 @@ async fn preview(api: &Api, caller: &Caller, asked: &RevertRequest) -> Result<Re
         });
         tables.push(RevertTable { migration: id, dataset, target, loss });
     }
-    Ok(RevertView::of(tables, refused, staying, cutovers, asked.others))
+    let view = RevertView::of(tables, refused, staying, cutovers, asked.others);
+    Ok(RevertView { problem: split.err().or(view.problem), ..view })
 }
 
 async fn loss(api: &Api, table: &Migration) -> Result<Option<RevertLoss>, Problem> {

@@ -147,7 +147,7 @@ pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Reply 
     };
     let preview = match &version {
         Some(version) => versions::describe(version),
-        None => versions::of_plans(&api, &visitor, action, ids.into_iter()),
+        None => versions::of_plans(&api, &visitor, action, ids),
     };
     let subject = match &version {
         Some(version) => format!("version {}", version.generation),

@@ -65,7 +65,7 @@ impl Worker {
         }
         match first::plan(&self.core, policy.clone(), (&subject, generation), Some(migration.changed_at)).await? {
             FirstPlan::Made(planned, approval, _) => {
-                self.planned_from_source(migration, &policy, planned, approval).await
+                self.planned_from_source(migration, &policy, planned, approval.map(|rules| *rules)).await
             }
             FirstPlan::Wait(until, why) => {
                 // A version of the policy that was applied during the listing may have a shorter `settle`.

@@ -89,7 +89,7 @@ pub struct CutoverView {
     pub summary: String,
     /// All of its steps.
     pub steps: Vec<CutoverStepView>,
-    /// Its tables.
+    /// Its tables, and those of other cut-overs that its revert waits for.
     pub tables: Vec<CutoverTable>,
     /// Its rules.
     pub settings: CutoverSettings,
@@ -219,9 +219,14 @@ impl CutoverView {
             (_, S::Revert) => cutover
                 .revert_warning(state)
                 .map_or_else(|| "its tables are back".to_owned(), |warning| format!("being reverted; {warning}")),
+            (_, S::SwitchBack) if cutover.problem.is_some() => {
+                "its tables are back; waits until the command succeeds, or somebody confirms that the writers were moved back"
+                    .to_owned()
+            }
             _ => step.name().to_owned(),
         };
         let mut tables: Vec<CutoverTable> = cutover.migrations(state).map(table).collect();
+        tables.extend(cutover.awaited_reverts(state).filter_map(|table| awaited_table(state, table, cutover)));
         tables.sort_by(|one, other| one.dataset.cmp(&other.dataset));
         // Until the cut-over ends, its last round gives the tables the policy's window, and the policy cannot change that.
         let window = if step.is_end() {
@@ -263,6 +268,24 @@ impl CutoverView {
     pub(crate) fn end_of_quiet_time(cutover: &Cutover) -> Option<u64> {
         (cutover.step == CutoverStep::Quiet).then(|| cutover.since().saturating_add(cutover.settings.quiet_millis))
     }
+}
+
+/// A table of another cut-over that the revert of `cutover` waits for.
+fn awaited_table(state: &State, table: &Migration, cutover: &Cutover) -> Option<CutoverTable> {
+    let own = state.cutover_of(table).filter(|own| own.number != cutover.number)?;
+    let mut problem = table.revert_problem().cloned();
+    // The caller may have no right to read the problems of another policy.
+    if own.policy != cutover.policy {
+        let next = format!("`skein cutovers {}` shows why", own.number);
+        problem = problem.map(|one| Problem::new(one.code, "the revert", "it has stopped", next).of(&table.dataset));
+    }
+    Some(CutoverTable {
+        migration: table.id,
+        dataset: table.dataset.clone(),
+        target: if own.settings.rename { &table.dataset } else { &table.target }.clone(),
+        summary: format!("in cut-over {}, and part of the same revert", own.number),
+        problem,
+    })
 }
 
 fn summary(state: &State, table: &Migration, cutover: &Cutover) -> String {

@@ -95,7 +95,8 @@ impl RevertView {
             .collect();
         view.give_up = (!versions.is_empty()).then(|| Hash256::of(versions.join("\n").as_bytes()).short());
         if let Some(split) = view.split().filter(|_| others == OtherTables::Refuse) {
-            let next = "name those tables too, as with --policy. Or leave them cut over with --split (`others: stay` in the API)";
+            let next = "leave them cut over with --split (`others: stay` in the API). Unless they are retired, you can instead \
+                        name them too, as with --policy";
             view.problem.get_or_insert(Problem::new(Code::WrongPhase, "the revert", split, next));
         }
         view

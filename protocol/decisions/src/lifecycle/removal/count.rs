@@ -57,10 +57,8 @@ impl RoundOutcome {
         let names: BTreeSet<&String> = round.partitions.dropped.iter().collect();
         let is_dropped = |partition: &Partition| !names.is_empty() && names.contains(&self.index.name(partition));
         let dropped: u64 = self.removed_groups.iter().map(|group| dropped_rows(group, is_dropped)).sum();
-        let changed: BTreeSet<&String> = round.partitions.changed.iter().collect();
-        let is_changed = |partition: &Partition| changed.contains(&self.index.name(partition));
         // The table may be partitioned otherwise than its source, so both are compared.
-        let lost_in_source = dropped + shrunk_rows(&self.removed_groups, self.added_groups(), is_changed);
+        let lost_in_source = dropped + self.source_losses(&round.partitions.changed).values().sum::<u64>();
         let removal = &mut balance.removal;
         removal.rows = lost_in_partitions(&self.target).max(lost_in_source).max(displaced);
         if mode == Some(ChangeMode::Append) && removed > 0 {
@@ -81,18 +79,35 @@ impl RoundOutcome {
         Some(balance)
     }
 
-    /// The approval of the run's removal. If the run is planned again, it holds for the same files and no more rows.
+    /// The rows by which each of the `changed` source partitions shrinks, if it does.
+    fn source_losses(&self, changed: &[String]) -> BTreeMap<&Partition, u64> {
+        let changed = BTreeSet::from_iter(changed);
+        let after = rows_by_partition(self.added_groups());
+        let mut losses = rows_by_partition(&self.removed_groups);
+        losses.retain(|partition, rows| {
+            *rows = rows.saturating_sub(after.get(partition).copied().unwrap_or(0));
+            *rows > 0 && changed.contains(&self.index.name(partition))
+        });
+        losses
+    }
+
+    /// The approval of the run's removal. If the run is planned again, it holds for the same files and no more rows, provided
+    /// that the same partitions lose them.
     #[must_use]
     pub fn removal_approval(&self, plan: &Plan, question: String) -> RulesApproval {
         let files: BTreeSet<&String> = self.target.removed.iter().map(|file| &file.location).collect();
         let number = plan.round().map(|round| round.number);
+        let in_target = Vec::from_iter(target_losses(&self.target).into_keys());
+        let in_source = plan.round().map(|round| {
+            (Vec::from_iter(self.source_losses(&round.partitions.changed).into_keys()), &round.partitions.dropped)
+        });
         let bound = RemovalBound {
-            files: Hash256::of_document(&(number, &files)).expect("locations and numbers have a JSON form"),
+            files: Hash256::of_document(&(number, files, in_target, in_source))
+                .expect("locations and numbers have a JSON form"),
             rows: self.removal.map_or(0, |removal| removal.rows),
         };
-        let covered = (number, files, self.removal.map(|removal| removal.rows));
         let added: u64 = self.target.added.iter().map(|file| file.rows).sum();
-        let key = Hash256::of_document(&(covered, added)).expect("locations and numbers have a JSON form");
+        let key = Hash256::of_document(&(bound, added)).expect("locations and numbers have a JSON form");
         RulesApproval { key, are_new: false, question: Some(question), removal: Some(bound) }
     }
 
@@ -113,19 +128,24 @@ impl RoundOutcome {
 ///
 /// Suppose that a round rewrites Monday from 100 rows to 90, drops Tuesday's 100, and adds 500 for Wednesday. That is 110 rows.
 pub(super) fn lost_in_partitions(delta: &FileDelta) -> u64 {
+    target_losses(delta).values().sum()
+}
+
+fn target_losses(delta: &FileDelta) -> BTreeMap<&str, u64> {
     let mut losses: BTreeMap<&str, u64> = BTreeMap::new();
     for file in &delta.removed {
         *losses.entry(&file.partition).or_default() += file.rows;
     }
     if losses.is_empty() {
-        return 0;
+        return losses;
     }
     for file in delta.added.iter().map(TargetFile::of) {
         if let Some(loss) = losses.get_mut(file.partition.as_str()) {
             *loss = loss.saturating_sub(file.rows);
         }
     }
-    losses.values().sum()
+    losses.retain(|_, rows| *rows > 0);
+    losses
 }
 
 /// The rows of the source files that a round no longer copies, because they are gone or have changed. A file that was only renamed
@@ -169,13 +189,6 @@ pub(super) fn vanished_rows(
         None => vanished.is_upper_bound = true,
     }
     vanished
-}
-
-/// The rows by which changed source partitions shrink when the `added` groups replace the `removed` ones.
-fn shrunk_rows(removed: &[FileGroup], added: &[FileGroup], is_changed: impl Fn(&Partition) -> bool) -> u64 {
-    let after = rows_by_partition(added);
-    let changed = rows_by_partition(removed).into_iter().filter(|(partition, _)| is_changed(partition));
-    changed.map(|(partition, rows)| rows.saturating_sub(after.get(partition).copied().unwrap_or(0))).sum()
 }
 
 fn rows_by_partition(groups: &[FileGroup]) -> BTreeMap<&Partition, u64> {

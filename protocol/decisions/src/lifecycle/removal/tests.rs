@@ -9,7 +9,7 @@ use skein_model::sums::{RowCounts, Sum128};
 use super::count::{dropped_rows, lost_in_partitions, vanished_rows};
 use super::*;
 use crate::lifecycle::fixture::{files, head, index, plan};
-use crate::lifecycle::rules;
+use crate::lifecycle::{RoundOutcome, rules};
 
 fn unasked() -> RulesApproval {
     RulesApproval { key: Hash256::default(), are_new: false, question: None, removal: None }
@@ -110,6 +110,24 @@ fn rewritten_rows_are_not_removed_and_new_partitions_hide_no_loss() {
 fn source(day: &str, files: Vec<FileId>) -> GroupSource {
     let counts = Some(RowCounts { read: 7, filtered: 2, ..RowCounts::default() });
     GroupSource { partition: vec![Some(day.to_owned())], files, counts, ..GroupSource::default() }
+}
+
+#[test]
+fn an_approval_covers_a_smaller_loss_of_the_same_partitions_but_not_the_loss_of_another() {
+    let approval = |added: &str| {
+        let plan = plan(None);
+        let mut outcome = RoundOutcome::of(index(None, &[]), &plan, None, Run(2), Vec::new());
+        let added = files(added).iter().map(TargetFile::to_staged).collect();
+        outcome.target = FileDelta { removed: files("a1 a2 a3 b1 b2 b3"), added };
+        outcome.removal = Some(RowRemoval { rows: lost_in_partitions(&outcome.target), ..RowRemoval::default() });
+        outcome.removal_approval(&plan, String::new())
+    };
+    let shown = approval("a4 b4 b5 b6");
+    let covers = |other: &RulesApproval| shown.removal.unwrap().covers(other.removal.unwrap());
+    assert!(covers(&approval("a4 a5 b4 b5 b6 b7")));
+    let moved = approval("a4 a5 a6 b4");
+    assert!(!covers(&moved));
+    assert_ne!(moved.key, shown.key);
 }
 
 #[test]

@@ -34,6 +34,8 @@ pub struct RevertFacts<'a> {
     pub proved: Option<TargetVersion>,
     /// Whether the old table was renamed aside, and has been dropped since.
     pub is_source_gone: bool,
+    /// Whether the catalog says that it has no tags. It is asked only about a table that was proved without a snapshot.
+    pub lacks_tags: bool,
     /// Its index.
     pub index: &'a TableIndex,
     /// How it differs from the index.
@@ -100,11 +102,16 @@ pub fn loss(facts: RevertFacts<'_>) -> Result<Option<RevertLoss>, Problem> {
         let why = format!("{why}. Others write the table too, and its proved snapshot may lack their rows");
         return Err(refusal(why, by_hand));
     }
-    // This tag keeps the proved snapshot, and shows that the catalog accepts tags.
-    if proved.snapshot.is_some_and(|snapshot| head.ownership.refs.get(HANDOVER_TAG) != Some(&snapshot)) {
-        let why =
-            format!("{why}. Its writes cannot be given up without tags, and its proved snapshot lacks {HANDOVER_TAG}");
-        return Err(refusal(why, by_hand));
+    let missing_tag = match proved.snapshot {
+        // This tag keeps the proved snapshot, and shows that the catalog accepts tags.
+        Some(snapshot) if head.ownership.refs.get(HANDOVER_TAG) != Some(&snapshot) => {
+            Some(format!("its proved snapshot lacks {HANDOVER_TAG}"))
+        }
+        None if facts.lacks_tags && head.version.snapshot.is_some() => Some("its catalog has none".to_owned()),
+        _ => None,
+    };
+    if let Some(missing) = missing_tag {
+        return Err(refusal(format!("{why}. Its writes cannot be given up without tags, and {missing}"), by_hand));
     }
     let changed = changed_partitions(facts);
     let line = |(partition, change): (&String, &PartitionChange)| {
@@ -132,10 +139,11 @@ pub fn loss(facts: RevertFacts<'_>) -> Result<Option<RevertLoss>, Problem> {
 /// When nobody has given up exactly this version.
 pub fn consent(table: &Migration, loss: Option<&RevertLoss>) -> Result<Option<GivenUp>, Problem> {
     let again = "stop its writers, and repeat `skein cutover --revert`, which shows the new rows";
-    let Some(order) = table.revert_order() else { return Err(refusal("an earlier release has requested it", again)) };
+    // A revert that was requested before format 11 has no order, and gives up nothing.
+    let given_up = table.revert_order().and_then(|order| order.given_up);
     match loss {
         None => Ok(None),
-        Some(loss) if order.given_up.is_some_and(|given| given.version == loss.version) => Ok(order.given_up),
+        Some(loss) if given_up.is_some_and(|given| given.version == loss.version) => Ok(given_up),
         Some(loss) => {
             let changes = shown::shortened(&loss.changes.join("; "), 2_000);
             Err(refusal(format!("the new table was written after the request: {changes}"), again))

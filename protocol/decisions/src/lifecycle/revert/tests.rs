@@ -9,6 +9,7 @@ struct Case {
     head: TargetHead,
     proved: Option<TargetVersion>,
     is_source_gone: bool,
+    lacks_tags: bool,
     survey: Survey,
     accepted: Accepted,
 }
@@ -23,6 +24,7 @@ impl Case {
             head: now,
             proved: Some(head().version),
             is_source_gone: false,
+            lacks_tags: false,
             survey: Survey { missing, unknown: files(added), ..Survey::default() },
             accepted: Accepted { refusal: Some("it was written".to_owned()), ..Accepted::default() },
         }
@@ -34,6 +36,7 @@ impl Case {
             uuid: uuid(1),
             proved: self.proved,
             is_source_gone: self.is_source_gone,
+            lacks_tags: self.lacks_tags,
             index: &index(None, &[(GroupKind::Copied, "a1"), (GroupKind::Copied, "b1")]),
             survey: &self.survey,
             accepted: &self.accepted,
@@ -73,6 +76,16 @@ fn nothing_is_given_up_if_the_changes_are_accepted_or_undone_or_no_writer_was_st
         change(&mut case);
         assert_eq!(case.loss(), Ok(None));
     }
+}
+
+#[test]
+fn the_writes_to_a_table_that_was_empty_are_given_up_only_in_a_catalog_with_tags() {
+    let mut case = Case::written("", "a2");
+    case.proved = Some(TargetVersion::default());
+    case.head.ownership.refs.clear();
+    assert_eq!(case.loss().unwrap().unwrap().rows, 10);
+    case.lacks_tags = true;
+    assert!(case.loss().unwrap_err().why.ends_with("without tags, and its catalog has none"));
 }
 
 #[test]

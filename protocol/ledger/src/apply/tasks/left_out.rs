@@ -28,6 +28,10 @@ pub(super) fn leave(state: &mut State, stamp: Stamp<'_>, id: MigrationId, reason
         if migration.round().is_none() || migration.intent.is_none() {
             rounds::discard(migration);
             tasks::give_up(migration, "the table is no longer followed");
+            // Otherwise the revert of a failed hand-over would wait for ever for a table without its documents.
+            if migration.handover().is_none() {
+                migration.following.get_or_insert_default().revert = None;
+            }
         }
         mark(migration, migration.left_out().unwrap_or(LeftOut::ByRequest));
         None

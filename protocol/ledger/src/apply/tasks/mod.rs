@@ -116,7 +116,7 @@ impl State {
             (_, Some(Handover { retired: Some((at, _)), .. })) => {
                 refuse(format!("it was retired at {}", shown::time(*at)), "nothing: its migration is over")
             }
-            (Task::Revert, _) if migration.is_handed_over() || migration.revert_order().is_some() => Ok(()),
+            (Task::Revert, _) if migration.is_handed_over() => Ok(()),
             (Task::CopyLate(_), Some(_)) if migration.task() == Some(&Task::Revert) => {
                 refuse("its revert is not finished".to_owned(), "read its problem, then retry it")
             }

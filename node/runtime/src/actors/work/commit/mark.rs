@@ -80,6 +80,6 @@ impl Goal for Marked<'_> {
             expired: Vec::new(),
             removes_tag: false,
         };
-        Ok(Verdict::Send(Effect::Tag(request)))
+        Ok(Verdict::Send(Effect::Tag(Box::new(request))))
     }
 }

@@ -29,7 +29,7 @@ enum Effect {
     Register(RegisterRequest),
     Replace(ReplaceRequest),
     Snapshot(Box<CommitRequest>),
-    Tag(TagRequest),
+    Tag(Box<TagRequest>),
 }
 
 enum Verdict<T> {
@@ -125,7 +125,7 @@ impl Worker {
             Effect::Register(request) => self.core.act(|plane| plane.register(request)).await.map(drop),
             Effect::Replace(request) => self.core.act(|plane| plane.replace(request)).await.map(drop),
             Effect::Snapshot(request) => self.core.act(|plane| plane.commit_round(*request)).await,
-            Effect::Tag(request) => self.core.act(|plane| plane.tag(request)).await,
+            Effect::Tag(request) => self.core.act(|plane| plane.tag(*request)).await,
         }
     }
 }

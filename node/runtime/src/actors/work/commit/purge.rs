@@ -23,7 +23,7 @@ impl Goal for Purged {
     async fn judge(&mut self, worker: &Worker, _: &Sent) -> Result<Verdict<Self::End>, WorkError> {
         let remains = worker.core.act(|plane| plane.purge(self.0.clone())).await?;
         Ok(match purge::expiry(&self.0, &remains) {
-            Some(expiry) => Verdict::Send(Effect::Tag(expiry)),
+            Some(expiry) => Verdict::Send(Effect::Tag(Box::new(expiry))),
             None => Verdict::End(purge::problem(&self.0, &remains)),
         })
     }

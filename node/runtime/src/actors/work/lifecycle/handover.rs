@@ -13,6 +13,7 @@ use skein_model::problem::{Code, Problem};
 use crate::actors::work::commit::Reverting;
 use crate::actors::work::{WorkError, Worker, defect};
 use crate::core::DocumentError;
+use crate::lifecycle::cutover::run_command;
 use crate::lifecycle::published::Published;
 use crate::lifecycle::revert::{CheckedRevert, check};
 
@@ -137,6 +138,13 @@ impl Worker {
                 }
                 outcome => drop(outcome?),
             }
+        }
+        // A revert that was requested before format 11 has not reopened its cut-over, so no later step runs the command.
+        if cutover.settings.has_command && migration.revert_order().is_none() {
+            let next = "repair the command, then retry the migration".to_owned();
+            run_command(&self.core, &cutover, "revert", Some(migration.id))
+                .await
+                .map_err(|problem| Failure::transient(Problem { next, ..problem }))?;
         }
         if let Some(head) = head {
             let reverting = Reverting { judged: head.version, undone: given_up.zip(revert::proved_version(migration)) };
