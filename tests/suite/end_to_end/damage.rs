@@ -84,6 +84,7 @@ fn commands_that_wait_name_the_connection_that_is_down() {
     let node = world.start();
     let music = policy("music", "music.*", "approval: { required: false }");
     node.cli.run_with(&["apply", "-", "--wait"], &music).ended_with(0);
+    node.cli.run(&["cutover", "music.albums", "--yes"]).ended_with(3);
     let away = world.root().join("away");
     std::fs::rename(world.warehouse(), &away).expect("the source can be moved");
     let waiting = |name: &str, arguments: &str| {
@@ -94,13 +95,16 @@ fn commands_that_wait_name_the_connection_that_is_down() {
         child.expect("it starts")
     };
     let mut sync = waiting("sync", "music.songs --wait");
-    let mut cutover = waiting("cutover", "music.albums --yes");
-    let listed = node.cli.run(&["cutovers"]).ended_with(0).stdout;
-    assert!(listed.contains("CONNECTION_RESTING") && listed.contains(DOWN), "{listed}");
+    let mut confirmation = waiting("cutover", "music.albums --confirm");
+    assert_eq!(confirmation.wait().expect("it ends").code(), Some(1), "no writer stops during an outage");
+    let shown = node.cli.document(&["cutovers", "1"]);
+    assert!(shown["problem"].to_string().contains(DOWN) && shown["waitsFor"].is_null(), "{shown}");
 
     std::fs::rename(&away, world.warehouse()).expect("the source can be moved back");
     assert_eq!(sync.wait().expect("it ends").code(), Some(0));
-    assert_eq!(cutover.wait().expect("it ends").code(), Some(3), "it waits for the writers to be stopped");
+    until("it asks to stop the writers", || {
+        (node.cli.document(&["cutovers", "1"])["waitsFor"] == "confirm").then_some(())
+    });
     assert_eq!(node.cli.document(&["cutovers", "1"])["problem"], Value::Null);
     node.stop();
 }

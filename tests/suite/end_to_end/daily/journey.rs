@@ -201,6 +201,8 @@ fn cut_over(person: &mut Person<'_>) {
     person.pastes("cutover --policy shop", 3).sees(&expect![[r#"
         cut-over of shop: it can begin
 
+        scanned: [DIR]/jobs without a git commit
+
         TABLE         NEW NAME      STATE
         shop.orders   shop.orders   in sync as of [TIME]
         shop.refunds  shop.refunds  in sync as of [TIME]
@@ -217,6 +219,8 @@ fn cut_over(person: &mut Person<'_>) {
         cut over 2 tables? [y/N] y
         cut-over 1 of shop: waits for approval (0 of 1)
 
+        scanned: [DIR]/jobs without a git commit
+
         tables  shop.orders, shop.refunds
 
         The cut-over of 2 tables waits for an approver.
@@ -231,6 +235,8 @@ fn cut_over(person: &mut Person<'_>) {
         cut-over 1 of shop: verified; waits until somebody confirms that the writers are
           stopped
 
+        scanned: [DIR]/jobs without a git commit
+
         tables  shop.orders, shop.refunds
 
         First stop every job that writes one of the cut-over's 2 tables.
@@ -240,6 +246,8 @@ fn cut_over(person: &mut Person<'_>) {
     );
     person.pastes("cutover --policy shop --confirm", 0).sees(&expect![[r#"
         cut-over 1 of shop: done at [TIME]; writers waited [DURATION]
+
+        scanned: [DIR]/jobs without a git commit
 
         tables  shop.orders, shop.refunds
 
