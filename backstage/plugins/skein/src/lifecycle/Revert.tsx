@@ -53,7 +53,9 @@ function RevertQuestion({ migration, onClose }: { migration: string; onClose: ()
                 </li>
               ))}
             </ul>
-            {staying.length > 0 && <Text as="p">These tables are retired, and stay cut over: {staying.join(', ')}</Text>}
+            {staying.length > 0 && (
+              <Text as="p">These tables are retired, and stay cut over: {staying.join(', ')}</Text>
+            )}
           </>
         )}
       </Await>
