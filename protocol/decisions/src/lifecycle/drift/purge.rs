@@ -106,9 +106,9 @@ pub fn of_abandoned(id: MigrationId, target: &TableName, cause: Problem) -> Prob
 /// The commit that expires Skein's clear snapshots and removes its tag from them. `None` if there is nothing to expire. A snapshot
 /// stays while another tag or a branch points at it.
 #[must_use]
-pub fn expiry(request: &PurgeRequest, remains: &ClearRemains) -> Option<TagRequest> {
-    // A rollback has dropped this migration's table. Snapshots with its id are then another ledger's, as ids before format 10 can be.
-    if !request.is_guest && request.clear_sequences.is_empty() {
+pub fn expiry(request: &PurgeRequest, remains: &ClearRemains, is_abandoned: bool) -> Option<TagRequest> {
+    // A rollback has dropped this copy's table. Snapshots with its id are then another ledger's, as ids before format 10 can be.
+    if is_abandoned && !request.is_guest {
         return None;
     }
     let head = remains.head.as_ref().filter(|_| !remains.is_gc_disabled)?;

@@ -22,7 +22,8 @@ impl Goal for Purged {
     /// Each reading deletes the files that no snapshot needs any more, so it also completes an expiry that a crash interrupted.
     async fn judge(&mut self, worker: &Worker, _: &Sent) -> Result<Verdict<Self::End>, WorkError> {
         let remains = worker.core.act(|plane| plane.purge(self.0.clone())).await?;
-        Ok(match purge::expiry(&self.0, &remains) {
+        let is_abandoned = worker.core.migration_is(self.0.migration, |copy| copy.phase.is_abandoned());
+        Ok(match purge::expiry(&self.0, &remains, is_abandoned) {
             Some(expiry) => Verdict::Send(Effect::Tag(Box::new(expiry))),
             None => Verdict::End(purge::problem(&self.0, &remains)),
         })
