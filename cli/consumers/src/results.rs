@@ -6,24 +6,11 @@ use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 
 use crate::checks::marks;
-use crate::code::Code;
-use crate::lexer::{Kind, Token};
 use crate::reader::Unit;
 use crate::{Finding, Scan};
 
 /// The evidence of a result that comes from the node.
 const RECORDED: &str = "an earlier `skein consumers verify` has shown this";
-
-/// Identifies a statement's text. Layout, comments and the case of names do not count, but variables and Jinja's tags do.
-pub(crate) fn tokens_digest(code: &Code<'_>, tokens: &[Token<'_>]) -> Hash256 {
-    let spelling = |token: &Token<'_>| {
-        let is_exact = token.kind == Kind::Text || code.has_hole(&token.range());
-        if is_exact { code.copy(token.range()) } else { token.content().to_lowercase() }
-    };
-    let written = &code.original[tokens[0].start..tokens[tokens.len() - 1].end()];
-    let tags = pattern!(r"(?s)\{%.*?%\}").find_iter(written).map(|tag| tag.as_str().to_owned());
-    Hash256::of(json!(tokens.iter().map(spelling).chain(tags).collect::<Vec<_>>()).to_string().as_bytes())
-}
 
 /// Identifies a statement's use of a table in any file that gives it the same temporary views and, for a writer, the same session.
 pub(crate) fn statement_digest(table: &TableName, unit: &Unit<'_>) -> Option<Hash256> {

@@ -24,7 +24,7 @@ use crate::reader::{Mark, Reader, Reading, Repository, Unit, unchanged};
 use crate::repository::versions::{CommonSql, SPARK_SINCE};
 use crate::repository::{Engine, Files, Language, Question, Runner, Source, Variables, engine, versions};
 use crate::sql::Use;
-use crate::verify::{Coverage, PolicyRule};
+use crate::verify::{Coverage, PolicyRule, Runnable};
 use crate::{Options, jobs, results, sharing, surroundings};
 
 /// The stack of a thread: enough for the tree of the longest statement.
@@ -119,16 +119,6 @@ impl Unread {
     pub(crate) fn of_file(file: String, why: String) -> Self {
         Self { file, line: 1, why, lacks_value: false, mark: None }
     }
-}
-
-/// A statement for the engine, or why it cannot be run.
-#[derive(Debug, Clone)]
-pub(crate) struct Runnable {
-    pub(crate) sql: Result<String, String>,
-    /// The mode of overwriting in which it certainly runs.
-    pub(crate) mode: Option<String>,
-    /// The positions of its findings.
-    pub(crate) findings: std::ops::Range<usize>,
 }
 
 /// The result of a scan.

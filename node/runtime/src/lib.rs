@@ -20,4 +20,3 @@ pub mod messages;
 pub mod metrics;
 pub mod policies;
 pub mod task;
-mod timetable;

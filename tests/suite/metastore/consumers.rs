@@ -1,6 +1,8 @@
 //! Consumers on real Spark with Iceberg: the harm of code that only gets the new name, and the proof of Skein's rewrite.
 
+mod reviews;
 mod side_by_side;
+mod verifying;
 
 use std::sync::LazyLock;
 

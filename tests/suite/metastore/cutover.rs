@@ -1,5 +1,8 @@
 //! Spark writes a Hive table until a cut-over stops it, and then the Iceberg table, while nodes are killed.
 
+mod managed;
+mod reverting;
+
 use std::fs;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};

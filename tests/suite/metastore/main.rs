@@ -9,18 +9,14 @@ mod delta;
 mod expressions;
 mod following;
 mod layout;
-mod managed;
 mod merging;
 mod migrating;
 mod moving;
 mod programme;
-mod reverting;
-mod reviews;
 mod scripts;
 mod site;
 #[expect(dead_code, unused_imports, reason = "this suite needs only fleets and their nodes")]
 #[path = "../fleet/support/mod.rs"]
 mod support;
-mod verifying_jobs;
 #[path = "../witness/mod.rs"]
 mod witness;

@@ -11,35 +11,18 @@ use serde_json::json;
 use skein_model::hash::Hash256;
 use skein_protocol::consumers::TableMapping;
 
-use super::doubt::{Doubt, DoubtKind};
 use crate::code::line_start;
 use crate::mentions::is_word_char;
 use crate::names::{MOVED_MARK, Tables, quoted};
 use crate::reader::{Mark, Reader, Reading, Unit};
 use crate::repository::Source;
+use crate::sql::doubt::{Doubt, DoubtKind};
 use crate::sql::{Use, early, rules};
 
 /// The comment above a statement that a model wrote.
 pub(crate) const BY_MODEL: &str = "skein: a model wrote this statement";
 const UNVERIFIED: &str =
     "a model wrote it, and no engine has verified it: run `skein consumers verify --since REVISION`";
-
-/// What the marks have made of a unit's doubts.
-#[derive(Debug, Default)]
-pub(crate) struct Review {
-    /// The code that marks vouch for.
-    code: String,
-    /// The catalog that the rules put before a writer's kept name. A review of the statement outlasts that edit.
-    catalog: String,
-    /// The kind of mark that has settled any. A person's goes first.
-    pub(crate) mark: Option<Mark>,
-    /// The mark that the same result on the engine earns.
-    pub(crate) to_earn: Option<String>,
-    /// Whether a person has accepted that the policy's rules change its result.
-    pub(crate) accepts_rule_effects: bool,
-    /// The doubt that arises once a rule makes the results differ, with its mark. No other review answers it.
-    pub(crate) if_differs: Option<(String, String)>,
-}
 
 /// Layout and Skein's own comments do not count.
 pub(crate) fn digest(code: &str) -> Hash256 {

@@ -3,6 +3,5 @@
 //! The checks of statements are in `sql::moved`, and those of DataFrames in `languages::host::frames`.
 //! `reader::unchanged` finds the reads that need no change.
 
-pub(crate) mod doubt;
 pub(crate) mod marks;
 pub(crate) mod verdict;

@@ -26,3 +26,20 @@ impl Mark {
             || source.stated.has_mark(mark, source.stated_path)
     }
 }
+
+/// What the marks have made of a unit's doubts.
+#[derive(Debug, Default)]
+pub(crate) struct Review {
+    /// The code that marks vouch for.
+    pub(crate) code: String,
+    /// The catalog that the rules put before a writer's kept name. A review of the statement outlasts that edit.
+    pub(crate) catalog: String,
+    /// The kind of mark that has settled any. A person's goes first.
+    pub(crate) mark: Option<Mark>,
+    /// The mark that the same result on the engine earns.
+    pub(crate) to_earn: Option<String>,
+    /// Whether a person has accepted that the policy's rules change its result.
+    pub(crate) accepts_rule_effects: bool,
+    /// The doubt that arises once a rule makes the results differ, with its mark. No other review answers it.
+    pub(crate) if_differs: Option<(String, String)>,
+}

@@ -1,5 +1,6 @@
 //! Reads one file into units: statements and calls, each of which is rewritten whole or not at all.
 
+mod digest;
 mod mark;
 pub(crate) mod script;
 pub(crate) mod unchanged;
@@ -12,7 +13,6 @@ use skein_ledger::consumers::ProofLevel;
 use skein_model::hash::Hash256;
 
 use crate::aside::AsideReason;
-use crate::checks::marks::Review;
 use crate::code::{Code, Hole, indentation, line_start, range_in};
 use crate::edit::{Edit, on_one_line};
 use crate::lexer::Token;
@@ -21,7 +21,7 @@ use crate::names::Tables;
 use crate::repository::versions::CommonSql;
 use crate::repository::{Cell, Engine, Language, Place, Question, Runner, Source, Value, Variables, runner};
 use crate::sql::{Binding, Rewrite, Session, Site, Use};
-pub(crate) use mark::Mark;
+pub(crate) use mark::{Mark, Review};
 use script::{Script, surround};
 
 /// Most values of a variable that are tried.

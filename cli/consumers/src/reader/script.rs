@@ -134,7 +134,7 @@ impl<'m> Reader<'_, 'm> {
         reading.session.database_variable = None;
         for tokens in sql::statements(&all) {
             let bytes = tokens[0].start..tokens[tokens.len() - 1].end();
-            let tokens_digest = crate::results::tokens_digest(code, tokens);
+            let tokens_digest = super::digest::tokens_digest(code, tokens);
             let mut parsed = match parse(code, tokens) {
                 Ok(parsed) => parsed,
                 Err(why) => {

@@ -7,9 +7,9 @@ use skein_protocol::consumers::{NewColumn, TableMapping};
 
 use super::writes::has_same_layout;
 use super::{Site, Use, rules};
-use crate::checks::doubt::DoubtKind;
 use crate::lexer::Cursor;
 use crate::names::{Tables, successors};
+use crate::sql::doubt::DoubtKind;
 
 /// Whether a writer that is right for the new table would give the Hive table wrong rows, and its text does not prevent that.
 fn is_exposed(tables: &Tables<'_>, found: &Use<'_>) -> bool {

@@ -2,6 +2,7 @@
 
 mod columns;
 pub(crate) mod deletion;
+pub(crate) mod doubt;
 pub(crate) mod early;
 pub(crate) mod masked;
 pub(crate) mod moved;
@@ -17,13 +18,13 @@ use std::ops::Range;
 
 use skein_protocol::consumers::TableMapping;
 
-use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::code::{Code, Hole, open_blocks};
 use crate::edit::{self, Edit, Nesting};
 use crate::lexer::{self, Kind, Span, Token, has_token};
 use crate::names::{Named, Tables};
 use crate::repository::{MODE, Value};
 use deletion::Deletion;
+use doubt::{Doubt, DoubtKind};
 use statement::{Effect, Statement};
 
 const UNCERTAIN_NAME: &str =

@@ -8,11 +8,11 @@ use super::deletion::names_partitions;
 use super::statement::{Insert, Removal, STAGE, Statement, Verb};
 use super::writes::{SHOW_COLUMNS, has_same_layout};
 use super::{Rewrite, Site, Use};
-use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::code::open_blocks;
 use crate::lexer::{Cursor, Span, Token, has_token};
 use crate::names::{Legacy, Tables, has_column, lost_name, old_column, partition_columns, was_partitioned};
 use crate::repository::{MODE, Runner};
+use crate::sql::doubt::{Doubt, DoubtKind};
 use crate::sql::rules::{self, computed_columns};
 
 pub(super) const MAY_ERASE: &str = "it may erase any partition";

@@ -2,10 +2,10 @@
 
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
-use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::lexer::{self, Cursor, FILLER, Kind, Token, has_token};
 use crate::names::{Legacy, successors};
 use crate::sql::Use;
+use crate::sql::doubt::{Doubt, DoubtKind};
 
 /// Describes an edit of a writer that leaves out the policy's filter and cleaning.
 pub(crate) const UNFILTERED: &str =

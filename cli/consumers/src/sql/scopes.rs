@@ -16,10 +16,10 @@ use super::masked::MaskedColumn;
 use super::parse::token_of;
 use super::statement::{Statement, Verb};
 use super::{Rewrite, Site, Use};
-use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::edit::Nesting;
 use crate::lexer::{Cursor, Span};
 use crate::names::{Legacy, has_column, has_same_shape, lost_columns, lost_name, old_column, old_shape, quoted};
+use crate::sql::doubt::{Doubt, DoubtKind};
 
 /// A column that a part of a query sees.
 #[derive(Debug, Clone)]

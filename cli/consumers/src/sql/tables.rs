@@ -5,12 +5,12 @@ use std::ops::Range;
 use skein_protocol::consumers::TableMapping;
 
 use super::{Binding, Rewrite, Site, Use, folder_use};
-use crate::checks::doubt::DoubtKind;
 use crate::code::Hole;
 use crate::edit::{Edit, Nesting, braced};
 use crate::lexer::{FILLER, Kind, Span, Token};
 use crate::names::{MOVED_MARK, Named, WILDCARD, catalog_in, quoted};
 use crate::repository::{Place, Setting, Value};
+use crate::sql::doubt::DoubtKind;
 
 const FILE_FORMATS: &str = "parquet|orc|avro|json|csv|text";
 

@@ -18,7 +18,6 @@ use skein_model::connection::LegacyEngine;
 use skein_model::ids::TableName;
 
 use crate::names::Tables;
-use crate::scan::Runnable;
 use crate::sql::rules::changed_columns;
 use crate::{Finding, Options, Scan};
 pub(crate) use causes::control;
@@ -27,6 +26,16 @@ pub(crate) use results::compare;
 pub(crate) use steps::before_cutover;
 use steps::{Body, Side, Step};
 use writers::Copies;
+
+/// A statement for the engine, or why it cannot be run.
+#[derive(Debug, Clone)]
+pub(crate) struct Runnable {
+    pub(crate) sql: Result<String, String>,
+    /// The mode of overwriting in which it certainly runs.
+    pub(crate) mode: Option<String>,
+    /// The positions of its findings.
+    pub(crate) findings: std::ops::Range<usize>,
+}
 
 /// Rows of strings and nulls.
 pub type Rows = Vec<Vec<Option<String>>>;

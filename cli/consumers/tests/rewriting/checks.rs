@@ -1,5 +1,8 @@
 //! "Moved" is a checked result, whoever made the edit.
 
+mod frames;
+mod results;
+
 use serde_json::json;
 use skein_consumers::{Options, Scan};
 use skein_ledger::consumers::ConsumerState::{Fine, Moved, NeedsEdit, NeedsPerson};
@@ -578,28 +581,4 @@ fn statements_that_fail_on_iceberg_or_give_other_names_go_to_a_person() {
     let scan = Scan::of(&files(&[("a.sql", insert), ("b.sql", insert), ("run.sh", &run)]), &options());
     assert_eq!(Vec::from_iter(states(&scan).into_iter().map(|(state, _)| state)), [NeedsPerson, NeedsEdit]);
     assert_eq!(states(&self::scan(&kept_names(), "a.sql", &format!("-- SET {legacy};\n{insert}"))), [(Fine, "")]);
-}
-
-#[test]
-fn a_dataframe_is_saved_by_name_only_where_a_further_column_would_fail() {
-    let mut options = options();
-    options.mapping.tables[1].columns[1].partition = false;
-    options.mapping.tables[1].partitioning.clear();
-    let job = "from pyspark.sql.functions import lit\n\ndef run(spark):\n    df = spark.range(3).withColumn('dt', lit(30))\n    \
-               df.write.mode('overwrite').saveAsTable('music.towns')\n";
-    let (_, new) = rewrite_with(&options, &[("a.py", job)]);
-    let edited = "    from pyspark.sql.functions import lit as skein_lit\n    df.writeTo('lake.music_v2.cities').overwrite(skein_lit(True))\n";
-    assert!(new[0].ends_with(edited), "{new:?}");
-    judged(
-        &crate::options(),
-        &[
-            ("a.py", "df.write.mode('overwrite').saveAsTable('music.plays')", "those of its DataFrame are not known"),
-            (
-                "a.py",
-                "df.write.mode('append').saveAsTable('music.plays')",
-                "edit: write the columns id, title, note, dt",
-            ),
-            ("a.py", "df.write.mode('overwrite').saveAsTable('music.towns')", "overwritePartitions()"),
-        ],
-    );
 }

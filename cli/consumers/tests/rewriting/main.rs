@@ -10,7 +10,6 @@ mod listing;
 mod masks;
 mod mentions;
 mod model;
-mod results;
 mod reviews;
 mod unchanged;
 mod verifying;

@@ -20,12 +20,12 @@ use skein_model::ids::MigrationId;
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
-use super::circuit_breakers::CircuitBreakers;
 use super::job::Job;
 use super::supervisor::SupervisorMessage;
 use crate::core::Core;
 use crate::core::supervisor::StealResponse;
 use crate::task::Task;
+use skein_decisions::fleet::circuit_breakers::CircuitBreakers;
 
 /// Longest sleep until a time comes: wall clocks jump.
 const LONGEST_NAP: Duration = Duration::from_secs(60);
@@ -91,7 +91,11 @@ impl Actor for Dispatcher {
                 job.leave(id, &mut state.running);
                 if let Job::Batch(batch) = job {
                     let now = state.core.now();
-                    state.core.ledger.read(|ledger| state.circuit_breakers.ended(ledger, id, batch, now));
+                    for connection in
+                        state.core.ledger.read(|ledger| state.circuit_breakers.ended(ledger, id, batch, now))
+                    {
+                        tracing::warn!(%connection, "the connection keeps failing: its work is suspended for a while");
+                    }
                 }
                 // Jobs that shared a commit end together, and one decision starts the successors of all.
                 if state.is_crowded() {

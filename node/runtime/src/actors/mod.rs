@@ -12,7 +12,6 @@
 //! if need be. The actor records the start, lets a task act, and the task records the outcome. Any error kills the
 //! actor; the supervisor builds it again from the ledger after a pause.
 
-mod circuit_breakers;
 mod context;
 mod deaths;
 mod dispatcher;

@@ -9,7 +9,6 @@ pub(crate) mod drifts;
 pub mod inventory_cache;
 pub mod membership;
 pub(crate) mod outages;
-mod outline_cache;
 mod pages;
 mod plans;
 mod poll_times;
@@ -18,7 +17,6 @@ mod readiness_cache;
 pub(crate) mod supervisor;
 mod surroundings;
 mod table_access;
-pub(crate) mod values;
 mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -94,8 +92,8 @@ pub struct Core {
     pub(crate) drifts: drifts::DriftCache,
     /// For the hash of a table's location and files, the places outside of that location.
     outside_places: Mutex<BTreeMap<Hash256, BTreeSet<String>>>,
-    pub(crate) drops: outages::drops::DropsInFlight,
-    pub(crate) outlines: outline_cache::OutlineCache,
+    pub(crate) drops: Mutex<skein_decisions::machine::drops::DropsInFlight>,
+    pub(crate) outlines: Mutex<skein_decisions::lifecycle::OutlineCache>,
     pub(crate) readiness: readiness_cache::ReadinessCache,
     pub(crate) inventory: inventory_cache::InventoryCache,
     /// Work that takes no slot at the moment.

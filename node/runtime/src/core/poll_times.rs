@@ -8,7 +8,7 @@ use skein_model::ids::{MigrationId, PolicyName};
 use skein_protocol::api::MigrationRow;
 use skein_protocol::rpc::calls::PollTime;
 
-use crate::timetable::Timetable;
+use skein_decisions::schedule::timetable::Timetable;
 
 /// Keeps an answer to another node near 1 MB. That node gets the rest with its next question.
 const POLLS_PER_ANSWER: usize = 25_000;

@@ -23,7 +23,7 @@ use super::FollowError;
 use super::published::Published;
 use super::retirement::{self, inventory};
 use crate::core::{Core, DocumentError};
-use crate::timetable::Timetable;
+use skein_decisions::schedule::timetable::Timetable;
 
 const PAUSE: Duration = Duration::from_secs(1);
 const LISTED_AT_ONCE: usize = 4;

@@ -10,7 +10,7 @@ use skein_model::ids::{MigrationId, PolicyName};
 use tokio::time::sleep;
 
 use crate::core::Core;
-use crate::timetable::Timetable;
+use skein_decisions::schedule::timetable::Timetable;
 
 const PAUSE: Duration = Duration::from_secs(1);
 const TABLES_PER_ENTRY: usize = 1_000;

@@ -12,7 +12,6 @@ mod restored;
 pub(crate) mod rounds;
 mod spread;
 mod stale_hosts;
-mod stopping;
 mod tasks;
 mod traffic;
 mod wording;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_decisions::lifecycle::blocker::{Blocker, missing_source};
+use skein_decisions::lifecycle::cutover::blocker::{Blocker, missing_source};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use skein_ledger::fitness::Fitness;
 use skein_ledger::outage::{Outage, Resource};

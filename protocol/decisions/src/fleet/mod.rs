@@ -5,6 +5,7 @@
 //! now (`schedule`), what the ledger accepts (`ledger`).
 
 pub mod breaker;
+pub mod circuit_breakers;
 pub mod conditions;
 pub mod expiry;
 pub mod load;

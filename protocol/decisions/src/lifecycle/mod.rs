@@ -4,7 +4,6 @@
 //! [round](RoundPlanner). Its [outcome](RoundOutcome) says which files come and go, and its [record](RoundRecord) changes the
 //! index. A first copy is round 0. [`others`] judges the commits of other writers, and [`commit`] Skein's own.
 
-pub mod blocker;
 pub mod commit;
 pub mod compaction;
 pub mod cutover;
@@ -43,6 +42,7 @@ pub mod verify;
 
 pub use index::TableIndex;
 pub use index::hidden_values::HiddenValues;
+pub use index::outline_cache::OutlineCache;
 pub use index::paged::{Groups, SectionOutline, WantedSections};
 pub use outcome::RoundOutcome;
 pub use poll::{CopiedPartitions, Observation, Settled, TableWatch, next_slot};

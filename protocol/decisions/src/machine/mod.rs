@@ -4,6 +4,7 @@
 //! Level-triggered: the next step follows from the recorded state alone, so an owner that starts anew goes on
 //! where the record ends. Not here: doing anything (the node), which migration gets a slot (`schedule`).
 
+pub mod drops;
 mod giving_up;
 pub mod misreported;
 pub mod outage;

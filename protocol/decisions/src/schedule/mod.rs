@@ -10,6 +10,7 @@ pub(crate) mod backlog;
 mod hand_out;
 mod limits;
 mod prepare;
+pub mod timetable;
 mod turns;
 pub(crate) mod usage;
 

@@ -19,7 +19,6 @@ mod proposals;
 mod protection;
 mod publish;
 mod requests;
-mod reverts;
 mod rounds;
 mod tasks;
 mod versions;
@@ -271,7 +270,7 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
             Ok(tasks::requested(state, stamp, migrations, task, reason))
         }
         Entry::RevertRequested { migrations, given_up, reason } => {
-            reverts::requested(state, stamp, migrations, given_up, reason)
+            cutovers::reverts::requested(state, stamp, migrations, given_up, reason)
         }
         Entry::TaskEnded { fence, end } => tasks::ended(state, stamp, *fence, end),
         Entry::WrittenLate { fence, late, problem, files } => {

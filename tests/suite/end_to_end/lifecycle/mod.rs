@@ -6,7 +6,6 @@ mod column_types;
 mod cutover;
 mod damage;
 mod following;
-mod lost_partitions;
 mod object_store;
 mod owners;
 mod random;

@@ -9,7 +9,6 @@ use itertools::Itertools;
 use skein_protocol::consumers::TableMapping;
 
 use crate::Unread;
-use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::code::{Hole, range_in};
 use crate::mentions::{expects_table, words_before};
 use crate::names::{Named, Tables, catalog_in, has_same_shape};
@@ -17,6 +16,7 @@ use crate::reader::{Reader, Reading, Repository, Unit, unchanged};
 use crate::repository::dbt::{Manifest, Node, PROJECT_FILE, Project};
 use crate::repository::{Engine, Evidence, Language, Runner, Setting, Source, Value};
 use crate::sql::Use;
+use crate::sql::doubt::{Doubt, DoubtKind};
 use crate::sql::moved::check_catalog;
 use crate::sql::rules::{self, computed_columns};
 

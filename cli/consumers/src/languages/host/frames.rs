@@ -7,13 +7,13 @@ use itertools::Itertools;
 use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 
 use super::lexer::{Program, Text, variable};
-use crate::checks::doubt::{Doubt, DoubtKind};
 use crate::edit::{Edit, Nesting};
 use crate::lexer;
 use crate::mentions::has_word;
 use crate::names::{Legacy, Named, has_same_shape, lost_columns, lost_name, old_shape, quoted, was_partitioned};
 use crate::reader::{Reader, Reading, unchanged};
 use crate::repository::{Engine, Runner};
+use crate::sql::doubt::{Doubt, DoubtKind};
 use crate::sql::moved::{check_catalog, check_overwrite, repartitioned};
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
 use crate::sql::writes::{has_same_layout, new_items};

@@ -5,7 +5,6 @@ pub mod anomalies;
 pub mod approvals;
 pub mod bulk;
 pub mod consumers;
-mod cutover_blockers;
 pub mod cutovers;
 pub mod lineage;
 pub(crate) mod logs;

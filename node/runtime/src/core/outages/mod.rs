@@ -1,7 +1,5 @@
 //! Gathers the facts that tell an outage from a fault of the table. `skein_decisions::machine::outage` judges them.
 
-pub(super) mod drops;
-
 use skein_decisions::machine::outage;
 use skein_ledger::Entry;
 use skein_ledger::entry::Fence;

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::{Memory, Poll};
 use crate::core::Core;
 use crate::lifecycle::until_followed;
-use crate::timetable::Timetable;
+use skein_decisions::schedule::timetable::Timetable;
 
 /// Polls at once for each slot. They mostly wait for metastores and stores.
 const POLLS_PER_SLOT: usize = 4;

@@ -15,14 +15,14 @@ const SECTIONS_AT_ONCE: usize = 32;
 /// Adds the outlines to a root.
 pub(super) async fn with_outlines(core: &Core, mut index: TableIndex) -> Result<TableIndex, DocumentError> {
     let named = index.missing_outlines();
-    let mut outlines = core.outlines.get(&named);
+    let mut outlines = core.outlines.lock().get(&named);
     let missing: Vec<PageRef> = named.iter().filter(|page| !outlines.contains_key(page)).copied().collect();
     for references in missing.chunks(SECTIONS_AT_ONCE) {
         let pages = core.pages(INDEX, references).await?;
         let read: Result<Vec<_>, _> = core.compute(move || pages.iter().map(SectionOutline::read).collect()).await?;
         for (page, outline) in references.iter().zip(read.map_err(|error| bad(INDEX, &error))?) {
             let outline = Arc::new(outline);
-            core.outlines.insert(*page, outline.clone(), core.config.poll_cache_bytes);
+            core.outlines.lock().insert(*page, outline.clone(), core.config.poll_cache_bytes);
             outlines.insert(*page, outline);
         }
     }

@@ -2,6 +2,7 @@
 
 mod record;
 mod reverting;
+mod stopping;
 
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_decisions::lifecycle::blocker::{Blocker, BlockerKind};
+use skein_decisions::lifecycle::cutover::blocker::{Blocker, BlockerKind};
 #[cfg(doc)]
 use skein_decisions::lifecycle::retire::Retirement;
 use skein_decisions::lifecycle::staging;

@@ -4,6 +4,7 @@ mod checks;
 pub(super) mod hidden_values;
 mod labels;
 mod names;
+pub(super) mod outline_cache;
 pub(super) mod paged;
 pub(super) mod profiles;
 

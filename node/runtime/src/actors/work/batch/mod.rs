@@ -20,7 +20,7 @@ use skein_model::problem::{Code, Problem};
 use super::super::job::{End, JobError, sort};
 use super::{WorkError, Worker};
 use crate::core::DocumentError;
-use crate::core::values::{ValuesOf, WitnessBounds};
+use crate::core::protection::values::{ValuesOf, WitnessBounds};
 use crate::lifecycle::inputs::check_folders;
 
 impl Worker {

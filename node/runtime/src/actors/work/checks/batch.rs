@@ -13,7 +13,7 @@ use skein_protocol::rpc::calls::BatchCall;
 use crate::actors::work::batch::BatchError;
 use crate::actors::work::{Worker, bad_document};
 use crate::core::DocumentError;
-use crate::core::values::ValuesOf;
+use crate::core::protection::values::ValuesOf;
 
 impl Worker {
     pub(in crate::actors::work) async fn run_check(

@@ -17,7 +17,7 @@ use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 
 use super::{WorkError, Worker};
-use crate::core::values::ValuesOf;
+use crate::core::protection::values::ValuesOf;
 use crate::lifecycle::published::read_files;
 pub(super) use spread::DoneChecks;
 

@@ -15,7 +15,7 @@ use skein_model::plan::Plan;
 use crate::actors::context::results_of;
 use crate::actors::work::{WorkError, Worker, bad_document};
 use crate::core::DocumentError;
-use crate::core::values::{ValuesOf, WitnessBounds};
+use crate::core::protection::values::{ValuesOf, WitnessBounds};
 
 const READS_AT_ONCE: usize = 8;
 

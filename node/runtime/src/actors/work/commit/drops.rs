@@ -40,7 +40,7 @@ impl Worker {
     }
 
     fn note_drop(&self) {
-        self.core.drops.note(&self.context.target_connection, &self.context.target, self.latest_arrival());
+        self.core.drops.lock().note(&self.context.target_connection, &self.context.target, self.latest_arrival());
     }
 
     /// Returns a call's result once a drop that it left unanswered can no longer arrive.
@@ -58,7 +58,8 @@ impl Worker {
     pub(super) async fn await_drops(&self) {
         let (core, context) = (&self.core, &self.context);
         let now = core.monotonic();
-        if let Some(wait) = core.drops.remaining(&context.target_connection, &context.target, now) {
+        let remaining = core.drops.lock().remaining(&context.target_connection, &context.target, now);
+        if let Some(wait) = remaining {
             tracing::warn!(
                 table = %context.target,
                 seconds = wait.as_secs(),
@@ -75,13 +76,13 @@ impl Worker {
         }
         let is_suspect = self.core.migration_is(self.context.id, may_be_dropping);
         let until = if is_suspect { self.latest_arrival() } else { Duration::ZERO };
-        self.core.drops.inherit(self.context.fence, until);
+        self.core.drops.lock().inherit(self.context.fence, until);
     }
 
     /// For a rollback that has changed nothing yet, and so has sent no drop: only an unfinished publication can have left one.
     pub(super) fn forget_arrived_drops(&self) {
         if self.core.migration_is(self.context.id, has_finished_publishing) {
-            self.core.drops.clear_inherited(self.context.fence);
+            self.core.drops.lock().clear_inherited(self.context.fence);
         }
     }
 
@@ -106,7 +107,7 @@ impl Worker {
             return Ok(());
         }
         let (core, context) = (&self.core, &self.context);
-        let is_inherited = core.drops.inherited_until(context.id) > core.monotonic();
+        let is_inherited = core.drops.lock().inherited_until(context.id) > core.monotonic();
         let has_rival = core.ledger.read(|state| {
             let Some(own) = state.migration(context.id) else { return false };
             let mut same_target = state.with_target(&context.target_connection, &context.target);

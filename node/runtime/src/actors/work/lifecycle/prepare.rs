@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use skein_decisions::guard::{self, JudgedPartitions};
-use skein_decisions::lifecycle::blocker::is_missing_table;
+use skein_decisions::lifecycle::cutover::blocker::is_missing_table;
 use skein_decisions::lifecycle::{CopiedPartitions, RoundPlanner, RoundPlanning};
 use skein_ledger::following::Lag;
 use skein_ledger::migration::RoundTrigger;

@@ -1,5 +1,7 @@
 //! Decides the next step of a cut-over from the ledger's state and the time.
 
+pub mod blocker;
+
 use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, Phase, State};
@@ -7,7 +9,7 @@ use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::{self, partitions};
 
-use super::blocker::{Blocker, BlockerKind};
+use blocker::{Blocker, BlockerKind};
 
 /// What the leader does about a cut-over.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use skein_ledger::cutover::CutoverStep;
 use skein_testing::scripted::Change;
 use tokio::time::{Instant, sleep};
 
-use super::stale_hosts::followed_table;
+use crate::lifecycle::stale_hosts::followed_table;
 use crate::support::company::Company;
 use crate::support::site::{DAWN, Ground, Site, policy, simulate, table};
 

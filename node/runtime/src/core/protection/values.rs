@@ -10,7 +10,7 @@ use skein_model::ids::{BatchId, MigrationId};
 use skein_model::plan::Plan;
 use skein_model::witness::Facts;
 
-use super::{Core, DocumentError};
+use crate::core::{Core, DocumentError};
 
 /// The name of some values in memory.
 #[derive(Serialize)]
@@ -107,7 +107,7 @@ impl Core {
             && let Some(bytes) = self.ledger.blobs().recall(ValuesOf::Verification(hash).name()).await
         {
             let samples: Vec<Vec<SampleRow>> =
-                serde_json::from_slice(&bytes).map_err(|error| super::bad("sample rows", &error))?;
+                serde_json::from_slice(&bytes).map_err(|error| crate::core::bad("sample rows", &error))?;
             findings.iter_mut().zip(samples).for_each(|(finding, rows)| finding.samples = rows);
         }
         Ok(verification)

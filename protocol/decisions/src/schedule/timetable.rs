@@ -6,14 +6,14 @@ use skein_model::ids::MigrationId;
 
 /// At most one time for each migration, in milliseconds since 1970.
 #[derive(Debug, Default)]
-pub(crate) struct Timetable {
+pub struct Timetable {
     times: BTreeMap<MigrationId, u64>,
     in_order: BTreeSet<(u64, MigrationId)>,
 }
 
 impl Timetable {
     /// Sets or removes a migration's time.
-    pub(crate) fn set(&mut self, id: MigrationId, time: Option<u64>) {
+    pub fn set(&mut self, id: MigrationId, time: Option<u64>) {
         if let Some(before) = self.times.remove(&id) {
             self.in_order.remove(&(before, id));
         }
@@ -24,17 +24,17 @@ impl Timetable {
     }
 
     /// The earliest time, and its migration.
-    pub(crate) fn first(&self) -> Option<(u64, MigrationId)> {
+    pub fn first(&self) -> Option<(u64, MigrationId)> {
         self.in_order.first().copied()
     }
 
     /// The migrations whose time has come, the earliest first.
-    pub(crate) fn due(&self, now: u64) -> impl Iterator<Item = MigrationId> {
+    pub fn due(&self, now: u64) -> impl Iterator<Item = MigrationId> {
         self.in_order.iter().take_while(move |(time, _)| *time <= now).map(|(_, id)| *id)
     }
 
     /// Removes the earliest migration, if its time has come.
-    pub(crate) fn pop_due(&mut self, now: u64) -> Option<MigrationId> {
+    pub fn pop_due(&mut self, now: u64) -> Option<MigrationId> {
         let id = self.due(now).next()?;
         self.set(id, None);
         Some(id)

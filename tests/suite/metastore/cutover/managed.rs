@@ -14,7 +14,9 @@ fn overwrite(spark: &Metastore, rows: u64) {
 /// The kind, the location and the properties of an entry.
 fn entry(spark: &Metastore, table: &str) -> Vec<Value> {
     let described = spark.ask(&format!("DESCRIBE EXTENDED {table}"));
-    let field = |name: &str| described.as_array().unwrap().iter().find(|row| row[0] == name).map(|row| row[1].clone());
+    let field = |name: &str| {
+        described.as_array().expect("it is there").iter().find(|row| row[0] == name).map(|row| row[1].clone())
+    };
     ["Type", "Location", "Table Properties"].map(|name| field(name).unwrap_or_default()).into()
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use skein_decisions::lifecycle::blocker::{Blocker, BlockerKind};
+use skein_decisions::lifecycle::cutover::blocker::{Blocker, BlockerKind};
 use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};

@@ -1,5 +1,7 @@
 //! The statements that `retire` prints are run, and no table loses a row.
 
+mod lost_partitions;
+
 use std::fs;
 use std::io::Write;
 use std::os::unix::fs::symlink;

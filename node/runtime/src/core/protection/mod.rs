@@ -1,5 +1,7 @@
 //! Brings plans before the ledger's protections of sources. The decision is [`State::restrictions`].
 
+pub(crate) mod values;
+
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 

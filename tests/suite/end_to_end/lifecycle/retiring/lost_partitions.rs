@@ -2,7 +2,7 @@
 
 use skein_tests::until;
 
-use super::{PLAYS, follow, followed, three_days};
+use crate::lifecycle::{PLAYS, follow, followed, three_days};
 
 #[test]
 fn lost_partitions_need_attention_until_a_person_retires_the_source() {

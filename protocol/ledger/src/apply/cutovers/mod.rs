@@ -1,5 +1,7 @@
 //! Cut-overs are requested, decided on and moved on. Each step begins its work on every table in the same entry.
 
+pub(super) mod reverts;
+
 use std::collections::BTreeSet;
 
 use skein_model::ids::MigrationId;
@@ -7,7 +9,7 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::window_of_document;
 use skein_wire::Format;
 
-use super::{Applied, Stamp, reverts, rounds, tasks, wrong_phase};
+use super::{Applied, Stamp, rounds, tasks, wrong_phase};
 use crate::access::forbidden;
 use crate::access::tables::is_same_person;
 use crate::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};

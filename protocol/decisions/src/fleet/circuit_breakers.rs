@@ -1,26 +1,23 @@
-//! Caution: what a node does not begin because it went wrong lately.
-//!
-//! In: starts and ends of batches. Out: limits for the scheduler. Holds: a circuit breaker for each connection and the ration
-//! of retries; both forget everything when the node starts. Not here: the rules (`fleet::breaker`).
+//! A circuit breaker for each connection, and the budget of retries. Both forget everything when the node starts.
 
 use std::collections::BTreeMap;
 
-use skein_decisions::fleet::breaker::{Allow, Breaker, RetryBudget};
-use skein_decisions::schedule::Limits;
+use crate::fleet::breaker::{Allow, Breaker, RetryBudget};
+use crate::schedule::Limits;
 use skein_ledger::outage::Resource;
 use skein_ledger::{Migration, State};
 use skein_model::ids::{BatchId, ConnectionName, MigrationId};
 
 /// What went wrong lately.
 #[derive(Debug, Default)]
-pub(super) struct CircuitBreakers {
+pub struct CircuitBreakers {
     breakers: BTreeMap<ConnectionName, Breaker>,
     retries: RetryBudget,
 }
 
 impl CircuitBreakers {
     /// Tells the scheduler; returns the time at which there may be more, milliseconds since 1970.
-    pub(super) fn limit(&self, limits: &mut Limits, now: u64) -> Option<u64> {
+    pub fn limit(&self, limits: &mut Limits, now: u64) -> Option<u64> {
         let mut wake_at: Option<u64> = None;
         let mut wake = |time: u64| wake_at = Some(wake_at.map_or(time, |earliest| earliest.min(time)));
         for (connection, breaker) in &self.breakers {
@@ -43,7 +40,7 @@ impl CircuitBreakers {
     }
 
     /// A batch begins.
-    pub(super) fn began(&mut self, state: &State, id: MigrationId, batch: BatchId, now: u64) {
+    pub fn began(&mut self, state: &State, id: MigrationId, batch: BatchId, now: u64) {
         let Some(migration) = state.migration(id) else { return };
         self.retries.began(migration.batch(batch).is_some_and(|batch| batch.failures > 0), now);
         for connection in connections(state, id) {
@@ -53,22 +50,25 @@ impl CircuitBreakers {
         }
     }
 
-    /// A batch came to its end. It counts against a connection only if a probe of that connection failed too.
-    pub(super) fn ended(&mut self, state: &State, id: MigrationId, batch: BatchId, now: u64) {
+    /// A batch came to its end. It counts against a connection only if a probe of that connection failed too. Returns the
+    /// connections that this suspends.
+    pub fn ended(&mut self, state: &State, id: MigrationId, batch: BatchId, now: u64) -> Vec<ConnectionName> {
+        let mut suspended = Vec::new();
         let unavailable = state.migration(id).and_then(|migration| unavailable(migration, batch));
         for connection in connections(state, id) {
             let breaker = self.breakers.entry(connection.clone()).or_default();
             let was_open = breaker.is_open();
             breaker.ended(unavailable != Some(&connection), now);
             if breaker.is_open() && !was_open {
-                tracing::warn!(%connection, "the connection keeps failing: its work is suspended for a while");
+                suspended.push(connection);
             }
         }
         self.breakers.retain(|_, breaker| *breaker != Breaker::default());
+        suspended
     }
 
     /// Connections that are left alone or being tried.
-    pub(super) fn resting(&self) -> usize {
+    pub fn resting(&self) -> usize {
         self.breakers.values().filter(|breaker| breaker.is_open()).count()
     }
 }

@@ -6,7 +6,7 @@ use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
-use super::{Applied, Stamp, tasks};
+use crate::apply::{Applied, Stamp, tasks};
 use crate::cutover::{Cutover, CutoverStep};
 use crate::entry::Answer;
 use crate::migration::history::with_reason;
@@ -117,7 +117,7 @@ impl Cutover {
     }
 }
 
-pub(super) fn requested(
+pub(in crate::apply) fn requested(
     state: &mut State,
     stamp: Stamp<'_>,
     migrations: &[MigrationId],
@@ -174,7 +174,7 @@ fn drop_orders(state: &mut State, stamp: Stamp<'_>, tables: &[MigrationId]) {
 }
 
 /// Returns a cut-over to the step that its revert interrupted. An unfinished hand-over goes on with the tables that stay.
-pub(super) fn ended(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover) {
+pub(in crate::apply) fn ended(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover) {
     drop_orders(
         state,
         stamp,

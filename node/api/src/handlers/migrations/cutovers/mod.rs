@@ -1,11 +1,13 @@
 //! Cut-overs: request one, see them, decide on one.
 
+mod blockers;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
 use axum::extract::Path;
 use futures::stream::{self, StreamExt};
-use skein_decisions::lifecycle::blocker::{Blocker, BlockerKind, difference_of};
+use skein_decisions::lifecycle::cutover::blocker::{Blocker, BlockerKind, difference_of};
 use skein_ledger::access::Permission;
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_ledger::{Entry, Migration, State as LedgerState};
@@ -23,11 +25,11 @@ use skein_protocol::next_step;
 use skein_protocol::readiness::{commit_obstacle, rename_obstacle, source_obstacle};
 
 use super::actions::{MAX_ITEMS, check_decision};
-use super::cutover_blockers::{check_confirmation, check_request};
 use super::{Api, ApiError, Caller};
 use crate::error::JsonResult;
 use crate::request::extract::{Call, JsonBody, reason};
 use crate::request::visibility::visible_policy;
+use blockers::{check_confirmation, check_request};
 
 const CHECKED_AT_ONCE: usize = 8;
 
