@@ -256,6 +256,10 @@ fn released_migrations_keep_their_ids_and_new_ones_depend_on_the_ledger() {
         let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
         let mut policy = document(&folders.path("policies/plain.yaml"));
         node.cli.apply(&policy.to_string());
+        // The tombstone's metadata is named by the archive's original path, so a plan would take it for another table.
+        until("its tombstone is released", || {
+            node.cli.show("plain.t2")["history"].to_string().contains("the name is free again").then_some(())
+        });
         node.cli.act("retry", "plain.t2");
         node.cli.rest();
         assert_eq!(node.cli.phase("plain.t2"), "committed");
