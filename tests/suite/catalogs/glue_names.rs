@@ -244,8 +244,8 @@ fn a_table_keeps_its_name_and_is_reverted_with_a_kill_or_a_lost_answer_at_each_s
     until("the late write is alerted", || (node.cli.show(&name)["problem"]["code"] == "LATE_WRITE").then_some(()));
     node.cli.run(&["sync", &name, "--late"]).ended_with(0);
     tables.place.run("lake.py", &["append", &name]);
-    let refused = node.cli.run(&["cutover", &name, "--revert", "--yes"]);
-    assert!(format!("{refused:?}").contains("TARGET_MODIFIED"), "{refused:?}");
+    let refused = node.cli.run(&["cutover", &name, "--revert", "--yes"]).ended_with(1).stdout;
+    assert!(refused.contains("no table was changed") && refused.contains("1 row added"), "{refused}");
 
     let files = contents(&tables.place.world.warehouse());
     let retired = until("the probation ends", || {
