@@ -27,7 +27,7 @@ impl Mark {
     }
 }
 
-/// What the marks have made of a unit's doubts.
+/// The effect of the marks on a unit's doubts.
 #[derive(Debug, Default)]
 pub(crate) struct Review {
     /// The code that marks vouch for.

@@ -1,4 +1,4 @@
-//! What a verification sends to the engine, and what it concludes. `tests/suite/metastore/verifying_jobs.rs` has real Spark.
+//! The statements and verdicts of a verification. `tests/suite/metastore/consumers/verifying.rs` has real Spark.
 
 use std::cell::RefCell;
 use std::rc::Rc;
