@@ -12,10 +12,17 @@ use crate::{Finding, Scan};
 /// The evidence of a result that comes from the node.
 const RECORDED: &str = "an earlier `skein consumers verify` has shown this";
 
-/// Identifies a statement's use of a table in any file that gives it the same temporary views and, for a writer, the same session.
+/// Identifies a statement's use of a table in any file that gives it the same temporary views and, for a writer, the same deletion
+/// before it.
 pub(crate) fn statement_digest(table: &TableName, unit: &Unit<'_>) -> Option<Hash256> {
-    let session = unit.rewrite.writes().then(|| (&unit.known_mode, unit.deletion_before.as_deref().map(marks::digest)));
-    Some(Hash256::of(json!([table, unit.tokens_digest?, unit.view_digests, session]).to_string().as_bytes()))
+    let deletion = unit.rewrite.writes().then(|| unit.deletion_before.as_deref().map(marks::digest));
+    Some(Hash256::of(json!([table, unit.tokens_digest?, unit.view_digests, deletion]).to_string().as_bytes()))
+}
+
+/// Identifies a writer's overwrite mode, which another file can set.
+pub(crate) fn session_digest(unit: &Unit<'_>) -> Hash256 {
+    let mode = if unit.rewrite.writes() { unit.known_mode.as_deref() } else { None };
+    Hash256::of(mode.unwrap_or_default().as_bytes())
 }
 
 impl Finding {
@@ -34,8 +41,10 @@ impl Finding {
 impl Scan {
     /// Adds the results of its verification. Where equal statements have several, the worst counts.
     pub fn add_results_to(&self, results: &mut StatementResults) {
-        for (statement, result) in self.uses.iter().filter_map(|one| one.consumer.statement.zip(one.compared())) {
-            let known = results.entry(statement).or_insert(result);
+        for one in &self.uses {
+            let Some((statement, session)) = one.consumer.statement.zip(one.consumer.session) else { continue };
+            let Some(result) = one.compared() else { continue };
+            let known = results.entry(statement).or_default().entry(session).or_insert(result);
             *known = result.max(*known);
         }
     }

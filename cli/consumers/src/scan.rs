@@ -296,6 +296,7 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
             by_model: unit.by_model && !unit.rewrite.is_held(),
             note: outcome.lines().join("; "),
             statement: None,
+            session: Some(results::session_digest(unit)),
             result: None,
             accepts_rule: unit.review.accepts_rule_effects,
         },

@@ -65,8 +65,14 @@ pub enum StatementResult {
     Differs,
 }
 
-/// Results by the [digest](Consumer::statement) of their statement.
-pub type StatementResults = BTreeMap<Hash256, StatementResult>;
+/// Results by the [digest](Consumer::statement) of their statement, and then by the [session](Consumer::session) in which it ran.
+pub type StatementResults = BTreeMap<Hash256, BTreeMap<Hash256, StatementResult>>;
+
+/// Whether a statement has differed in any of its sessions.
+#[must_use]
+pub fn has_difference(results: &BTreeMap<Hash256, StatementResult>) -> bool {
+    results.values().any(|result| *result != StatementResult::Same)
+}
 
 /// Whether a use has moved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -140,6 +146,9 @@ pub struct Consumer {
     /// A digest of the table and the statement's text, by which a result outlasts scans. Null for code that no engine can run.
     #[serde(default)]
     pub statement: Option<Hash256>,
+    /// A digest of the settings under which the statement runs, such as a writer's overwrite mode.
+    #[serde(default)]
+    pub session: Option<Hash256>,
     /// The statement's last recorded result.
     #[serde(default)]
     pub result: Option<StatementResult>,
@@ -162,6 +171,7 @@ impl Consumer {
             by_model: false,
             note: String::new(),
             statement: None,
+            session: None,
             result: None,
             accepts_rule: false,
         }
@@ -197,10 +207,19 @@ impl Consumer {
     }
 
     /// Takes the result of its statement, if `results` has one.
+    ///
+    /// A scan and a verification may see different settings, so a difference counts in every session that has no result of its
+    /// own. The same result is believed only for the session that gave it.
     pub fn take_result(&mut self, results: &StatementResults) {
-        let Some(result) = self.statement.and_then(|statement| results.get(&statement)) else { return };
-        self.level = Some(if *result == StatementResult::Same { ProofLevel::SameResult } else { ProofLevel::Differs });
-        self.result = Some(*result);
+        let Some(by_session) = self.statement.and_then(|statement| results.get(&statement)) else { return };
+        let own = self.session.and_then(|session| by_session.get(&session));
+        let worst = by_session.values().filter(|result| **result != StatementResult::Same).max();
+        self.result = own.or(worst).copied();
+        self.level = match self.result {
+            Some(StatementResult::Same) => Some(ProofLevel::SameResult),
+            Some(StatementResult::ChangedByRule | StatementResult::Differs) => Some(ProofLevel::Differs),
+            None => self.level.filter(|level| *level != ProofLevel::Differs),
+        };
     }
 }
 

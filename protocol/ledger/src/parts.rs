@@ -203,19 +203,22 @@ pub struct RulesApproval {
 }
 
 /// The most that an approved run may remove if it is planned again.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RemovalBound {
     /// Hash of the round's number, the data files that leave the table, and the partitions that lose rows.
     pub files: Hash256,
     /// The rows of those files that are not written again.
     pub rows: u64,
+    /// The rows that the last of those partitions lose, in their order. `files` fixes the losses of any before them.
+    pub losses: Vec<u64>,
 }
 
 impl RemovalBound {
-    /// Whether `other` replaces the same files, and loses no more of their rows.
+    /// Whether `other` replaces the same files, and loses no more rows, in all or in any partition.
     #[must_use]
-    pub fn covers(self, other: Self) -> bool {
-        self.files == other.files && other.rows <= self.rows
+    pub fn covers(&self, other: &Self) -> bool {
+        let is_within_each = other.losses.iter().zip(&self.losses).all(|(asked, approved)| asked <= approved);
+        self.files == other.files && other.rows <= self.rows && is_within_each
     }
 }
 

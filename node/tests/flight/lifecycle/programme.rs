@@ -9,6 +9,7 @@ use skein_ledger::Phase;
 use skein_ledger::cutover::CutoverStep;
 use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
+use skein_protocol::consumers::JudgedScan;
 use skein_testing::scripted::{Call, Change, Effect, Fault};
 use tokio::time::sleep;
 
@@ -19,7 +20,15 @@ use crate::support::site::{Site, policy, simulate, table};
 const A_WHILE: Duration = Duration::from_secs(300);
 const RULES: &str = "  follow: { every: 1min, settle: 10s }\n  cutover: { quiet: 1s, probation: 1s }";
 
-async fn post(site: &Site, path: &str, body: Value) {
+fn confirmed_scans(site: &Site) -> Value {
+    let scans = site.node.read(|state| JudgedScan::all(state, &"p".into(), u64::MAX));
+    json!({ "confirmed": Vec::from_iter(scans.iter().map(|scan| &scan.id)) })
+}
+
+async fn post(site: &Site, path: &str, mut body: Value) {
+    if path.starts_with("/v1/cutovers") {
+        body["commits"] = confirmed_scans(site);
+    }
     site.post(path, body.to_string()).await;
     sleep(A_WHILE).await;
 }
@@ -165,7 +174,7 @@ fn a_required_item_keeps_a_cutover_from_beginning_and_the_other_tables_can_go_ah
         let ask = async |dry_run: bool, skip_blocked: bool| {
             site.post(
                 "/v1/cutovers",
-                json!({ "migrations": all, "dryRun": dry_run, "skipBlocked": skip_blocked }).to_string(),
+                json!({ "migrations": all, "dryRun": dry_run, "skipBlocked": skip_blocked, "commits": confirmed_scans(&site) }).to_string(),
             )
             .await
         };

@@ -14,6 +14,7 @@ use skein_ledger::State;
 use skein_ledger::consumers::{
     MOVE_WRITERS, NAMED_PLACES, PullState, ScannedCommit, ScannedRepository, VIEWS_REPOSITORY, writers_in_words,
 };
+use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::note::NameList;
 use skein_model::problem::{Code, Problem};
@@ -26,7 +27,7 @@ const IGNORE: &str = "Or go on with --ignore-writers (`ignoreWriters` in the API
 pub struct SeenCommits {
     /// For each repository that was reached, the heads of its default branch and of the scanned branch.
     pub heads: BTreeMap<String, Vec<BranchHead>>,
-    /// The ids of the scanned commits that a person confirms as the code that will run.
+    /// The ids of the scans that a person confirms as the code that will run.
     pub confirmed: Vec<String>,
 }
 
@@ -46,6 +47,8 @@ pub struct BranchHead {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct JudgedScan {
+    /// The id by which a person confirms it: that of its commit, or without git a digest of the scan.
+    pub id: String,
     /// The repository's name.
     pub repository: String,
     /// The commit that was scanned; null without git.
@@ -84,7 +87,12 @@ impl JudgedScan {
         scans.filter(|one| one.at_millis <= until).map(Self::of).collect()
     }
 
-    fn of(ScannedRepository { repository, scan, .. }: &ScannedRepository) -> Self {
+    fn of(scanned: &ScannedRepository) -> Self {
+        let ScannedRepository { repository, scan, .. } = scanned;
+        let id = match &scan.commit {
+            Some(commit) => commit.id.clone(),
+            None => Hash256::of_document(scanned).expect("a scan has a JSON form").to_string(),
+        };
         let mut summary = match &scan.commit {
             Some(commit) => {
                 let branch = commit.branch.as_ref().map(|branch| format!(" of {branch}")).unwrap_or_default();
@@ -96,19 +104,20 @@ impl JudgedScan {
         if let Some(pull) = scan.pull_request.as_ref().filter(|pull| pull.state == PullState::Open) {
             summary += &format!(" (its pull request {} was open at the last check)", pull.url);
         }
-        Self { repository: repository.clone(), commit: scan.commit.clone(), summary }
+        Self { id, repository: repository.clone(), commit: scan.commit.clone(), summary }
     }
 
-    fn currency<'a>(&self, seen: &'a SeenCommits) -> Option<(&ScannedCommit, Currency<'a>)> {
-        let commit = self.commit.as_ref()?;
-        Some((commit, currency(commit, seen.heads.get(&self.repository).map_or(&[], Vec::as_slice))))
+    fn currency<'a>(&self, seen: &'a SeenCommits) -> Currency<'a> {
+        match (&self.commit, seen.heads.get(&self.repository)) {
+            (Some(commit), Some(heads)) => currency(commit, heads),
+            _ => Currency::Unknown,
+        }
     }
 
-    /// Its commit, if only a person can tell that this is the code that will run.
+    /// Its id, if only a person can tell that this is the code that will run.
     #[must_use]
     pub fn to_confirm(&self, seen: &SeenCommits) -> Option<&str> {
-        let (commit, currency) = self.currency(seen)?;
-        matches!(currency, Currency::Unknown).then_some(&commit.id)
+        matches!(self.currency(seen), Currency::Unknown).then_some(&self.id)
     }
 }
 
@@ -132,16 +141,15 @@ impl CodeGate {
         let mut stale = Vec::new();
         let mut unconfirmed = Vec::new();
         for scan in &scans {
-            let Some((commit, currency)) = scan.currency(seen) else { continue };
-            match currency {
+            match scan.currency(seen) {
                 Currency::Stale(head) => stale.push(format!(
                     "{} was scanned at {}, which lacks commit {} of {}",
                     scan.repository,
-                    short(&commit.id),
+                    short(&scan.id),
                     short(&head.commit),
                     head.branch
                 )),
-                Currency::Unknown if !seen.confirmed.contains(&commit.id) => unconfirmed.push(scan.summary.clone()),
+                Currency::Unknown if !seen.confirmed.contains(&scan.id) => unconfirmed.push(scan.summary.clone()),
                 Currency::Unknown | Currency::Current => {}
             }
         }
@@ -164,7 +172,7 @@ impl CodeGate {
         }
         let scans = NameList::first(NAMED_PLACES, &self.unconfirmed);
         let why = format!("nobody has confirmed that the scanned code is the code that will run: {scans}");
-        let next = "ask again, and confirm these commits (`commits.confirmed` in the API)";
+        let next = "ask again, and confirm these scans (their ids in `commits.confirmed` in the API)";
         Some(Problem::new(Code::WrongPhase, "the cut-over", why, next))
     }
 

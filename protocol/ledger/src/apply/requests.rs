@@ -72,7 +72,7 @@ pub(super) fn approved(
                 migration.approved = Some(Box::new((*hash, stamp.actor.to_owned(), stamp.at_millis)));
                 let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
                 migration.approved_rules = rules.map(|rules| Box::new(rules.key));
-                if let Some(removal) = rules.and_then(|rules| rules.removal) {
+                if let Some(removal) = rules.and_then(|rules| rules.removal.clone()) {
                     migration.approved_removal = Some(Box::new(removal));
                 }
                 if is_proposed {

@@ -8,7 +8,7 @@ jest.mock('./CutoverProgress', () => ({ CutoverSteps: () => null }));
 it('sends the window and the commits that the person has accepted', async () => {
   const window = "dt >= '2026-01-01'";
   const problem = { code: 'WRONG_PHASE', what: 'the cut-over', why: 'it has a window', next: 'accept it' };
-  const scans = [{ repository: 'jobs', commit: { id: 'abc' }, summary: 'jobs at commit abc' }];
+  const scans = [{ id: 'abc', repository: 'jobs', summary: 'jobs at commit abc' }];
   const requests: { dryRun?: boolean; acceptedWindow?: string; commits?: object }[] = [];
   async function fetch(_url: unknown, init?: RequestInit): Promise<Response> {
     const request = JSON.parse(String(init?.body));

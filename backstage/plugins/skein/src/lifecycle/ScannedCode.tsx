@@ -14,7 +14,7 @@ export function ScannedCode({ scans }: { scans: JudgedScan[] }): JSX.Element | n
 
 /** The question about the commits, and the fields of the request once it is answered. */
 export function useCommits(scans: JudgedScan[] = []): { question: JSX.Element; answer?: object } {
-  const ids = scans.flatMap(scan => (scan.commit ? [scan.commit.id] : []));
+  const ids = scans.map(scan => scan.id);
   const [confirmed, setConfirmed] = useState<string[]>([]);
   const isConfirmed = ids.every(id => confirmed.includes(id));
   const question = (

@@ -15,8 +15,8 @@ use skein_consumers::verify::Verifier;
 use skein_consumers::views::NewView;
 use skein_consumers::{Files, Finding, Options, Scan, report, views};
 use skein_ledger::consumers::{
-    Consumer, ConsumerState, ProofLevel, RepositoryScan, ScannedRepository, StatementResult, StatementResults,
-    VIEWS_REPOSITORY, view_file,
+    Consumer, ConsumerState, ProofLevel, RepositoryScan, ScannedRepository, StatementResults, VIEWS_REPOSITORY,
+    has_difference, view_file,
 };
 use skein_model::connection::LegacyEngine;
 use skein_model::hash::Hash256;
@@ -73,7 +73,7 @@ impl Tables {
     /// Tells the node the differences that a verification has found or ended. Other results need no record, and so no right to write.
     fn report_results(&self, mut results: StatementResults) -> Result<()> {
         let known = &self.options.mapping.differences;
-        results.retain(|statement, result| *result != StatementResult::Same || known.contains_key(statement));
+        results.retain(|statement, by_session| has_difference(by_session) || known.contains_key(statement));
         if results.is_empty() || !self.is_applied {
             return Ok(());
         }

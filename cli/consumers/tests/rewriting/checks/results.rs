@@ -6,7 +6,7 @@ use crate::checks::{marks_of, masked, scan};
 use crate::{ON_SPARK, OVERWRITE, files, options};
 
 #[test]
-fn a_result_holds_for_the_same_tokens_in_the_same_session() {
+fn a_result_holds_for_the_same_tokens_after_the_same_statements() {
     let digest = |text: &str| scan(&options(), "a.sql", text).uses[0].consumer.statement.unwrap();
     let job = "CREATE TEMPORARY VIEW v AS SELECT * FROM x.a; SET MODE=dynamic;
                INSERT OVERWRITE NEW SELECT id, 'a b' FROM v WHERE dt = ${day}";
@@ -17,7 +17,6 @@ fn a_result_holds_for_the_same_tokens_in_the_same_session() {
         ("'a b'", "'ab'", false),
         ("${day}", "${end}", false),
         ("x.a", "x.b", false),
-        ("dynamic", "static", false),
     ] {
         assert_eq!(digest(job) == digest(&job.replace(from, to)), is_same, "{to}");
     }
@@ -47,12 +46,22 @@ fn a_difference_by_a_rule_needs_its_own_review() {
         let reviewed = format!("-- {}\n{job}", marks_of(&first)[0]);
         assert!(scan(&options, "a.sql", &reviewed).is_clean(), "{job}");
 
-        let results =
-            StatementResults::from([(first.uses[0].consumer.statement.unwrap(), StatementResult::ChangedByRule)]);
+        let used = &first.uses[0].consumer;
+        let by_session = [(used.session.unwrap(), StatementResult::ChangedByRule)].into();
+        let results = StatementResults::from([(used.statement.unwrap(), by_session)]);
         let differing = scan(&options, "a.sql", &reviewed).with_differences(&results);
         assert_eq!(differing.uses[0].consumer.standing(), UseStanding::Differs, "{job}");
         let [mark] = &marks_of(&differing)[..] else { panic!("{differing:?}") };
         assert!(mark.starts_with("skein:checked changed-result-"), "{mark}");
         assert!(scan(&options, "a.sql", &format!("-- {mark}\n{reviewed}")).with_differences(&results).is_clean());
     }
+}
+
+#[test]
+fn a_statement_keeps_its_digest_in_another_overwrite_mode() {
+    let used = |text: &str| scan(&options(), "a.sql", text).uses[0].consumer.clone();
+    let write = "INSERT OVERWRITE NEW SELECT id, dt FROM x.a";
+    let (plain, dynamic) = (used(write), used(&format!("SET MODE=dynamic; {write}")));
+    assert_eq!(plain.statement.unwrap(), dynamic.statement.unwrap());
+    assert_ne!(plain.session, dynamic.session);
 }

@@ -16,7 +16,7 @@ pub(super) fn list(scans: &[JudgedScan]) -> Markup {
 }
 
 pub(super) fn question(scans: &[JudgedScan]) -> Markup {
-    let ids: Vec<&str> = scans.iter().flat_map(|scan| &scan.commit).map(|commit| commit.id.as_str()).collect();
+    let ids: Vec<&str> = scans.iter().map(|scan| scan.id.as_str()).collect();
     html! {
         (list(scans))
         @if !ids.is_empty() {

@@ -37,7 +37,7 @@ impl Worker {
             RemovalVerdict::Passes { unapproved_loss } => unapproved_loss,
             RemovalVerdict::Asks(question) => {
                 let approval = outcome.removal_approval(plan, question);
-                let bounds = migration.approved_removal.as_deref().zip(approval.removal);
+                let bounds = migration.approved_removal.as_deref().zip(approval.removal.as_ref());
                 let is_covered = bounds.is_some_and(|(approved, asked)| approved.covers(asked));
                 if !is_covered && migration.approved_rules.as_deref() != Some(&approval.key) {
                     return Ok(Some(Entry::ApprovalAsked(self.context.fence, Box::new(approval))));

@@ -33,7 +33,11 @@ impl Jobs {
     }
 
     fn verify(&mut self, statement: &str, result: StatementResult) {
-        let results = [(Hash256::of(statement.as_bytes()), result)].into();
+        self.verify_in("", statement, result);
+    }
+
+    fn verify_in(&mut self, mode: &str, statement: &str, result: StatementResult) {
+        let results = [(Hash256::of(statement.as_bytes()), [(Hash256::of(mode.as_bytes()), result)].into())].into();
         self.report(ConsumersReport { results, ..ConsumersReport::default() });
     }
 
@@ -48,7 +52,7 @@ impl Jobs {
 
 fn moved(statement: &str) -> Consumer {
     let plain = Consumer::new(TableName::new("d", "a"), "a.sql".to_owned(), ConsumerState::Moved);
-    Consumer { statement: Some(Hash256::of(statement.as_bytes())), ..plain }
+    Consumer { statement: Some(Hash256::of(statement.as_bytes())), session: Some(Hash256::of(b"")), ..plain }
 }
 
 fn branch() -> ScannedCommit {
@@ -73,6 +77,23 @@ fn a_difference_outlasts_scans_until_its_statement_changes_or_gives_the_same_res
         jobs.scan_use(Consumer { writes, ..moved("x") });
         assert!(!jobs.is_blocked());
     }
+}
+
+#[test]
+fn a_difference_counts_in_every_session_and_a_match_only_in_its_own() {
+    let mut jobs = Jobs::new();
+    jobs.scan_use(moved("x"));
+    jobs.verify_in("static", "x", StatementResult::Differs);
+    assert!(jobs.is_blocked());
+    jobs.verify_in("dynamic", "x", StatementResult::Same);
+    assert!(jobs.is_blocked());
+    jobs.verify("x", StatementResult::Same);
+    jobs.scan_use(moved("x"));
+    assert!(!jobs.is_blocked());
+    jobs.verify_in("static", "x", StatementResult::Differs);
+    assert!(jobs.is_blocked());
+    jobs.verify_in("static", "x", StatementResult::Same);
+    assert!(!jobs.is_blocked());
 }
 
 #[test]
@@ -132,4 +153,18 @@ fn an_open_pull_request_is_still_named_after_a_scan_of_its_branch() {
         jobs.gate(&SeenCommits::default()).noted("why"),
         "why (scanned: jobs at commit B (its pull request https://forge.example/1 was open at the last check))"
     );
+}
+
+#[test]
+fn a_scan_without_git_needs_a_confirmation_that_holds_for_no_other_scan() {
+    let mut jobs = Jobs::new();
+    jobs.scan_use(moved("x"));
+    let gate = jobs.gate(&SeenCommits::default());
+    assert!(gate.refusal(false).unwrap().why.contains("nobody has confirmed"));
+
+    let confirmed = gate.scans[0].to_confirm(&SeenCommits::default()).unwrap().to_owned();
+    let seen = SeenCommits { confirmed: vec![confirmed], ..SeenCommits::default() };
+    assert_eq!(jobs.gate(&seen).refusal(false), None);
+    jobs.scan_use(moved("y"));
+    assert!(jobs.gate(&seen).refusal(false).is_some());
 }

@@ -17,6 +17,9 @@ use skein_policy::Policy;
 use super::{RowBalance, RowRemoval};
 use crate::lifecycle::{CopiedPartitions, RoundOutcome};
 
+/// Limits the size of an approval in the ledger. The losses of further partitions must stay exactly as they were approved.
+const MAX_RECORDED_LOSSES: usize = 1_000;
+
 impl RoundOutcome {
     /// `None` for a run that copies nothing from the source, such as a rollback or a compaction.
     #[must_use]
@@ -91,23 +94,26 @@ impl RoundOutcome {
         losses
     }
 
-    /// The approval of the run's removal. If the run is planned again, it holds for the same files and no more rows, provided
-    /// that the same partitions lose them.
+    /// The approval of the run's removal. If the run is planned again, it holds for the same files and partitions, provided
+    /// that no partition loses more rows.
     #[must_use]
     pub fn removal_approval(&self, plan: &Plan, question: String) -> RulesApproval {
         let files: BTreeSet<&String> = self.target.removed.iter().map(|file| &file.location).collect();
         let number = plan.round().map(|round| round.number);
-        let in_target = Vec::from_iter(target_losses(&self.target).into_keys());
-        let in_source = plan.round().map(|round| {
-            (Vec::from_iter(self.source_losses(&round.partitions.changed).into_keys()), &round.partitions.dropped)
-        });
+        let in_target = target_losses(&self.target);
+        let in_source = plan.round().map(|round| self.source_losses(&round.partitions.changed)).unwrap_or_default();
+        let dropped = plan.round().map(|round| &round.partitions.dropped);
+        let partitions = (Vec::from_iter(in_target.keys()), Vec::from_iter(in_source.keys()), dropped);
+        let mut fixed_losses: Vec<u64> = in_source.values().chain(in_target.values()).copied().collect();
+        let losses = fixed_losses.split_off(fixed_losses.len().saturating_sub(MAX_RECORDED_LOSSES));
         let bound = RemovalBound {
-            files: Hash256::of_document(&(number, files, in_target, in_source))
+            files: Hash256::of_document(&(number, files, partitions, fixed_losses))
                 .expect("locations and numbers have a JSON form"),
             rows: self.removal.map_or(0, |removal| removal.rows),
+            losses,
         };
         let added: u64 = self.target.added.iter().map(|file| file.rows).sum();
-        let key = Hash256::of_document(&(bound, added)).expect("locations and numbers have a JSON form");
+        let key = Hash256::of_document(&(&bound, added)).expect("locations and numbers have a JSON form");
         RulesApproval { key, are_new: false, question: Some(question), removal: Some(bound) }
     }
 

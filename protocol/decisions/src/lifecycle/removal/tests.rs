@@ -123,11 +123,15 @@ fn an_approval_covers_a_smaller_loss_of_the_same_partitions_but_not_the_loss_of_
         outcome.removal_approval(&plan, String::new())
     };
     let shown = approval("a4 b4 b5 b6");
-    let covers = |other: &RulesApproval| shown.removal.unwrap().covers(other.removal.unwrap());
+    let covers = |other: &RulesApproval| shown.removal.as_ref().unwrap().covers(other.removal.as_ref().unwrap());
     assert!(covers(&approval("a4 a5 b4 b5 b6 b7")));
     let moved = approval("a4 a5 a6 b4");
     assert!(!covers(&moved));
     assert_ne!(moved.key, shown.key);
+
+    // One row of `a` and two of `b` were shown. The same total the other way round is another loss.
+    let shown = approval("a4 a5 b4").removal.unwrap();
+    assert!(!shown.covers(&approval("a4 b4 b5").removal.unwrap()));
 }
 
 #[test]

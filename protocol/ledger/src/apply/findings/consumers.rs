@@ -1,13 +1,13 @@
 //! Records the scan of a repository.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
 
 use crate::consumers::{
     ConsumerState, ConsumersReport, MAX_TEXT_CHARS, PullState, RepositoryScan, ScannedRepository, StatementResult,
-    StatementResults, view_file,
+    StatementResults, has_difference, view_file,
 };
 use crate::{Answer, State};
 
@@ -57,7 +57,8 @@ pub(in crate::apply) fn reported(
     if !state.policies().contains_key(policy) {
         return Err(Problem::new(Code::NotFound, format!("policy {policy}"), "there is none", "list the policies"));
     }
-    if results.len() + state.differences.get(policy).map_or(0, StatementResults::len) > MAX_IN_ALL {
+    let all_results = results.values().chain(state.differences.get(policy).into_iter().flat_map(BTreeMap::values));
+    if all_results.map(|by_session| by_session.len().max(1)).sum::<usize>() > MAX_IN_ALL {
         let why = format!("a policy can have the results of {MAX_IN_ALL} statements");
         return Err(Problem::new(Code::RequestInvalid, "the verification", why, "verify fewer files at once"));
     }
@@ -98,10 +99,17 @@ fn record_results(state: &mut State, policy: &PolicyName, results: &StatementRes
     if results.is_empty() {
         return;
     }
-    for scanned in state.consumers.get_mut(policy).into_iter().flat_map(|scans| scans.values_mut()) {
-        scanned.scan.consumers.iter_mut().for_each(|one| one.take_result(results));
-    }
     let differences = state.differences.entry(policy.clone()).or_default();
-    differences.extend(results);
-    differences.retain(|_, result| *result != StatementResult::Same);
+    for (statement, by_session) in results {
+        let known = differences.entry(*statement).or_default();
+        // An older match does not outweigh a new difference.
+        if has_difference(by_session) {
+            known.retain(|_, result| *result != StatementResult::Same);
+        }
+        known.extend(by_session);
+    }
+    for scanned in state.consumers.get_mut(policy).into_iter().flat_map(|scans| scans.values_mut()) {
+        scanned.scan.consumers.iter_mut().for_each(|one| one.take_result(differences));
+    }
+    differences.retain(|_, by_session| has_difference(by_session));
 }
