@@ -15,7 +15,6 @@ use skein_node_api::error::ApiError;
 
 use super::bundle::pages;
 use super::pages::fleet::{self, node};
-use super::pages::lifecycle::{cutovers, tasks};
 use super::pages::migrations::{self, filters};
 use super::pages::{
     act, activity, approvals, assessment, audit, bulk, errors, migration, new, policies, programme, quarantine,
@@ -24,6 +23,8 @@ use super::pages::{
 use super::parts::page::ErrorPage;
 use super::place::{Needs, Place};
 use super::{assets, live, session};
+use crate::pages::cutover::cutovers;
+use crate::pages::tasks;
 
 pub(super) type Handler = MethodRouter<Arc<Api>>;
 

@@ -8,6 +8,7 @@
 //! All of this code blocks, so the engine runs it on threads made for that.
 
 mod adopt;
+pub(crate) mod codecs;
 mod compare;
 mod dedup;
 mod failures;
@@ -19,9 +20,12 @@ mod input;
 mod pack;
 mod partition_count;
 mod rewrite;
+pub(crate) mod runs;
+mod sorter;
 mod spark;
 #[cfg(test)]
 mod tests;
+mod transformation;
 mod trial;
 mod union;
 mod verify;
@@ -31,10 +35,10 @@ mod write;
 use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::plan::BatchKind;
 
+pub use codecs::IdleCodecs;
 use dedup::{identify, matching, resolve, shuffle};
 pub use trial::try_plan;
 pub use work::{Counters, Work, threads_for};
-pub use write::codecs::IdleCodecs;
 
 /// Rows of a record batch, where nothing else is asked for: its columns stay in a processor's cache from decoding to
 /// encoding, and the work round each batch does not show yet.

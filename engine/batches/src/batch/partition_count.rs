@@ -13,8 +13,7 @@ use skein_model::plan::{BatchInput, Plan};
 use super::failures::placed;
 use super::input::Sources;
 use super::trial::apply;
-use super::work::Work;
-use super::write::is_uniform;
+use super::work::{Work, is_uniform};
 
 /// Runs of rows that are read, and their length.
 const SAMPLES: usize = 12;

@@ -23,8 +23,7 @@ use super::dedup::matching::{KEY_BYTES, KeySet, each_match, request_of_keys};
 use super::failures::{OrRefused, placed};
 use super::input::{Place, Sources};
 use super::verify::values;
-use super::work::Work;
-use super::write::is_uniform;
+use super::work::{Work, is_uniform};
 
 /// Rows at the start of each sampled file.
 const SAMPLE_ROWS: usize = 1_000;

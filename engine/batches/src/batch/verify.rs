@@ -28,8 +28,7 @@ use skein_model::sums::{RowSum, Sum128};
 
 use super::failures::{OrRefused, refused};
 use super::input::Readings;
-use super::work::Work;
-use super::write::is_uniform;
+use super::work::{Work, is_uniform};
 use super::write::read_back::Reading;
 use super::write::rows::{Kept, RowPass};
 use super::write::witness::WitnessRows;

@@ -5,8 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use skein_engine_catalogs::iceberg::collect::remove_abandoned;
 use skein_engine_catalogs::iceberg::names::{Handout, staged_path};
-use skein_engine_rows::transform::MaskingKeys;
-use skein_engine_rows::transform::Transform;
+use skein_engine_rows::transform::{MaskingKeys, Transform};
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::{Files, Throttle};
@@ -14,9 +13,10 @@ use skein_engine_storage::progress::ReadProgress;
 use skein_engine_storage::threads::lock;
 use skein_model::connection::LegacyEngine;
 use skein_model::data_plane::{BatchRequest, Failure, FileReadings};
-use skein_model::plan::{Batch, BatchKind, Plan};
+use skein_model::expr::{Expression, Kind};
+use skein_model::plan::{Batch, BatchKind, Origin, Plan};
 
-use super::write::codecs::IdleCodecs;
+use super::codecs::IdleCodecs;
 use crate::metrics::EngineMetrics;
 
 /// What the engine has done since it was made.
@@ -242,4 +242,19 @@ impl<'a> Work<'a> {
     fn absent(&self) -> Failure {
         internal("finding a batch", format!("the plan has no batch {}", self.request.batch))
     }
+}
+
+/// Whether every partition field comes from a column that has one value in each source file.
+pub(crate) fn is_uniform(plan: &Plan) -> bool {
+    let is_key = |name: &String| plan.source.columns.iter().any(|source| source.name == *name && source.partition);
+    plan.is_rewrite()
+        || plan.target.partitioning.iter().all(|field| {
+            let column = plan.target.columns.iter().find(|column| column.name == field.column);
+            column.is_some_and(|column| match &column.origin {
+                Origin::Constant { .. } | Origin::Table => true,
+                Origin::Computed { sql, .. } => Expression::of_plan(sql, Kind::Row)
+                    .is_ok_and(|sql| sql.columns().iter().all(|one| is_key(&one.name))),
+                Origin::Source { column } => is_key(column),
+            })
+        })
 }

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use arrow::array::{Array, ArrayRef, AsArray, RecordBatch, UInt32Array, new_null_array};
+use arrow::array::{Array, ArrayRef, RecordBatch, UInt32Array, new_null_array};
 use arrow::compute::take;
-use arrow::datatypes::{DataType, SchemaRef};
+use arrow::datatypes::SchemaRef;
 use arrow::error::ArrowError;
 use skein_engine_rows::dictionaries;
 use skein_engine_rows::types::source_schema;
@@ -16,7 +16,7 @@ use skein_model::source::SourceColumn;
 
 use super::adapter::{Adapter, RowsContext};
 use super::calendar::WriterCalendar;
-use super::decoding::DecodeFailure;
+use super::decoding::{DecodeFailure, values};
 use super::file_schema::FileSchema;
 use super::odd_days::OddDays;
 use super::partitions::constant;
@@ -176,16 +176,6 @@ fn is_same(stored: &ArrayRef, shown: &ArrayRef) -> bool {
     let strict = arrow::compute::CastOptions { safe: false, ..Default::default() };
     std::sync::Arc::ptr_eq(stored, shown)
         || arrow::compute::cast_with_options(stored, shown.data_type(), &strict).is_ok_and(|stored| *stored == **shown)
-}
-
-/// How many values there are; of nested ones, how many parts.
-pub fn values(array: &ArrayRef) -> u64 {
-    match array.data_type() {
-        DataType::Struct(_) => array.as_struct().columns().iter().map(values).sum(),
-        DataType::List(_) => values(array.as_list::<i32>().values()),
-        DataType::Map(..) => values(array.as_map().keys()) + values(array.as_map().values()),
-        _ => (array.len() - array.null_count()) as u64,
-    }
 }
 
 /// An Arrow error's text without its kind.

@@ -5,6 +5,8 @@
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+use arrow::array::{Array, ArrayRef, AsArray};
+use arrow::datatypes::DataType;
 use skein_model::shown::panic_text;
 
 /// Why a file cannot be read on.
@@ -60,5 +62,15 @@ impl DecodeFailure {
     /// Whether a decoder complains of a string that is not UTF-8.
     pub(crate) fn is_of_stray_bytes(&self) -> bool {
         matches!(self, Self::Damaged(why) if why.to_ascii_lowercase().contains("utf"))
+    }
+}
+
+/// How many values there are; of nested ones, how many parts.
+pub fn values(array: &ArrayRef) -> u64 {
+    match array.data_type() {
+        DataType::Struct(_) => array.as_struct().columns().iter().map(values).sum(),
+        DataType::List(_) => values(array.as_list::<i32>().values()),
+        DataType::Map(..) => values(array.as_map().keys()) + values(array.as_map().values()),
+        _ => (array.len() - array.null_count()) as u64,
     }
 }

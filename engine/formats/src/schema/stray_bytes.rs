@@ -68,7 +68,7 @@ pub fn decoded_column(
     wanted: &ArrowType,
     reading: &mut ColumnReading,
 ) -> Result<ArrayRef, ArrowError> {
-    reading.fitting += super::adapted::values(column);
+    reading.fitting += super::decoding::values(column);
     with_strings(column, wanted, &mut |leaf| {
         let bytes = leaf.as_binary::<i32>();
         match StringArray::try_from_binary(bytes.clone()) {

@@ -26,7 +26,7 @@ use skein_model::types::{DataType, union_member};
 
 use super::keys::Key;
 use super::lines::MAX_VALUES;
-use super::serdes::timestamp;
+use super::timestamp_formats::timestamp;
 use super::{fields, split, unescape};
 use crate::schema::char_length::{limit, pad};
 use crate::schema::scalars::{self, Read, Scalar};

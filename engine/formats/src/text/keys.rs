@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use skein_model::source::TextFormat;
 
 use super::columns::{Length, TextColumn, Unfit, Values};
-use super::serdes::timestamp;
+use super::timestamp_formats::timestamp;
 use super::unescape;
 use crate::schema::char_length::limit;
 use crate::schema::{scalars, stray_bytes};

@@ -18,6 +18,7 @@ mod pieces;
 pub mod plain;
 mod rows;
 mod serdes;
+mod timestamp_formats;
 
 use std::io::{self, ErrorKind, Read};
 

@@ -2,10 +2,10 @@
 
 use arrow::array::{ArrayRef, RecordBatch, new_null_array};
 use arrow::datatypes::SchemaRef;
-use skein_engine_formats::schema::adapted::{plain, values};
+use skein_engine_formats::schema::adapted::plain;
 use skein_engine_formats::schema::adapter::Adapter;
 use skein_engine_formats::schema::conversion::{Converter, PartitionSerde, Rules};
-use skein_engine_formats::schema::decoding::DecodeFailure;
+use skein_engine_formats::schema::decoding::{DecodeFailure, values};
 use skein_engine_formats::text::{BadLine, TextAccount};
 use skein_engine_rows::dictionaries;
 use skein_engine_rows::types::source_schema;

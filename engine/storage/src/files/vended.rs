@@ -21,7 +21,8 @@ use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::secret::{Secret, Secrets};
 
-use super::objects::{client, generic, invalid};
+use super::objects::client;
+use super::store_errors::{generic, invalid};
 use crate::threads::lock;
 
 /// Most tables whose clients are kept: each has connections of its own. More than the batches that a node runs at once.

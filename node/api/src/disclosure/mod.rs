@@ -11,7 +11,7 @@ use skein_ledger::{Entry, Migration, State};
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::plan::{Plan, PlanSource};
 use skein_model::problem::{Code, Problem};
-use skein_node_runtime::core::{Core, DocumentError};
+use skein_node_runtime::core::{Core, DocumentError, recording};
 use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::lifecycle::drift;
 use skein_planner::withheld::{Withheld, admits_more_rows, withheld_paths};
@@ -167,7 +167,7 @@ impl Disclosure {
 
     async fn record_rows(&self, core: &Core, caller: &Caller) -> Result<(), Problem> {
         match core.ledger.read(|state| self.missing_record(state, &caller.name, core.now())) {
-            Some(entry) => source::record(core, entry, &caller.name).await,
+            Some(entry) => recording::record(core, entry, &caller.name).await,
             None => source::require_recent(core).await,
         }
     }

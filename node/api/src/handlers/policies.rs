@@ -27,11 +27,10 @@ use skein_protocol::next_step;
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
 use crate::handlers::edits;
-use crate::handlers::migrations::versions;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody, Params, idempotency_key, reason, text};
-use crate::request::paging;
 use crate::request::visibility::{hidden_tables, seen_policy, sees_policy};
+use crate::request::{deciders, paging};
 use crate::rows::policy_row;
 use crate::selecting::{applied, targets};
 
@@ -186,7 +185,7 @@ pub fn page(core: &Core, rights: &Rights, filter: PolicyFilter) -> Result<Page<P
 pub(crate) async fn show(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<PolicyDetail> {
     let name = PolicyName(name);
     let detail = detail(&api.core, &caller.rights, &name)?;
-    let pending = api.core.ledger.read(|state| versions::of_policy(state, &caller, state.policies().get(&name)?));
+    let pending = api.core.ledger.read(|state| deciders::of_policy(state, &caller, state.policies().get(&name)?));
     Ok(Json(PolicyDetail { pending, ..detail }))
 }
 

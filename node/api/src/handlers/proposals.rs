@@ -15,8 +15,7 @@ use skein_model::plan::trial::{Scan, Trial};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::agent::accept::{self, Acceptor, Present};
 use skein_node_runtime::agent::workbench::PolicyTables;
-use skein_node_runtime::core::Core;
-use skein_node_runtime::fleet::view::source;
+use skein_node_runtime::core::{Core, recording};
 use skein_node_runtime::task::Task;
 use skein_planner::withheld::withheld_paths;
 use skein_policy::Policy;
@@ -304,7 +303,7 @@ pub async fn dismiss_as(
     let (row, _) = find(&api.core, caller, number)?;
     caller.rights_in(&row.team, Permission::Operate, &format!("proposal {number}"))?;
     let entry = Entry::ProposalDismissed { proposal: row.number, reason: extract::reason(&decision.reason)? };
-    source::record(&api.core, entry, &caller.name).await?;
+    recording::record(&api.core, entry, &caller.name).await?;
     Ok(find(&api.core, caller, number)?.0)
 }
 

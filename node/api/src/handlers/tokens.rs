@@ -8,7 +8,7 @@ use skein_ledger::Entry;
 use skein_ledger::access::{AccessToken, MAX_TEAMS, Rights};
 use skein_model::hash::Hash256;
 use skein_node_runtime::config::is_reserved_name;
-use skein_node_runtime::fleet::view::source;
+use skein_node_runtime::core::recording;
 use skein_protocol::api::{
     AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, MAX_ACCESS_TOKEN_SECONDS, PortalRow,
     RevokeQuery, WhoAmI,
@@ -51,7 +51,7 @@ pub async fn issue(
     let token = Hash256::of(text.as_bytes());
     let reason = reason(&request.reason)?;
     let entry = Entry::AccessTokenIssued { token, name: name.clone(), rights: rights.clone(), expires_at, reason };
-    source::record(core, entry, &caller.name).await?;
+    recording::record(core, entry, &caller.name).await?;
     let Rights { roles, teams } = rights;
     Ok(Json(IssuedAccessToken { token: text, sha256: token, name, roles, teams, expires_at }))
 }
@@ -148,7 +148,7 @@ pub async fn revoke(
         by_hash.or_else(|| tokens.iter().find(|(_, token)| token.name == named).map(|(hash, _)| *hash))
     };
     let token = api.core.ledger.read(find).ok_or_else(none)?;
-    source::record(&api.core, Entry::AccessTokenRevoked { token, reason }, &caller.name).await?;
+    recording::record(&api.core, Entry::AccessTokenRevoked { token, reason }, &caller.name).await?;
     let now = api.core.now();
     let found = api.core.ledger.read(|state| state.access().tokens().get(&token).map(|known| row(&token, known, now)));
     found.map(Json).ok_or_else(none)

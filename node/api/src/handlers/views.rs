@@ -5,7 +5,7 @@ use axum::extract::{Path, Query};
 use skein_ledger::Entry;
 use skein_ledger::access::Permission;
 use skein_ledger::views::{View, ViewId};
-use skein_node_runtime::fleet::view::source;
+use skein_node_runtime::core::recording;
 use skein_protocol::api::{Filter, MAX_VIEW_NAME_CHARS, MAX_VIEW_QUERY_CHARS, ViewRequest, ViewRow};
 
 use crate::Api;
@@ -60,7 +60,7 @@ pub async fn save_as(api: &Api, caller: &Caller, request: ViewRequest) -> Result
         return Err(ApiError::invalid("the view", why, "ask for fewer things at once"));
     }
     let entry = Entry::ViewSaved { name: name.clone(), query, audience: audience.clone() };
-    source::record(&api.core, entry, &caller.name).await?;
+    recording::record(&api.core, entry, &caller.name).await?;
     let saved = |row: &ViewRow| row.name == name && row.audience == audience && row.saved_by == caller.name;
     let gone = || ApiError::not_found(format!("the view {name:?}"), "somebody deleted it right away: save it again");
     of(api, caller).into_iter().find(saved).ok_or_else(gone)
@@ -88,6 +88,6 @@ pub async fn delete_one(api: &Api, caller: &Caller, view: ViewId) -> Result<View
     let found = api.core.ledger.read(|state| state.views().get(&view).cloned());
     let found = found.ok_or_else(|| ApiError::not_found(format!("view {view}"), "list the views"))?;
     found.check_deletion(&caller.name, &caller.rights)?;
-    source::record(&api.core, Entry::ViewDeleted { view }, &caller.name).await?;
+    recording::record(&api.core, Entry::ViewDeleted { view }, &caller.name).await?;
     Ok(row(view, &found, caller))
 }

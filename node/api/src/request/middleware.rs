@@ -15,6 +15,7 @@ use skein_ledger::access::Permission;
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::config::NODE_TOKEN_NAME;
+use skein_node_runtime::core::recording;
 use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{AGE_HEADER, APPLIED_INDEX_HEADER, CURRENT_PARAMETER};
 use tokio::time::timeout;
@@ -71,7 +72,7 @@ pub(crate) async fn authorize(State(guard): State<Guard>, mut request: Request, 
 fn record_use(api: Arc<Api>, token: Hash256) {
     tokio::spawn(async move {
         let entry = Entry::AccessTokensUsed(vec![token]);
-        if let Err(problem) = source::record(&api.core, entry, NODE_TOKEN_NAME).await {
+        if let Err(problem) = recording::record(&api.core, entry, NODE_TOKEN_NAME).await {
             tracing::debug!(%problem, "the use of a token was not recorded");
             api.uses.forget(token);
         }

@@ -4,6 +4,7 @@ mod assertion;
 pub mod attempts;
 pub mod auth;
 pub(crate) mod compatibility;
+pub mod deciders;
 pub mod extract;
 pub(crate) mod headers;
 pub(crate) mod middleware;

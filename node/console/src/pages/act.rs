@@ -15,10 +15,10 @@ use skein_protocol::api::{
 };
 
 use super::bulk::{Words, words};
-use super::lifecycle::whole_policy::PolicyTables;
-use super::lifecycle::{consequence, cutovers, missing_rows, revert, tasks};
+use super::cutover::whole_policy::PolicyTables;
+use super::cutover::{consequence, cutovers, revert};
 use super::migration::Subject;
-use super::policies::versions;
+use super::{missing_rows, tasks, versions};
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, lacks_comment};
 use crate::parts::form::{Fields, invalid};
@@ -49,7 +49,7 @@ impl Asked {
             CONFIRMED,
             cutovers::IGNORE_WRITERS,
             cutovers::ACCEPTED_WINDOW,
-            super::lifecycle::commits::FIELD,
+            super::cutover::commits::FIELD,
             cutovers::SKIP_BLOCKED,
             revert::GIVE_UP,
         ])?;

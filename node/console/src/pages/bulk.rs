@@ -18,8 +18,7 @@ use skein_node_api::handlers::migrations::bulk;
 use skein_node_api::handlers::views;
 use skein_protocol::api::{ActionAnswer, BulkAction, Preview, PreviewRequest, Refusals, RefusedAction, Seen};
 
-use super::lifecycle::missing_rows;
-use super::policies::versions;
+use super::{missing_rows, versions};
 use crate::parts::back::{self, BACK};
 use crate::parts::form::{Fields, hidden, invalid, return_key_sends_nothing};
 use crate::parts::notice::{Done, empty_until};

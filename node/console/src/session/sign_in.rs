@@ -18,7 +18,7 @@ use skein_node_api::request::attempts::{WINDOW_MILLIS, address};
 use skein_node_api::request::auth;
 use skein_node_api::request::extract::Params;
 use skein_node_api::server::serve::{Encrypted, Peer};
-use skein_node_runtime::fleet::view::source;
+use skein_node_runtime::core::recording;
 use skein_protocol::api::encoded;
 
 use super::cookie::SESSION;
@@ -138,7 +138,7 @@ pub(crate) async fn sign_in(
         token: caller.token,
         expires_at,
     };
-    if let Err(problem) = source::record(core, entry, &caller.name).await {
+    if let Err(problem) = recording::record(core, entry, &caller.name).await {
         return ErrorPage::from(problem).into_response();
     }
     // Behind a proxy, the page alone knows that it came over TLS.
@@ -156,7 +156,7 @@ pub(crate) async fn sign_out(
         end_own(&api, &visitor.caller).await?;
     } else if let Some(secret) = SESSION.read(&headers) {
         let entry = Entry::SignedOut { session: Hash256::of(secret.as_bytes()) };
-        let recorded = source::record(&api.core, entry, &visitor.caller.name).await;
+        let recorded = recording::record(&api.core, entry, &visitor.caller.name).await;
         recorded?;
     }
     let gone = [true, false].map(|safe| (SET_COOKIE, SESSION.set("", 0, safe)));

@@ -14,6 +14,7 @@ mod plans;
 mod poll_times;
 pub mod protection;
 mod readiness_cache;
+pub mod recording;
 pub(crate) mod supervisor;
 mod surroundings;
 mod table_access;

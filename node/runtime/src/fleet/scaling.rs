@@ -14,9 +14,9 @@ use skein_node_cluster::host::{Invitation, Provider};
 use skein_node_cluster::pki::JoinToken;
 use tokio::time::{sleep, timeout};
 
-use super::view::source::record;
 use super::{copies, has_quorum, issue_token};
 use crate::config::ScalingConfig;
+use crate::core::recording::record;
 use crate::core::{ACTOR, Core};
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);

@@ -2,11 +2,11 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_ledger::access::Approval;
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, PolicyName};
 use skein_model::problem::Problem;
 
+use super::policies::versions::GivenApproval;
 use super::{DiffGroup, MigrationRow, PlanDiff};
 
 /// A filter of waiting plans. All given conditions must hold.
@@ -77,22 +77,6 @@ impl ApprovalRow {
     #[must_use]
     pub fn changes_since_approval(&self) -> Option<DiffGroup> {
         Some(DiffGroup::of_table(&self.row.dataset, &self.row.target, None, self.since_approval.clone()?))
-    }
-}
-
-/// One person's approval.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct GivenApproval {
-    /// By whom.
-    pub by: String,
-    /// When, milliseconds since 1970.
-    pub at_millis: u64,
-}
-
-impl From<&Approval> for GivenApproval {
-    fn from(approval: &Approval) -> Self {
-        Self { by: approval.actor.clone(), at_millis: approval.at_millis }
     }
 }
 

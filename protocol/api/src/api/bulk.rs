@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_ledger::Phase;
 use skein_ledger::access::Permission;
-use skein_ledger::{Migration, Phase};
-use skein_model::hash::Hash256;
-use skein_model::ids::{MigrationId, PolicyName, Run, TableName};
+use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::named_enum;
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Problem;
 
+use super::actions::Seen;
 use super::{Action, Filter};
 
 named_enum! {
@@ -83,55 +83,6 @@ pub struct PreviewRequest {
     /// With which, by a filter; an empty one means all.
     #[serde(default)]
     pub filter: Option<Filter>,
-}
-
-/// A migration as a preview saw it. An action on it is refused once it has changed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Seen {
-    /// The migration.
-    pub migration: MigrationId,
-    /// Its run.
-    pub run: Run,
-    /// Its phase.
-    pub phase: Phase,
-    /// Its plan; absent where the plan is of no matter.
-    #[serde(default)]
-    pub plan: Option<Hash256>,
-}
-
-impl Seen {
-    /// A migration as it is now, for an action.
-    #[must_use]
-    pub fn of(migration: &Migration, action: BulkAction) -> Self {
-        let plan = migration.plan.as_ref().filter(|_| action.permission() == Permission::Decide);
-        Self { migration: migration.id, run: migration.run, phase: migration.phase, plan: plan.map(|plan| plan.hash) }
-    }
-
-    /// Refuses what is not any more as it was.
-    ///
-    /// # Errors
-    /// `PLAN_CHANGED` or `WRONG_PHASE`, with what it was and what it is.
-    pub fn check(&self, migration: &Migration) -> Result<(), Problem> {
-        let refused = |code, why: String| {
-            let what = format!("migration {}", migration.id);
-            Err(Problem::new(code, what, why, "review it and decide again").of(&migration.dataset))
-        };
-        // Rounds begin all the time, and change nothing about a published table that a person decides on.
-        let is_same_run = migration.run == self.run
-            || self.phase == Phase::Committed
-                && migration.first_publication().is_some_and(|first| first.intent.run <= self.run);
-        if !is_same_run || migration.phase != self.phase {
-            let run = if migration.run == self.run { String::new() } else { format!(" of run {}", migration.run) };
-            let why = format!("it was in phase {} and is in phase {}{run} by now", self.phase, migration.phase);
-            return refused(Code::WrongPhase, why);
-        }
-        let plan = migration.plan_hash();
-        if self.plan.is_some() && self.plan != plan {
-            return refused(Code::PlanChanged, "it has another plan by now".to_owned());
-        }
-        Ok(())
-    }
 }
 
 /// The effect that an action would have.

@@ -36,11 +36,12 @@ pub use access::{
     RevokeQuery, WhoAmI,
 };
 pub use actions::{
-    AcceptLossRequest, Action, ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction,
+    AcceptLossRequest, Action, ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction, Seen,
 };
-pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval};
+pub use actions::{DecidedVersion, VersionDecision};
+pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery};
 pub use audit::{AuditFilter, AuditHeadQuery, AuditPage};
-pub use bulk::{BulkAction, IncompleteTable, Preview, PreviewRequest, Refusals, Seen};
+pub use bulk::{BulkAction, IncompleteTable, Preview, PreviewRequest, Refusals};
 pub use connections::{ConnectionRow, SourceTable, TableFilter, TableSize};
 pub use events::{
     EVENT_STREAM, Event, EventFilter, EventKind, EventMigration, EventPage, GAP_EVENT, Gap, LAST_EVENT_ID,
@@ -78,9 +79,9 @@ pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, Rea
 pub(crate) use next_step::is_plain_name;
 pub use next_step::{NextKind, NextStep};
 pub use policies::diff::{DiffGroup, DiffKind, DiffLine, DiffOverview, DiffSign, PlanDiff};
+pub use policies::versions::GivenApproval;
 pub use policies::versions::{
-    AffectedTables, DecidedVersion, GenerationRow, PendingVersion, VersionDecision, policy_rejection, table_rejection,
-    version_summary,
+    AffectedTables, GenerationRow, PendingVersion, policy_rejection, table_rejection, version_summary,
 };
 pub use policies::{
     ApplyAnswer, ApplyQuery, EditConflict, LintAnswer, PlanFiles, PlanFilesQuery, PlanLine, PlanTotals, PlannedDataset,

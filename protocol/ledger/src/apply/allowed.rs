@@ -9,8 +9,7 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::Approval;
 
 use super::wrong_phase;
-use crate::access::Approval as Given;
-use crate::access::forbidden;
+use crate::access::{Approval as Given, forbidden};
 use crate::entry::Request;
 use crate::fold::Fold;
 use crate::migration::{Migration, Phase};
@@ -102,7 +101,7 @@ impl State {
             _ if !fits => Err(wrong_phase(migration, request.verb())),
             Request::Cancel if migration.copies_late() && migration.intent.is_none() => Ok(()),
             Request::Pause | Request::Cancel | Request::Rollback if migration.is_handed_over() => {
-                Err(super::tasks::handed_over(migration, request.verb()))
+                Err(handed_over(migration, request.verb()))
             }
             Request::Cancel if self.follows(migration) && migration.open_task().is_none() => refuse(
                 "the table is published, and its policy follows it",
@@ -123,9 +122,7 @@ impl State {
         self.has_rounds(migration, "sync")?;
         self.has_essential_documents(migration, "sync")?;
         match migration.phase {
-            _ if migration.is_handed_over() && self.is_frozen(migration) => {
-                Err(super::tasks::handed_over(migration, "sync"))
-            }
+            _ if migration.is_handed_over() && self.is_frozen(migration) => Err(handed_over(migration, "sync")),
             _ if self.is_frozen(migration) => {
                 let next = "wait for the cut-over; it copies what its final proof finds";
                 Err(Problem::new(Code::WrongPhase, "sync", "the table is being handed over", next)
@@ -245,6 +242,11 @@ fn resumable(migration: &Migration) -> Result<(), Problem> {
         .of(&migration.dataset));
     }
     Ok(())
+}
+
+pub(super) fn handed_over(migration: &Migration, what: &str) -> Problem {
+    let next = "`skein sync --late` copies late writes; `skein cutover --revert` takes the table back";
+    Problem::new(Code::WrongPhase, what, "the table is handed over to its writers", next).of(&migration.dataset)
 }
 
 #[cfg(test)]

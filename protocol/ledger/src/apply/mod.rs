@@ -19,6 +19,7 @@ mod proposals;
 mod protection;
 mod publish;
 mod requests;
+mod round_ends;
 mod rounds;
 mod tasks;
 mod versions;
@@ -254,7 +255,7 @@ fn fold(state: &mut State, stamp: Stamp<'_>, entry: &Entry) -> Result<Answer, Pr
             rounds::opened(state, Stamp { at_millis: *polled_at, ..stamp }, *fence, *settled, lag)
         }
         Entry::RoundClosed { fence, recorded, behind } => {
-            rounds::closed(state, stamp, *fence, recorded.as_ref(), *behind)
+            round_ends::closed(state, stamp, *fence, recorded.as_ref(), *behind)
         }
         Entry::SyncRequested { migrations } => Ok(requests::sync_requested(state, stamp, migrations)),
         Entry::IndexStored(fence, index) => rounds::index_stored(state, stamp, *fence, *index),
@@ -517,4 +518,40 @@ fn remember(migration: &mut Migration, stamp: Stamp<'_>, event: HistoryEvent) {
 
 fn unknown(id: MigrationId) -> Problem {
     Problem::new(Code::NotFound, format!("migration {id}"), "there is no such migration", "list the migrations")
+}
+
+/// Does something for each of many; what is refused for one does not hold up the others.
+pub(crate) fn each<T: Item>(
+    state: &mut State,
+    items: &[T],
+    mut act: impl FnMut(&mut State, &T) -> Result<(), Problem>,
+) -> Answer {
+    let mut refused = Vec::new();
+    for item in items {
+        if let Err(problem) = act(state, item) {
+            refused.push((item.migration(), problem));
+        }
+    }
+    match (refused.len(), items.len()) {
+        (0, _) => Answer::Applied,
+        (1, 1) => Answer::Refused(refused.remove(0).1),
+        _ => Answer::Partly(refused),
+    }
+}
+
+/// Items of a bulk entry: each names a migration.
+pub(crate) trait Item {
+    fn migration(&self) -> MigrationId;
+}
+
+impl Item for MigrationId {
+    fn migration(&self) -> MigrationId {
+        *self
+    }
+}
+
+impl Item for (MigrationId, Hash256) {
+    fn migration(&self) -> MigrationId {
+        self.0
+    }
 }

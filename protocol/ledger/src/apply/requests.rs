@@ -10,8 +10,8 @@ use skein_policy::Approval;
 use skein_wire::Format;
 
 use super::{
-    Stamp, end_unpublished, enter, next_run, next_run_keeping, pause, progress, protection, rounds, tasks, unknown,
-    versions,
+    Stamp, each, end_unpublished, enter, next_run, next_run_keeping, pause, progress, protection, rounds, tasks,
+    unknown, versions,
 };
 use crate::access::Approval as Given;
 use crate::entry::{Answer, Request};
@@ -151,7 +151,7 @@ pub(super) fn requested(
         let starts_again =
             request == Request::Retry && !migration.is_published() && stamp.format >= Format::POLICY_VERSIONS;
         let is_required = state.policies.get(&migration.policy).is_some_and(|record| record.policy.approval_required);
-        let is_revised = versions::may_propose(state, migration);
+        let is_revised = rounds::may_propose(state, migration);
         if request == Request::Retry && !state.shares_target(migration) {
             let key = Claim::of(&migration.target_connection, &migration.target);
             state.claims.insert(key, *id);
@@ -176,7 +176,7 @@ pub(super) fn requested(
                     if migration.phase == Phase::Paused {
                         rounds::discard(migration);
                     }
-                    tasks::begin(migration, stamp, Task::Release);
+                    rounds::begin_task(migration, stamp, Task::Release);
                     RequestOutcome::HeldReleased
                 }
                 Request::Resume if migration.is_purge_blocked() => {
@@ -293,40 +293,4 @@ fn withdraw(migration: &mut Migration, reason: WithdrawReason) {
         return;
     }
     enter(migration, Phase::RollingBack);
-}
-
-/// Does something for each of many; what is refused for one does not hold up the others.
-pub(super) fn each<T: Item>(
-    state: &mut State,
-    items: &[T],
-    mut act: impl FnMut(&mut State, &T) -> Result<(), Problem>,
-) -> Answer {
-    let mut refused = Vec::new();
-    for item in items {
-        if let Err(problem) = act(state, item) {
-            refused.push((item.migration(), problem));
-        }
-    }
-    match (refused.len(), items.len()) {
-        (0, _) => Answer::Applied,
-        (1, 1) => Answer::Refused(refused.remove(0).1),
-        _ => Answer::Partly(refused),
-    }
-}
-
-/// Items of a bulk entry: each names a migration.
-pub(super) trait Item {
-    fn migration(&self) -> MigrationId;
-}
-
-impl Item for MigrationId {
-    fn migration(&self) -> MigrationId {
-        *self
-    }
-}
-
-impl Item for (MigrationId, Hash256) {
-    fn migration(&self) -> MigrationId {
-        self.0
-    }
 }

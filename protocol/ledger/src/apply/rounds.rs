@@ -1,17 +1,15 @@
 //! Rounds begin and end. In between they are runs like any other (`progress`, `publish`).
 
-use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
-use skein_model::ids::MigrationId;
+use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::Code;
 use skein_wire::Format;
 
-use super::protection::masks;
-use super::{Applied, Stamp, close_batches, next_run, tasks, versions, wrong_phase};
+use super::{Applied, Stamp, close_batches, next_run, wrong_phase};
 use crate::entry::{Answer, Fence};
-use crate::following::{Lag, OpenRound, Publication, ROUNDS_KEPT, RecordedRound};
-use crate::migration::history::{HistoryEvent, TaskName};
+use crate::following::{Lag, OpenRound, Publication};
 use crate::migration::{Migration, Phase};
+use crate::policies::{PolicyRecord, ProposedVersion};
 use crate::state::State;
 use crate::tasks::{MaskStatus, Task};
 
@@ -59,7 +57,7 @@ pub(super) fn request_sync(migration: &mut Migration, stamp: Stamp<'_>) {
 
 /// Opens the round that a task or a sync waits for, if one can begin now.
 pub(super) fn open_if_requested(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
-    masks::begin_if_due(state, stamp, id);
+    begin_mask_if_due(state, stamp, id);
     let is_due = state.migrations.get(&id).is_some_and(|migration| {
         let following = migration.following.as_ref();
         following
@@ -78,7 +76,7 @@ fn open(state: &mut State, stamp: Stamp<'_>, id: MigrationId, settled: Option<Ha
     let is_urgent = stamp.format >= Format::PROGRAMME && cutover.is_some_and(|cutover| cutover.step.holds_writers());
     let priority = if is_urgent { WRITERS_WAIT } else { policy.priority };
     let settings = (priority, policy.attempts, policy.approval_required);
-    let is_proposed = versions::opens_proposed_round(state, id);
+    let is_proposed = opens_proposed_round(state, id);
     state.change(id, stamp, |migration| {
         (migration.priority, migration.attempts, migration.approval_required) = settings;
         migration.is_proposed = is_proposed;
@@ -99,105 +97,6 @@ fn open(state: &mut State, stamp: Stamp<'_>, id: MigrationId, settled: Option<Ha
     });
 }
 
-pub(super) fn closed(
-    state: &mut State,
-    stamp: Stamp<'_>,
-    fence: Fence,
-    recorded: Option<&RecordedRound>,
-    behind: Option<u32>,
-) -> Applied {
-    let migration = state.fenced(fence)?;
-    let fits = match (recorded, migration.step()) {
-        (None, step) => matches!(step, Phase::Preparation | Phase::Validation | Phase::Commit),
-        (Some(round), Phase::Validation) => !round.is_committed,
-        (Some(round), Phase::Commit) => {
-            round.is_committed && migration.intent.as_ref().is_some_and(|intent| intent.evidence == round.record)
-        }
-        (Some(_), _) => false,
-    };
-    // Without `behind`, the task or the sync stays and gets another round.
-    let may_close =
-        migration.open_task().is_none_or(|task| task.changes_rows() || task.may_commit() && behind.is_none());
-    let Some(round) = migration.round().filter(|_| fits && may_close).cloned() else {
-        return Err(wrong_phase(migration, "end of a round"));
-    };
-    let task = migration.open_task().filter(|_| behind.is_some()).cloned();
-    let is_update = !round.is_task && !migration.is_proposed;
-    // Every round of an upsert calls its rules new.
-    let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
-    let has_new_rules = rules.is_some_and(|rules| rules.are_new) && !migration.is_change();
-    // A sync that has caught up goes on to plan the pending version.
-    let proposes = is_update && round.settled.is_none() && behind.is_some() && versions::may_propose(state, migration);
-    if recorded.is_some() && matches!(task, Some(Task::CopyLate(_))) {
-        tasks::restart_probation(state, stamp, fence.migration);
-    }
-    state.change(fence.migration, stamp, |migration| {
-        if is_update && behind == Some(0) && migration.revised_in.is_some_and(|run| run < migration.run) {
-            migration.revised_in = None;
-        }
-        let following = migration.following.get_or_insert_default();
-        if let Some(task) = &task {
-            // A repair counts only once it is seen to have worked.
-            following.task =
-                if let Task::Repair(depth) = *task { Some(Task::Verify { depth, repair: false }) } else { None };
-        }
-        if let Some(recorded) = recorded {
-            if recorded.masking.is_some() || task == Some(Task::Mask) {
-                migration.mask_status = Some(MaskStatus::Due);
-            }
-            following.masking_round = recorded.masking.or(following.masking_round);
-            if stamp.format >= Format::LATE_MASKS && (has_new_rules || recorded.masking.is_some()) {
-                following.rules_changed_at = stamp.at_millis;
-            }
-            following.rounds += 1;
-            if following.records.len() >= ROUNDS_KEPT {
-                following.records.remove(0);
-            }
-            following.records.push(recorded.record);
-            following.unfolded = if recorded.index.is_some() { 0 } else { following.unfolded + 1 };
-            following.index = recorded.index.or(following.index);
-            following.table = Some(recorded.table);
-            following.window.clone_from(&recorded.window);
-            following.removed_rows = migration.intent.as_ref().map_or(0, |intent| intent.removed_rows);
-            if let Some(Task::CopyLate(names)) = &task
-                && let Some(files) = following.handover.as_mut().and_then(|handover| handover.late_files.as_mut())
-            {
-                files.remove_copied(names);
-            }
-        }
-        // A rollback does not list the source.
-        if let Some(behind) = behind.filter(|_| !matches!(task, Some(Task::Restore(_)))) {
-            if !proposes {
-                following.syncs_answered = round.answers;
-            }
-            following.lag.behind = behind;
-            if behind == 0 {
-                // Unlike a sync, the round of a poll has seen only the partitions that the poll listed.
-                let is_partial = round.settled.is_some() && following.lag.is_partial;
-                let as_of = if is_partial { following.lag.as_of } else { round.opened_at };
-                following.lag = Lag { as_of, ..Lag::default() };
-            }
-        }
-        let is_committed = recorded.is_some_and(|round| round.is_committed);
-        if is_committed && !defects::is(Defect::LiveFileCollected) {
-            // The batches stay: they tell a collection which files of the run are live.
-            migration.uncollected |= migration.stages.len() > 1;
-            end(migration);
-        } else {
-            discard(migration);
-        }
-        None
-    });
-    if let Some(task) = task.filter(|task| recorded.is_some() && *task != Task::Mask) {
-        state.tell(fence.migration, stamp, HistoryEvent::TaskDone { task: TaskName::from(&task) });
-    }
-    if proposes {
-        versions::propose_next_round(state, stamp, fence.migration);
-    }
-    open_if_requested(state, stamp, fence.migration);
-    Ok(Answer::Applied)
-}
-
 /// Gives the open round up, if there is one, and lets following go on. No commit of the round may be under way.
 pub(super) fn discard(migration: &mut Migration) {
     if migration.round().is_some() {
@@ -208,7 +107,7 @@ pub(super) fn discard(migration: &mut Migration) {
     end(migration);
 }
 
-fn end(migration: &mut Migration) {
+pub(super) fn end(migration: &mut Migration) {
     migration.is_proposed = false;
     migration.inferred = Vec::new();
     migration.phase = Phase::Committed;
@@ -247,4 +146,51 @@ pub(super) fn lag_changed(state: &mut State, stamp: Stamp<'_>, fence: Fence, lag
         None
     });
     Ok(Answer::Applied)
+}
+
+/// Begins the task if it is due, and the table is free for it.
+pub(in crate::apply) fn begin_mask_if_due(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
+    let is_free = |table: &Migration| table.is_published() && table.task().is_none() && !state.is_frozen(table);
+    if state.migration(id).is_some_and(|table| table.mask_status == Some(MaskStatus::Due) && is_free(table)) {
+        state.change(id, stamp, |migration| {
+            migration.mask_status = Some(MaskStatus::Begun);
+            begin_task(migration, stamp, Task::Mask);
+            None
+        });
+    }
+}
+
+pub(super) fn begin_task(migration: &mut Migration, stamp: Stamp<'_>, task: Task) {
+    let following = migration.following.get_or_insert_default();
+    (following.task, following.task_problem) = (Some(task), None);
+    following.repairable = None;
+    // A round that is already open was not opened for this task, so its end must not end the task.
+    if stamp.format >= Format::KINDS
+        && let Some(round) = &mut following.round
+    {
+        round.is_task = false;
+    }
+    stamp.actor.clone_into(&mut following.requested_by);
+}
+
+/// Whether a pending version changes the rules of a table, which is free to get a plan under that version.
+pub(super) fn may_propose(state: &State, migration: &Migration) -> bool {
+    let pending = state.policies.get(&migration.policy).and_then(PolicyRecord::planned_under);
+    pending.is_some_and(|pending| pending.tables.contains(&migration.id))
+        && migration.task().is_none()
+        && !migration.is_handed_over()
+        && state.cutover_of(migration).is_none_or(|cutover| cutover.step.is_end())
+}
+
+/// Whether the round that opens now is planned under the pending version.
+pub(super) fn opens_proposed_round(state: &mut State, id: MigrationId) -> bool {
+    let Some(migration) = state.migrations.get(&id).filter(|migration| may_propose(state, migration)) else {
+        return false;
+    };
+    let name = migration.policy.clone();
+    pending_mut(state, &name).is_some_and(|pending| pending.due.remove(&id))
+}
+
+pub(super) fn pending_mut<'a>(state: &'a mut State, name: &PolicyName) -> Option<&'a mut ProposedVersion> {
+    state.policies.get_mut(name)?.proposed.as_deref_mut().filter(|version| version.rejection.is_none())
 }

@@ -18,8 +18,8 @@ use super::identity_files::IdentityFiles;
 use super::order::OrderEncoder;
 use crate::batch::failures::{OrRefused, refused};
 use crate::batch::input::{Place, Sources};
+use crate::batch::transformation::{filtered, transformed};
 use crate::batch::work::Work;
-use crate::batch::write::{filtered, transformed};
 
 /// Runs an identifying batch.
 pub(crate) fn identify(work: &Work<'_>, ranges: u32) -> Result<BatchResult, Failure> {

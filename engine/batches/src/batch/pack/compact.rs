@@ -14,8 +14,8 @@ use skein_model::plan::PlanKind;
 use skein_model::sums::RowSum;
 
 use super::merge::merge_all;
-use super::runs::RunWriter;
 use crate::batch::failures::OrRefused;
+use crate::batch::runs::RunWriter;
 use crate::batch::work::Work;
 use crate::batch::write::{Sink, evidence_of_files};
 

@@ -1,6 +1,6 @@
 //! Divides the sorted rows of a unit among its packing batches. Each computes the same cuts from the indexes of the scratch files.
 
-use super::run_file::Block;
+use crate::batch::runs::run_file::Block;
 
 /// A place in the order of all rows. Rows with equal keys are ordered by their run, and their position in it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default)]

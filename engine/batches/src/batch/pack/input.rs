@@ -9,7 +9,7 @@ use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::plan::pack::Pack;
 
 use super::cuts::{Bounds, Cut, Share, share};
-use super::run_file::{Block, RunFile};
+use crate::batch::runs::run_file::{Block, RunFile};
 use crate::batch::work::Work;
 
 /// The number of the batch that wrote a file.

@@ -16,13 +16,13 @@ use skein_model::plan::PlanTarget;
 use skein_model::plan::pack::Pack;
 use skein_model::plan::write_properties::WriteProperties;
 
-use super::block::{BlockDecoder, StoredBlock};
 use super::concatenate::join_each;
 use super::cuts::{Cut, Share};
-use super::gather::{BlockRows, gather};
 use super::input::UnitRuns;
-use super::run_file::{Block, RunFile, block_decoder};
-use super::strings::{HEAD_BYTES, head_of};
+use crate::batch::runs::block::{BlockDecoder, StoredBlock};
+use crate::batch::runs::gather::{BlockRows, gather};
+use crate::batch::runs::run_file::{Block, RunFile, block_decoder};
+use crate::batch::runs::strings::{HEAD_BYTES, head_of};
 use crate::batch::work::Work;
 use crate::batch::write::{FileNumbers, Sink};
 

@@ -1,19 +1,11 @@
 //! The packing stage: makes few large data files of those that a unit's writing batches have staged, and reads them back.
 
-mod block;
-mod buffer;
 pub(super) mod compact;
 mod concatenate;
 mod cuts;
-mod flat;
-mod gather;
 mod input;
-mod keys;
 mod merge;
-pub(super) mod run_file;
-pub(super) mod runs;
 mod sequence;
-mod strings;
 
 use skein_engine_storage::failure::{OrFailure, internal};
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};

@@ -8,9 +8,9 @@ use skein_model::data_plane::{BatchResult, Failure, StagedFile};
 use skein_model::plan::pack::Pack;
 
 use super::input::UnitRuns;
-use super::keys::KeyedRows;
 use super::merge::Merger;
-use super::run_file::{Block, RunFileWriter, keyed_schema};
+use crate::batch::runs::keys::KeyedRows;
+use crate::batch::runs::run_file::{Block, RunFileWriter, keyed_schema};
 use crate::batch::work::Work;
 
 /// Bytes of a block before compression. They are larger than those of a writing batch, because their reader holds fewer runs, and

@@ -23,8 +23,8 @@ use skein_model::problem::{Code, Problem};
 
 use super::{folder, open, unreadable};
 use crate::batch::failures::changed;
-use crate::batch::work::{Counters, Work};
-use crate::batch::write::{Sorter, is_uniform};
+use crate::batch::sorter::Sorter;
+use crate::batch::work::{Counters, Work, is_uniform};
 
 const COPY_BUFFER_BYTES: usize = 4 << 20;
 

@@ -4,7 +4,6 @@
 //! them. `proof` then decodes the files again, and puts both sums into the batch's evidence.
 
 mod changed_keys;
-pub(super) mod codecs;
 pub(super) mod expected;
 pub(super) mod layout;
 mod null_keys;
@@ -15,7 +14,6 @@ mod rejects;
 mod removal;
 pub(super) mod rows;
 mod sink;
-mod sorter;
 pub(super) mod witness;
 
 use arrow::array::RecordBatch;
@@ -27,7 +25,7 @@ use skein_model::lifecycle::{FileShare, Partition};
 use skein_model::plan::SparkRole;
 use skein_model::plan::pack::PackMode;
 
-use super::pack::runs::RunWriter;
+use super::runs::RunWriter;
 use super::spark::SparkFiles;
 use super::work::{Counters, Work};
 use expected::{Expected, Expecting};
@@ -35,9 +33,7 @@ use layout::Layout;
 use proof::is_summed;
 pub(super) use proof::{evidence_of_files, prove};
 use rows::{RowPass, RowPassTotals};
-pub(super) use rows::{filtered, transformed};
-pub(super) use sink::{FileNumbers, Sink, is_uniform};
-pub(super) use sorter::Sorter;
+pub(super) use sink::{FileNumbers, Sink};
 
 /// Runs a writing batch.
 pub(super) fn write(work: &Work<'_>) -> Result<BatchResult, Failure> {

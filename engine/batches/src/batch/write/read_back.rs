@@ -27,7 +27,7 @@ use super::rows::{RowPass, add};
 use super::witness::WitnessRows;
 use crate::batch::dedup::spill::DistinctHashes;
 use crate::batch::failures::{OrRefused, changed};
-use crate::batch::pack::run_file::RunFile;
+use crate::batch::runs::run_file::RunFile;
 use crate::batch::work::{Counters, Work};
 
 /// What was found in the files.

@@ -13,7 +13,7 @@ use arrow::compute::{filter_record_batch, not};
 use arrow::error::ArrowError;
 use skein_engine_rows::checksum::{RowComparer, RowHasher, SparkHasher};
 use skein_engine_rows::dictionaries::TextForm;
-use skein_engine_rows::transform::{BrokenRows, RowFilter, Transform, TransformError, unbroken};
+use skein_engine_rows::transform::{BrokenRows, Transform, unbroken};
 use skein_engine_sources::BadLine;
 use skein_engine_storage::failure::{OrInternal, internal};
 use skein_engine_storage::threads::pipeline;
@@ -32,6 +32,7 @@ use super::removal::{Removal, RemovedRow};
 use super::witness::WitnessRows;
 use crate::batch::failures::{OrRefused, placed};
 use crate::batch::input::{Input, Place, Readings, Sources};
+use crate::batch::transformation::{filtered, transformed};
 use crate::batch::work::{Counters, Work};
 
 /// Rows that are kept, from one record batch.
@@ -427,44 +428,6 @@ impl<'a> RowPass<'a> {
             audits: sources.audits,
             counts: sources.counts.into_iter().map(|(partition, counts)| (partition.clone(), counts)).collect(),
         })
-    }
-}
-
-/// The rows of the record batch at `place` that the filter keeps, and those that are rejected because it fails on them.
-pub(crate) fn filtered(
-    work: &Work<'_>,
-    filter: &RowFilter,
-    batch: &RecordBatch,
-    place: Place,
-) -> Result<(BooleanArray, BrokenRows), Failure> {
-    let outcome = match work.plan().rejects {
-        Some(_) => filter.sort_out(batch, usize::MAX),
-        None => filter.mask(batch).map(|mask| (mask, BrokenRows::new())),
-    };
-    outcome.and_then(|outcome| only_rejects(work, outcome)).map_err(|error| placed(work, error, place, None))
-}
-
-/// The target's rows of `batch`, and the rows that are rejected. `keep` says which rows of the record batch at `place` it has.
-pub(crate) fn transformed(
-    work: &Work<'_>,
-    transform: &mut Transform,
-    batch: &RecordBatch,
-    place: Place,
-    keep: Option<&BooleanBuffer>,
-) -> Result<(RecordBatch, BrokenRows), Failure> {
-    transform.begin_file(work.plan(), place.file);
-    let outcome = match work.plan().rejects {
-        Some(_) => transform.sort_out(batch, usize::MAX),
-        None => transform.apply(batch).map(|rows| (rows, BrokenRows::new())),
-    };
-    outcome.and_then(|outcome| only_rejects(work, outcome)).map_err(|error| placed(work, error, place, keep))
-}
-
-/// Fails with the first broken row that cannot be rejected.
-fn only_rejects<T>(work: &Work<'_>, outcome: (T, BrokenRows)) -> Result<(T, BrokenRows), TransformError> {
-    match outcome.1.values().find(|error| !error.is_rejected_by(work.plan())) {
-        Some(error) => Err(error.clone()),
-        None => Ok(outcome),
     }
 }
 

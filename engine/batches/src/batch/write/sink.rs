@@ -23,12 +23,11 @@ use skein_engine_rows::encode::{Codec, FileEncoder, FileFormat};
 use skein_engine_storage::failure::{OrFailure, OrInternal, internal, of_error};
 use skein_engine_storage::files::{StagedWriter, Unsynced};
 use skein_model::data_plane::{Failure, StagedFile, StagedKind};
-use skein_model::expr::{Expression, Kind};
-use skein_model::plan::{Origin, Plan, PlanTarget};
+use skein_model::plan::PlanTarget;
 use skein_model::problem::Code;
 
-use super::sorter::Sorter;
-use crate::batch::work::{Counters, Work};
+use crate::batch::sorter::Sorter;
+use crate::batch::work::{Counters, Work, is_uniform};
 
 /// Files that are open at once: each holds up to a row group of encoded pages.
 const MAX_OPEN: usize = 8;
@@ -347,21 +346,6 @@ fn broken(place: &str, error: &ParquetError) -> Failure {
 
 fn name_of(partition: &[Value]) -> String {
     partition.iter().map(Value::to_string).collect::<Vec<_>>().join(",")
-}
-
-/// Whether every partition field comes from a column that has one value in each source file.
-pub(crate) fn is_uniform(plan: &Plan) -> bool {
-    let is_key = |name: &String| plan.source.columns.iter().any(|source| source.name == *name && source.partition);
-    plan.is_rewrite()
-        || plan.target.partitioning.iter().all(|field| {
-            let column = plan.target.columns.iter().find(|column| column.name == field.column);
-            column.is_some_and(|column| match &column.origin {
-                Origin::Constant { .. } | Origin::Table => true,
-                Origin::Computed { sql, .. } => Expression::of_plan(sql, Kind::Row)
-                    .is_ok_and(|sql| sql.columns().iter().all(|one| is_key(&one.name))),
-                Origin::Source { column } => is_key(column),
-            })
-        })
 }
 
 /// Rows that a file will have, about: a hint for the encoder.

@@ -18,9 +18,9 @@ use skein_model::note::{ColumnNote, FilesLike};
 use skein_model::time::zone::{Classes, Zone};
 use skein_model::types::{DataType, NameIndex};
 
-use super::adapted::values;
 use super::calendar::{Calendar, REFORM_DAY, WriterCalendar, day_from_julian, instant_of, micros_from_julian};
 use super::conversion::{Conversion, Converter, PartitionSerde, Rules};
+use super::decoding::values;
 use super::file_schema::type_in_file;
 use super::map_keys::without_repeats;
 use super::reading::Reading;

@@ -6,11 +6,9 @@ mod openx_syntax;
 mod regex;
 mod spark;
 mod spark_csv;
-mod timestamp_formats;
 
 use skein_model::evidence::ColumnReading;
 use skein_model::source::{LineReader, LinesFormat, SourceColumn};
-use skein_model::time::zone::{Classes, Zone};
 
 pub use self::regex::LinePattern;
 use super::BatchBuilder;
@@ -18,7 +16,6 @@ use super::account::Skipped;
 use super::columns::TextColumn;
 use super::line_parser::{LineFault, Parsed};
 use crate::schema::scalars::{Read, Scalar};
-pub(super) use timestamp_formats::timestamp;
 
 /// Turns lines into rows.
 pub(super) struct SerdeParser {
@@ -96,12 +93,6 @@ fn push_unread(line: &str, batch: &mut BatchBuilder) -> Parsed {
         tally.nulled += u64::from(!java_trim(line).is_empty());
     }
     Parsed::UNREAD
-}
-
-/// The wall clock at an instant, both in microseconds since 1970.
-fn wall_clock(instant: i64, zone: Option<&Zone>) -> i64 {
-    let ahead = zone.map_or(0, |zone| zone.ahead(instant.div_euclid(1_000_000), Classes::Old));
-    instant.saturating_add(ahead * 1_000_000)
 }
 
 fn in_column(column: &SourceColumn) -> impl Fn(String) -> LineFault {

@@ -12,7 +12,7 @@ use skein_model::time::zone::Zone;
 use skein_model::types::DataType;
 
 use super::openx_syntax::{parse, printed};
-use super::{in_column, java_trim, push_read, push_unread, wall_clock};
+use super::{in_column, java_trim, push_read, push_unread};
 use crate::schema::scalars::{self, Read, Scalar, java_value};
 use crate::text::BatchBuilder;
 use crate::text::account::{Skipped, TakenKeys};
@@ -20,6 +20,7 @@ use crate::text::columns::{TextColumn, Values};
 use crate::text::json::extent::records_in;
 use crate::text::json::tree::{self, Json};
 use crate::text::line_parser::{LineFault, Parsed};
+use crate::text::timestamp_formats::wall_clock;
 
 /// The forms of times with a zone that the SerDe reads. It shows them in UTC.
 static ZONED: LazyLock<[TimePattern; 2]> = LazyLock::new(|| {

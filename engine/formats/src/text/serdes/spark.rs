@@ -13,7 +13,7 @@ use skein_model::time::pattern::{TimeLibrary, TimePattern};
 use skein_model::time::zone::Zone;
 use skein_model::types::DataType;
 
-use super::{in_column, java_trim, push_read, push_unread, wall_clock};
+use super::{in_column, java_trim, push_read, push_unread};
 use crate::schema::scalars::{self, DAY_MICROS, Read, Scalar, java_value};
 use crate::text::BatchBuilder;
 use crate::text::account::{Skipped, TakenKeys};
@@ -21,6 +21,7 @@ use crate::text::columns::{TextColumn, Values};
 use crate::text::json::extent::records_in;
 use crate::text::json::tree::{self, Json, Members};
 use crate::text::line_parser::{LineFault, Parsed};
+use crate::text::timestamp_formats::wall_clock;
 
 /// The forms of ISO 8601 that all versions read alike; the first is a date's.
 static ISO: LazyLock<Vec<TimePattern>> = LazyLock::new(|| {

@@ -12,13 +12,13 @@ use skein_model::secret::{Secret, Secrets};
 use skein_trust::Authorities;
 
 use super::connector::{BucketRegion, Connector};
+use super::environment::profile::ProfileKeys;
 use super::environment::{CHECKSUM, Cloud, Purpose, STS_ENDPOINT, StoreSettings};
-use super::objects::{configured, generic};
+use super::objects::configured;
+use super::store_errors::generic;
 use crate::failure::sentence;
-use profile::ProfileKeys;
 use temporary::KeyIssuer;
 
-pub(super) mod profile;
 mod temporary;
 
 /// The region of a connection that names none.

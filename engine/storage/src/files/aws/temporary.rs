@@ -13,10 +13,10 @@ use skein_trust::Authorities;
 use tokio::process::Command;
 use tokio::sync::Mutex;
 
-use super::profile::{AwsRole, KeyProgram};
 use super::{AwsSigner, check_fits_headers};
 use crate::failure::sentence;
-use crate::files::objects::generic;
+use crate::files::environment::profile::{AwsRole, KeyProgram};
+use crate::files::store_errors::generic;
 use crate::outgoing;
 use crate::refusal::RefusalReason;
 

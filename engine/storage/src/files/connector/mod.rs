@@ -18,8 +18,9 @@ use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::redirect::{Attempt, Policy};
 use skein_trust::Authorities;
 
+use super::environment::identity::host_of;
 use super::environment::{Cloud, StoreSettings};
-use super::objects::generic;
+use super::store_errors::generic;
 use crate::outgoing::meant;
 use crate::refusal::RefusalReason;
 pub(super) use empty_names::EMPTY_NAME;
@@ -222,12 +223,6 @@ impl Resolve for AddressRule {
             Ok(Box::new(rule.usable(name.as_str(), found)?.into_iter()) as Addrs)
         })
     }
-}
-
-/// The host of a URL or of `HOST:PORT`, as the HTTP client reads it.
-pub(super) fn host_of(address: &str) -> Option<String> {
-    let url = if address.contains("://") { Url::parse(address) } else { Url::parse(&format!("http://{address}")) };
-    Some(url.ok()?.host_str()?.to_owned())
 }
 
 fn redirect(attempt: Attempt<'_>) -> reqwest::redirect::Action {

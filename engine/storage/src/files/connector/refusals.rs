@@ -10,7 +10,7 @@ use object_store::client::{HttpError, HttpErrorKind, HttpRequest, HttpResponse};
 use super::{buffered, error_field, header};
 use crate::failure::sentence;
 use crate::files::environment::Cloud;
-use crate::files::objects::Archived;
+use crate::files::store_errors::Archived;
 use crate::refusal::{RefusalReason, StoreRefusal, cause_in};
 
 const ARCHIVED: &[&str] = &["InvalidObjectState", "BlobArchived"];

@@ -1,7 +1,8 @@
 //! Which identity a store's settings give, whether it is complete, and whether the machine's own identity may be used.
 
+use reqwest::Url;
+
 use super::{Cloud, ProcessEnvironment, Purpose, StoreSettings, is_on};
-use crate::files::connector::host_of;
 
 pub(super) const CONTAINER_TOKEN: &str = "aws_container_authorization_token";
 pub(super) const CONTAINER_ROLE: &str = "the container's role";
@@ -210,4 +211,10 @@ impl StoreSettings {
         said.extend(self.roles().iter().map(|role| format!("; it assumes {}", role.arn)));
         said
     }
+}
+
+/// The host of a URL or of `HOST:PORT`, as the HTTP client reads it.
+pub(crate) fn host_of(address: &str) -> Option<String> {
+    let url = if address.contains("://") { Url::parse(address) } else { Url::parse(&format!("http://{address}")) };
+    Some(url.ok()?.host_str()?.to_owned())
 }

@@ -11,13 +11,14 @@ use skein_model::connection::StorageOptions;
 use skein_model::outgoing::destination;
 use skein_trust::Authorities;
 
-use super::aws::profile::{AwsProfiles, AwsRole, ProfileIdentity};
-use super::objects::generic;
+use super::store_errors::generic;
 pub use check::{CredentialsFault, check_credentials};
 use identity::{CONTAINER_ROLE, CONTAINER_TOKEN, UNSIGNED};
+use profile::{AwsProfiles, AwsRole, ProfileIdentity};
 
 mod check;
-mod identity;
+pub(super) mod identity;
+pub(crate) mod profile;
 #[cfg(test)]
 mod tests;
 

@@ -3,8 +3,8 @@
 use skein_model::secret::Secret;
 
 use super::identity::{COMPANIONS, IDENTITIES};
+use super::profile::{KeyProgram, ProfileKeys};
 use super::*;
-use crate::files::aws::profile::{KeyProgram, ProfileKeys};
 
 /// Kubernetes adds variables for each service in the namespace, whatever its name.
 const ANY_POD: &str =

@@ -19,7 +19,7 @@ use hdfs_native::client::FileStatus;
 use skein_model::connection::{Connection, Hadoop, HdfsPlace, in_store};
 
 use super::Stat;
-use super::objects::invalid;
+use super::store_errors::invalid;
 use crate::io_runtime::IoRuntime;
 use crate::threads::lock;
 use crate::traffic::{RequestClass, TrafficCounter};

@@ -9,9 +9,9 @@ use object_store::gcp::{GcpCredential, GcpCredentialProvider, GoogleCloudStorage
 use object_store::{ObjectStore, ObjectStoreScheme, RetryConfig, StaticCredentialProvider};
 use skein_model::connection::StorageOptions;
 
-use super::errors::generic;
 use crate::files::aws::s3_store;
 use crate::files::environment::{Cloud, Purpose, StoreSettings};
+use crate::files::store_errors::generic;
 
 /// How long a request is tried again by the client itself; the control plane tries again later anyway.
 const RETRY_FOR: Duration = Duration::from_secs(45);

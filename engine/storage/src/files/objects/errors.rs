@@ -1,38 +1,15 @@
 //! Converts the errors of `object_store` into I/O errors that keep their typed causes.
 
-use std::error::Error;
 use std::io;
 
 use object_store::RetryError;
 
 use crate::files::connector::{EMPTY_NAME, NAMELESS_FOLDER, denied_s3_head};
+use crate::files::store_errors::{Archived, generic};
 use crate::refusal::{RefusalReason, StoreRefusal, cause_in};
 
 /// The name that the error of a listing has in place of its store's.
 const LISTING: &str = "listing";
-
-/// The error of reading an object in an archive storage class.
-#[derive(Debug, thiserror::Error)]
-#[error("it is archived, and must be restored before it can be read")]
-pub struct Archived;
-
-impl Archived {
-    /// Whether it is the cause of `error`, also where a decoder has wrapped it.
-    pub fn caused(error: &(dyn std::error::Error + 'static)) -> bool {
-        cause_in::<Self>(error).is_some()
-    }
-}
-
-pub(in crate::files) fn generic(
-    store: &'static str,
-    why: impl Into<Box<dyn Error + Send + Sync>>,
-) -> object_store::Error {
-    object_store::Error::Generic { store, source: why.into() }
-}
-
-pub(in crate::files) fn invalid(location: &str, why: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidInput, format!("{location}: {why}"))
-}
 
 pub(super) fn double_slash(location: &str) -> object_store::Error {
     generic("key", RefusalReason::DoubleSlash.with(location.replace(NAMELESS_FOLDER, "").replace(EMPTY_NAME, "")))

@@ -15,6 +15,7 @@ use skein_model::ids::TableName;
 
 use super::connector::EMPTY_NAME;
 use super::download;
+use super::store_errors::invalid;
 use super::vended::{Vended, VendedStores, Vendor, table_bucket};
 use crate::io_runtime::IoRuntime;
 use crate::scheduler::Scheduler;
@@ -28,8 +29,6 @@ mod tests;
 
 pub use clients::google_tokens;
 pub(super) use clients::{client, configured, retries};
-pub use errors::Archived;
-pub(super) use errors::{generic, invalid};
 
 /// The object stores of a node's connections.
 #[derive(Debug, Default)]

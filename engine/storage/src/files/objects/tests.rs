@@ -10,6 +10,7 @@ use skein_model::connection::HiveFiles;
 use skein_model::secret::Secret;
 
 use super::*;
+use crate::files::Archived;
 use crate::refusal::{RefusalReason, StoreRefusal};
 
 /// A connection with keys and an endpoint on loopback, so that no identity of this machine is looked for.

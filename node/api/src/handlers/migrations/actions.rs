@@ -18,6 +18,7 @@ use super::versions;
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
+use crate::request::deciders::check_team;
 use crate::request::extract::{Call, JsonBody, reason};
 use crate::request::visibility::sort_out;
 
@@ -224,15 +225,6 @@ pub(super) fn deciding_teams(
         return Err(forbidden(what, &review.question, &next).of(&migration.dataset));
     }
     Ok(teams)
-}
-
-fn check_team(caller: &Caller, team: &str, by: Approver, what: &str) -> Result<(), Problem> {
-    caller.rights_in(team, Permission::Decide, what)?.check_decision(team, by, what)
-}
-
-/// Refuses a caller who may not decide about a policy's plans.
-pub fn check_decision(caller: &Caller, record: &PolicyRecord, rule: Approval, what: &str) -> Result<(), Problem> {
-    check_team(caller, &record.policy.owner, rule.by, what)
 }
 
 /// Records what is allowed, and tells of what was refused here or by the ledger. `entry` names the migrations of `asked`.

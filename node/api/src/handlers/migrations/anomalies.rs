@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::Path;
 use skein_ledger::entry::Request;
 use skein_ledger::{Entry, Migration};
-use skein_node_runtime::fleet::view::source;
+use skein_node_runtime::core::recording;
 use skein_protocol::api::{Anomalies, ExpectRequest};
 
 use super::actions::operate;
@@ -60,7 +60,7 @@ pub async fn expect(api: &Api, caller: &Caller, name: &str, request: ExpectReque
         return Err(ApiError::invalid("the request", "it names no partition", "name those of the findings"));
     }
     let entry = Entry::AnomaliesMarked { migration: migration.id, patterns, expected: request.expected, reason };
-    source::record(core, entry, &caller.name).await?;
+    recording::record(core, entry, &caller.name).await?;
     let now = served(api, caller, &migration).await?;
     if held(&migration).is_some() && request.expected && !now.findings().any(|row| row.holds) {
         let reason = "its anomalies are expected".to_owned();

@@ -20,7 +20,6 @@ use skein_policy::Approval;
 use skein_protocol::api::{ApprovalFilter, ApprovalRow, DifferenceQuery, GivenApproval, Page, PendingVersion};
 
 use super::actions::{Rules, deciding_teams};
-use super::versions;
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
 use crate::handlers::migrations;
@@ -28,8 +27,8 @@ use crate::handlers::plans::diffs;
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, Params};
-use crate::request::paging;
 use crate::request::visibility::{awaits, sees_policy, visible_policy};
+use crate::request::{deciders, paging};
 use crate::rows::migration_row;
 
 /// The waiting plans of one policy.
@@ -71,7 +70,7 @@ pub fn count(state: &LedgerState, caller: &Caller, most: usize) -> usize {
     }
     let mut rules = Rules::default();
     let alone = state.policies().values().filter(|record| PendingVersion::waits_alone(state, record));
-    let mut count = alone.filter(|record| versions::may_approve(state, caller, record).is_ok()).count();
+    let mut count = alone.filter(|record| deciders::may_approve(state, caller, record).is_ok()).count();
     for migration in state.in_phase(Phase::Approval) {
         let record = state.record_of(migration);
         let record = record.filter(|record| sees_policy(&caller.rights, record) || awaits(&caller.rights, migration));
@@ -91,7 +90,7 @@ pub(super) fn may_approve_any(state: &LedgerState, caller: &Caller, policy: &Pol
         return false;
     };
     if ids.is_empty() {
-        return versions::may_approve(state, caller, record).is_ok();
+        return deciders::may_approve(state, caller, record).is_ok();
     }
     ids.iter().filter_map(|id| state.migration(*id)).any(|one| refusal(state, caller, (record, rule), one).is_none())
 }

@@ -8,6 +8,7 @@ use skein_decisions::lifecycle::revert::RevertLoss;
 use skein_ledger::access::Permission;
 use skein_ledger::{Entry, Migration};
 use skein_model::problem::Problem;
+use skein_node_runtime::core::recording;
 use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::lifecycle::published::Published;
 use skein_node_runtime::lifecycle::{FollowError, revert};
@@ -43,7 +44,7 @@ pub async fn request(api: &Api, caller: &Caller, asked: RevertRequest) -> Result
     }
     let migrations = view.tables.iter().map(|table| table.migration).collect();
     let given_up = view.losses().map(|(table, loss)| (table.migration, loss.consent())).collect();
-    source::record(&api.core, Entry::RevertRequested { migrations, given_up, reason }, &caller.name).await?;
+    recording::record(&api.core, Entry::RevertRequested { migrations, given_up, reason }, &caller.name).await?;
     view.answer.done = u32::try_from(view.tables.len()).unwrap_or(u32::MAX);
     Ok(view)
 }

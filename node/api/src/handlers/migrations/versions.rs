@@ -1,20 +1,15 @@
 //! Pending versions of policies, and who may decide them.
 
 use axum::Json;
-use skein_ledger::policies::PolicyRecord;
-use skein_ledger::policies::versions::VersionEffect;
 use skein_ledger::{Answer, Entry, State as LedgerState};
 use skein_model::problem::{Code, Problem};
-use skein_protocol::api::{
-    AffectedTables, ApprovalFilter, DecidedVersion, GivenApproval, PendingVersion, PlanDiff, VersionDecision,
-    version_summary,
-};
+use skein_protocol::api::{ApprovalFilter, DecidedVersion, PendingVersion, VersionDecision, version_summary};
 
-use super::actions::check_decision;
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
 use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
+use crate::request::deciders::{may_decide, of_policy};
 use crate::request::extract::{Call, Params};
 use crate::request::visibility::visible_policy;
 
@@ -36,44 +31,6 @@ pub fn waiting(state: &LedgerState, caller: &Caller, filter: &ApprovalFilter) ->
     }
     versions.retain(|version| filter.mine.is_none_or(|mine| mine == version.refused.is_none()));
     Ok(versions)
-}
-
-/// The pending version of a policy that the caller sees.
-pub fn of_policy(state: &LedgerState, caller: &Caller, record: &PolicyRecord) -> Option<PendingVersion> {
-    let pending = record.pending().filter(|_| caller.rights.cover(&record.policy.owner))?;
-    let effects = AffectedTables::of(state, record);
-    let revised = effects.iter().find(|one| one.effect == VersionEffect::NewRules);
-    Some(PendingVersion {
-        policy: record.policy.name.clone(),
-        team: record.policy.owner.clone(),
-        generation: record.generation,
-        replaces: pending.replaces,
-        authors: pending.authors.clone(),
-        reasons: record.reasons(record.generation),
-        applied_at: record.applied_at,
-        // `refused` tells of a rule that cannot be read.
-        wanted: record.version_approval().unwrap_or_default().count,
-        given: pending.approvals.iter().map(GivenApproval::from).collect(),
-        refused: may_approve(state, caller, record).err(),
-        may_reject: may_decide(caller, record).is_ok(),
-        diff: PlanDiff::of_versions(&record.policy.document, &pending.policy.document),
-        tables: revised.map(|one| one.tables.clone()).unwrap_or_default(),
-        effects,
-    })
-}
-
-fn may_decide(caller: &Caller, record: &PolicyRecord) -> Result<(), Problem> {
-    check_decision(
-        caller,
-        record,
-        record.version_approval()?,
-        &format!("the decision on policy {}", record.policy.name),
-    )
-}
-
-pub(super) fn may_approve(state: &LedgerState, caller: &Caller, record: &PolicyRecord) -> Result<(), Problem> {
-    may_decide(caller, record)?;
-    state.allows_version_approval(record, &caller.name)
 }
 
 /// Refuses a decision that the caller's rights do not allow.

@@ -30,6 +30,7 @@ use crate::request::auth::{self, Caller, SESSION_PREFIX};
 use crate::request::extract::{Call, Params, reason};
 use crate::server::serve::Peer;
 use provider::Provider;
+use skein_node_runtime::core::recording;
 
 /// A session that was just opened.
 pub struct Session {
@@ -60,7 +61,7 @@ async fn open_session(
     };
     let secret = format!("{SESSION_PREFIX}{}", auth::random(&api.core.env));
     let (session, attempt) = (Hash256::of(secret.as_bytes()), Hash256::of(attempt.as_bytes()));
-    source::record(&api.core, Entry::PersonSignedIn { session, attempt, person: Box::new(person) }, &name).await?;
+    recording::record(&api.core, Entry::PersonSignedIn { session, attempt, person: Box::new(person) }, &name).await?;
     Ok(Session { secret, name, expires_at })
 }
 
@@ -71,7 +72,7 @@ pub async fn end_own(api: &Api, caller: &Caller) -> Result<(), ApiError> {
         return Err(ApiError::invalid("the sign-out", why, "revoke a token with `skein token revoke`"));
     };
     let entry = Entry::PersonSignedOut { name: caller.name.clone(), sessions: vec![session], reason: String::new() };
-    Ok(source::record(&api.core, entry, &caller.name).await?)
+    Ok(recording::record(&api.core, entry, &caller.name).await?)
 }
 
 pub(crate) async fn sign_out(Call(api, caller): Call) -> JsonResult<SignedOut> {
@@ -140,6 +141,6 @@ async fn end(
         meant.map(|(session, person)| (*session, person.name.clone())).unzip()
     });
     let Some(name) = names.pop() else { return Ok(None) };
-    source::record(&api.core, Entry::PersonSignedOut { name: name.clone(), sessions, reason }, actor).await?;
+    recording::record(&api.core, Entry::PersonSignedOut { name: name.clone(), sessions, reason }, actor).await?;
     Ok(Some(name))
 }

@@ -18,7 +18,7 @@ use skein_protocol::api::{ActionAnswer, ApprovalFilter, BulkAction, DecisionRequ
 
 use super::AT;
 use crate::pages::bulk::words;
-use crate::pages::policies::versions;
+use crate::pages::versions;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid};

@@ -23,11 +23,12 @@ use skein_node_api::handlers::plans::diffs;
 use skein_node_api::request::extract::Params;
 use skein_node_api::request::visibility::visible_policy;
 use skein_node_runtime::lifecycle::{drift, readiness};
-use skein_policy::{Approval, Approver};
+use skein_policy::Approval;
 use skein_protocol::api::{ApprovalFilter, ApprovalRow, BulkAction, PendingVersion, PlanDiff};
 
+use super::approvers::who_approves;
 use super::migration::{Subject, changes, sample_beside_plan, whole};
-use super::policies::versions;
+use super::versions;
 use crate::parts::confirm::ask_for_comment;
 use crate::parts::form::{hidden, search_field};
 use crate::parts::notice::Notice;
@@ -190,27 +191,6 @@ fn choice(filter: &ApprovalFilter, decides: bool, mine: bool) -> Markup {
             button type="submit" { "Search" }
         }
     }
-}
-
-/// Who must approve the plans of a team's policy, in a sentence.
-pub(crate) fn who_approves(rule: Approval, team: &str, submitter: Option<&str>) -> String {
-    if !rule.required {
-        return "This policy needs no approval: each table is copied as soon as it is planned.".to_owned();
-    }
-    let (people, administrators) = match rule.count {
-        1 => ("one approver".to_owned(), "an administrator"),
-        count => (format!("{count} approvers"), "administrators"),
-    };
-    let whose = match rule.by {
-        Approver::Owner => format!("of {team}"),
-        Approver::Any => format!("of {team} or of all teams"),
-    };
-    let except = match submitter {
-        _ if !rule.not_by_submitter => String::new(),
-        Some(name) => format!(", not counting {name}"),
-        None => ", not counting you".to_owned(),
-    };
-    format!("Each plan must be approved by {people} {whose} (or {administrators}){except}.")
 }
 
 /// The parts of a policy's card that depend on the page.

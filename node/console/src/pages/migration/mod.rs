@@ -27,8 +27,8 @@ use skein_node_api::handlers::migrations::{self, approvals};
 use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail, NextKind};
 use skein_protocol::stage::TableStage;
 
+use super::versions;
 use crate::live::{About, live};
-use crate::pages::policies::versions;
 use crate::parts::nodes::NodeNames;
 use crate::parts::page::{code, inside, local_time, readiness, signed_badge};
 use crate::parts::table::Table;

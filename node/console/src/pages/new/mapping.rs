@@ -25,7 +25,7 @@ use skein_protocol::api::PlanDiff;
 
 use super::sheet::Sheet;
 use super::{EditBase, REASON, Turn, preview};
-use crate::pages::policies::versions;
+use crate::pages::versions;
 use crate::parts::form::{Fields, hidden, invalid, reason_input};
 use crate::parts::page::{ErrorPage, explained, inside, warnings};
 use crate::{Page, Reply, Visit, Visitor};

@@ -27,7 +27,7 @@ use skein_node_api::handlers::{assessments, connections, edits, policies};
 use skein_node_api::request::extract::{Params, reason};
 use skein_policy::{Draft, Policy};
 
-use crate::pages::policies::versions;
+use super::versions;
 use crate::parts::form::{Fields, hidden};
 use crate::parts::notice::{Done, Notice};
 use crate::parts::page::{ErrorPage, explained, inside, policy_address};

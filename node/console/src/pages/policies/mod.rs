@@ -2,7 +2,6 @@
 
 mod next;
 pub(crate) mod proposals;
-pub(crate) mod versions;
 
 use axum::extract::Path;
 use maud::{Markup, html};
@@ -17,13 +16,13 @@ use skein_protocol::api::{
     GenerationRow, GivenApproval, Page as Rows, PendingVersion, PolicyDetail, PolicyFilter, PolicyRow,
 };
 
+use super::versions;
 use crate::live::{About, live};
 use crate::parts::confirm::ask_for_comment;
 use crate::parts::form::hidden;
 use crate::parts::page::{badge, encoded, facts, inside, policy_link, script, stage_badge, time};
 use crate::parts::table::Table;
-use crate::parts::with_query;
-use crate::parts::{back, chart, highlight};
+use crate::parts::{back, chart, highlight, with_query};
 use crate::{Page, Visit, Visitor, place};
 use next::StageCounts;
 

@@ -8,13 +8,13 @@ use skein_model::ids::PolicyName;
 use skein_model::problem::Problem;
 use skein_model::shown::counted_as;
 use skein_node_api::Api;
-use skein_node_api::handlers::migrations::actions::check_decision;
+use skein_node_api::request::deciders::check_decision;
 use skein_policy::Approval;
 use skein_protocol::api::{NextStep, PolicyRow};
 use skein_protocol::stage::{PolicyScans, TableStage};
 
 use crate::Visitor;
-use crate::pages::approvals::who_approves;
+use crate::pages::approvers::who_approves;
 use crate::parts::next_step::NextPanel;
 use crate::parts::page::encoded;
 use crate::parts::steps::{Progress, Step, steps};

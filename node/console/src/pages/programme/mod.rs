@@ -10,8 +10,8 @@ use skein_node_api::handlers::overview::bottleneck_of;
 use skein_protocol::programme::{GridCell, ProgrammeGroup, ProgrammeOverview, StageTotal};
 use skein_protocol::stage::TableStage;
 
+use super::cutover::cutovers;
 use super::fleet::{attention, bottleneck, welcome};
-use super::lifecycle::cutovers;
 use crate::Visit;
 use crate::live::{About, live};
 use crate::parts::page::{inside, local_time, time};

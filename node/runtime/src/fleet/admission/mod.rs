@@ -25,8 +25,8 @@ use skein_protocol::rpc::peer::{ApiSignRequest, JoinRequest, Joined, RenewReques
 use skein_wire::Kind;
 use tokio::time::sleep;
 
+use crate::core::recording::record;
 use crate::core::{ACTOR, Core};
-use crate::fleet::view::source::record;
 
 /// The node file with the first join token and its end; `init` writes it, and the founder tells the ledger of it.
 pub const JOIN_TOKEN_FILE: &str = "join-token";

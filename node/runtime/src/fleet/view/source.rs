@@ -5,7 +5,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use skein_ledger::{Answer, Entry};
+use skein_ledger::Entry;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
 use skein_model::problem::{Code, Problem};
@@ -14,6 +14,7 @@ use tokio::time::timeout;
 pub use super::bottleneck::bottleneck;
 pub use super::demand::demand;
 use crate::core::Core;
+use crate::core::recording::record;
 use crate::fleet::copies;
 pub use crate::fleet::{age_millis, has_quorum, history, issue_token, view};
 
@@ -41,15 +42,6 @@ pub async fn remove(core: &Core, node: NodeId, reason: &str, actor: &str) -> Res
         tracing::warn!(%node, %error, "the documents of a node that is removed cannot be copied");
     }
     record(core, Entry::MemberRemoved { node, reason: reason.to_owned() }, actor).await
-}
-
-/// Records a caller's entry; a refusal is an error.
-pub async fn record(core: &Core, entry: Entry, actor: &str) -> Result<(), Problem> {
-    match core.ledger.propose(entry, actor).await {
-        Ok((_, Answer::Refused(problem))) => Err(problem),
-        Ok(_) => Ok(()),
-        Err(error) => Err(error.problem()),
-    }
 }
 
 /// The state in one number, and the index that it belongs to.

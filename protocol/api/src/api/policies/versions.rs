@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_ledger::access::Approval;
 use skein_ledger::migration::history::HistoryEvent;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::policies::versions::{PolicyVersion, VersionEffect, VersionOutcome};
@@ -13,7 +14,7 @@ use skein_model::problem::Problem;
 use skein_model::shown;
 
 use super::diff::PlanDiff;
-use crate::api::GivenApproval;
+use crate::api::actions::VersionDecision;
 
 /// The most tables that a sentence names.
 const NAMED: usize = 10;
@@ -165,30 +166,6 @@ impl PendingVersion {
     }
 }
 
-/// A pending version, approved or rejected by its number.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct VersionDecision {
-    /// The policy.
-    pub policy: PolicyName,
-    /// The version that was reviewed.
-    pub generation: Generation,
-}
-
-/// The result of a decision on a version.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct DecidedVersion {
-    /// The policy.
-    pub policy: PolicyName,
-    /// The version.
-    pub generation: Generation,
-    /// Why the decision was refused; null if it counts.
-    pub refused: Option<Problem>,
-    /// The state of the policy afterwards, in sentences.
-    pub summary: String,
-}
-
 /// Says whether a policy's newest version is pending, rejected or in force.
 #[must_use]
 pub fn version_summary(record: &PolicyRecord) -> String {
@@ -243,5 +220,21 @@ impl GivenApproval {
     #[must_use]
     pub fn names(approvals: &[Self]) -> String {
         Vec::from_iter(approvals.iter().map(|one| one.by.as_str())).join(", ")
+    }
+}
+
+/// One person's approval.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct GivenApproval {
+    /// By whom.
+    pub by: String,
+    /// When, milliseconds since 1970.
+    pub at_millis: u64,
+}
+
+impl From<&Approval> for GivenApproval {
+    fn from(approval: &Approval) -> Self {
+        Self { by: approval.actor.clone(), at_millis: approval.at_millis }
     }
 }

@@ -9,7 +9,7 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::window_of_document;
 use skein_wire::Format;
 
-use super::{Applied, Stamp, rounds, tasks, wrong_phase};
+use super::{Applied, Stamp, allowed, rounds, tasks, wrong_phase};
 use crate::access::forbidden;
 use crate::access::tables::is_same_person;
 use crate::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
@@ -37,7 +37,7 @@ impl State {
             return Err(awaits_version(record).of(&migration.dataset));
         }
         match migration.held() {
-            _ if migration.is_handed_over() => Err(tasks::handed_over(migration, "the cut-over")),
+            _ if migration.is_handed_over() => Err(allowed::handed_over(migration, "the cut-over")),
             _ if migration.phase != Phase::Committed => Err(wrong_phase(migration, "the cut-over")),
             0 => Ok(()),
             held => refuse(format!("{held} of its partitions are rolled back"), "`skein resume` copies them again"),
@@ -285,9 +285,9 @@ fn enter(state: &mut State, stamp: Stamp<'_>, mut cutover: Cutover, to: CutoverS
                 migration.priority = rounds::WRITERS_WAIT;
             }
             match to {
-                S::Verify => tasks::begin(migration, stamp, Task::Verify { depth: Depth::Full, repair: false }),
-                S::Proof => tasks::begin(migration, stamp, Task::Verify { depth: Depth::Final, repair: false }),
-                S::HandOver => tasks::begin(migration, stamp, Task::HandOver),
+                S::Verify => rounds::begin_task(migration, stamp, Task::Verify { depth: Depth::Full, repair: false }),
+                S::Proof => rounds::begin_task(migration, stamp, Task::Verify { depth: Depth::Final, repair: false }),
+                S::HandOver => rounds::begin_task(migration, stamp, Task::HandOver),
                 S::LastRound => rounds::request_sync(migration, stamp),
                 _ if gives_up && matches!(from, S::Verify | S::Proof) => {
                     // The commit of a compaction may have been applied, so its round goes on.

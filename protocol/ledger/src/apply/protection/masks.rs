@@ -14,12 +14,12 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::{Policy, Spec};
 use skein_wire::Format;
 
-use crate::apply::{Stamp, rounds, tasks};
+use crate::apply::{Stamp, rounds};
 use crate::entry::{Answer, Entry};
 use crate::migration::Migration;
 use crate::migration::history::{HistoryEvent, RequestOutcome, TaskName};
 use crate::state::State;
-use crate::tasks::{MaskStatus, Task};
+use crate::tasks::MaskStatus;
 
 /// The documents in force of the policies that `entry` may give another version.
 pub(in crate::apply) fn documents_before(
@@ -136,18 +136,6 @@ pub(in crate::apply) fn purged(
         })
     });
     Answer::Applied
-}
-
-/// Begins the task if it is due, and the table is free for it.
-pub(in crate::apply) fn begin_if_due(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
-    let is_free = |table: &Migration| table.is_published() && table.task().is_none() && !state.is_frozen(table);
-    if state.migration(id).is_some_and(|table| table.mask_status == Some(MaskStatus::Due) && is_free(table)) {
-        state.change(id, stamp, |migration| {
-            migration.mask_status = Some(MaskStatus::Begun);
-            tasks::begin(migration, stamp, Task::Mask);
-            None
-        });
-    }
 }
 
 impl Migration {

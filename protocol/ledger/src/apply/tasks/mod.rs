@@ -7,9 +7,10 @@ use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_wire::Format;
 
+use super::allowed::handed_over;
 use super::protection::masks;
-use super::requests::each;
-use super::{Applied, Stamp, pause, remember, rounds, wrong_phase};
+use super::rounds::begin_task;
+use super::{Applied, Stamp, each, pause, remember, rounds, wrong_phase};
 use crate::cutover::CutoverStep;
 use crate::entry::{Answer, Fence};
 use crate::following::{Lag, LeftOut};
@@ -141,11 +142,6 @@ impl State {
     }
 }
 
-pub(super) fn handed_over(migration: &Migration, what: &str) -> Problem {
-    let next = "`skein sync --late` copies late writes; `skein cutover --revert` takes the table back";
-    Problem::new(Code::WrongPhase, what, "the table is handed over to its writers", next).of(&migration.dataset)
-}
-
 pub(super) fn requested(
     state: &mut State,
     stamp: Stamp<'_>,
@@ -171,7 +167,7 @@ pub(super) fn request_round(state: &mut State, stamp: Stamp<'_>, id: MigrationId
         if migration.phase != Phase::Committed {
             rounds::discard(migration);
         }
-        begin(migration, stamp, task.clone());
+        begin_task(migration, stamp, task.clone());
         // Late writes that it leaves behind are alerted again.
         let following = migration.following.get_or_insert_default();
         if let (Task::CopyLate(_), Some(handover)) = (task, &mut following.handover) {
@@ -191,19 +187,6 @@ pub(super) fn request_round(state: &mut State, stamp: Stamp<'_>, id: MigrationId
     };
     state.tell(id, stamp, HistoryEvent::TaskRequested { task: TaskName::from(task), part, reason: reason.to_owned() });
     rounds::open_if_requested(state, stamp, id);
-}
-
-pub(super) fn begin(migration: &mut Migration, stamp: Stamp<'_>, task: Task) {
-    let following = migration.following.get_or_insert_default();
-    (following.task, following.task_problem) = (Some(task), None);
-    following.repairable = None;
-    // A round that is already open was not opened for this task, so its end must not end the task.
-    if stamp.format >= Format::KINDS
-        && let Some(round) = &mut following.round
-    {
-        round.is_task = false;
-    }
-    stamp.actor.clone_into(&mut following.requested_by);
 }
 
 /// Drops a table's task, if it has one, because of `why`.

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use skein_model::ids::{Generation, MigrationId, PolicyName, TableName};
 
-use super::{current_migrations, discard_round, pending_mut};
+use super::{current_migrations, discard_round};
+use crate::apply::rounds::pending_mut;
 use crate::apply::{Kept, Stamp, end_unpublished, kept, policy, rounds};
 use crate::entry::{Answer, AppliedPolicy};
 use crate::migration::Phase;

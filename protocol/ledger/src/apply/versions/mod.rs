@@ -20,6 +20,7 @@ use skein_model::problem::{Code, Problem};
 use skein_policy::{changed_keys, keeps_changes};
 use skein_wire::Format;
 
+use super::rounds::{may_propose, pending_mut};
 use super::{Joining, Stamp, end_unpublished, joins, kept, next_run, pause, rounds, tasks};
 use crate::access::Approval;
 use crate::entry::{Answer, AppliedPolicy, Entry};
@@ -167,15 +168,6 @@ fn paused_by_person(migration: &Migration) -> Option<Problem> {
     (migration.phase == Phase::Paused && problem.code == Code::ByRequest).then(|| problem.clone())
 }
 
-/// Whether a pending version changes the rules of a table, which is free to get a plan under that version.
-pub(super) fn may_propose(state: &State, migration: &Migration) -> bool {
-    let pending = state.policies.get(&migration.policy).and_then(PolicyRecord::planned_under);
-    pending.is_some_and(|pending| pending.tables.contains(&migration.id))
-        && migration.task().is_none()
-        && !migration.is_handed_over()
-        && state.cutover_of(migration).is_none_or(|cutover| cutover.step.is_end())
-}
-
 /// Has a table's next round planned under the pending version, if that changes its rules. An open round is given up.
 pub(super) fn propose_next_round(state: &mut State, stamp: Stamp<'_>, id: MigrationId) {
     let Some(migration) = state.migrations.get(&id).filter(|migration| may_propose(state, migration)) else { return };
@@ -188,15 +180,6 @@ pub(super) fn propose_next_round(state: &mut State, stamp: Stamp<'_>, id: Migrat
     }
 }
 
-/// Whether the round that opens now is planned under the pending version.
-pub(super) fn opens_proposed_round(state: &mut State, id: MigrationId) -> bool {
-    let Some(migration) = state.migrations.get(&id).filter(|migration| may_propose(state, migration)) else {
-        return false;
-    };
-    let name = migration.policy.clone();
-    pending_mut(state, &name).is_some_and(|pending| pending.due.remove(&id))
-}
-
 /// A round that needs a person makes way for the pending version, which may be its cure: the mask of a new column, say.
 pub(super) fn after_entry(state: &mut State, stamp: Stamp<'_>, entry: &Entry) {
     let (Entry::Planned { fence, .. } | Entry::Refused { fence, .. } | Entry::WorkFailed { fence, .. }) = entry else {
@@ -207,10 +190,6 @@ pub(super) fn after_entry(state: &mut State, stamp: Stamp<'_>, entry: &Entry) {
         propose_next_round(state, stamp, fence.migration);
         rounds::open_if_requested(state, stamp, fence.migration);
     }
-}
-
-fn pending_mut<'a>(state: &'a mut State, name: &PolicyName) -> Option<&'a mut ProposedVersion> {
-    state.policies.get_mut(name)?.proposed.as_deref_mut().filter(|version| version.rejection.is_none())
 }
 
 pub(super) fn decided(

@@ -24,12 +24,14 @@ use skein_protocol::consumers::CodeGate;
 use skein_protocol::next_step;
 use skein_protocol::readiness::{commit_obstacle, rename_obstacle, source_obstacle};
 
-use super::actions::{MAX_ITEMS, check_decision};
+use super::actions::MAX_ITEMS;
 use super::{Api, ApiError, Caller};
 use crate::error::JsonResult;
+use crate::request::deciders::check_decision;
 use crate::request::extract::{Call, JsonBody, reason};
 use crate::request::visibility::visible_policy;
 use blockers::{check_confirmation, check_request};
+use skein_node_runtime::core::recording;
 
 const CHECKED_AT_ONCE: usize = 8;
 
@@ -74,7 +76,7 @@ pub async fn request(api: &Api, caller: &Caller, asked: CutoverRequest) -> Resul
     problem.map_or(Ok(()), Err)?;
     let migrations = check_request(core, &mut preview, asked.skip_blocked).await?;
     let first = migrations.first().copied();
-    source::record(core, Entry::CutoverRequested { migrations, settings: preview.settings, reason }, &caller.name)
+    recording::record(core, Entry::CutoverRequested { migrations, settings: preview.settings, reason }, &caller.name)
         .await?;
     let number = core.ledger.read(|state| Some(state.cutover_of(state.migration(first?)?)?.number));
     Ok(CutoverView { skipped: preview.skipped, ..one(api, caller, number.unwrap_or_default())? })
@@ -309,7 +311,7 @@ pub async fn decide(
         check_confirmation(&api.core, &cutover).await?;
     }
     let migrations = cutover.tables;
-    source::record(
+    recording::record(
         &api.core,
         Entry::CutoverDecided { number, migrations, decision: asked.decision, reason },
         &caller.name,

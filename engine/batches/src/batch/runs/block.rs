@@ -25,7 +25,7 @@ fn other_columns(schema: &Schema) -> Vec<usize> {
     (0..schema.fields().len()).filter(|column| !is_flat(schema.field(*column).data_type())).collect()
 }
 
-pub(super) struct BlockEncoder {
+pub(crate) struct BlockEncoder {
     others: SchemaRef,
     /// Its buffer has the last block, or at first the stream's schema. All blocks of a plan share that, so no file has it.
     stream: StreamWriter<Vec<u8>>,
@@ -34,13 +34,13 @@ pub(super) struct BlockEncoder {
 }
 
 impl BlockEncoder {
-    pub(super) fn new(schema: &Schema) -> Result<Self, ArrowError> {
+    pub(crate) fn new(schema: &Schema) -> Result<Self, ArrowError> {
         let others = Arc::new(schema.project(&other_columns(schema))?);
         let stream = StreamWriter::try_new(Vec::new(), &others)?;
         Ok(Self { others, stream, compressed: Vec::new(), blocks_until_compression: 0 })
     }
 
-    pub(super) fn encode(&mut self, all: &OrderedRows, rows: Range<usize>) -> Result<&[u8], ArrowError> {
+    pub(crate) fn encode(&mut self, all: &OrderedRows, rows: Range<usize>) -> Result<&[u8], ArrowError> {
         let out = self.stream.get_mut();
         out.clear();
         out.resize(HEAD_BYTES, 0);
@@ -66,38 +66,38 @@ impl BlockEncoder {
 }
 
 /// A block that was read, and taken apart into its columns.
-pub(super) struct StoredBlock {
+pub(crate) struct StoredBlock {
     /// Without the key, which is the last flat column.
-    pub(super) schema: SchemaRef,
-    pub(super) rows: usize,
+    pub(crate) schema: SchemaRef,
+    pub(crate) rows: usize,
     /// The average size of a decoded row.
-    pub(super) row_bytes: usize,
-    pub(super) flat: Vec<FlatColumn>,
-    pub(super) others: Vec<ArrayRef>,
+    pub(crate) row_bytes: usize,
+    pub(crate) flat: Vec<FlatColumn>,
+    pub(crate) others: Vec<ArrayRef>,
 }
 
 impl StoredBlock {
-    pub(super) fn keys(&self) -> &FlatColumn {
+    pub(crate) fn keys(&self) -> &FlatColumn {
         &self.flat[self.flat.len() - 1]
     }
 }
 
 /// Decodes the blocks of a plan, in any order. The caller has checked their hashes.
-pub(super) struct BlockDecoder {
+pub(crate) struct BlockDecoder {
     keyed: SchemaRef,
     unkeyed: SchemaRef,
     stream: StreamDecoder,
 }
 
 impl BlockDecoder {
-    pub(super) fn new(keyed: &SchemaRef) -> Result<Self, ArrowError> {
+    pub(crate) fn new(keyed: &SchemaRef) -> Result<Self, ArrowError> {
         let mut stream = StreamDecoder::new();
         stream.decode(&mut Buffer::from(BlockEncoder::new(keyed)?.stream.get_ref().as_slice()))?;
         let unkeyed = Arc::new(Schema::new(&keyed.fields()[..keyed.fields().len() - 1]));
         Ok(Self { keyed: Arc::clone(keyed), unkeyed, stream })
     }
 
-    pub(super) fn decode(&mut self, mut bytes: Bytes, rows: usize) -> Result<StoredBlock, ArrowError> {
+    pub(crate) fn decode(&mut self, mut bytes: Bytes, rows: usize) -> Result<StoredBlock, ArrowError> {
         let malformed = || ArrowError::IpcError("a block has other rows than were written".to_owned());
         let length =
             bytes.try_get_u64_le().ok().and_then(|length| usize::try_from(length).ok()).ok_or_else(malformed)?;

@@ -4,8 +4,8 @@ use skein_model::connection::HiveVersion;
 use skein_model::source::{TextFormat, TimestampFormats};
 use skein_model::time::civil::date_parts;
 use skein_model::time::pattern::TimeLibrary;
+use skein_model::time::zone::{Classes, Zone};
 
-use super::wall_clock;
 use crate::schema::calendar::micros_from_julian;
 use crate::schema::scalars::{self, DAY_MICROS, Read, SHORTEST};
 
@@ -71,4 +71,10 @@ fn in_own_form(text: &str, formats: &TimestampFormats, version: HiveVersion) -> 
     } else {
         by_pattern().or_else(as_millis)
     }
+}
+
+/// The wall clock at an instant, both in microseconds since 1970.
+pub(super) fn wall_clock(instant: i64, zone: Option<&Zone>) -> i64 {
+    let ahead = zone.map_or(0, |zone| zone.ahead(instant.div_euclid(1_000_000), Classes::Old));
+    instant.saturating_add(ahead * 1_000_000)
 }

@@ -15,12 +15,12 @@ use bytes::{Buf, Bytes};
 use super::strings::{OrderedStrings, Strings, head_of, offsets_of};
 
 /// Whether columns of this type are stored here.
-pub(super) fn is_flat(data_type: &DataType) -> bool {
+pub(crate) fn is_flat(data_type: &DataType) -> bool {
     matches!(data_type, DataType::Utf8 | DataType::Binary) || matches!(data_type.primitive_width(), Some(4 | 8 | 16))
 }
 
 /// Begins a column.
-pub(super) fn write_nulls(nulls: Option<NullBuffer>, out: &mut Vec<u8>) {
+pub(crate) fn write_nulls(nulls: Option<NullBuffer>, out: &mut Vec<u8>) {
     let nulls = nulls.filter(|nulls| nulls.null_count() > 0);
     out.push(nulls.is_some().into());
     if let Some(nulls) = nulls {
@@ -28,14 +28,14 @@ pub(super) fn write_nulls(nulls: Option<NullBuffer>, out: &mut Vec<u8>) {
     }
 }
 
-pub(super) fn write_strings(strings: &OrderedStrings, rows: Range<usize>, out: &mut Vec<u8>) {
+pub(crate) fn write_strings(strings: &OrderedStrings, rows: Range<usize>, out: &mut Vec<u8>) {
     let offsets = &strings.offsets[rows.start..=rows.end];
     let lengths: Vec<i32> = offsets.iter().zip(&offsets[1..]).map(|(from, to)| to.wrapping_sub(*from)).collect();
     write_numbers(&lengths, out);
     out.extend_from_slice(&strings.bytes[offsets[0].as_usize()..offsets[rows.len()].as_usize()]);
 }
 
-pub(super) fn write_numbers<T: Copy + Ord + Into<i128>>(numbers: &[T], out: &mut Vec<u8>) {
+pub(crate) fn write_numbers<T: Copy + Ord + Into<i128>>(numbers: &[T], out: &mut Vec<u8>) {
     fn distances<const WIDTH: usize>(numbers: &[impl Copy + Into<i128>], minimum: i128, out: &mut Vec<u8>) {
         out.push(WIDTH as u8);
         let start = out.len();
@@ -62,8 +62,8 @@ fn take_bytes(bytes: &mut Bytes, length: usize) -> Option<Bytes> {
 }
 
 /// A column whose values are still in the bytes of its block.
-pub(super) struct FlatColumn {
-    pub(super) nulls: Option<NullBuffer>,
+pub(crate) struct FlatColumn {
+    pub(crate) nulls: Option<NullBuffer>,
     minimum: i128,
     width: usize,
     distances: Bytes,
@@ -71,12 +71,12 @@ pub(super) struct FlatColumn {
     offsets: Vec<i32>,
     strings: Bytes,
     /// Its size as an array.
-    pub(super) decoded_bytes: usize,
+    pub(crate) decoded_bytes: usize,
 }
 
 impl FlatColumn {
     /// Takes a column from the front of `bytes`. `None` if they begin with none.
-    pub(super) fn read(data_type: &DataType, rows: usize, bytes: &mut Bytes) -> Option<Self> {
+    pub(crate) fn read(data_type: &DataType, rows: usize, bytes: &mut Bytes) -> Option<Self> {
         let mut nulls = None;
         if bytes.try_get_u8().ok()? != 0 {
             nulls = Some(BooleanBuffer::new(take_bytes(bytes, rows.div_ceil(8))?.into(), 0, rows).into());
@@ -102,7 +102,7 @@ impl FlatColumn {
         Some(column)
     }
 
-    pub(super) fn append_numbers<T: Copy>(&self, rows: Range<usize>, narrow: impl Fn(i128) -> T, out: &mut Vec<T>) {
+    pub(crate) fn append_numbers<T: Copy>(&self, rows: Range<usize>, narrow: impl Fn(i128) -> T, out: &mut Vec<T>) {
         let distances = &self.distances[rows.start * self.width..rows.end * self.width];
         let minimum = self.minimum;
         let number = |distance: i128| narrow(minimum.wrapping_add(distance));
@@ -116,17 +116,17 @@ impl FlatColumn {
         }
     }
 
-    pub(super) fn append_strings(&self, rows: Range<usize>, out: &mut Strings) {
+    pub(crate) fn append_strings(&self, rows: Range<usize>, out: &mut Strings) {
         out.append(&self.offsets[rows.start..=rows.end], &self.strings);
     }
 
     #[inline]
-    pub(super) fn string(&self, row: usize) -> &[u8] {
+    pub(crate) fn string(&self, row: usize) -> &[u8] {
         &self.strings[self.offsets[row].as_usize()..self.offsets[row + 1].as_usize()]
     }
 
     /// The [head](head_of) of each string.
-    pub(super) fn heads(&self) -> Vec<u128> {
+    pub(crate) fn heads(&self) -> Vec<u128> {
         let bounds = self.offsets.iter().zip(&self.offsets[1..]);
         bounds.map(|(from, to)| head_of(&self.strings[from.as_usize()..], (to - from).as_usize())).collect()
     }

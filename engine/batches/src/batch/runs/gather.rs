@@ -18,19 +18,19 @@ use super::flat::{FlatColumn, is_flat};
 use super::strings::{OrderedStrings, Strings, reordered};
 
 /// Consecutive rows of a block.
-pub(super) struct BlockRows {
-    pub(super) block: Rc<StoredBlock>,
-    pub(super) rows: Range<usize>,
+pub(crate) struct BlockRows {
+    pub(crate) block: Rc<StoredBlock>,
+    pub(crate) rows: Range<usize>,
 }
 
 /// The rows of a block, without their keys.
-pub(super) fn all_rows(block: StoredBlock) -> Result<RecordBatch, ArrowError> {
+pub(crate) fn all_rows(block: StoredBlock) -> Result<RecordBatch, ArrowError> {
     let order = (0..).take(block.rows).collect();
     gather(&[BlockRows { rows: 0..block.rows, block: Rc::new(block) }], order)
 }
 
 /// The rows of one or more pieces, without their keys. `order` counts through all pieces.
-pub(super) fn gather(pieces: &[BlockRows], order: Vec<u32>) -> Result<RecordBatch, ArrowError> {
+pub(crate) fn gather(pieces: &[BlockRows], order: Vec<u32>) -> Result<RecordBatch, ArrowError> {
     let schema = Arc::clone(&pieces[0].block.schema);
     let order = UInt32Array::from(order);
     let mut strings = Strings::default();

@@ -14,12 +14,12 @@ use super::flat::{self, is_flat};
 use super::strings::{OrderedStrings, Span, Strings, reordered, total_length};
 
 /// The validity bits of the rows in `order`.
-pub(super) fn reordered_nulls(nulls: &NullBuffer, order: &[u32]) -> NullBuffer {
+pub(crate) fn reordered_nulls(nulls: &NullBuffer, order: &[u32]) -> NullBuffer {
     BooleanBuffer::collect_bool(order.len(), |position| nulls.is_valid(order[position] as usize)).into()
 }
 
 /// The rows in `order` of a column that is not flat.
-pub(super) fn reordered_arrays(arrays: Vec<ArrayRef>, order: &UInt32Array) -> Result<ArrayRef, ArrowError> {
+pub(crate) fn reordered_arrays(arrays: Vec<ArrayRef>, order: &UInt32Array) -> Result<ArrayRef, ArrowError> {
     let all = concat(&Vec::from_iter(arrays.iter().map(AsRef::as_ref)))?;
     drop(arrays);
     take(&all, order, None)
@@ -122,14 +122,14 @@ enum BufferedColumn {
 }
 
 /// Rows in the order of their arrival. The last column has their keys.
-pub(super) struct RowBuffer {
+pub(crate) struct RowBuffer {
     columns: Vec<BufferedColumn>,
     /// No less than the rows take, here or when they are read again.
-    pub(super) bytes: usize,
+    pub(crate) bytes: usize,
 }
 
 impl RowBuffer {
-    pub(super) fn new(schema: &Schema) -> Self {
+    pub(crate) fn new(schema: &Schema) -> Self {
         let flat = |values| BufferedColumn::Flat(NullBufferBuilder::new(0), values);
         let columns = schema.fields().iter().map(|field| match field.data_type() {
             other if !is_flat(other) => BufferedColumn::Other(Vec::new()),
@@ -140,7 +140,7 @@ impl RowBuffer {
     }
 
     /// Appends rows of its schema, whose strings may have dictionaries.
-    pub(super) fn append(&mut self, rows: &RecordBatch) -> Result<(), ArrowError> {
+    pub(crate) fn append(&mut self, rows: &RecordBatch) -> Result<(), ArrowError> {
         for (buffered, column) in self.columns.iter_mut().zip(rows.columns()) {
             match buffered {
                 BufferedColumn::Flat(nulls, values) => {
@@ -160,7 +160,7 @@ impl RowBuffer {
         Ok(())
     }
 
-    pub(super) fn keys(&self) -> &Strings {
+    pub(crate) fn keys(&self) -> &Strings {
         match self.columns.last() {
             Some(BufferedColumn::Flat(_, FlatValues::Strings(keys))) => keys,
             _ => unreachable!("the last column of scratch rows is binary"),
@@ -168,7 +168,7 @@ impl RowBuffer {
     }
 
     /// The rows in `order`. There is at least one.
-    pub(super) fn into_order(self, order: &UInt32Array) -> Result<OrderedRows, ArrowError> {
+    pub(crate) fn into_order(self, order: &UInt32Array) -> Result<OrderedRows, ArrowError> {
         let mut rows = OrderedRows { flat: Vec::new(), others: Vec::new() };
         for column in self.columns {
             match column {
@@ -184,20 +184,20 @@ impl RowBuffer {
 }
 
 /// The rows of a buffer in the order in which they are written.
-pub(super) struct OrderedRows {
+pub(crate) struct OrderedRows {
     flat: Vec<(Option<NullBuffer>, OrderedValues)>,
     others: Vec<ArrayRef>,
 }
 
 impl OrderedRows {
-    pub(super) fn write_flat_columns(&self, rows: Range<usize>, out: &mut Vec<u8>) {
+    pub(crate) fn write_flat_columns(&self, rows: Range<usize>, out: &mut Vec<u8>) {
         for (nulls, values) in &self.flat {
             flat::write_nulls(nulls.as_ref().map(|nulls| nulls.slice(rows.start, rows.len())), out);
             values.write(rows.clone(), out);
         }
     }
 
-    pub(super) fn other_columns(&self, rows: Range<usize>) -> Vec<ArrayRef> {
+    pub(crate) fn other_columns(&self, rows: Range<usize>) -> Vec<ArrayRef> {
         self.others.iter().map(|column| column.slice(rows.start, rows.len())).collect()
     }
 }

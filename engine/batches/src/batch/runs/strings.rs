@@ -6,7 +6,7 @@ use arrow::array::{Array, Int32Array, StringArray};
 use arrow::datatypes::ArrowNativeType;
 use arrow::error::ArrowError;
 
-pub(super) const HEAD_BYTES: usize = size_of::<u128>();
+pub(crate) const HEAD_BYTES: usize = size_of::<u128>();
 /// So many keys are sorted by comparing them.
 const FEW_KEYS: usize = 12;
 const CACHE_LINE_BYTES: usize = 64;
@@ -20,7 +20,7 @@ fn prefetch<T: Copy>(values: &[T]) {
     }
 }
 
-pub(super) fn reordered<T: Copy>(values: &[T], order: &[u32]) -> Vec<T> {
+pub(crate) fn reordered<T: Copy>(values: &[T], order: &[u32]) -> Vec<T> {
     prefetch(values);
     order.iter().map(|row| values[*row as usize]).collect()
 }
@@ -28,7 +28,7 @@ pub(super) fn reordered<T: Copy>(values: &[T], order: &[u32]) -> Vec<T> {
 /// The first bytes of the key `bytes[..length]` as a number. No key is the beginning of another, so the zeros that pad a short one
 /// decide nothing.
 #[inline]
-pub(super) fn head_of(bytes: &[u8], length: usize) -> u128 {
+pub(crate) fn head_of(bytes: &[u8], length: usize) -> u128 {
     let head = bytes.first_chunk().copied().unwrap_or_else(|| {
         let mut padded = [0; HEAD_BYTES];
         padded[..bytes.len()].copy_from_slice(bytes);
@@ -40,18 +40,18 @@ pub(super) fn head_of(bytes: &[u8], length: usize) -> u128 {
 
 /// The place of a value in the bytes of its [`Strings`].
 #[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Span {
+pub(crate) struct Span {
     start: u32,
     length: u32,
 }
 
 /// The bytes of all these values.
-pub(super) fn total_length(spans: &[Span]) -> usize {
+pub(crate) fn total_length(spans: &[Span]) -> usize {
     spans.iter().fold(0, |total, span| total.wrapping_add(span.length as usize))
 }
 
 /// Arrow's offsets for strings of these lengths, unless they overflow.
-pub(super) fn offsets_of(lengths: impl ExactSizeIterator<Item = u32>) -> Option<Vec<i32>> {
+pub(crate) fn offsets_of(lengths: impl ExactSizeIterator<Item = u32>) -> Option<Vec<i32>> {
     let mut offsets = vec![0; lengths.len() + 1];
     let mut end = 0_u64;
     for (offset, length) in offsets[1..].iter_mut().zip(lengths) {
@@ -62,31 +62,31 @@ pub(super) fn offsets_of(lengths: impl ExactSizeIterator<Item = u32>) -> Option<
 }
 
 /// Values that follow each other, as in an array.
-pub(super) struct OrderedStrings {
-    pub(super) offsets: Vec<i32>,
-    pub(super) bytes: Vec<u8>,
+pub(crate) struct OrderedStrings {
+    pub(crate) offsets: Vec<i32>,
+    pub(crate) bytes: Vec<u8>,
 }
 
 #[derive(Default)]
-pub(super) struct Strings {
+pub(crate) struct Strings {
     bytes: Vec<u8>,
     /// One for each row. Rows from a dictionary share their bytes.
-    pub(super) spans: Vec<Span>,
+    pub(crate) spans: Vec<Span>,
 }
 
 impl Strings {
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.bytes.clear();
         self.spans.clear();
     }
 
-    pub(super) fn value(&self, row: usize) -> &[u8] {
+    pub(crate) fn value(&self, row: usize) -> &[u8] {
         let span = self.spans[row];
         &self.bytes[span.start as usize..][..span.length as usize]
     }
 
     /// Appends the values between consecutive `offsets` of `bytes`.
-    pub(super) fn append(&mut self, offsets: &[i32], bytes: &[u8]) {
+    pub(crate) fn append(&mut self, offsets: &[i32], bytes: &[u8]) {
         let first = offsets[0];
         let values = &bytes[first.as_usize()..offsets[offsets.len() - 1].as_usize()];
         assert!(self.bytes.len() + values.len() <= u32::MAX as usize, "a run ends after 1 GiB and one more array");
@@ -99,7 +99,7 @@ impl Strings {
     }
 
     /// Appends the values that `keys` name. A null becomes an empty value.
-    pub(super) fn append_by_keys(&mut self, keys: &Int32Array, dictionary: &StringArray) {
+    pub(crate) fn append_by_keys(&mut self, keys: &Int32Array, dictionary: &StringArray) {
         let before = self.spans.len();
         self.append(dictionary.value_offsets(), dictionary.value_data());
         let entries: Vec<Span> = self.spans.drain(before..).collect();
@@ -110,7 +110,7 @@ impl Strings {
     }
 
     /// The values in `order`.
-    pub(super) fn reordered(&self, order: &[u32]) -> Result<OrderedStrings, ArrowError> {
+    pub(crate) fn reordered(&self, order: &[u32]) -> Result<OrderedStrings, ArrowError> {
         let spans = reordered(&self.spans, order);
         let total = total_length(&spans);
         let offsets = offsets_of(spans.iter().map(|span| span.length)).ok_or(ArrowError::OffsetOverflowError(total))?;
@@ -149,7 +149,7 @@ impl Strings {
     ///
     /// Plain numbers sort fastest. So an entry has a row in its lower half, and above it four bytes in which the keys differ. Rows
     /// that agree in these are sorted again by later bytes.
-    pub(super) fn sorted_rows(&self) -> Vec<u32> {
+    pub(crate) fn sorted_rows(&self) -> Vec<u32> {
         let row_of = |entry: u64| entry as u32;
         let span_of = |entry: u64| self.spans[row_of(entry) as usize];
         let mut entries: Vec<u64> = (0..self.spans.len() as u64).collect();

@@ -1,5 +1,13 @@
 //! Sorts a writing batch's rows by partition and sort order, as many at a time as its memory holds, into a scratch file.
 
+pub(super) mod block;
+mod buffer;
+mod flat;
+pub(super) mod gather;
+pub(super) mod keys;
+pub(crate) mod run_file;
+pub(super) mod strings;
+
 use arrow::array::RecordBatch;
 use arrow::datatypes::SchemaRef;
 use arrow::error::ArrowError;
@@ -10,12 +18,12 @@ use skein_engine_storage::failure::{OrFailure, OrInternal};
 use skein_engine_storage::files::Unsynced;
 use skein_model::data_plane::{Failure, StagedFile};
 
-use super::block::{BlockDecoder, BlockEncoder};
-use super::buffer::OrderedRows;
-use super::gather::all_rows;
-use super::keys::{KeyedRows, unsorted};
-use super::run_file::{RunFileWriter, keyed_schema};
 use crate::batch::work::Work;
+use block::{BlockDecoder, BlockEncoder};
+use buffer::OrderedRows;
+use gather::all_rows;
+use keys::{KeyedRows, unsorted};
+use run_file::{RunFileWriter, keyed_schema};
 
 /// A run takes this part of the batch's memory.
 const RUN_SHARE: usize = 4;

@@ -15,12 +15,12 @@ use skein_model::ids::{MigrationId, Run};
 pub struct IdleCodecs(Mutex<Vec<(MigrationId, Run, Codec)>>);
 
 impl IdleCodecs {
-    pub(super) fn take(&self, request: &BatchRequest) -> Option<Codec> {
+    pub(crate) fn take(&self, request: &BatchRequest) -> Option<Codec> {
         let is_own = |(migration, run, _): &mut (_, _, _)| (*migration, *run) == (request.plan.migration, request.run);
         self.idle().pop_if(is_own).map(|(.., codec)| codec)
     }
 
-    pub(super) fn give_back(&self, request: &BatchRequest, codec: Codec) {
+    pub(crate) fn give_back(&self, request: &BatchRequest, codec: Codec) {
         let mut idle = self.idle();
         idle.retain(|(migration, run, _)| (*migration, *run) == (request.plan.migration, request.run));
         idle.push((request.plan.migration, request.run, codec));

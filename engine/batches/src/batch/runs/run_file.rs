@@ -24,28 +24,28 @@ use crate::batch::work::Work;
 
 /// The place and the content of a block.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Block {
-    pub(super) bytes: Range<u64>,
-    pub(super) hash: u64,
-    pub(super) rows: u64,
-    pub(super) first_key: Vec<u8>,
+pub(crate) struct Block {
+    pub(crate) bytes: Range<u64>,
+    pub(crate) hash: u64,
+    pub(crate) rows: u64,
+    pub(crate) first_key: Vec<u8>,
     /// The length of the partition's part of `first_key`.
-    pub(super) partition_length: usize,
+    pub(crate) partition_length: usize,
     /// Whether all its rows have one partition.
-    pub(super) is_one_partition: bool,
+    pub(crate) is_one_partition: bool,
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(super) struct Index {
+pub(crate) struct Index {
     /// The blocks of each run, in the order of their keys.
-    pub(super) runs: Vec<Vec<Block>>,
+    pub(crate) runs: Vec<Vec<Block>>,
     /// The rows of a sample, and their size in a data file.
-    pub(super) sample_rows: u64,
-    pub(super) sample_bytes: u64,
+    pub(crate) sample_rows: u64,
+    pub(crate) sample_bytes: u64,
 }
 
 /// The target's columns, and the key.
-pub(super) fn keyed_schema(target: &PlanTarget) -> SchemaRef {
+pub(crate) fn keyed_schema(target: &PlanTarget) -> SchemaRef {
     let field = |column: &TargetColumn| Field::new(&column.name, arrow_type(&column.data_type), true);
     let mut fields: Vec<Field> = target.columns.iter().map(field).collect();
     fields.push(Field::new("key", DataType::Binary, false));
@@ -56,24 +56,24 @@ fn unencoded(error: ArrowError) -> Failure {
     internal("encoding scratch rows", error)
 }
 
-pub(super) fn block_decoder(target: &PlanTarget) -> Result<BlockDecoder, Failure> {
+pub(crate) fn block_decoder(target: &PlanTarget) -> Result<BlockDecoder, Failure> {
     BlockDecoder::new(&keyed_schema(target)).map_err(unencoded)
 }
 
-pub(super) struct RunFileWriter {
-    pub(super) index: Index,
+pub(crate) struct RunFileWriter {
+    pub(crate) index: Index,
     encoder: BlockEncoder,
     file: IndexedWriter,
 }
 
 impl RunFileWriter {
-    pub(super) fn new(work: &Work<'_>, number: u32, schema: &Schema) -> Result<Self, Failure> {
+    pub(crate) fn new(work: &Work<'_>, number: u32, schema: &Schema) -> Result<Self, Failure> {
         let encoder = BlockEncoder::new(schema).map_err(unencoded)?;
         Ok(Self { index: Index::default(), encoder, file: IndexedWriter::new(work, number)? })
     }
 
     /// Writes `rows` as `blocks`, and notes their places in these. The caller puts them into the index.
-    pub(super) fn write(&mut self, work: &Work<'_>, rows: &OrderedRows, blocks: &mut [Block]) -> Result<(), Failure> {
+    pub(crate) fn write(&mut self, work: &Work<'_>, rows: &OrderedRows, blocks: &mut [Block]) -> Result<(), Failure> {
         let mut start = 0;
         for block in blocks {
             work.cancel.check()?;
@@ -86,7 +86,7 @@ impl RunFileWriter {
         Ok(())
     }
 
-    pub(super) fn finish(self, work: &Work<'_>, unsynced: Option<&mut Unsynced>) -> Result<StagedFile, Failure> {
+    pub(crate) fn finish(self, work: &Work<'_>, unsynced: Option<&mut Unsynced>) -> Result<StagedFile, Failure> {
         let index = serde_json::to_vec(&self.index).expect("an index has a JSON form");
         let rows = self.index.runs.iter().flatten().map(|block| block.rows).sum();
         self.file.finish(work, &index, StagedKind::Runs, rows, unsynced)
@@ -95,7 +95,7 @@ impl RunFileWriter {
 
 /// A scratch file that is read.
 pub(in crate::batch) struct RunFile<'a> {
-    pub(super) index: Index,
+    pub(crate) index: Index,
     file: IndexedFile<'a>,
 }
 
@@ -105,12 +105,12 @@ impl<'a> RunFile<'a> {
         Ok(Self { index: file.index(|bytes| serde_json::from_slice(bytes).ok())?, file })
     }
 
-    pub(super) fn fetch(&self, bytes: Range<u64>) -> Result<Bytes, Failure> {
+    pub(crate) fn fetch(&self, bytes: Range<u64>) -> Result<Bytes, Failure> {
         self.file.fetch(bytes)
     }
 
     /// The rows of a block, with their keys.
-    pub(super) fn decode(
+    pub(crate) fn decode(
         &self,
         decoder: &mut BlockDecoder,
         block: &Block,

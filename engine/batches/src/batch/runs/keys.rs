@@ -14,14 +14,14 @@ use skein_model::plan::PlanTarget;
 
 use super::buffer::{OrderedRows, RowBuffer};
 use super::run_file::{Block, keyed_schema};
-use crate::batch::write::Sorter;
+use crate::batch::sorter::Sorter;
 
-pub(super) fn unsorted(error: ArrowError) -> Failure {
+pub(crate) fn unsorted(error: ArrowError) -> Failure {
     internal("sorting rows", error)
 }
 
 /// Rows with their keys, until they are written.
-pub(super) struct KeyedRows {
+pub(crate) struct KeyedRows {
     schema: SchemaRef,
     /// The columns that partitions depend on, and a partitioner over these alone.
     partitioner: Option<(Vec<usize>, Partitioner)>,
@@ -32,7 +32,7 @@ pub(super) struct KeyedRows {
 }
 
 impl KeyedRows {
-    pub(super) fn new(target: &PlanTarget) -> Result<Self, Failure> {
+    pub(crate) fn new(target: &PlanTarget) -> Result<Self, Failure> {
         let schema = keyed_schema(target);
         Ok(Self {
             buffer: RowBuffer::new(&schema),
@@ -43,15 +43,15 @@ impl KeyedRows {
         })
     }
 
-    pub(super) fn rows(&self) -> usize {
+    pub(crate) fn rows(&self) -> usize {
         self.partition_lengths.len()
     }
 
-    pub(super) fn bytes(&self) -> usize {
+    pub(crate) fn bytes(&self) -> usize {
         self.buffer.bytes
     }
 
-    pub(super) fn append(&mut self, rows: &RecordBatch) -> Result<(), Failure> {
+    pub(crate) fn append(&mut self, rows: &RecordBatch) -> Result<(), Failure> {
         let count = rows.num_rows();
         let partitions = self.partitions(rows)?;
         match &partitions {
@@ -66,12 +66,12 @@ impl KeyedRows {
     }
 
     /// The rows by key. Equal keys keep their order.
-    pub(super) fn sorted(&self) -> Vec<u32> {
+    pub(crate) fn sorted(&self) -> Vec<u32> {
         self.buffer.keys().sorted_rows()
     }
 
     /// Takes all rows out in `order`, and describes them as blocks of `block_rows` rows.
-    pub(super) fn take(&mut self, order: Vec<u32>, block_rows: usize) -> Result<(OrderedRows, Vec<Block>), Failure> {
+    pub(crate) fn take(&mut self, order: Vec<u32>, block_rows: usize) -> Result<(OrderedRows, Vec<Block>), Failure> {
         let blocks = order.chunks(block_rows).map(|rows| self.block_of(rows)).collect();
         self.partition_lengths.clear();
         let buffer = std::mem::replace(&mut self.buffer, RowBuffer::new(&self.schema));

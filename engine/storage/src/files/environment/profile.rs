@@ -45,14 +45,14 @@ pub(crate) enum KeyProgram {
 
 impl KeyProgram {
     /// The program and its arguments.
-    pub(super) fn words(&self) -> Vec<&str> {
+    pub(crate) fn words(&self) -> Vec<&str> {
         match self {
             Self::CredentialProcess { command, .. } => vec!["/bin/sh", "-c", command.expose()],
             Self::AwsCli { profile } => vec!["aws", "configure", "export-credentials", "--profile", profile],
         }
     }
 
-    pub(super) fn failure(&self, why: &str) -> String {
+    pub(crate) fn failure(&self, why: &str) -> String {
         match self {
             Self::CredentialProcess { profile, .. } => {
                 format!("the credential_process of the AWS profile {profile} gave no keys: {why}")

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_node_api::Api;
-use skein_node_api::handlers::migrations::versions::of_policy;
+use skein_node_api::request::deciders::of_policy;
 use skein_node_api::request::visibility::visible_policy;
 use skein_protocol::api::{BulkAction, PendingVersion, PlanDiff};
 
