@@ -17,7 +17,7 @@ use skein_node_cluster::host::FileMode;
 use skein_node_cluster::ledger::Boot;
 use skein_node_cluster::pki::{self, JoinToken};
 use skein_node_runtime::fleet::PEERS_FILE;
-use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
+use skein_rpc::peer::{JoinRequest, Joined, Signed};
 use skein_testing::memory::MemoryFabric;
 use skein_wire::Kind;
 

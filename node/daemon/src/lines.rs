@@ -12,7 +12,7 @@ use skein_model::ids::MigrationId;
 use skein_model::secret::Secrets;
 use skein_model::shown;
 use skein_node_cluster::host::{LogLines, WarningQueue};
-use skein_protocol::rpc::calls::{LINE_CHARS, LogLevel, LogLine};
+use skein_rpc::calls::{LINE_CHARS, LogLevel, LogLine};
 use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};

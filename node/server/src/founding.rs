@@ -153,7 +153,7 @@ pub async fn join(env: &Env, to: SocketAddr, token: &JoinToken, advertise: Socke
         let written = files.write(PEERS_FILE, (peers.join("\n") + "\n").as_bytes(), FileMode::Shared);
         written.map_err(|source| FoundingError::File { name: PEERS_FILE, source })?;
         boot.join(env)?;
-        let signed = skein_protocol::rpc::peer::Signed { chain: joined.chain.clone(), ca: joined.ca.clone() };
+        let signed = skein_rpc::peer::Signed { chain: joined.chain.clone(), ca: joined.ca.clone() };
         // The last step: with the certificate the node belongs to the fleet.
         pki::install(files, &signed, node, env.clock.wall_millis())?;
         Ok(())

@@ -35,7 +35,7 @@ async fn a_token_makes_a_stranger_a_node() {
     let at = "10.1.2.3:7401".parse().unwrap();
     let joined = join(&joiner.env, one.at(), &token, JOINER, csr, at).await.unwrap();
     assert_eq!(joined.members, [(JOINER, "10.1.2.3:7401".to_owned())]);
-    let signed = skein_protocol::rpc::peer::Signed { chain: joined.chain, ca: joined.ca };
+    let signed = skein_rpc::peer::Signed { chain: joined.chain, ca: joined.ca };
     let now = joiner.env.clock.wall_millis();
     let credentials = pki::install(&*files, &signed, JOINER, now).unwrap();
     let member = joiner.node_with(JOINER.0, LOOPBACK, credentials).await;

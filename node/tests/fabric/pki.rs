@@ -73,9 +73,8 @@ fn a_certificate_that_is_not_ours_is_not_installed() {
     let (env, authority, _) = founded(5);
     let key = prepare_key(&*env.files).unwrap();
     let request = key.request().unwrap();
-    let refused = |signed: &skein_protocol::rpc::peer::Signed, now| {
-        install(&*env.files, signed, NODE_NO, now).unwrap_err().to_string()
-    };
+    let refused =
+        |signed: &skein_rpc::peer::Signed, now| install(&*env.files, signed, NODE_NO, now).unwrap_err().to_string();
     let other_node = authority.sign(&request, NodeId(7), &*env.entropy, NOW).unwrap();
     assert!(refused(&other_node, NOW).contains("names node 7"));
     let other_key = NodeKey::generate().unwrap().request().unwrap();
@@ -85,7 +84,7 @@ fn a_certificate_that_is_not_ours_is_not_installed() {
     let years = NOW + 365 * 24 * 3_600_000;
     assert!(refused(&signed, years).contains("xpired"));
     let (_, stranger, _) = founded(6);
-    let mixed = skein_protocol::rpc::peer::Signed { ca: stranger.pem().to_owned(), ..signed.clone() };
+    let mixed = skein_rpc::peer::Signed { ca: stranger.pem().to_owned(), ..signed.clone() };
     assert!(refused(&mixed, NOW).contains("UnknownIssuer"));
     install(&*env.files, &signed, NODE_NO, NOW).unwrap();
 }

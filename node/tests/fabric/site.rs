@@ -18,7 +18,7 @@ use skein_node_cluster::fabric::quic::{QuicFabric, QuicFabrics};
 use skein_node_cluster::fabric::{Answering, CallError, Fabric, FabricSetup, Peer};
 use skein_node_cluster::host::Clock;
 use skein_node_cluster::pki::{self, Authority, Credentials, Identity, JoinToken};
-use skein_protocol::rpc::peer::{JoinRequest, Joined};
+use skein_rpc::peer::{JoinRequest, Joined};
 use skein_testing::memory::{ManualClock, MemoryHost};
 use skein_wire::Kind;
 use tempfile::TempDir;

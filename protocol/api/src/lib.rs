@@ -1,4 +1,4 @@
-//! Everything that Skein tells others: the types of the HTTP [API](api), the [calls between nodes](rpc), and the events,
+//! Everything that Skein tells others: the types of the HTTP [API](api), and the events,
 //! reports, alerts, messages and lineage that are computed from the ledger. Like the crates below it, it has no clocks,
 //! randomness, tasks, sockets or files.
 
@@ -6,12 +6,9 @@ pub mod alert;
 pub mod api;
 pub mod assess;
 pub mod bottleneck;
-pub mod certificates;
 pub mod consumers;
 pub mod course;
 pub mod events;
-#[cfg(any(test, feature = "fuzzing"))]
-pub mod fuzzing;
 pub mod lake;
 pub mod lineage;
 pub mod messages;
@@ -21,7 +18,6 @@ pub mod programme;
 pub mod readiness;
 pub mod redaction;
 pub mod report;
-pub mod rpc;
 pub mod stage;
 #[cfg(test)]
 mod tests;

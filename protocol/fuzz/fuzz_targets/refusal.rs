@@ -1,2 +1,2 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| skein_protocol::fuzzing::refusal(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| skein_rpc::fuzzing::refusal(bytes));

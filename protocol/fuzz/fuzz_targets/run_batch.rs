@@ -1,2 +1,2 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| skein_protocol::fuzzing::run_batch(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| skein_rpc::fuzzing::run_batch(bytes));

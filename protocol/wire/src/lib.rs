@@ -13,7 +13,7 @@ mod kind;
 mod older;
 pub mod plain;
 mod raw;
-mod seal;
+pub mod seal;
 #[cfg(test)]
 mod tests;
 

@@ -13,7 +13,7 @@ use skein_node_runtime::config::ApiCertificate;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::fleet;
 use skein_node_runtime::task::Task;
-use skein_protocol::certificates::{CertificateKind, CertificateValidity};
+use skein_rpc::certificates::{CertificateKind, CertificateValidity};
 use tokio::sync::watch;
 use tokio::time::sleep;
 

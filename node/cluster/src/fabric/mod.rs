@@ -19,7 +19,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use skein_model::ids::NodeId;
 use skein_model::problem::Problem;
-pub use skein_protocol::api::DialFault;
+pub use skein_rpc::dial::DialFault;
 
 use crate::pki::Identity;
 pub use address::{Address, InvalidAddress, resolve_all};

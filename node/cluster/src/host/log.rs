@@ -2,8 +2,8 @@
 
 use std::fmt::Debug;
 
+use skein_ledger::logs::LogLine;
 use skein_model::ids::MigrationId;
-use skein_protocol::rpc::calls::LogLine;
 
 use super::WarningQueue;
 

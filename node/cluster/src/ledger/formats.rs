@@ -14,6 +14,7 @@ use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_ledger::entry::{Request, TransferReason, Work};
 use skein_ledger::exports::{ExportStep, MilestoneKind};
 use skein_ledger::fold::{Fold, Folded, Folding, Proposal};
+use skein_ledger::logs::{LogLevel, LogLine};
 use skein_ledger::migration::WithdrawReason;
 use skein_ledger::migration::history::{ApprovalNeed, HistoryEvent, RequestOutcome, TaskName};
 use skein_ledger::outage::{BlockedJob, OutageChange, Resource};
@@ -25,10 +26,8 @@ use skein_ledger::{Answer, Entry, Phase, Standing, State};
 use skein_model::data_plane::Class;
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem, ProblemKind, Tolerance};
-use skein_protocol::rpc::calls::{
-    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
-};
-use skein_protocol::rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
+use skein_rpc::calls::{BatchAnswer, BatchCall, Heartbeat, LogCall, Pulse, StealAnswer, StealRequest};
+use skein_rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use skein_wire::{Format, Kind};
 
 use super::envelope::RaftEnvelope;
@@ -119,14 +118,14 @@ fn traced() -> String {
         "Sign answer" => Signed,
         "SignApi" => ApiSignRequest,
         "SignApi answer" => Signed,
-        "AuthorityKey" => skein_protocol::rpc::peer::AuthorityKey,
+        "AuthorityKey" => skein_rpc::peer::AuthorityKey,
         "AuthorityKey answer" => bool,
-        "Probe" => skein_protocol::rpc::calls::ProbeCall,
+        "Probe" => skein_rpc::calls::ProbeCall,
         "Probe answer" => bool,
         "SlotTimes" => (),
         "SlotTimes answer" => Vec<skein_protocol::bottleneck::SlotTimes>,
         "Polls" => u64,
-        "Polls answer" => (u64, Vec<skein_protocol::rpc::calls::PollTime>),
+        "Polls answer" => (u64, Vec<skein_rpc::calls::PollTime>),
         "Observe" => Vec<u8>,
         "Observe answer" => Vec<u8>,
         "LogLines" => LogCall,

@@ -10,7 +10,7 @@ use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, DnsName, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
-use skein_protocol::rpc::peer::Signed;
+use skein_rpc::peer::Signed;
 use x509_parser::extensions::GeneralName;
 
 use super::certificate::{NAME_AFTER, millis};

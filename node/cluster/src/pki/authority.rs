@@ -10,7 +10,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
-use skein_protocol::rpc::peer::{AuthorityKey, MAX_CSR_BYTES, Signed};
+use skein_rpc::peer::{AuthorityKey, MAX_CSR_BYTES, Signed};
 
 use super::certificate::server_name;
 use super::store::{read, write};

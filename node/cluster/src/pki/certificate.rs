@@ -3,7 +3,7 @@
 use rustls::pki_types::CertificateDer;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
-use skein_protocol::certificates::{CertificateKind, CertificateValidity};
+use skein_rpc::certificates::{CertificateKind, CertificateValidity};
 use x509_parser::extensions::GeneralName;
 
 use super::{PkiError, Renewal, renewal};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use parking_lot::RwLock;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 use skein_model::ids::NodeId;
-use skein_protocol::certificates::CertificateValidity;
+use skein_rpc::certificates::CertificateValidity;
 
 use super::{Certificate, PkiError};
 

@@ -7,8 +7,8 @@ use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer, UnixTime};
 use skein_model::ids::NodeId;
-use skein_protocol::certificates::CertificateKind;
-use skein_protocol::rpc::peer::Signed;
+use skein_rpc::certificates::CertificateKind;
+use skein_rpc::peer::Signed;
 
 use super::{Certificate, Credentials, NodeKey, PkiError, validity};
 use crate::host::{FileMode, NodeFiles};

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use skein_model::hash::Hash256;
-use skein_protocol::rpc::peer::Secret;
+use skein_rpc::peer::Secret;
 
 use crate::host::Entropy;
 

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use skein_ledger::{ChangeCursor, Migration, State};
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_protocol::api::MigrationRow;
-use skein_protocol::rpc::calls::PollTime;
+use skein_rpc::calls::PollTime;
 
 use skein_decisions::schedule::timetable::Timetable;
 

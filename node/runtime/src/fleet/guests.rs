@@ -15,7 +15,7 @@ use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::Peer;
 use skein_node_cluster::ledger::{decode_call, encode_answer};
-use skein_protocol::rpc::calls::{BatchAnswer, BatchCall};
+use skein_rpc::calls::{BatchAnswer, BatchCall};
 use skein_wire::Kind;
 use tracing::{Instrument, field};
 

@@ -11,7 +11,7 @@ use skein_model::data_plane::Failure;
 use skein_model::ids::{ConnectionName, NodeId};
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::ledger::{decode_call, encode_answer};
-use skein_protocol::rpc::observe::{NodeCheck, ObserveCall};
+use skein_rpc::observe::{NodeCheck, ObserveCall};
 use skein_wire::Kind;
 use tokio::time::timeout;
 

@@ -14,7 +14,7 @@ use skein_node_cluster::env::Env;
 use skein_node_cluster::fabric::{CallError, Fabric};
 use skein_node_cluster::ledger::{Boot, LEDGER_NAME, LedgerError};
 use skein_node_cluster::pki::{self, Authority};
-use skein_protocol::rpc::peer::{RenewRequest, Signed};
+use skein_rpc::peer::{RenewRequest, Signed};
 use skein_wire::{Format, Kind};
 use tokio::time::{Instant, sleep};
 

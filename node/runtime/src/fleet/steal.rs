@@ -14,7 +14,7 @@ use skein_model::ids::NodeId;
 use skein_model::problem::Problem;
 use skein_node_cluster::fabric::Peer;
 use skein_node_cluster::ledger::{decode_call, encode_answer};
-use skein_protocol::rpc::calls::{StealAnswer, StealRequest};
+use skein_rpc::calls::{StealAnswer, StealRequest};
 use skein_wire::Kind;
 use tokio::time::{sleep, timeout};
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use skein_model::ids::NodeId;
-use skein_protocol::rpc::calls::PollTime;
+use skein_rpc::calls::PollTime;
 use skein_wire::Kind;
 use tokio::time::sleep;
 

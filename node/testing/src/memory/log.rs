@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use skein_model::ids::MigrationId;
 use skein_node_cluster::host::{LogLines, WarningQueue};
-use skein_protocol::rpc::calls::LogLine;
+use skein_rpc::calls::LogLine;
 
 /// Log lines in memory. Clones are the same log.
 #[derive(Debug, Clone, Default)]

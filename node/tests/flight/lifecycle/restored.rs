@@ -12,7 +12,7 @@ use skein_node::recovery::recover;
 use skein_node_cluster::fabric::CallError;
 use skein_node_cluster::ledger::LedgerError;
 use skein_node_cluster::pki;
-use skein_protocol::rpc::peer::{RenewRequest, Signed};
+use skein_rpc::peer::{RenewRequest, Signed};
 use skein_testing::scripted::{Change, ForeignCommit};
 use skein_wire::Kind;
 use tokio::time::{sleep, timeout};

@@ -12,7 +12,7 @@ use skein_node_cluster::ledger::Boot;
 use skein_node_cluster::pki::{self, JoinToken};
 use skein_node_runtime::config::{Config, FleetConfig};
 use skein_node_runtime::fleet::PEERS_FILE;
-use skein_protocol::rpc::peer::{JoinRequest, Joined, Signed};
+use skein_rpc::peer::{JoinRequest, Joined, Signed};
 use skein_testing::memory::{MemoryFabric, MemoryHost, MemoryLog};
 use skein_testing::scripted::{ScriptedPlane, VirtualClock, World, connections};
 use skein_wire::Kind;

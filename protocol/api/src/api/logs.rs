@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::ids::NodeId;
 
-use crate::rpc::calls::LogLine;
+use skein_ledger::logs::LogLine;
 
 /// Log lines of an answer, unless asked otherwise.
 pub const DEFAULT_LOG_LINES: u32 = 200;

@@ -36,9 +36,9 @@ pub use access::{
     RevokeQuery, WhoAmI,
 };
 pub use actions::{
-    AcceptLossRequest, Action, ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, RefusedAction, Seen,
+    AcceptLossRequest, Action, ActionAnswer, ActionRequest, DecidedVersion, DecisionRequest, PlanDecision,
+    RefusedAction, Seen, VersionDecision,
 };
-pub use actions::{DecidedVersion, VersionDecision};
 pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery};
 pub use audit::{AuditFilter, AuditHeadQuery, AuditPage};
 pub use bulk::{BulkAction, IncompleteTable, Preview, PreviewRequest, Refusals};
@@ -49,7 +49,6 @@ pub use events::{
 };
 pub use fleet::bottleneck::{BottleneckCause, FleetBottleneck, TimeShare, WaitingTables};
 pub use fleet::demand::FleetDemand;
-pub use fleet::dial::DialFault;
 pub use fleet::health::{FleetCause, FleetCauseKind};
 pub use fleet::history::{FleetHistory, HistoryQuery, HistorySpan, NodeUsage, Usage};
 pub use fleet::{
@@ -79,9 +78,8 @@ pub use migrations::{BatchRow, MigrationDetail, MigrationRow, OutsiderProof, Rea
 pub(crate) use next_step::is_plain_name;
 pub use next_step::{NextKind, NextStep};
 pub use policies::diff::{DiffGroup, DiffKind, DiffLine, DiffOverview, DiffSign, PlanDiff};
-pub use policies::versions::GivenApproval;
 pub use policies::versions::{
-    AffectedTables, GenerationRow, PendingVersion, policy_rejection, table_rejection, version_summary,
+    AffectedTables, GenerationRow, GivenApproval, PendingVersion, policy_rejection, table_rejection, version_summary,
 };
 pub use policies::{
     ApplyAnswer, ApplyQuery, EditConflict, LintAnswer, PlanFiles, PlanFilesQuery, PlanLine, PlanTotals, PlannedDataset,
@@ -103,6 +101,7 @@ pub use skein_decisions::lifecycle::drift::{PublishedTable, RulesEffect};
 pub use skein_decisions::lifecycle::restore::RestoredPartition;
 pub use skein_decisions::lifecycle::retire::{NOT_RETIRED, RemovalStatements, RemovalStep, Retirement};
 pub use skein_decisions::lifecycle::verify::{Finding, SampleRow, VerificationReport};
+pub use skein_rpc::dial::DialFault;
 pub use views::{MAX_VIEW_NAME_CHARS, MAX_VIEW_QUERY_CHARS, ViewRequest, ViewRow};
 
 /// On every GET: with `true` the node asks the leader first, and answers with everything that was recorded before the call.

@@ -14,7 +14,7 @@ use skein_ledger::members::pool::PoolLimits;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
 use skein_protocol::api::{FleetView, JoinToken, RevokedToken, TokenRequest, TokenRow};
-use skein_protocol::rpc::peer::Secret;
+use skein_rpc::peer::Secret;
 
 use crate::args::{FleetCommand, FleetInit};
 use crate::client::{Client, Names};

@@ -10,7 +10,7 @@ use rustls::pki_types::pem::PemObject;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
 use skein_model::problem::Problem;
-use skein_protocol::rpc::peer::{JoinRequest, Joined};
+use skein_rpc::peer::{JoinRequest, Joined};
 use skein_wire::{Format, Kind};
 use std::sync::atomic::AtomicBool;
 use tokio::sync::Semaphore;

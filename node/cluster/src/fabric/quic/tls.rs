@@ -17,7 +17,7 @@ use rustls::sign::CertifiedKey;
 use rustls::version::TLS13;
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
 use skein_model::hash::Hash256;
-use skein_protocol::certificates::CertificateKind;
+use skein_rpc::certificates::CertificateKind;
 
 use super::limits::ALPN;
 use crate::host::WallTime;

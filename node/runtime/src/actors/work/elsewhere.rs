@@ -8,7 +8,7 @@ use skein_model::ids::{BatchId, NodeId};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::CallError;
-use skein_protocol::rpc::calls::{BatchAnswer, BatchCall};
+use skein_rpc::calls::{BatchAnswer, BatchCall};
 use skein_wire::Kind;
 use tokio::time::sleep;
 

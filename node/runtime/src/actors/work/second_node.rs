@@ -11,7 +11,7 @@ use skein_model::ids::TableUuid;
 use skein_model::lifecycle::{Partition, PartitionScope, SourceListing};
 use skein_model::plan::Plan;
 use skein_model::problem::Problem;
-use skein_protocol::rpc::observe::{Observed, Sighting, source_fingerprints, target_fingerprint};
+use skein_rpc::observe::{Observed, Sighting, source_fingerprints, target_fingerprint};
 
 use super::{WorkError, Worker};
 use crate::lifecycle::second_node::{PAUSES_OF_JOB, SecondNode, SecondView};

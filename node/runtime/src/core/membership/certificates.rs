@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use skein_node_cluster::pki::Authority;
-use skein_protocol::certificates::CertificateValidity;
+use skein_rpc::certificates::CertificateValidity;
 
 /// This node's authority, and facts about certificates for the status.
 #[derive(Default)]

@@ -12,7 +12,7 @@ use skein_ledger::definitions::Shared;
 use skein_ledger::fitness::Obstacle;
 use skein_ledger::members::HostFault;
 use skein_model::ids::{NodeId, PolicyName};
-use skein_protocol::rpc::calls::ProbeCall;
+use skein_rpc::calls::ProbeCall;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::health::ProbeFinding;

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use parking_lot::Mutex;
 use skein_decisions::fleet::load::PeerLoad;
 use skein_model::ids::NodeId;
-use skein_protocol::certificates::CertificateValidity;
+use skein_rpc::certificates::CertificateValidity;
 use tokio::sync::mpsc;
 
 /// Messages that wait to be taken; more are dropped, gossip comes again.

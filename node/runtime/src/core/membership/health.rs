@@ -7,7 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use skein_ledger::members::HostFault;
 use skein_model::ids::ConnectionName;
-use skein_protocol::rpc::calls::ProbeCall;
+use skein_rpc::calls::ProbeCall;
 use tokio::sync::watch;
 
 /// Keeps a heartbeat within its frame.

@@ -10,7 +10,7 @@ use skein_model::data_plane::{Failure, ProbeRequest, Service};
 use skein_model::ids::{ConnectionName, MigrationId, NodeId};
 use skein_model::plan::Plan;
 use skein_model::problem::Code;
-use skein_protocol::rpc::calls::ProbeCall;
+use skein_rpc::calls::ProbeCall;
 
 use super::Core;
 

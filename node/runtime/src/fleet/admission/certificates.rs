@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use skein_model::ids::NodeId;
-use skein_protocol::certificates::{CertificateKind, CertificateValidity, expiry_warnings, signer_warning};
+use skein_rpc::certificates::{CertificateKind, CertificateValidity, expiry_warnings, signer_warning};
 
 use crate::core::Core;
 

@@ -11,7 +11,7 @@ use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::CallError;
 use skein_node_cluster::ledger::{LedgerError, decode_call, encode_answer};
 use skein_node_cluster::pki::Authority;
-use skein_protocol::rpc::peer::AuthorityKey;
+use skein_rpc::peer::AuthorityKey;
 use skein_wire::Kind;
 use tokio::time::sleep;
 

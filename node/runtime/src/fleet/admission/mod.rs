@@ -21,7 +21,7 @@ use skein_model::problem::{Code, Problem};
 use skein_node_cluster::host::Entropy;
 use skein_node_cluster::ledger::{decode_call, encode_answer};
 use skein_node_cluster::pki::{self, ApiNames, Authority, JoinToken, PkiError};
-use skein_protocol::rpc::peer::{ApiSignRequest, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
+use skein_rpc::peer::{ApiSignRequest, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use skein_wire::Kind;
 use tokio::time::sleep;
 

@@ -21,7 +21,7 @@ use skein_ledger::Standing;
 use skein_model::ids::NodeId;
 use skein_node_cluster::fabric::{Address, Fabric};
 use skein_node_cluster::ledger::Peers;
-use skein_protocol::rpc::peer;
+use skein_rpc::peer;
 use skein_wire::Kind;
 use tokio::time::sleep;
 

@@ -7,12 +7,13 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use skein_ledger::Standing;
+use skein_ledger::logs::{LogLevel, LogLine};
 use skein_model::ids::{MigrationId, NodeId};
 use skein_model::problem::Problem;
 use skein_node_cluster::fabric::CallError;
 use skein_node_cluster::ledger::{decode_call, encode_answer};
 use skein_protocol::api::{MAX_LOG_LINES, MigrationLog, NodeLogLine, SilentNode};
-use skein_protocol::rpc::calls::{LogCall, LogLevel, LogLine};
+use skein_rpc::calls::LogCall;
 use skein_wire::Kind;
 
 use crate::core::Core;

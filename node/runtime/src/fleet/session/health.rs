@@ -20,7 +20,7 @@ use skein_model::ids::{ConnectionName, NodeId};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_cluster::ledger::{decode_call, encode_answer};
-use skein_protocol::rpc::calls::ProbeCall;
+use skein_rpc::calls::ProbeCall;
 use skein_wire::Kind;
 use tokio::time::{Instant, sleep, timeout};
 

@@ -18,7 +18,7 @@ use skein_ledger::{Answer, Entry, Standing};
 use skein_model::defects::{self, Defect};
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::host::FileMode;
-use skein_protocol::rpc::calls::{Heartbeat, Pulse};
+use skein_rpc::calls::{Heartbeat, Pulse};
 use skein_wire::Kind;
 use tokio::time::sleep;
 

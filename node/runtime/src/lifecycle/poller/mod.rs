@@ -16,7 +16,7 @@ use skein_model::ids::{Generation, MigrationId, TableName, TableUuid};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::partitions;
 use skein_policy::{Follow, Policy, Revision};
-use skein_protocol::rpc::calls::PollTime;
+use skein_rpc::calls::PollTime;
 
 use super::FollowError;
 use super::published::Published;

@@ -23,7 +23,7 @@ use skein_model::ids::{ConnectionName, TableName};
 use skein_model::lifecycle::Fingerprint;
 use skein_model::outgoing::destination;
 use skein_model::problem::{Code, Problem};
-use skein_protocol::rpc::observe::{Agreement, ObserveCall, Observed, Sighting};
+use skein_rpc::observe::{Agreement, ObserveCall, Observed, Sighting};
 use tokio::time::sleep;
 
 use self::tally::{Tally, Verdict};

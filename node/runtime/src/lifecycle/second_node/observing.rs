@@ -7,7 +7,7 @@ use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::NodeId;
 use skein_model::lifecycle::{Fingerprint, PartitionScope};
 use skein_node_cluster::fabric::CallError;
-use skein_protocol::rpc::observe::{ObserveCall, Observed, source_fingerprints, target_fingerprint};
+use skein_rpc::observe::{ObserveCall, Observed, source_fingerprints, target_fingerprint};
 use skein_wire::Kind;
 
 use crate::core::Core;

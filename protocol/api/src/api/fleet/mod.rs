@@ -4,7 +4,6 @@
 
 pub(crate) mod bottleneck;
 pub(crate) mod demand;
-pub(crate) mod dial;
 pub(crate) mod health;
 pub(crate) mod history;
 
@@ -18,9 +17,9 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{NodeId, SessionNo};
 
 use super::MigrationRow;
-use dial::DialFault;
 use health::FleetCause;
 use skein_model::named_enum;
+use skein_rpc::dial::DialFault;
 
 /// How long a join token is valid unless asked otherwise: long enough to walk to the next machine.
 pub const DEFAULT_TOKEN_SECONDS: u64 = 60 * 60;

@@ -8,7 +8,7 @@ use skein_ledger::migration::checking::Checking;
 use skein_model::data_plane::{CheckResult, CheckTask, HashFile};
 use skein_model::ids::{BatchId, StageNo};
 use skein_model::plan::BatchTotals;
-use skein_protocol::rpc::calls::BatchCall;
+use skein_rpc::calls::BatchCall;
 
 use crate::actors::work::batch::BatchError;
 use crate::actors::work::{Worker, bad_document};

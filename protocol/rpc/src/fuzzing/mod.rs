@@ -16,8 +16,9 @@ use skein_ledger::{Entry, State};
 use skein_model::problem::Problem;
 use skein_wire::{Format, HEADER_BYTES, Kind, VERSION, WireError};
 
-use crate::rpc::calls::{BatchAnswer, BatchCall, Heartbeat, LogCall, LogLine, Pulse, StealAnswer, StealRequest};
-use crate::rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
+use crate::calls::{BatchAnswer, BatchCall, Heartbeat, LogCall, Pulse, StealAnswer, StealRequest};
+use crate::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
+use skein_ledger::logs::LogLine;
 
 /// One target: its name, and the function.
 pub type Target = (&'static str, fn(&[u8]));

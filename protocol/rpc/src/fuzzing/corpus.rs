@@ -12,11 +12,10 @@ use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Ru
 use skein_model::problem::{Code, Problem};
 use skein_wire::{HEADER_BYTES, Kind, VERSION};
 
+use crate::calls::{BatchAnswer, BatchCall, Heartbeat, LogCall, Pulse, StealAnswer, StealRequest};
 use crate::fuzzing::TARGETS;
-use crate::rpc::calls::{
-    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
-};
-use crate::rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed};
+use crate::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed};
+use skein_ledger::logs::{LogLevel, LogLine};
 
 fn folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz")

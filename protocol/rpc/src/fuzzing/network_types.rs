@@ -13,11 +13,10 @@ use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, NodeId, Ru
 use skein_model::problem::{Code, Problem};
 use skein_wire::Kind;
 
+use crate::calls::{BatchAnswer, BatchCall, Heartbeat, LogCall, Pulse, StealAnswer, StealRequest};
 use crate::fuzzing::TARGETS;
-use crate::rpc::calls::{
-    BatchAnswer, BatchCall, Heartbeat, LogCall, LogLevel, LogLine, Pulse, StealAnswer, StealRequest,
-};
-use crate::rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed};
+use crate::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, Secret, SignRequest, Signed};
+use skein_ledger::logs::{LogLevel, LogLine};
 
 fn survives<T: Serialize + DeserializeOwned + PartialEq + std::fmt::Debug>(kind: Kind, value: &T) {
     let plain = skein_wire::check_storable(kind, value).unwrap();
