@@ -12,12 +12,13 @@ use skein_protocol::assess::{AssessProgress, AssessRequest, Assessment, TableGro
 use skein_protocol::usage::day;
 
 use super::connections::absolute;
+use super::node::OwnNode;
 use super::source::legacy;
-use super::{OwnNode, init, scratch, secrets, write};
+use super::{init, secrets};
 use crate::args::{AssessArgs, Connection, SourceArgs};
 use crate::client::{Client, sessions};
 use crate::commands::consumers::usage;
-use crate::files::create_folder;
+use crate::files::{create_folder, write};
 use crate::output::{self, Format, Table, Tone, bytes, counted, counted_as, note, number};
 use crate::progress::Progress;
 
@@ -44,13 +45,12 @@ pub(crate) fn run(connection: &Connection, arguments: &AssessArgs) -> Result<()>
         ),
         Some(client) => assess(client, source, arguments)?,
         None => {
-            let folder = scratch()?;
             let wanted = match reading.include.as_slice() {
                 [] => DatabaseScope::Readable,
                 patterns => DatabaseScope::Matching { include: patterns.to_vec(), exclude: Vec::new() },
             };
             let connections = json!({ "legacy": legacy(&absolute(source)?, reading, &wanted)? });
-            let own = OwnNode::start(folder.path(), &connections)?;
+            let own = OwnNode::temporary(&connections, &[])?;
             for (number, file) in (1_u32..).zip(&arguments.usage) {
                 usage::import(&own.client, "legacy", &import_name(number, file), file, &arguments.usage_reading)
                     .inspect_err(|_| note!("The usage in {} cannot be used.", file.display()))?;

@@ -16,11 +16,14 @@ use skein_model::source::with_window;
 use skein_policy::Policy;
 use skein_protocol::api::{Action, Report};
 
+use super::advice;
 use super::connections::{absolute, lake};
-use super::copy::{dry_run, selected};
-use super::rules::{PolicyArguments, policy_of};
+use super::dry_run::dry_run;
+use super::node::{CONFIG, OwnNode, scratch};
+use super::rules::{COMPARE_POLICY, PolicyArguments, policy_of};
 use super::source::{check_outside, legacy, tell_assumption};
-use super::{OwnNode, advice, anew, scratch, understood};
+use super::tables::{act, selected};
+use super::understood::{self, LISTED};
 use crate::args::{CompareArgs, SourceArgs};
 use crate::client::{Client, ids};
 use crate::commands::migrations::lifecycle::verify::findings;
@@ -29,16 +32,14 @@ use crate::exit::Exit;
 use crate::input::on_interrupt;
 use crate::output::{self, Table, Tone, note};
 
-pub(super) const POLICY: &str = "compare";
-/// Tables that are listed, and findings of each. `-o json` has all.
-const LISTED_TABLES: usize = 20;
+/// Findings that are listed for each table. `-o json` has all.
 const LISTED_FINDINGS: usize = 10;
 
 pub(crate) fn run(arguments: &CompareArgs) -> Result<Exit> {
     let source = absolute(&arguments.source)?;
     let target = absolute(&arguments.target)?;
     let (document, policy) = policy_of(&PolicyArguments {
-        command: POLICY,
+        command: COMPARE_POLICY,
         source: &arguments.source,
         reading: &arguments.reading,
         policy: arguments.policy.as_deref(),
@@ -64,7 +65,7 @@ pub(crate) fn run(arguments: &CompareArgs) -> Result<Exit> {
     check_outside(&legacy, &state)?;
     tell_assumption(&source, &legacy);
     let lake = read_only_lake(&target, arguments, &legacy, &folder)?;
-    let node = OwnNode::start(&folder, &json!({ "legacy": legacy, "lake": lake }))?;
+    let node = OwnNode::start(&folder.join(CONFIG), &json!({ "legacy": legacy, "lake": lake }), &[])?;
     if arguments.dry_run {
         return dry_run(&node.client, &arguments.source, &document, &BTreeSet::new());
     }
@@ -77,7 +78,7 @@ pub(crate) fn run(arguments: &CompareArgs) -> Result<Exit> {
             tables.len()
         );
     }
-    wait::until(&node.client, POLICY, wait::at_rest)?;
+    wait::until(&node.client, COMPARE_POLICY, wait::at_rest)?;
     let reports =
         tables.iter().map(|row| report::get(&node.client, &row.id.to_string())).collect::<Result<Vec<_>>>()?;
     node.stop()?;
@@ -136,7 +137,7 @@ fn begin(client: &Client, document: &str, policy: &Policy) -> Result<()> {
     let mut again = selected(client, policy)?;
     again.retain(|row| ended.contains(&row.id));
     // An earlier verdict must not pass for a new one.
-    match anew::act(client, Action::Retry, &again)?.refused.first() {
+    match act(client, Action::Retry, &again)?.refused.first() {
         Some(refused) => bail!(
             "a table cannot be compared again: {}\nnext: leave out --state",
             output::one_line(&refused.problem.why)
@@ -171,7 +172,7 @@ fn show(mut reports: Vec<Report>, window: Option<&str>) -> Result<()> {
     let tone = if reports.iter().all(|report| report.omissions.is_empty()) { Tone::Good } else { Tone::Attention };
     output::verdict(if unequal == 0 { tone } else { Tone::Bad }, &verdict(&reports, window))?;
     tell_problems(&reports);
-    let listed = if output::is_verbose() { reports.len() } else { LISTED_TABLES.max(unequal) };
+    let listed = if output::is_verbose() { reports.len() } else { LISTED.max(unequal) };
     let mut table = Table::new(&["TABLE", ">SOURCE ROWS", ">TABLE ROWS", "CHECKSUM EXPECTED", "RESULT"]);
     let mut details = String::new();
     for (number, report) in reports.iter_mut().enumerate().take(listed) {
@@ -192,7 +193,7 @@ fn show(mut reports: Vec<Report>, window: Option<&str>) -> Result<()> {
             ];
             comparison.more += comparison.findings.len().saturating_sub(LISTED_FINDINGS) as u64;
             comparison.findings.truncate(LISTED_FINDINGS);
-            if number < LISTED_TABLES {
+            if number < LISTED {
                 details.push_str(&findings(&row.target, comparison));
             }
         }

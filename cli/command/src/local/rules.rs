@@ -13,6 +13,9 @@ use crate::args::{ReadRuleArgs, SourceArgs};
 use crate::input::read_policy;
 use crate::output::one_line;
 
+pub(super) const COPY_POLICY: &str = "copy";
+pub(super) const COMPARE_POLICY: &str = "compare";
+
 pub(super) struct PolicyArguments<'a> {
     /// The command, which names the policy.
     pub(super) command: &'static str,
@@ -41,7 +44,7 @@ fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<(Str
     {
         bail!("{name}: spec, source and target must be mappings\nnext: `skein docs policy` has examples");
     }
-    if arguments.command == super::compare::POLICY {
+    if arguments.command == COMPARE_POLICY {
         make_comparison(&mut spec, &name)?;
     }
     if let Some(key) = ["follow", "cutover"].into_iter().find(|key| spec.get(key).is_some()) {

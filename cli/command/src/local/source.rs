@@ -18,7 +18,7 @@ use skein_model::lifecycle::BACKUP_SUFFIX;
 
 use super::address::CatalogAddress;
 use super::connections::{absolute, with_storage};
-use super::yaml;
+use super::node::refuse_references;
 use crate::args::SourceArgs;
 use crate::node_program;
 use crate::output::{self, note};
@@ -237,8 +237,9 @@ pub(super) fn list_paths(connection: &Value) -> Result<BTreeMap<TableName, Strin
 /// Asks `skein-node`, which has the clients of stores and catalogs.
 fn ask_node<T: DeserializeOwned>(legacy: &Value, wanted: Option<&DatabaseScope>) -> Result<T> {
     let node = json!({ "listen": "127.0.0.1:0", "tls": "off", "dataDir": format!("{UNUSED_FOLDER}-node") });
-    let config = yaml(&json!({ "node": node, "connections": { "legacy": legacy } }))?;
-    let question = serde_json::to_vec(&(config, wanted))?;
+    let config = json!({ "node": node, "connections": { "legacy": legacy } });
+    refuse_references(&config)?;
+    let question = serde_json::to_vec(&(serde_yaml_ng::to_string(&config)?, wanted))?;
     let mut child = Command::new(node_program::find()?)
         .arg("look-up")
         .stdin(Stdio::piped())

@@ -11,6 +11,8 @@ use skein_protocol::notes::sentences_beside;
 
 use crate::output::{self, Tone, counted, one_line, some_of};
 
+/// Tables that are listed one by one. `--verbose` and `-o json` have all.
+pub(super) const LISTED: usize = 20;
 const LABEL_WIDTH: usize = 14;
 
 /// The tables that the source was taken for.

@@ -48,7 +48,8 @@ fn a_table_and_its_warehouse_are_copied_in_either_order_and_both_commands_keep_i
 fn separate_ledgers_as_earlier_releases_made_them_keep_a_shared_table_in_sync_and_are_searched() {
     let world = World::with(&[("a.db/first/dt=1/x", FEW), ("a.db/second/dt=1/x", FEW)]);
     let run = |line: &str, code| without_node(&world, line, code);
-    run("skein copy legacy/warehouse/a.db/first new; rm new/.skein/*/{sources,table-settings}.json", 0);
+    run("skein copy legacy/warehouse/a.db/first new", 0);
+    run(r#"sed -i 's/"sharedSettings":{[^}]*}/"sharedSettings":null/' new/.skein/*/summary.json"#, 0);
     world.write(&[("a.db/first/dt=2/x", FEW)]);
     let said = run("skein copy legacy/warehouse new --verify", 0);
     assert!(said.contains("2 tables are published and equal their sources: 9 rows."), "{said}");
@@ -118,6 +119,19 @@ fn the_rules_of_a_later_copy_never_unmask_an_earlier_table() {
             assert!(said.contains("other rules or options than the copy of s.a"), "{said}");
         }
     }
+}
+
+#[test]
+fn tables_of_one_command_are_not_synced_with_the_options_that_only_some_of_them_have_got_since() {
+    let world = World::with(&[("a.db/first/x", FEW), ("a.db/second/x", FEW), ("a.db/third/x", FEW)]);
+    let run = |line: &str, code| without_node(&world, line, code);
+    run("skein copy legacy/warehouse new", 0);
+    run("skein copy legacy/warehouse new --include a.first --subfolders", 0);
+    assert!(run("skein sync a.second --wait", 1).contains("other rules or options than the copy of a.second"));
+    run("skein sync a.first --wait", 0);
+    run("skein copy legacy/warehouse new --include a.third", 0);
+    assert!(run("skein sync a.first --wait", 1).contains("other rules or options than the copy of a.first"));
+    run("skein copy legacy/warehouse new; skein sync a.first a.second --wait", 0);
 }
 
 #[test]

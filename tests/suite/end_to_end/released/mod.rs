@@ -3,6 +3,7 @@
 //! `data/released/` has a folder for each release.
 
 mod clients;
+mod copies;
 mod schema;
 mod stored;
 

@@ -1,25 +1,65 @@
-//! Holds a later `copy` to the way in which an earlier one read the source.
+//! Holds a later `copy` to the rules of an earlier one, and to the way in which that read the source.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
-use skein_ledger::Phase;
 use skein_model::ids::TableName;
 use skein_model::pages::Page;
 use skein_model::plan::PlanSource;
 use skein_model::source::{DescribedBy, LoadedPages, RecordFormat, SourceFormat};
-use skein_policy::Policy;
-use skein_protocol::api::{MigrationRow, PlannedDataset};
+use skein_policy::{Approval, Policy};
+use skein_protocol::api::MigrationRow;
 
-use super::kept_rules::OtherRules;
 use crate::client::Client;
-use crate::commands::plan::ready;
+use crate::local::advice;
+use crate::local::node::plan_afresh;
 use crate::local::source::list_paths;
-use crate::local::state::{LedgerFolder, are_nested, is_within};
-use crate::local::{advice, plan_afresh_with};
+use crate::local::state::{LedgerFolder, RecordedSettings, Settings, are_nested, is_within};
+use crate::local::tables::{is_published, planned_sources, published_sources};
 use crate::output;
+
+/// The refusal to update a published table with other rules or options than those of its copy.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub(super) struct OtherRules(String);
+
+/// Refuses unless the published ones among `rows` were copied with the rules in `settings`.
+pub(super) fn check_rules(
+    recorded: &RecordedSettings,
+    rows: &[MigrationRow],
+    policy: &Policy,
+    settings: &Settings,
+) -> Result<()> {
+    let Some(row) = rows.iter().find(|row| is_published(row) && recorded.has_other_rules(row, settings)) else {
+        return Ok(());
+    };
+    let target = &row.target;
+    let next = if keeps_target(policy, row) {
+        "pass the same --policy as then, or add --anew to copy it from the beginning".to_owned()
+    } else {
+        format!(
+            "to keep {target} and publish another table, add --state with a new folder. --anew would remove {target}"
+        )
+    };
+    bail!(OtherRules(format!("{target} was published with other rules\nnext: {next}")))
+}
+
+pub(super) fn keeps_target(policy: &Policy, row: &MigrationRow) -> bool {
+    policy.spec.target.name.render(&row.dataset) == row.target
+}
+
+/// Gives a document without a limit for removals that of the earlier command, if that is below the default. A forgotten `--policy`
+/// must not lift it.
+pub(super) fn keep_removal_limit(recorded: &RecordedSettings, document: &mut Value) {
+    if let Some(limit) = recorded.policy.as_ref().and_then(|policy| policy.spec.approval.max_removed_percent)
+        && limit < Approval::default().removal_limit()
+        && document["spec"]["approval"]["maxRemovedPercent"].is_null()
+    {
+        document["spec"]["approval"]["maxRemovedPercent"] = json!(limit);
+    }
+}
 
 /// Keeps the detection by folders for a target that began with it, because its tables have their names from it. Also keeps the
 /// excluded files, so that a forgotten flag does not add their rows.
@@ -114,20 +154,12 @@ pub(in crate::local) fn read_otherwise(
     if before.is_empty() {
         return Ok(changed);
     }
-    for now in plan_afresh_with(connections, document, &[("pages", "true")], &[])?.iter().flat_map(sources) {
+    for now in plan_afresh(connections, document, &[("pages", "true")], &[])?.iter().flat_map(planned_sources) {
         if before.get(&now.dataset).is_some_and(|before| is_read_otherwise(before, &now)) {
             changed.push(now.dataset.to_string());
         }
     }
     Ok(changed)
-}
-
-/// The tables that a published table was copied from. A round that is still stopped hides them, and may have no plan.
-pub(in crate::local) fn published_sources(client: &Client, row: &MigrationRow) -> Result<Vec<PlanSource>> {
-    if row.phase != Phase::Committed {
-        return Ok(Vec::new());
-    }
-    Ok(sources(&client.part_of(row.id, "plan")?))
 }
 
 /// Loads the pages of a stored plan's table.
@@ -140,10 +172,6 @@ fn with_files(client: &Client, mut source: PlanSource) -> Result<PlanSource> {
     }
     source.files.load(&pages).map_err(anyhow::Error::msg)?;
     Ok(source)
-}
-
-fn sources(one: &PlannedDataset) -> Vec<PlanSource> {
-    ready(one).map(|plan| plan.sources().to_vec()).unwrap_or_default()
 }
 
 fn is_text(format: &SourceFormat) -> bool {

@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use skein_model::loss::LossAnswer;
 use skein_protocol::programme::InboxItem;
 
-use super::POLICY;
 use crate::client::Client;
+use crate::local::rules::COPY_POLICY;
 
 /// The document with the `flags` among its answers. Call it before the stopped rounds are discarded, which ends their questions.
 ///
@@ -19,7 +19,7 @@ pub(super) fn with_answers(client: &Client, document: &str, flags: &[LossAnswer]
     let inbox: Vec<InboxItem> = client.get("/v1/inbox", &[])?;
     let mut asked: Vec<LossAnswer> = inbox.iter().filter_map(|item| Some(item.loss?.answer)).collect();
     if !asked.is_empty() {
-        let previous = answers_of(&client.policy(POLICY)?.document)?;
+        let previous = answers_of(&client.policy(COPY_POLICY)?.document)?;
         asked.retain(|answer| previous.iter().all(|earlier| earlier.kind != answer.kind));
     }
     let mut document: Value = serde_json::from_str(document)?;

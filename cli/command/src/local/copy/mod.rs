@@ -1,7 +1,8 @@
 //! `copy`: migrates tables with nothing else set up.
 
+mod anew;
+mod description;
 pub(super) mod earlier;
-pub(super) mod kept_rules;
 mod losses;
 mod overlap;
 mod recheck;
@@ -14,29 +15,27 @@ use anyhow::{Result, anyhow, bail};
 use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_model::ids::TableName;
-use skein_model::plan::Planned;
-use skein_model::problem::Code;
 use skein_policy::{Policy, UnusedMask};
-use skein_protocol::api::{Action, MigrationRow, PlanDiff};
+use skein_protocol::api::{Action, MigrationRow};
 
 use super::connections::{absolute, lake, warehouse_below};
-use super::rules::{PolicyArguments, policy_of};
+use super::dry_run::dry_run;
+use super::node::{CONFIG, OwnNode, refuse_references};
+use super::rules::{COPY_POLICY, PolicyArguments, policy_of};
 use super::source::{check_outside, is_iceberg, legacy, table_of, tell_assumption};
-use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing};
-use super::{OwnNode, advice, anew, scratch, secrets, understood};
+use super::state::{LedgerFolder, LedgerLock, Ledgers, RecordedSettings, Settings, Sharing};
+use super::tables::{act, is_published, selected, with_selected_source};
 use crate::args::CopyArgs;
-use crate::client::{Client, refused_ids};
-use crate::commands::{plan, status, wait};
+use crate::client::{Client, ids, refused_ids};
+use crate::commands::{status, wait};
 use crate::exit::Exit;
 use crate::input::on_interrupt;
-use crate::output::{self, Tone, note};
-use kept_rules::{KeptRules, OtherRules};
+use crate::output::{self, note};
+use earlier::OtherRules;
 use overlap::Overlap;
 use recheck::Rechecks;
-pub(super) use result::is_published;
-use result::{CopiedTable, LISTED};
+use result::CopiedTable;
 
-pub(super) const POLICY: &str = "copy";
 /// A policy that names so many tables stays within the size limit of documents.
 const TABLES_PER_POLICY: usize = 400;
 
@@ -49,6 +48,7 @@ struct CopyJob<'a> {
     document: &'a str,
     /// The same policy. It also excludes the tables of other sources in the ledger, which the document may still select.
     policy: &'a Policy,
+    settings: &'a Settings,
 }
 
 pub(crate) fn run(arguments: &CopyArgs) -> Result<Exit> {
@@ -57,7 +57,7 @@ pub(crate) fn run(arguments: &CopyArgs) -> Result<Exit> {
     let source = table_of(&named).to_owned();
     let target = absolute(&arguments.target)?;
     let (document, policy) = policy_of(&PolicyArguments {
-        command: POLICY,
+        command: COPY_POLICY,
         source: &arguments.source,
         reading: &arguments.reading,
         policy: arguments.policy.as_deref(),
@@ -93,20 +93,21 @@ pub(crate) fn run(arguments: &CopyArgs) -> Result<Exit> {
     let mut plain = json!({ "legacy": legacy, "lake": lake(&target, arguments.catalog.as_deref(), state, reading)? });
     let is_layout_told = reading.layout.is_some() || !reading.folder_columns.is_empty();
     earlier::keep_layout(&ledger, &mut plain["legacy"], is_layout_told)?;
-    let job = CopyJob { arguments, source: &source, connections: &plain, document: &document, policy: &policy };
+    let settings = &Settings::of(&policy, &plain)?;
+    let job =
+        CopyJob { arguments, source: &source, connections: &plain, document: &document, policy: &policy, settings };
     if let Some(file) = &arguments.save_description {
         if Path::new(&absolute(&file.to_string_lossy())?).starts_with(&source) {
             bail!("{} is inside the source, which is never written to\nnext: name a file beside it", file.display());
         }
-        super::description::save(file, &job.shared_in(&ledger)?.1, &document)?;
+        description::save(file, &job.shared_in(&ledger)?.1, &document)?;
     }
     if arguments.dry_run {
         let (_, connections) = job.shared_in(&ledger)?;
-        // A node on the real state would go on with what it had begun.
-        let folder = scratch()?;
-        let published = ledgers.published_from(&source, &connections, &document, &KeptRules::of(&policy)?);
+        let published = ledgers.published_from(&source, &connections, &document, settings);
         let published = published.unwrap_or_else(|error| unchecked(&error));
-        let node = OwnNode::start_with("node", folder.path(), &connections, &ledger.trial_arguments(&connections)?)?;
+        // A node on the real state would go on with what it had begun.
+        let node = OwnNode::temporary(&connections, &ledger.trial_arguments(&connections)?)?;
         return dry_run(&node.client, &arguments.source, &document, &published);
     }
     ledger.collect_earlier_masks(&source, &plain)?;
@@ -137,25 +138,25 @@ impl CopyJob<'_> {
     /// Locks the source's `own` ledger, or else one that it can share, or else a new one.
     fn enter(self, ledgers: &Ledgers, own: LedgerFolder) -> Result<(LedgerFolder, LedgerLock)> {
         // Nothing is created for a command whose node could not start.
-        super::refuse_references(self.connections)?;
-        let settings = KeptRules::of(self.policy)?.settings(self.connections);
-        let shared =
-            if own.path.exists() { None } else { ledgers.join(self.source, &self.connections["legacy"], settings)? };
+        refuse_references(self.connections)?;
+        let shared = if own.path.exists() {
+            None
+        } else {
+            ledgers.join(self.source, &self.connections["legacy"], self.settings)?
+        };
         let (ledger, lock) = match shared {
             Some(shared) => shared,
             None => own.lock().map(|lock| (own, lock))?,
         };
         ledger.require_not_taken_over()?;
-        if let Some(other) = ledger.unfinished()?.filter(|other| !other.is_empty() && other != self.source) {
+        if let Some(other) = ledger.summary()?.unfinished.filter(|other| !other.is_empty() && other != self.source) {
             // This command's policy would cancel that work, and its connection could not plan it.
             note!("finishing the interrupted copy of {other} first");
-            let node = OwnNode::launch(&ledger.config(), secrets::move_to_variables(&mut self.connections.clone()))?;
-            wait::until(&node.client, POLICY, wait::at_rest)?;
-            ledger.record_missing_paths(&node.client, &self.connections["legacy"])?;
+            let node = ledger.resume(self.connections)?;
+            finish(&node.client, &ledger, &[])?;
             node.stop()?;
-            ledger.mark_finished()?;
         }
-        ledger.record_source(self.source)?;
+        ledger.change_summary(|summary| summary.sources.extend([self.source.to_owned()]))?;
         Ok((ledger, lock))
     }
 
@@ -169,7 +170,7 @@ impl CopyJob<'_> {
 
     fn record_in(self, ledgers: &Ledgers, ledger: &LedgerFolder, lock: LedgerLock) -> Result<Exit> {
         let (mut sharing, mut connections) = self.shared_in(ledger)?;
-        let mut node = OwnNode::start(&ledger.path, &connections)?;
+        let mut node = ledger.start(CONFIG, &connections)?;
         on_interrupt(if self.arguments.anew {
             "interrupted: the same command without --anew goes on, and repeats no finished batch"
         } else {
@@ -177,10 +178,10 @@ impl CopyJob<'_> {
         })?;
         let document = losses::with_answers(&node.client, self.document, &self.arguments.accept)?;
         settle_earlier_work(&node.client, &without_foreign(self.document, &sharing)?)?;
-        if ledger.record_missing_paths(&node.client, &connections["legacy"])? {
+        if ledger.summarise(&node.client, &BTreeSet::new())? {
             node.stop()?;
             (sharing, connections) = self.shared_in(ledger)?;
-            node = OwnNode::start(&ledger.path, &connections)?;
+            node = ledger.start(CONFIG, &connections)?;
         }
         let (published, unpublished): (Vec<_>, Vec<_>) =
             node.client.all_migrations(&[])?.into_iter().partition(is_published);
@@ -189,9 +190,10 @@ impl CopyJob<'_> {
         earlier::check_layout(self.source, &own, &connections["legacy"], self.policy)?;
 
         let policy = without_foreign(&document, &sharing)?;
-        let settings = KeptRules::of(&policy)?.settings(self.connections);
-        let recorded = ledger.table_settings()?;
-        let otherwise: Vec<_> = sharing.foreign.keys().filter(|table| recorded.get(table) != Some(&settings)).collect();
+        let recorded = RecordedSettings::read(&node.client, ledger)?;
+        let alike = recorded.tables.values().filter(|table| table.settings == *self.settings);
+        let alike: BTreeSet<&TableName> = alike.map(|table| &table.row.dataset).collect();
+        let otherwise: Vec<_> = sharing.foreign.keys().filter(|table| !alike.contains(table)).collect();
         let document = overlap::excluding(&document, &otherwise)?;
         let published = with_selected_source(&node.client, &policy, published)?;
 
@@ -201,8 +203,6 @@ impl CopyJob<'_> {
         if sharing.has_other_sources() {
             warn_of_dropped(&unpublished, &rows);
         }
-        let copied = rows.iter().filter(|row| !rechecks.contains_key(&row.id));
-        ledger.record_paths(&node.client, &connections["legacy"], copied)?;
         let mut tables = result::gather(&node.client, &ledger.path, &rows, rechecks)?;
         node.stop()?;
         // Two commands that hold one ledger each must not wait for the other's.
@@ -240,17 +240,14 @@ impl CopyJob<'_> {
         published: Vec<MigrationRow>,
     ) -> Result<(Rechecks, Vec<UnusedMask>)> {
         let Self { arguments, connections, document, policy, .. } = self;
-        let roll_back = |rows: &[MigrationRow], why: &str| {
-            ledger.mark_for_retry(rows)?;
-            anew::roll_back(client, rows, why)
-        };
         if arguments.anew && !published.is_empty() {
             anew::check_plans(client, ledger, &published, connections, policy, document)?;
-            let (same, moved): (Vec<_>, Vec<_>) = published.into_iter().partition(|row| keeps_target(policy, row));
-            roll_back(&same, "copying anew")?;
-            roll_back(&moved, "rolling back, because the policy now names another target")?;
+            let (same, moved): (Vec<_>, Vec<_>) =
+                published.into_iter().partition(|row| earlier::keeps_target(policy, row));
+            anew::roll_back(client, &same, "copying anew")?;
+            anew::roll_back(client, &moved, "rolling back, because the policy now names another target")?;
         } else {
-            roll_back(&anew::erased(client, published)?, "gone from the target, and copied again")?;
+            anew::roll_back(client, &anew::erased(client, published)?, "gone from the target, and copied again")?;
             let kept: Vec<_> = selected(client, policy)?.into_iter().filter(is_published).collect();
             earlier::check_reading(client, &kept, connections, document, policy)?;
         }
@@ -258,7 +255,7 @@ impl CopyJob<'_> {
         let mut rechecks = recheck::run(client, earlier, arguments.verify)?;
         let gone = anew::gone(client, selected(client, policy)?)?;
         if !gone.is_empty() {
-            roll_back(&gone, "gone from the catalog, and copied again")?;
+            anew::roll_back(client, &gone, "gone from the catalog, and copied again")?;
             let kept: BTreeSet<_> = copy(client, ledger, self)?.earlier.iter().map(|row| row.id).collect();
             rechecks.retain(|id, _| kept.contains(id));
         }
@@ -309,7 +306,7 @@ impl CopyJob<'_> {
         }
         let _lock = overlap.ledger.lock()?;
         overlap.ledger.require_not_taken_over()?;
-        let node = OwnNode::start_as("overlap", &overlap.ledger.path, self.connections)?;
+        let node = overlap.ledger.start("overlap.yaml", self.connections)?;
         let mut shared = selected(&node.client, self.policy)?;
         shared.retain(|row| targets.get(&row.dataset) == Some(&row.target));
         if shared.is_empty() {
@@ -328,104 +325,23 @@ impl CopyJob<'_> {
     }
 }
 
-/// Shows the plans. The targets of the `published` tables are expected to exist.
-pub(super) fn dry_run(client: &Client, source: &str, document: &str, published: &BTreeSet<TableName>) -> Result<Exit> {
-    let (mut planned, mut totals, remarks) = plan::planned(client, document)?;
-    let mut earlier = Vec::new();
-    planned.retain_mut(|one| {
-        if let Planned::Refused(refusal) = &mut one.planned
-            && published.contains(&refusal.dataset)
-        {
-            refusal.problems.retain(|problem| !matches!(problem.code, Code::TargetExists | Code::TargetCollision));
-            if refusal.problems.is_empty() {
-                earlier.push(refusal.dataset.clone());
-                totals.refused -= 1;
-                totals.settled += 1;
-                return false;
-            }
-        }
-        true
-    });
-    let mut names = earlier.clone();
-    for one in &mut planned {
-        match &mut one.planned {
-            Planned::Ready(plan) => names.push(plan.source.dataset.clone()),
-            Planned::Refused(refusal) => {
-                names.push(refusal.dataset.clone());
-                refusal.problems = refusal.problems.drain(..).map(advice::within_dry_run).collect();
-            }
-        }
-    }
-    // As a tree of JSON values, a plan takes several times its own memory.
-    let answer =
-        || json!({ "datasets": planned, "totals": totals, "published": earlier, "unusedMasks": remarks.unused_masks });
-    if output::is_text() || !output::document(&answer())? {
-        let plans = || planned.iter().filter_map(plan::ready);
-        let tone = if totals.refused == 0 { Tone::Good } else { Tone::Bad };
-        plan::print_verdict(tone, &format!("Dry run: {}", plan::summary(&totals).trim()), &remarks.unused_masks)?;
-        output::say(&understood::tables(source, names.iter()))?;
-        let unchecked = "published earlier, and not checked in a dry run; a copy syncs and verifies published tables.";
-        output::print(&understood::notes(earlier.iter().map(|table| (table, vec![unchecked.to_owned()]))))?;
-        let sources: Vec<_> = plans().take(LISTED).map(|plan| &plan.source).collect();
-        if planned.len() == 1 || output::is_verbose() {
-            output::print(&understood::sources(&sources))?;
-        }
-        output::print(&understood::layout_warning(&sources))?;
-        output::print(&match planned.as_slice() {
-            [] => String::new(),
-            [one] => format!("\n{}", plan::whole(one)),
-            all => {
-                let notes =
-                    plans().map(|plan| (&plan.source.dataset, PlanDiff::further_notes(plan, output::is_verbose())));
-                plan::table(all) + &understood::notes(notes)
-            }
-        })?;
-    }
-    Ok(Exit::NotCommitted.unless(totals.refused == 0))
-}
-
-pub(super) fn selected(client: &Client, policy: &Policy) -> Result<Vec<MigrationRow>> {
-    let mut rows = client.all_migrations(&[])?;
-    rows.retain(|row| row.phase != Phase::Cancelled);
-    let mut rows = with_selected_source(client, policy, rows)?;
-    // A migration that was rolled back counts only until another one has taken its place.
-    rows.sort_by_key(|row| (row.dataset.clone(), row.phase == Phase::RolledBack, std::cmp::Reverse(row.generation)));
-    rows.dedup_by(|later, first| later.dataset == first.dataset && later.phase == Phase::RolledBack);
-    Ok(rows)
-}
-
-fn with_selected_source(client: &Client, policy: &Policy, rows: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
-    let is_selected = |source: &TableName| policy.spec.source.selects(source);
-    let mut selected = Vec::new();
-    for row in rows {
-        if is_selected(&row.dataset) || anew::sources_of(client, &row)?.iter().any(is_selected) {
-            selected.push(row);
-        }
-    }
-    Ok(selected)
-}
-
-fn keeps_target(policy: &Policy, row: &MigrationRow) -> bool {
-    policy.spec.target.name.render(&row.dataset) == row.target
-}
-
 /// Ends what an earlier command left open. Its rollbacks finish, so that each table is either published or not. Its rounds that are
 /// stopped or wait for an approval are discarded: the source may have changed since. A first load that waits is paused, so that
 /// [`copy`] retries it.
 fn settle_earlier_work(client: &Client, policy: &Policy) -> Result<()> {
     let mut rows = selected(client, policy)?;
     if rows.iter().any(|row| row.phase == Phase::RollingBack) {
-        wait::until(client, POLICY, |status| status::count(status, &[Phase::RollingBack]) == 0)?;
+        wait::until(client, COPY_POLICY, |status| status::count(status, &[Phase::RollingBack]) == 0)?;
         rows = selected(client, policy)?;
     }
     let (mut rows, mut loads): (Vec<_>, Vec<_>) = rows.into_iter().partition(is_published);
     loads.retain(|row| row.question.is_some());
-    anew::act(client, Action::Pause, &loads)?;
+    act(client, Action::Pause, &loads)?;
     rows.retain(|row| matches!(row.phase, Phase::Approval | Phase::Paused | Phase::Quarantined));
-    let refused = refused_ids(&anew::act(client, Action::Cancel, &rows)?);
+    let refused = refused_ids(&act(client, Action::Cancel, &rows)?);
     // A round whose commit may have been applied cannot be discarded. If it cannot go on either, its problem is shown at the end.
     rows.retain(|row| refused.contains(&row.id));
-    anew::act(client, Action::Resume, &rows).map(drop)
+    act(client, Action::Resume, &rows).map(drop)
 }
 
 struct Copied {
@@ -436,36 +352,38 @@ struct Copied {
 
 /// Copies the tables that are not published yet.
 fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copied> {
-    let CopyJob { source, connections, document, policy, .. } = job;
-    let folder = &ledger.path;
+    let CopyJob { source, document, policy, settings, .. } = job;
     let before = selected(client, policy)?;
-    let rules = KeptRules::of(policy)?;
-    rules.check(folder, &before, policy)?;
-    let document = &kept_rules::with_earlier_limit(client, document)?;
-    let applied = client.apply(document, "skein copy")?;
-    rules.record(folder, applied.generation)?;
-    ledger.mark_unfinished(source)?;
+    let recorded = RecordedSettings::read(client, ledger)?;
+    earlier::check_rules(&recorded, &before, policy, settings)?;
+    let mut document: Value = serde_json::from_str(document)?;
+    document["metadata"]["labels"] = recorded.labels(&before, settings);
+    earlier::keep_removal_limit(&recorded, &mut document);
+    let applied = client.apply(&document.to_string(), "skein copy")?;
+    ledger.begin_copy(source)?;
     let done: u64 =
         before.iter().filter(|row| row.phase != Phase::RolledBack).map(|row| u64::from(row.batches_done)).sum();
     if done > 0 && before.iter().any(|row| row.phase.is_active()) {
         note!("resuming: {} done already", output::counted_as(done, "batch is", "batches are"));
     }
-    let mut rows = selected(client, policy)?;
-    ledger.record_settings(&rows, rules.settings(connections))?;
     let stopped: BTreeSet<_> = before.iter().filter(|row| row.phase.is_stopped()).map(|row| row.id).collect();
-    let mut marked = ledger.marked_for_retry()?;
-    rows.retain(|row| {
-        let is_marked = marked.remove(&row.dataset);
-        match row.phase {
-            // A person's rollback lasts until a person ends it.
-            Phase::RolledBack => is_marked || job.arguments.anew,
-            phase => phase.is_stopped() && stopped.contains(&row.id),
-        }
-    });
+    let mut rows = selected(client, policy)?;
+    let mut retried: Vec<_> =
+        rows.iter().filter(|row| row.phase.is_stopped() && stopped.contains(&row.id)).cloned().collect();
+    let rolled_back = rows.iter().filter(|row| row.phase == Phase::RolledBack).cloned().collect();
+    retried.extend(if job.arguments.anew { rolled_back } else { anew::rolled_back_by_copy(client, rolled_back)? });
     // One that cannot be retried keeps its problem, which is shown at the end.
-    anew::act(client, Action::Retry, &rows)?;
-    ledger.store_marks_for_retry(&marked)?;
-    wait::until(client, POLICY, wait::at_rest)?;
-    ledger.mark_finished()?;
-    Ok(Copied { earlier: before.into_iter().filter(is_published).collect(), unused_masks: applied.unused_masks })
+    act(client, Action::Retry, &retried)?;
+    let earlier: Vec<_> = before.into_iter().filter(is_published).collect();
+    let earlier_ids: BTreeSet<_> = ids(&earlier);
+    rows.retain(|row| !earlier_ids.contains(&row.id));
+    finish(client, ledger, &rows)?;
+    Ok(Copied { earlier, unused_masks: applied.unused_masks })
+}
+
+/// Waits until the ledger has no work left, and updates its summary, in which the tables that are being `copied` get new paths.
+fn finish(client: &Client, ledger: &LedgerFolder, copied: &[MigrationRow]) -> Result<()> {
+    wait::until(client, COPY_POLICY, wait::at_rest)?;
+    ledger.summarise(client, &ids(copied))?;
+    ledger.change_summary(|summary| summary.unfinished = None)
 }

@@ -8,10 +8,9 @@ use serde_json::{Value, json};
 use skein_model::ids::TableName;
 use skein_model::plan::Planned;
 
-use super::kept_rules::KeptRules;
-use crate::local::plan_afresh;
+use crate::local::node::plan_afresh;
 use crate::local::source::is_iceberg;
-use crate::local::state::{LedgerFolder, Ledgers, are_nested, is_within};
+use crate::local::state::{LedgerFolder, Ledgers, Settings, are_nested, is_within};
 
 /// An earlier command, with the tables that it may have published from the same files as this one reads.
 pub(super) struct Overlap {
@@ -30,7 +29,8 @@ impl Ledgers {
         let reads_iceberg = is_iceberg(&connections["legacy"]);
         let mut others = Vec::new();
         for ledger in self.all()?.into_iter().filter(|ledger| ledger.path != own.path) {
-            let related = ledger.sources()?.into_iter().find(|other| reads_iceberg || are_nested(source, other));
+            let related =
+                ledger.summary()?.sources.into_iter().find(|other| reads_iceberg || are_nested(source, other));
             others.extend(related.map(|other| (other, ledger)));
         }
         if others.is_empty() {
@@ -38,7 +38,7 @@ impl Ledgers {
         }
         // An equal name is not enough: a sync from another folder would replace the table's rows.
         let mut locations = BTreeMap::new();
-        for one in plan_afresh(connections, document)? {
+        for one in plan_afresh(connections, document, &[], &[])? {
             if let Planned::Ready(plan) = &one.planned
                 && let [only] = plan.sources()
             {
@@ -47,9 +47,9 @@ impl Ledgers {
         }
         let mut overlaps = Vec::new();
         for (other, ledger) in others {
-            let kept = ledger.table_paths()?;
-            let is_unfinished = ledger.unfinished()?.is_some();
-            let shared = locations.iter().filter(|(table, location)| match kept.get(table) {
+            let summary = ledger.summary()?;
+            let is_unfinished = summary.unfinished.is_some();
+            let shared = locations.iter().filter(|(table, location)| match summary.paths.get(table) {
                 Some(path) => path == *location,
                 // A command records its paths when it ends.
                 None => is_unfinished && is_within(location, &other),
@@ -62,21 +62,21 @@ impl Ledgers {
         Ok(overlaps)
     }
 
-    /// The tables that earlier commands with these `rules` have published from the files of `source`.
+    /// The tables that earlier commands with the rules in `settings` have published from the files of `source`.
     pub(super) fn published_from(
         &self,
         source: &str,
         connections: &Value,
         document: &str,
-        rules: &KeptRules,
+        settings: &Settings,
     ) -> Result<BTreeSet<TableName>> {
         let mut tables = BTreeSet::new();
-        let own = self.of_source(source)?;
-        if own.path.exists() && rules.were_used_in(&own.path)? {
-            tables.extend(own.table_paths()?.into_keys());
+        let own = self.of_source(source)?.summary()?;
+        if own.rules.contains(&settings.rules) {
+            tables.extend(own.paths.into_keys());
         }
         for overlap in self.overlaps(source, connections, document)? {
-            if !overlap.is_unfinished && rules.were_used_in(&overlap.ledger.path)? {
+            if !overlap.is_unfinished && overlap.ledger.summary()?.rules.contains(&settings.rules) {
                 tables.extend(overlap.tables);
             }
         }

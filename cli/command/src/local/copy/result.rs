@@ -19,11 +19,11 @@ use crate::commands::migrations::lifecycle::removals::{self, TableRemoval};
 use crate::commands::migrations::{anomalies, rounds};
 use crate::commands::plan::ready;
 use crate::exit::Exit;
-use crate::local::{advice, understood};
+use crate::local::advice;
+use crate::local::tables::is_published;
+use crate::local::understood::{self, LISTED};
 use crate::output::{self, Table, Tone, counted, counted_as, note, number};
 
-/// Tables that are listed one by one.
-pub(super) const LISTED: usize = 20;
 const SHOWN_ANOMALIES: usize = 3;
 
 /// One selected table, at the end of the command.
@@ -91,10 +91,6 @@ impl CopiedTable {
     fn suggest(&self, purpose: &str, verb: &str) {
         output::next(purpose, &[verb, &self.row().id.to_string(), "--ledger", &self.ledger.to_string_lossy()]);
     }
-}
-
-pub(in crate::local) fn is_published(row: &MigrationRow) -> bool {
-    row.phase == Phase::Committed || (row.follow.is_some() && row.phase != Phase::RolledBack)
 }
 
 /// Reads all that [`show`] needs, so that the node can stop.

@@ -1,9 +1,9 @@
 //! Runs other commands, such as `report` and `rollback`, on the ledger that `copy` has left.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use serde_json::Value;
 use skein_ledger::Phase;
 use skein_model::ids::TableName;
 use skein_model::problem::Code;
@@ -14,7 +14,6 @@ use crate::client::{is_table, refusal_code};
 use crate::commands::migrations::rounds;
 use crate::commands::{status, wait};
 use crate::exit::Exit;
-use crate::local::OwnNode;
 use crate::output;
 
 /// Finds the ledger for a command about these tables or policies. `named` is a target, a state folder or a ledger's own folder.
@@ -40,7 +39,7 @@ pub(crate) fn find(named: Option<&Path>, subjects: &[String]) -> Result<Option<L
         (several, _) => {
             let mut options = String::new();
             for ledger in several {
-                let sources = Vec::from_iter(ledger.sources()?).join(", ");
+                let sources = Vec::from_iter(ledger.summary()?.sources).join(", ");
                 options += &format!("\n  --ledger {}  # from {sources}", output::quoted_path(&ledger.path));
             }
             bail!("`skein copy` has left several ledgers that could be meant\nnext: add one of these options{options}")
@@ -79,7 +78,7 @@ fn with_table(ledgers: Vec<LedgerFolder>, table: &str) -> Result<Vec<LedgerFolde
     let mut found = Vec::new();
     if let Ok(name) = table.parse::<TableName>() {
         for ledger in &ledgers {
-            if ledger.table_paths()?.contains_key(&name) {
+            if ledger.summary()?.paths.contains_key(&name) {
                 found.push(ledger.clone());
             }
         }
@@ -97,7 +96,7 @@ fn with_table(ledgers: Vec<LedgerFolder>, table: &str) -> Result<Vec<LedgerFolde
 
 fn knows(ledger: &LedgerFolder, table: &str) -> Result<bool> {
     let _lock = ledger.lock()?;
-    let node = OwnNode::launch(&ledger.config(), BTreeMap::new())?;
+    let node = ledger.resume(&Value::Null)?;
     let answer = node.client.policy_of(table);
     node.stop()?;
     match answer {
@@ -110,7 +109,7 @@ fn knows(ledger: &LedgerFolder, table: &str) -> Result<bool> {
 pub(crate) fn with_ledger(ledger: &LedgerFolder, command: impl FnOnce(Connection) -> Result<Exit>) -> Result<Exit> {
     let _lock = ledger.lock()?;
     ledger.require_not_taken_over()?;
-    let node = OwnNode::launch(&ledger.config(), BTreeMap::new())?;
+    let node = ledger.resume(&Value::Null)?;
     let before = node.client.all_migrations(&[])?;
     let exit = command(node.connection.clone())?;
     // An approval or a retry lets a first copy go on, and nothing else would finish it.

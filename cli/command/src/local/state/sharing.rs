@@ -10,9 +10,10 @@ use std::path::Path;
 use anyhow::Result;
 use serde_json::{Value, json};
 use skein_model::connection::is_object;
-use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 
+use super::settings::Settings;
+use super::summary::Summary;
 use super::{LedgerFolder, LedgerLock, Ledgers};
 use crate::local::source::list_paths;
 
@@ -32,7 +33,7 @@ impl Ledgers {
         &self,
         source: &str,
         connection: &Value,
-        settings: Hash256,
+        settings: &Settings,
     ) -> Result<Option<(LedgerFolder, LedgerLock)>> {
         if connection["kind"] != "hive-files" {
             return Ok(None);
@@ -41,14 +42,8 @@ impl Ledgers {
         for ledger in self.all()? {
             // Commands that run at the same time do not wait for each other.
             let Some(lock) = ledger.try_lock()? else { continue };
-            let sources = ledger.sources()?;
-            let is_free = ledger.unfinished()?.is_none() && ledger.taken_over_by()?.is_none();
-            let kept = ledger.table_paths()?;
-            let recorded = ledger.table_settings()?;
-            let is_alike = !kept.is_empty() && kept.keys().all(|table| recorded.get(table) == Some(&settings));
-            // The next policy would drop a table that has stopped before it was published, and hide its problem.
-            let is_complete = recorded.keys().all(|table| kept.contains_key(table));
-            if !(is_free && is_alike && is_complete) {
+            let Summary { sources, paths: kept, shared_settings, unfinished, .. } = ledger.summary()?;
+            if shared_settings.as_ref() != Some(settings) || unfinished.is_some() || ledger.taken_over_by()?.is_some() {
                 continue;
             }
             let listed = match &listed {
@@ -88,10 +83,11 @@ impl Sharing {
         if connection["kind"] != "hive-files" {
             return Ok(sharing);
         }
-        sharing.other_sources = ledger.sources()?;
+        let Summary { sources, paths, .. } = ledger.summary()?;
+        sharing.other_sources = sources;
         sharing.other_sources.remove(source);
         let mut linked = Paths::new();
-        for (table, path) in ledger.table_paths()? {
+        for (table, path) in paths {
             if is_within(&path, source) {
                 sharing.own.insert(table, path);
             } else if sharing.other_sources.iter().any(|other| is_within(&path, other)) {

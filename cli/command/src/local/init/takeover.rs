@@ -8,12 +8,13 @@ use serde_json::{Value, json};
 use skein_model::ids::TableName;
 use skein_policy::Policy;
 
-use super::OwnNode;
-use super::copy::earlier::{keep_layout, read_otherwise};
-use super::copy::kept_rules::KeptRules;
-use super::copy::{POLICY, is_published};
-use super::source::list_paths;
-use super::state::{LedgerFolder, LedgerLock, Ledgers, Sharing, are_nested, is_within};
+use crate::local::copy::earlier::{keep_layout, read_otherwise};
+use crate::local::masking_keys;
+use crate::local::source::list_paths;
+use crate::local::state::{
+    LedgerFolder, LedgerLock, Ledgers, RecordedSettings, Settings, Sharing, are_nested, is_within,
+};
+use crate::local::tables::is_published;
 use crate::output;
 
 /// The options of a source that `init` repeats from the copy of the same source.
@@ -52,12 +53,12 @@ pub(super) fn search(ledgers: &Ledgers, node: &NewNode<'_>) -> Result<Search> {
     let own = ledgers.of_source(node.source)?;
     let mut related = Vec::new();
     for ledger in ledgers.all()?.into_iter().filter(|ledger| ledger.path != own.path) {
-        if ledger.sources()?.iter().any(|other| are_nested(other, node.source)) {
-            related.push((false, ledger.table_paths()?, ledger));
+        if ledger.summary()?.sources.iter().any(|other| are_nested(other, node.source)) {
+            related.push((false, ledger.summary()?.paths, ledger));
         }
     }
     if own.config().is_file() {
-        related.push((true, own.table_paths()?, own));
+        related.push((true, own.summary()?.paths, own));
     }
     related.sort_by_key(|(is_same, tables, _)| std::cmp::Reverse((*is_same, tables.len())));
     let mut search = Search::default();
@@ -104,7 +105,7 @@ impl Takeover {
             }
             return Ok(Opening::Refused(format!("the node of {} has them", config.display())));
         }
-        if ledger.unfinished()?.is_some() {
+        if ledger.summary()?.unfinished.is_some() {
             bail!("a `skein copy` into this target has not finished\nnext: run that command to its end, then this one");
         }
         let (connections, sharing) = connections_for(&ledger, node)?;
@@ -112,21 +113,22 @@ impl Takeover {
             return Ok(Opening::Refused(why));
         }
 
-        let running = OwnNode::start_as("takeover", &ledger.path, &connections)?;
+        let running = ledger.start("takeover.yaml", &connections)?;
         let mut published = running.client.all_migrations(&[])?;
         published.retain(is_published);
         if published.is_empty() {
             return running.stop().map(|()| Opening::Empty);
         }
-        let detail = running.client.policy(POLICY)?;
-        let mut policy: Policy = serde_json::from_value(detail.document).context("the copy's policy cannot be read")?;
-        super::masking_keys::require(&policy)?;
-        let rules = KeptRules::of(&policy)?;
+        let recorded = RecordedSettings::read(&running.client, &ledger)?;
+        let mut policy = recorded.policy.clone().context("the ledger has no policy of `skein copy`")?;
+        masking_keys::require(&policy)?;
+        let settings = Settings::of(&policy, &connections)?;
         let (left, taken): (Vec<_>, Vec<_>) = published
             .into_iter()
-            .partition(|row| sharing.foreign.contains_key(&row.dataset) || rules.differ_for(&ledger.path, row));
+            .partition(|row| sharing.foreign.contains_key(&row.dataset) || recorded.has_other_rules(row, &settings));
         // It becomes a file that its owner keeps and applies again.
         policy.metadata.base_version = None;
+        policy.metadata.labels.clear();
         policy.spec.source.include = vec!["*.*".parse()?];
         let document = serde_json::to_string(&policy)?;
         let changed = read_otherwise(&running.client, &taken, &connections, &document, &policy)?;

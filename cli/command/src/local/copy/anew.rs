@@ -7,18 +7,19 @@ use anyhow::{Result, bail};
 use serde_json::Value;
 use skein_decisions::losses::{self, LossVerdict};
 use skein_ledger::Phase;
+use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_policy::Policy;
-use skein_protocol::api::{Action, ActionAnswer, ActionRequest, DiffLine, MigrationRow, Report};
+use skein_protocol::api::{Action, DiffLine, MigrationRow, Report};
 
-use super::advice::within_copy;
-use super::copy::kept_rules::KeptRules;
-use super::plan_afresh_with;
-use super::state::LedgerFolder;
-use crate::client::{Client, ids};
+use crate::client::Client;
 use crate::commands::migrations::outcome::await_ends;
 use crate::commands::plan;
+use crate::local::advice::within_copy;
+use crate::local::node::plan_afresh;
+use crate::local::state::{LedgerFolder, RecordedSettings, Settings};
+use crate::local::tables::{act, reason_of, sources_of};
 use crate::output::{self, note};
 
 /// The refusal to roll a table back before a person has answered a question about its new copy.
@@ -37,24 +38,6 @@ impl NeedsConsent {
             output::next(purpose, &arguments.each_ref().map(String::as_str));
         }
     }
-}
-
-pub(super) fn act(client: &Client, action: Action, rows: &[MigrationRow]) -> Result<ActionAnswer> {
-    client.post_in_parts("/v1/actions", rows, |part| {
-        let migrations = ids(part);
-        ActionRequest { action, migrations, seen: Vec::new(), reason: format!("skein {}", part[0].policy) }
-    })
-}
-
-/// The sources of a migration. Its row names only the first source of a merge.
-pub(super) fn sources_of(client: &Client, row: &MigrationRow) -> Result<Vec<TableName>> {
-    let mut sources = vec![row.dataset.clone()];
-    // A round that has stopped before its plan leaves the row without a strategy.
-    if row.strategy.as_deref().is_none_or(|strategy| strategy == "merge") {
-        let detail = client.migration(row.id)?;
-        sources.extend(detail.merged.into_iter().filter(|source| *source != row.dataset));
-    }
-    Ok(sources)
 }
 
 /// Refuses unless each table can be planned from its sources: a published table may be the only copy that is left. The losses that
@@ -82,7 +65,7 @@ pub(super) fn check_plans(
         }
         missing.extend(selected.iter().map(TableName::to_string));
     }
-    let planned = plan_afresh_with(connections, document, &[], &ledger.trial_arguments(connections)?)?;
+    let planned = plan_afresh(connections, document, &[], &ledger.trial_arguments(connections)?)?;
     let mut questions = Vec::new();
     for plan in planned.iter().filter_map(plan::ready) {
         let mut is_published = false;
@@ -107,13 +90,14 @@ pub(super) fn check_plans(
         bail!(NeedsConsent { question: questions.trim_end().to_owned(), rollback: None });
     }
     // The rules that a table has already were approved, if they had to be.
-    let rules = KeptRules::of(policy)?;
+    let recorded = RecordedSettings::read(client, ledger)?;
+    let settings = Settings::of(policy, connections)?;
     for one in &planned {
         let mut lines = one.diff.iter().flat_map(|diff| &diff.lines);
         if let Some(question) = lines.find(|line| line.name == DiffLine::PROTECTED)
             && let Some(plan) = plan::ready(one)
             && let Some(row) = rows.iter().find(|row| plan.sources().iter().any(|table| table.dataset == row.dataset))
-            && rules.differ_for(&ledger.path, row)
+            && recorded.has_other_rules(row, &settings)
         {
             let folder = ledger.path.display().to_string();
             bail!(NeedsConsent {
@@ -174,4 +158,33 @@ pub(super) fn roll_back(client: &Client, rows: &[MigrationRow], why: &str) -> Re
         problems.iter().map(|one| (one.dataset.clone().unwrap_or_default(), one)),
     ));
     Ok(())
+}
+
+/// Those of these rolled-back tables that `copy` has rolled back itself, in order to copy them again. A person's rollback lasts until
+/// a person ends it.
+pub(super) fn rolled_back_by_copy(client: &Client, rows: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
+    if rows.is_empty() {
+        return Ok(rows);
+    }
+    // A new version of the policy passes a rollback on to a new migration, without its history.
+    let mut all = client.all_migrations(&[("superseded", "true".to_owned())])?;
+    all.retain(|one| one.phase == Phase::RolledBack);
+    all.sort_by_key(|one| std::cmp::Reverse(one.generation));
+    let mut own = Vec::new();
+    for row in rows {
+        let sources = sources_of(client, &row)?;
+        for copy in all.iter().filter(|one| sources.contains(&one.dataset)) {
+            let last_request = client.migration(copy.id)?.history.iter().rev().find_map(|item| match item.event()? {
+                HistoryEvent::Requested { outcome, reason } => Some((outcome, reason)),
+                _ => None,
+            });
+            if let Some((outcome, reason)) = last_request {
+                if outcome == RequestOutcome::RollbackBegan && reason == reason_of(&row) {
+                    own.push(row);
+                }
+                break;
+            }
+        }
+    }
+    Ok(own)
 }

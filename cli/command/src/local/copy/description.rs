@@ -7,13 +7,14 @@ use serde_json::{Map, Value, json};
 use skein_model::connection::is_object;
 use skein_model::plan::{Plan, description_entry};
 
-use super::{plan_afresh, write};
 use crate::commands::plan::ready;
-use crate::files;
+use crate::files::{self, write};
+use crate::local::connections::absolute;
+use crate::local::node::plan_afresh;
 use crate::output::{self, note};
 
 pub(super) fn save(file: &Path, connections: &Value, document: &str) -> Result<()> {
-    let planned = plan_afresh(connections, document)?;
+    let planned = plan_afresh(connections, document, &[], &[])?;
     let mut tables = Map::new();
     for source in planned.iter().filter_map(ready).flat_map(Plan::sources) {
         tables.extend(description_entry(source).map(|table| (source.dataset.to_string(), table)));
@@ -52,7 +53,7 @@ fn read_given(path: &Path, saved: &Path) -> Result<Value> {
     let bytes = files::read(path)?;
     let text = skein_model::text::decode(&bytes)?;
     let mut given: Map<String, Value> = serde_json::from_str(&text)?;
-    let saved = super::connections::absolute(&saved.to_string_lossy())?;
+    let saved = absolute(&saved.to_string_lossy())?;
     if let Some(folder) = path.parent()
         && Path::new(&saved).parent() != Some(folder)
     {

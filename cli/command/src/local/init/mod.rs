@@ -1,5 +1,7 @@
 //! `init`: writes a node's configuration and a first policy, and checks the connections.
 
+mod takeover;
+
 use std::io::IsTerminal;
 use std::path::Path;
 
@@ -11,18 +13,19 @@ use skein_policy::{Draft, Policy, SchemaRules, Spec};
 
 use super::address::{CatalogAddress, is_catalog};
 use super::connections::{absolute, lake};
-use super::copy::POLICY;
+use super::node::OwnNode;
+use super::rules::COPY_POLICY;
 use super::source::{check_outside, is_iceberg, legacy, tell_assumption};
 use super::state::Ledgers;
-use super::takeover::{self, NewNode, Search, Takeover};
-use super::{OwnNode, masking_keys, scratch, secrets, write};
+use super::{masking_keys, secrets};
 use crate::args::InitArgs;
 use crate::client::Client;
 use crate::commands::connections;
 use crate::exit::Exit;
-use crate::files::create_folder;
+use crate::files::{create_folder, write};
 use crate::input::read_policy;
 use crate::output::{self, Tone, quoted_path};
+use takeover::{NewNode, Search, Takeover};
 
 pub(super) const CONFIG_FILE: &str = "skein-node.yaml";
 
@@ -84,8 +87,7 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         warnings.extend(left_behind(takeover, new_policy.as_deref(), &policy_file)?);
     }
 
-    let checking = scratch()?;
-    let node = OwnNode::start(checking.path(), &connections)?;
+    let node = OwnNode::temporary(&connections, &[])?;
     create_folder(folder)?;
     let steps = notable_steps(&node.client, &connections["legacy"])?;
     let secrets_folder = folder.join("secrets");
@@ -112,7 +114,9 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
     if let Some(Takeover { tables, .. }) = &takeover {
         let names = output::some_of(tables);
         let count = output::counted(tables.len() as u64, "copied table");
-        output::say(&format!("The node takes over {count} with the evidence, under the policy `{POLICY}`: {names}\n"))?;
+        output::say(&format!(
+            "The node takes over {count} with the evidence, under the policy `{COPY_POLICY}`: {names}\n"
+        ))?;
     }
     output::print(&connections::render_steps(&steps))?;
     if has_secrets {
@@ -149,7 +153,7 @@ fn continuing(copied: &Policy, first: &str) -> Result<String> {
     policy.spec.accept.clear();
     Ok(format!(
         "# What moves where. `skein docs policy` has every key, and `skein lint` checks this file.
-# Keep the name `{POLICY}`: the tables that `skein copy` has published belong to it.
+# Keep the name `{COPY_POLICY}`: the tables that `skein copy` has published belong to it.
 {}  # For tables that are still written:
   # follow: {{ every: 1h }}
 ",
@@ -164,9 +168,9 @@ fn left_behind(takeover: &Takeover, new: Option<&str>, file: &Path) -> Result<Ve
 
     let mut warnings = Vec::new();
     let selected: Vec<_> = takeover.tables.iter().filter(|table| policy.spec.source.selects(table)).collect();
-    if policy.metadata.name.0 != POLICY && !selected.is_empty() {
+    if policy.metadata.name.0 != COPY_POLICY && !selected.is_empty() {
         warnings.push(format!(
-            "{} selects copied tables, which belong to the policy `{POLICY}`: {}. Give it that name, or exclude them.",
+            "{} selects copied tables, which belong to the policy `{COPY_POLICY}`: {}. Give it that name, or exclude them.",
             file.display(),
             output::some_of(selected)
         ));
