@@ -38,7 +38,7 @@ const LISTED_FINDINGS: usize = 10;
 pub(crate) fn run(arguments: &CompareArgs) -> Result<Exit> {
     let source = absolute(&arguments.source)?;
     let target = absolute(&arguments.target)?;
-    let (document, policy) = policy_of(&PolicyArguments {
+    let policy = policy_of(&PolicyArguments {
         command: COMPARE_POLICY,
         source: &arguments.source,
         reading: &arguments.reading,
@@ -56,6 +56,7 @@ pub(crate) fn run(arguments: &CompareArgs) -> Result<Exit> {
     }
     // A dry run on the real state would go on with what that had begun.
     let temporary = (arguments.state.is_none() || arguments.dry_run).then(scratch).transpose()?;
+    let document = serde_json::to_string(&policy)?;
     let asked = format!("{source}\n{target}\n{:?}\n{reading:?}\n{document}", arguments.catalog);
     let folder = match &temporary {
         Some(temporary) => temporary.path().join("node"),
@@ -67,7 +68,7 @@ pub(crate) fn run(arguments: &CompareArgs) -> Result<Exit> {
     let lake = read_only_lake(&target, arguments, &legacy, &folder)?;
     let node = OwnNode::start(&folder.join(CONFIG), &json!({ "legacy": legacy, "lake": lake }), &[])?;
     if arguments.dry_run {
-        return dry_run(&node.client, &arguments.source, &document, &BTreeSet::new());
+        return dry_run(&node.client, &arguments.source, &policy, &BTreeSet::new());
     }
     on_interrupt("interrupted: neither side was written to. With --state, the same command goes on where it stopped")?;
     begin(&node.client, &document, &policy)?;

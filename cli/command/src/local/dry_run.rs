@@ -7,6 +7,7 @@ use serde_json::json;
 use skein_model::ids::TableName;
 use skein_model::plan::Planned;
 use skein_model::problem::Code;
+use skein_policy::Policy;
 use skein_protocol::api::PlanDiff;
 
 use super::advice;
@@ -17,8 +18,8 @@ use crate::exit::Exit;
 use crate::output::{self, Tone};
 
 /// Shows the plans. The targets of the `published` tables are expected to exist.
-pub(super) fn dry_run(client: &Client, source: &str, document: &str, published: &BTreeSet<TableName>) -> Result<Exit> {
-    let (mut planned, mut totals, remarks) = plan::planned(client, document)?;
+pub(super) fn dry_run(client: &Client, source: &str, policy: &Policy, published: &BTreeSet<TableName>) -> Result<Exit> {
+    let (mut planned, mut totals, remarks) = plan::planned(client, &serde_json::to_string(policy)?)?;
     let mut earlier = Vec::new();
     planned.retain_mut(|one| {
         if let Planned::Refused(refusal) = &mut one.planned

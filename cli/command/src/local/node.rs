@@ -12,6 +12,7 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context, Result, bail};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
+use skein_policy::Policy;
 use skein_protocol::api::PlannedDataset;
 use tempfile::TempDir;
 
@@ -111,7 +112,7 @@ pub(super) fn create_private(folder: &Path) -> Result<()> {
 /// Plans for an empty target, so that tables that are published already are planned, too.
 pub(super) fn plan_afresh(
     connections: &Value,
-    document: &str,
+    policy: &Policy,
     query: &[(&str, &str)],
     arguments: &[OsString],
 ) -> Result<Vec<PlannedDataset>> {
@@ -120,7 +121,7 @@ pub(super) fn plan_afresh(
     let lake = json!({ "kind": "iceberg", "warehouse": target, "catalogFile": target.join("catalog.db") });
     let connections = json!({ "legacy": connections["legacy"], "lake": lake });
     let node = OwnNode::temporary(&connections, arguments)?;
-    let (planned, ..) = crate::commands::plan::planned_with(&node.client, document, query)?;
+    let (planned, ..) = crate::commands::plan::planned_with(&node.client, &serde_json::to_string(policy)?, query)?;
     node.stop().map(|()| planned)
 }
 

@@ -1,11 +1,13 @@
 //! Makes the policy of `copy` or `compare` from the command's arguments.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use itertools::Itertools;
 use serde_json::{Map, Value, json};
 use skein_model::expr::{Expression, ExpressionErrors, Kind};
+use skein_model::ids::TableName;
 use skein_policy::Policy;
 
 use super::address::is_catalog;
@@ -27,7 +29,7 @@ pub(super) struct PolicyArguments<'a> {
 }
 
 /// The policy of the command: the file's rules, with the command's source and target, and without an approval of its plans.
-pub(super) fn policy_of(arguments: &PolicyArguments<'_>) -> Result<(String, Policy)> {
+pub(super) fn policy_of(arguments: &PolicyArguments<'_>) -> Result<Policy> {
     let text = arguments.policy.map(read_policy).transpose()?.unwrap_or_default();
     policy_with_rules(arguments, &text).map_err(|error| match skein_policy::no_break_space(&text) {
         Some(cause) => error.context(format!("line {}: {}", cause.line, cause.message)),
@@ -35,7 +37,7 @@ pub(super) fn policy_of(arguments: &PolicyArguments<'_>) -> Result<(String, Poli
     })
 }
 
-fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<(String, Policy)> {
+fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<Policy> {
     let name = arguments.policy.map_or_else(|| "the policy".to_owned(), |file| file.display().to_string());
     let given: Map<String, Value> =
         skein_policy::read_yaml(text).with_context(|| format!("{name} is not a YAML mapping"))?;
@@ -85,7 +87,7 @@ fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<(Str
     let document =
         json!({ "apiVersion": "skein/v1", "kind": "MigrationPolicy", "metadata": metadata, "spec": spec }).to_string();
     match skein_policy::parse(&document) {
-        Ok(policy) => super::masking_keys::require(&policy).map(|()| (document, policy)),
+        Ok(policy) => super::masking_keys::require(&policy).map(|()| policy),
         Err(errors) => {
             let hint = |hint: &Option<String>| hint.as_ref().map(|hint| format!(" ({hint})")).unwrap_or_default();
             let errors: String = errors
@@ -111,4 +113,21 @@ fn make_comparison(spec: &mut Value, name: &str) -> Result<()> {
     }
     spec["strategy"] = json!("compare");
     Ok(())
+}
+
+/// The policy for these tables alone.
+pub(super) fn narrowed<'a>(policy: &Policy, tables: impl Iterator<Item = &'a TableName>) -> Result<Policy> {
+    let mut policy = policy.clone();
+    policy.spec.source.include = tables.map(|table| table.to_string().parse()).collect::<Result<_, _>>()?;
+    Ok(policy)
+}
+
+/// The policy without these tables.
+pub(super) fn excluding<'a>(policy: &Policy, tables: impl Iterator<Item = &'a TableName>) -> Result<Policy> {
+    let mut policy = policy.clone();
+    let listed: BTreeSet<String> = policy.spec.source.exclude.iter().map(ToString::to_string).collect();
+    for name in tables.map(ToString::to_string).filter(|name| !listed.contains(name)) {
+        policy.spec.source.exclude.push(name.parse()?);
+    }
+    Ok(policy)
 }

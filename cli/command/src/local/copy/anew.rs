@@ -49,7 +49,7 @@ pub(super) fn check_plans(
     rows: &[MigrationRow],
     connections: &Value,
     policy: &Policy,
-    document: &str,
+    settings: &Settings,
 ) -> Result<()> {
     let mut missing = BTreeSet::new();
     for row in rows {
@@ -65,7 +65,7 @@ pub(super) fn check_plans(
         }
         missing.extend(selected.iter().map(TableName::to_string));
     }
-    let planned = plan_afresh(connections, document, &[], &ledger.trial_arguments(connections)?)?;
+    let planned = plan_afresh(connections, policy, &[], &ledger.trial_arguments(connections)?)?;
     let mut questions = Vec::new();
     for plan in planned.iter().filter_map(plan::ready) {
         let mut is_published = false;
@@ -91,13 +91,12 @@ pub(super) fn check_plans(
     }
     // The rules that a table has already were approved, if they had to be.
     let recorded = RecordedSettings::read(client, ledger)?;
-    let settings = Settings::of(policy, connections)?;
     for one in &planned {
         let mut lines = one.diff.iter().flat_map(|diff| &diff.lines);
         if let Some(question) = lines.find(|line| line.name == DiffLine::PROTECTED)
             && let Some(plan) = plan::ready(one)
             && let Some(row) = rows.iter().find(|row| plan.sources().iter().any(|table| table.dataset == row.dataset))
-            && recorded.has_other_rules(row, &settings)
+            && recorded.has_other_rules(row, settings)
         {
             let folder = ledger.path.display().to_string();
             bail!(NeedsConsent {

@@ -6,6 +6,7 @@ use anyhow::{Result, bail};
 use serde_json::{Map, Value, json};
 use skein_model::connection::is_object;
 use skein_model::plan::{Plan, description_entry};
+use skein_policy::Policy;
 
 use crate::commands::plan::ready;
 use crate::files::{self, write};
@@ -13,8 +14,8 @@ use crate::local::connections::absolute;
 use crate::local::node::plan_afresh;
 use crate::output::{self, note};
 
-pub(super) fn save(file: &Path, connections: &Value, document: &str) -> Result<()> {
-    let planned = plan_afresh(connections, document, &[], &[])?;
+pub(super) fn save(file: &Path, connections: &Value, policy: &Policy) -> Result<()> {
+    let planned = plan_afresh(connections, policy, &[], &[])?;
     let mut tables = Map::new();
     for source in planned.iter().filter_map(ready).flat_map(Plan::sources) {
         tables.extend(description_entry(source).map(|table| (source.dataset.to_string(), table)));

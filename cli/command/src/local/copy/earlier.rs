@@ -50,14 +50,13 @@ pub(super) fn keeps_target(policy: &Policy, row: &MigrationRow) -> bool {
     policy.spec.target.name.render(&row.dataset) == row.target
 }
 
-/// Gives a document without a limit for removals that of the earlier command, if that is below the default. A forgotten `--policy`
-/// must not lift it.
-pub(super) fn keep_removal_limit(recorded: &RecordedSettings, document: &mut Value) {
-    if let Some(limit) = recorded.policy.as_ref().and_then(|policy| policy.spec.approval.max_removed_percent)
+/// Gives a policy without a limit for removals that of the earlier command, if that is below the default. A forgotten `--policy` must
+/// not lift it.
+pub(super) fn keep_removal_limit(recorded: &RecordedSettings, policy: &mut Policy) {
+    if let Some(limit) = recorded.policy.as_ref().and_then(|earlier| earlier.spec.approval.max_removed_percent)
         && limit < Approval::default().removal_limit()
-        && document["spec"]["approval"]["maxRemovedPercent"].is_null()
     {
-        document["spec"]["approval"]["maxRemovedPercent"] = json!(limit);
+        policy.spec.approval.max_removed_percent.get_or_insert(limit);
     }
 }
 
@@ -116,10 +115,9 @@ pub(super) fn check_reading(
     client: &Client,
     published: &[MigrationRow],
     connections: &Value,
-    document: &str,
     policy: &Policy,
 ) -> Result<()> {
-    let changed = read_otherwise(client, published, connections, document, policy)?;
+    let changed = read_otherwise(client, published, connections, policy)?;
     if !changed.is_empty() {
         bail!(OtherRules(format!(
             "the published rows of {} were read with another encoding, header or other setting\nnext: pass the same --description, --header and --policy as then, or {}",
@@ -135,7 +133,6 @@ pub(in crate::local) fn read_otherwise(
     client: &Client,
     published: &[MigrationRow],
     connections: &Value,
-    document: &str,
     policy: &Policy,
 ) -> Result<Vec<String>> {
     let has_flags = ["description", "csvHeader", "csv"].iter().any(|key| !connections["legacy"][key].is_null());
@@ -154,7 +151,7 @@ pub(in crate::local) fn read_otherwise(
     if before.is_empty() {
         return Ok(changed);
     }
-    for now in plan_afresh(connections, document, &[("pages", "true")], &[])?.iter().flat_map(planned_sources) {
+    for now in plan_afresh(connections, policy, &[("pages", "true")], &[])?.iter().flat_map(planned_sources) {
         if before.get(&now.dataset).is_some_and(|before| is_read_otherwise(before, &now)) {
             changed.push(now.dataset.to_string());
         }

@@ -11,7 +11,7 @@ mod result;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, bail};
 use serde_json::{Value, json};
 use skein_ledger::Phase;
 use skein_model::ids::TableName;
@@ -21,7 +21,7 @@ use skein_protocol::api::{Action, MigrationRow};
 use super::connections::{absolute, lake, warehouse_below};
 use super::dry_run::dry_run;
 use super::node::{CONFIG, OwnNode, refuse_references};
-use super::rules::{COPY_POLICY, PolicyArguments, policy_of};
+use super::rules::{COPY_POLICY, PolicyArguments, excluding, narrowed, policy_of};
 use super::source::{check_outside, is_iceberg, legacy, table_of, tell_assumption};
 use super::state::{LedgerFolder, LedgerLock, Ledgers, RecordedSettings, Settings, Sharing};
 use super::tables::{act, is_published, selected, with_selected_source};
@@ -45,9 +45,10 @@ struct CopyJob<'a> {
     arguments: &'a CopyArgs,
     source: &'a str,
     connections: &'a Value,
-    document: &'a str,
-    /// The same policy. It also excludes the tables of other sources in the ledger, which the document may still select.
+    /// Selects the command's own tables.
     policy: &'a Policy,
+    /// The version that is applied. It also selects the tables that other sources have copied with the same settings.
+    applied: &'a Policy,
     settings: &'a Settings,
 }
 
@@ -56,7 +57,7 @@ pub(crate) fn run(arguments: &CopyArgs) -> Result<Exit> {
     // All metadata files of a table share one ledger, so that a later one updates the copy.
     let source = table_of(&named).to_owned();
     let target = absolute(&arguments.target)?;
-    let (document, policy) = policy_of(&PolicyArguments {
+    let policy = policy_of(&PolicyArguments {
         command: COPY_POLICY,
         source: &arguments.source,
         reading: &arguments.reading,
@@ -94,21 +95,20 @@ pub(crate) fn run(arguments: &CopyArgs) -> Result<Exit> {
     let is_layout_told = reading.layout.is_some() || !reading.folder_columns.is_empty();
     earlier::keep_layout(&ledger, &mut plain["legacy"], is_layout_told)?;
     let settings = &Settings::of(&policy, &plain)?;
-    let job =
-        CopyJob { arguments, source: &source, connections: &plain, document: &document, policy: &policy, settings };
+    let job = CopyJob { arguments, source: &source, connections: &plain, policy: &policy, applied: &policy, settings };
     if let Some(file) = &arguments.save_description {
         if Path::new(&absolute(&file.to_string_lossy())?).starts_with(&source) {
             bail!("{} is inside the source, which is never written to\nnext: name a file beside it", file.display());
         }
-        description::save(file, &job.shared_in(&ledger)?.1, &document)?;
+        description::save(file, &job.shared_in(&ledger)?.1, &policy)?;
     }
     if arguments.dry_run {
         let (_, connections) = job.shared_in(&ledger)?;
-        let published = ledgers.published_from(&source, &connections, &document, settings);
+        let published = ledgers.published_from(&source, &connections, &policy, settings);
         let published = published.unwrap_or_else(|error| unchecked(&error));
         // A node on the real state would go on with what it had begun.
         let node = OwnNode::temporary(&connections, &ledger.trial_arguments(&connections)?)?;
-        return dry_run(&node.client, &arguments.source, &document, &published);
+        return dry_run(&node.client, &arguments.source, &policy, &published);
     }
     ledger.collect_earlier_masks(&source, &plain)?;
     let (ledger, lock) = job.enter(&ledgers, ledger)?;
@@ -176,8 +176,9 @@ impl CopyJob<'_> {
         } else {
             "interrupted: the same command goes on, and repeats no finished batch"
         })?;
-        let document = losses::with_answers(&node.client, self.document, &self.arguments.accept)?;
-        settle_earlier_work(&node.client, &without_foreign(self.document, &sharing)?)?;
+        let mut answered = self.policy.clone();
+        losses::add_answers(&node.client, &mut answered, &self.arguments.accept)?;
+        settle_earlier_work(&node.client, &excluding(self.policy, sharing.foreign.keys())?)?;
         if ledger.summarise(&node.client, &BTreeSet::new())? {
             node.stop()?;
             (sharing, connections) = self.shared_in(ledger)?;
@@ -189,15 +190,14 @@ impl CopyJob<'_> {
         let own = sharing.own.iter().filter(|(table, _)| names.contains(table)).collect();
         earlier::check_layout(self.source, &own, &connections["legacy"], self.policy)?;
 
-        let policy = without_foreign(&document, &sharing)?;
+        let policy = excluding(&answered, sharing.foreign.keys())?;
         let recorded = RecordedSettings::read(&node.client, ledger)?;
         let alike = recorded.tables.values().filter(|table| table.settings == *self.settings);
         let alike: BTreeSet<&TableName> = alike.map(|table| &table.row.dataset).collect();
-        let otherwise: Vec<_> = sharing.foreign.keys().filter(|table| !alike.contains(table)).collect();
-        let document = overlap::excluding(&document, &otherwise)?;
+        let applied = excluding(&answered, sharing.foreign.keys().filter(|table| !alike.contains(table)))?;
         let published = with_selected_source(&node.client, &policy, published)?;
 
-        let job = CopyJob { connections: &connections, document: &document, policy: &policy, ..self };
+        let job = CopyJob { connections: &connections, policy: &policy, applied: &applied, ..self };
         let (rechecks, unused_masks) = job.update(&node.client, ledger, published)?;
         let rows = selected(&node.client, &policy)?;
         if sharing.has_other_sources() {
@@ -222,15 +222,6 @@ fn warn_of_dropped(unpublished: &[MigrationRow], own: &[MigrationRow]) {
     }
 }
 
-/// The policy by which a command chooses its own tables among those of the ledger.
-fn without_foreign(document: &str, sharing: &Sharing) -> Result<Policy> {
-    let mut policy = skein_policy::parse(document).map_err(|_| anyhow!("the policy is not valid"))?;
-    for table in sharing.foreign.keys() {
-        policy.spec.source.exclude.push(table.to_string().parse()?);
-    }
-    Ok(policy)
-}
-
 impl CopyJob<'_> {
     /// Copies the selected tables that the `ledger` has not `published`, and syncs and verifies the others.
     fn update(
@@ -239,9 +230,9 @@ impl CopyJob<'_> {
         ledger: &LedgerFolder,
         published: Vec<MigrationRow>,
     ) -> Result<(Rechecks, Vec<UnusedMask>)> {
-        let Self { arguments, connections, document, policy, .. } = self;
+        let Self { arguments, connections, policy, settings, .. } = self;
         if arguments.anew && !published.is_empty() {
-            anew::check_plans(client, ledger, &published, connections, policy, document)?;
+            anew::check_plans(client, ledger, &published, connections, policy, settings)?;
             let (same, moved): (Vec<_>, Vec<_>) =
                 published.into_iter().partition(|row| earlier::keeps_target(policy, row));
             anew::roll_back(client, &same, "copying anew")?;
@@ -249,7 +240,7 @@ impl CopyJob<'_> {
         } else {
             anew::roll_back(client, &anew::erased(client, published)?, "gone from the target, and copied again")?;
             let kept: Vec<_> = selected(client, policy)?.into_iter().filter(is_published).collect();
-            earlier::check_reading(client, &kept, connections, document, policy)?;
+            earlier::check_reading(client, &kept, connections, policy)?;
         }
         let Copied { earlier, unused_masks } = copy(client, ledger, self)?;
         let mut rechecks = recheck::run(client, earlier, arguments.verify)?;
@@ -268,10 +259,10 @@ impl CopyJob<'_> {
         for part in refused.chunks_mut(TABLES_PER_POLICY) {
             let mut open: BTreeMap<TableName, &mut CopiedTable> =
                 part.iter_mut().map(|table| (table.row().dataset.clone(), &mut **table)).collect();
-            let document = overlap::narrowed(self.document, open.keys())?;
             // The other tables are published by now, so no error may hide their result.
-            let overlaps =
-                ledgers.overlaps(self.source, self.connections, &document).unwrap_or_else(|error| unchecked(&error));
+            let overlaps = narrowed(self.applied, open.keys())
+                .and_then(|policy| ledgers.overlaps(self.source, self.connections, &policy))
+                .unwrap_or_else(|error| unchecked(&error));
             for overlap in overlaps {
                 let shared = overlap.tables.iter().filter_map(|name| open.get(name)).filter(|table| table.is_foreign());
                 let targets = shared.map(|table| (table.row().dataset.clone(), table.row().target.clone())).collect();
@@ -312,13 +303,12 @@ impl CopyJob<'_> {
         if shared.is_empty() {
             return node.stop().map(|()| Vec::new());
         }
-        let document = overlap::narrowed(self.document, shared.iter().map(|row| &row.dataset))?;
-        let document = losses::with_answers(&node.client, &document, &self.arguments.accept)?;
-        let policy = skein_policy::parse(&document).map_err(|_| anyhow!("a policy cannot name these tables"))?;
+        let mut policy = narrowed(self.applied, shared.iter().map(|row| &row.dataset))?;
+        losses::add_answers(&node.client, &mut policy, &self.arguments.accept)?;
         settle_earlier_work(&node.client, &policy)?;
         let published = selected(&node.client, &policy)?.into_iter().filter(is_published).collect();
         // The ledger's own command finishes this work if it is interrupted.
-        let job = CopyJob { source: &overlap.source, document: &document, policy: &policy, ..self };
+        let job = CopyJob { source: &overlap.source, policy: &policy, applied: &policy, ..self };
         let (rechecks, _) = job.update(&node.client, &overlap.ledger, published)?;
         let tables = result::gather(&node.client, &overlap.ledger.path, &selected(&node.client, &policy)?, rechecks)?;
         node.stop().map(|()| tables)
@@ -352,14 +342,14 @@ struct Copied {
 
 /// Copies the tables that are not published yet.
 fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copied> {
-    let CopyJob { source, document, policy, settings, .. } = job;
+    let CopyJob { source, policy, settings, .. } = job;
     let before = selected(client, policy)?;
     let recorded = RecordedSettings::read(client, ledger)?;
     earlier::check_rules(&recorded, &before, policy, settings)?;
-    let mut document: Value = serde_json::from_str(document)?;
-    document["metadata"]["labels"] = recorded.labels(&before, settings);
-    earlier::keep_removal_limit(&recorded, &mut document);
-    let applied = client.apply(&document.to_string(), "skein copy")?;
+    let mut version = job.applied.clone();
+    version.metadata.labels = recorded.labels(&before, settings);
+    earlier::keep_removal_limit(&recorded, &mut version);
+    let applied = client.apply(&serde_json::to_string(&version)?, "skein copy")?;
     ledger.begin_copy(source)?;
     let done: u64 =
         before.iter().filter(|row| row.phase != Phase::RolledBack).map(|row| u64::from(row.batches_done)).sum();

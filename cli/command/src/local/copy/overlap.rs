@@ -4,9 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
-use serde_json::{Value, json};
+use serde_json::Value;
 use skein_model::ids::TableName;
 use skein_model::plan::Planned;
+use skein_policy::Policy;
 
 use crate::local::node::plan_afresh;
 use crate::local::source::is_iceberg;
@@ -22,8 +23,8 @@ pub(super) struct Overlap {
 }
 
 impl Ledgers {
-    /// The earlier commands that share tables of the policy `document` with the command for `source`.
-    pub(super) fn overlaps(&self, source: &str, connections: &Value, document: &str) -> Result<Vec<Overlap>> {
+    /// The earlier commands that share tables of the `policy` with the command for `source`.
+    pub(super) fn overlaps(&self, source: &str, connections: &Value, policy: &Policy) -> Result<Vec<Overlap>> {
         let own = self.of_source(source)?;
         // An Iceberg catalog can have its tables in any folder.
         let reads_iceberg = is_iceberg(&connections["legacy"]);
@@ -38,7 +39,7 @@ impl Ledgers {
         }
         // An equal name is not enough: a sync from another folder would replace the table's rows.
         let mut locations = BTreeMap::new();
-        for one in plan_afresh(connections, document, &[], &[])? {
+        for one in plan_afresh(connections, policy, &[], &[])? {
             if let Planned::Ready(plan) = &one.planned
                 && let [only] = plan.sources()
             {
@@ -67,7 +68,7 @@ impl Ledgers {
         &self,
         source: &str,
         connections: &Value,
-        document: &str,
+        policy: &Policy,
         settings: &Settings,
     ) -> Result<BTreeSet<TableName>> {
         let mut tables = BTreeSet::new();
@@ -75,30 +76,11 @@ impl Ledgers {
         if own.rules.contains(&settings.rules) {
             tables.extend(own.paths.into_keys());
         }
-        for overlap in self.overlaps(source, connections, document)? {
+        for overlap in self.overlaps(source, connections, policy)? {
             if !overlap.is_unfinished && overlap.ledger.summary()?.rules.contains(&settings.rules) {
                 tables.extend(overlap.tables);
             }
         }
         Ok(tables)
     }
-}
-
-/// The command's policy for these tables alone.
-pub(super) fn narrowed<'a>(document: &str, tables: impl Iterator<Item = &'a TableName>) -> Result<String> {
-    let mut document: Value = serde_json::from_str(document)?;
-    document["spec"]["source"]["include"] = tables.map(ToString::to_string).collect();
-    Ok(document.to_string())
-}
-
-/// The command's policy without these tables.
-pub(super) fn excluding(document: &str, tables: &[&TableName]) -> Result<String> {
-    let mut document: Value = serde_json::from_str(document)?;
-    if !tables.is_empty() {
-        let exclude = &mut document["spec"]["source"]["exclude"];
-        let mut all = exclude.as_array().cloned().unwrap_or_default();
-        all.extend(tables.iter().map(|table| json!(table)));
-        *exclude = Value::Array(all);
-    }
-    Ok(document.to_string())
 }

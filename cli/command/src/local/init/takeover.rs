@@ -10,6 +10,7 @@ use skein_policy::Policy;
 
 use crate::local::copy::earlier::{keep_layout, read_otherwise};
 use crate::local::masking_keys;
+use crate::local::rules::excluding;
 use crate::local::source::list_paths;
 use crate::local::state::{
     LedgerFolder, LedgerLock, Ledgers, RecordedSettings, Settings, Sharing, are_nested, is_within,
@@ -130,8 +131,7 @@ impl Takeover {
         policy.metadata.base_version = None;
         policy.metadata.labels.clear();
         policy.spec.source.include = vec!["*.*".parse()?];
-        let document = serde_json::to_string(&policy)?;
-        let changed = read_otherwise(&running.client, &taken, &connections, &document, &policy)?;
+        let changed = read_otherwise(&running.client, &taken, &connections, &policy)?;
         running.stop()?;
         if !changed.is_empty() {
             bail!(
@@ -143,12 +143,7 @@ impl Takeover {
 
         let tables: Vec<TableName> = taken.into_iter().map(|row| row.dataset).collect();
         let left: Vec<TableName> = left.into_iter().map(|row| row.dataset).collect();
-        for table in &left {
-            let pattern = table.to_string().parse()?;
-            if !policy.spec.source.exclude.contains(&pattern) {
-                policy.spec.source.exclude.push(pattern);
-            }
-        }
+        let policy = excluding(&policy, left.iter())?;
         Ok(Opening::Ready(Box::new(Self { ledger, _lock: lock, connections, policy, tables, left })))
     }
 

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 use skein_ledger::Phase;
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId};
@@ -167,16 +167,16 @@ impl RecordedSettings {
     }
 
     /// The labels of the next version, which copies the `selected` tables with these `settings`.
-    pub(in crate::local) fn labels(&self, selected: &[MigrationRow], settings: &Settings) -> Value {
+    pub(in crate::local) fn labels(&self, selected: &[MigrationRow], settings: &Settings) -> BTreeMap<String, String> {
         let selected: BTreeSet<MigrationId> = ids(selected);
         let mut left_out: BTreeMap<Generation, Settings> = BTreeMap::new();
         for table in self.tables.values().filter(|table| !selected.contains(&table.row.id)) {
             let shared = left_out.entry(table.row.generation).or_insert_with(|| table.settings.clone());
             *shared = shared.common(&table.settings);
         }
-        let mut labels = json!({ LABEL: settings.to_label() });
+        let mut labels = BTreeMap::from([(LABEL.to_owned(), settings.to_label())]);
         for (generation, other) in left_out.iter().filter(|(_, other)| *other != settings) {
-            labels[label_of(*generation)] = other.to_label().into();
+            labels.insert(label_of(*generation), other.to_label());
         }
         labels
     }
