@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use anyhow::Result;
 use skein_model::problem::Problem;
-use skein_protocol::api::{MigrationRow, NextKind, NextStep, Status};
+use skein_protocol::api::{FleetView, MigrationRow, NextKind, NextStep, Status};
 
-use crate::client::{Client, given};
+use crate::client::{Client, Names, given};
 use crate::output::{self, note};
 
 /// Prints a step. Without one, the list of tables is suggested.
@@ -90,4 +90,12 @@ pub(crate) fn name_of(client: &Client, row: &MigrationRow) -> String {
 pub(crate) fn only_policy(rows: &[MigrationRow]) -> Option<&str> {
     let first = &rows.first()?.policy;
     rows.iter().all(|row| row.policy == *first).then_some(&first.0)
+}
+
+/// Leads to a node that does not answer; false if all do.
+pub(crate) fn of_silent_node(view: &FleetView) -> bool {
+    let Some(row) = view.nodes.iter().find(|row| row.is_silent()) else { return false };
+    let label = Names::of(&view.nodes).label(row.node);
+    output::next("see where the silent node runs and when it was heard", &["node", "show", &label]);
+    true
 }

@@ -40,8 +40,8 @@ use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::Mapping;
 
 pub use aside::{AsideReason, SetAside};
-pub use repository::{File, Files, Question};
-pub use scan::{Finding, OpenDoubt, Scan, Unread};
+pub use repository::{File, Files, Question, Unread};
+pub use scan::{Finding, OpenDoubt, Scan};
 
 /// Settings of a scan that the scanned code does not state.
 #[derive(Debug, Clone)]

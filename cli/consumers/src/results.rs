@@ -1,29 +1,11 @@
 //! Carries the results of verifications to the node, and from there into later scans of the same statements.
 
-use serde_json::json;
 use skein_ledger::consumers::{ProofLevel, StatementResult, StatementResults};
-use skein_model::hash::Hash256;
-use skein_model::ids::TableName;
 
-use crate::checks::marks;
-use crate::reader::Unit;
 use crate::{Finding, Scan};
 
 /// The evidence of a result that comes from the node.
 const RECORDED: &str = "an earlier `skein consumers verify` has shown this";
-
-/// Identifies a statement's use of a table in any file that gives it the same temporary views and, for a writer, the same deletion
-/// before it.
-pub(crate) fn statement_digest(table: &TableName, unit: &Unit<'_>) -> Option<Hash256> {
-    let deletion = unit.rewrite.writes().then(|| unit.deletion_before.as_deref().map(marks::digest));
-    Some(Hash256::of(json!([table, unit.tokens_digest?, unit.view_digests, deletion]).to_string().as_bytes()))
-}
-
-/// Identifies a writer's overwrite mode, which another file can set.
-pub(crate) fn session_digest(unit: &Unit<'_>) -> Hash256 {
-    let mode = if unit.rewrite.writes() { unit.known_mode.as_deref() } else { None };
-    Hash256::of(mode.unwrap_or_default().as_bytes())
-}
 
 impl Finding {
     /// The result that the engine has just shown. A level without evidence comes from a `skein:verified` comment.

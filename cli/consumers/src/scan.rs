@@ -22,10 +22,10 @@ use crate::model::Consultation;
 use crate::names::Tables;
 use crate::reader::{Mark, Reader, Reading, Repository, Unit, unchanged};
 use crate::repository::versions::{CommonSql, SPARK_SINCE};
-use crate::repository::{Engine, Files, Language, Question, Runner, Source, Variables, engine, versions};
+use crate::repository::{Engine, Files, Language, Question, Runner, Source, Unread, Variables, engine, versions};
 use crate::sql::Use;
-use crate::verify::{Coverage, PolicyRule, Runnable};
-use crate::{Options, jobs, results, sharing, surroundings};
+use crate::sql::rules::PolicyRule;
+use crate::{Options, jobs, sharing, surroundings};
 
 /// The stack of a thread: enough for the tree of the longest statement.
 const STACK_BYTES: usize = 512 << 20;
@@ -96,22 +96,6 @@ impl Finding {
         let consumer = &self.consumer;
         consumer.counted_as() == ConsumerState::Moved && consumer.level != Some(ProofLevel::Parses)
     }
-}
-
-/// A file, or a part of one, that is not understood. It may use any table.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Unread {
-    /// Its path.
-    pub file: String,
-    /// The line, from 1.
-    pub line: u32,
-    /// The reason.
-    pub why: String,
-    /// Whether it was parsed, and only the value of a variable is missing.
-    pub lacks_value: bool,
-    /// The comment with which a person settles it after checking it.
-    pub mark: Option<String>,
 }
 
 impl Unread {
@@ -296,7 +280,7 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
             by_model: unit.by_model && !unit.rewrite.is_held(),
             note: outcome.lines().join("; "),
             statement: None,
-            session: Some(results::session_digest(unit)),
+            session: Some(marks::session_digest(unit)),
             result: None,
             accepts_rule: unit.review.accepts_rule_effects,
         },
@@ -317,7 +301,7 @@ fn findings(reader: Reader<'_, '_>, unit: &Unit<'_>, found: &Use<'_>, line: u32)
     let of_table = |table: &TableMapping| {
         let mut finding = finding.clone();
         finding.consumer.table = table.old.clone();
-        finding.consumer.statement = results::statement_digest(&table.old, unit);
+        finding.consumer.statement = marks::statement_digest(&table.old, unit);
         finding
     };
     found.meant(tables).map(of_table).collect()
@@ -490,4 +474,30 @@ fn comment(source: &Source<'_>, tables: &Tables<'_>, unit: &Unit<'_>) -> Option<
         comment += &format!("{mark} {COMMENT} {line}\n{}", indentation(text, at));
     }
     (!above.contains(COMMENT)).then(|| Edit::insert(at, Nesting::BeginsLine, comment))
+}
+
+/// A statement for the engine, or why it cannot be run.
+#[derive(Debug, Clone)]
+pub(crate) struct Runnable {
+    pub(crate) sql: Result<String, String>,
+    /// The mode of overwriting in which it certainly runs.
+    pub(crate) mode: Option<String>,
+    /// The positions of its findings.
+    pub(crate) findings: std::ops::Range<usize>,
+}
+
+/// How many edits a verification had to test. A use with an edit counts as one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Coverage {
+    /// All edits.
+    pub edits: usize,
+    /// Those that the engine did not run.
+    pub not_run: usize,
+}
+
+impl std::fmt::Display for Coverage {
+    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(to, "edits that could not be run: {} of {}", self.not_run, self.edits)
+    }
 }

@@ -122,7 +122,7 @@ pub fn migrate(options: &Options, verifier: Option<&Verifier<'_>>, creates: bool
             new = NewView { level: Some(level), note, causes, ..new };
             if creates && is_usable {
                 // A view of that name may have been there before.
-                let mut failure = sessions.sides[1].run(&statement, false)?.err();
+                let mut failure = sessions.sides[1].run(&statement, false)?.refusal();
                 if failure.is_none() {
                     let names = if columns.is_empty() { String::new() } else { format!("AS wanted{columns}") };
                     let wanted = format!("SELECT * FROM ({query}) {names}");
@@ -179,7 +179,7 @@ fn verify(tables: &Tables<'_>, sessions: &mut Sessions, view: &ViewMapping) -> R
         Ok(queries) => queries,
         Err(why) => return Ok((Verdict::Parses(why), BTreeSet::new())),
     };
-    if tables.keeps_names() && sessions.sides[1].run(&probe, false)?.is_err() {
+    if tables.keeps_names() && sessions.sides[1].run(&probe, false)?.refusal().is_some() {
         let verdict = match compare(sessions, [&old, &new])? {
             Verdict::SameResult(_) => {
                 Verdict::Binds("both read the tables that have the names now, which proves nothing".to_owned())

@@ -109,7 +109,7 @@ pub(crate) fn proposals(client: &Client, arguments: &ProposalsArgs) -> Result<Ex
                     Tone::Good,
                     &format!("policy {policy} is at generation {generation}: {planned} planned again"),
                 )?;
-                output::print(&crate::commands::warnings::of_policy(&answer.warnings, &answer.published))?;
+                output::print(&output::warnings::of_policy(&answer.warnings, &answer.published))?;
                 note!("If you keep the policy in a file, update it with `skein proposals patch {number} FILE`.");
                 next_step::of_policy(client, &policy.0);
             }

@@ -26,7 +26,7 @@ use crate::args::Connection;
 use crate::output::{one_line, shortened};
 pub(crate) use names::Names;
 pub(crate) use stream::Message;
-pub(crate) use subjects::{ids, is_table, refused_ids};
+pub(crate) use subjects::{ITEMS_PER_REQUEST, ids, is_table, refused_ids};
 pub(crate) use trust::ca_file;
 
 /// A node that does not answer within this time is taken for unreachable. Plans stream and have no limit as a whole.

@@ -17,7 +17,7 @@ use crate::output::{self, one_line};
 /// The most tables among which the nearest name is searched.
 const SEARCHED_TABLES: u32 = 10_000;
 /// Migrations or decisions in one request, so that an entry of the ledger stays under a megabyte.
-const ITEMS_PER_REQUEST: usize = 5_000;
+pub(crate) const ITEMS_PER_REQUEST: usize = 5_000;
 
 /// Whether a word names a table. A policy's name has no dot, so the two cannot be confused.
 pub(crate) fn is_table(word: &str) -> bool {

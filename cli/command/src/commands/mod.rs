@@ -1,5 +1,6 @@
 //! The commands: each reads its arguments, asks the node, shows the answer.
 
+mod attention;
 pub(crate) mod audit;
 pub(crate) mod bundle;
 pub(crate) mod connections;
@@ -17,4 +18,3 @@ pub(crate) mod reports;
 pub(crate) mod status;
 pub(crate) mod token;
 pub(crate) mod wait;
-pub(crate) mod warnings;

@@ -12,12 +12,11 @@ use skein_policy::UnusedMask;
 use skein_protocol::api::{BehindTable, DiffGroup, PlanDiff, PlanLine, PlanTotals, PlannedDataset};
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
-use super::warnings;
 use crate::client::Client;
 use crate::exit::Exit;
 use crate::fixes;
 use crate::input::{again, read_policy};
-use crate::output::{self, Table, Tone};
+use crate::output::{self, Table, Tone, warnings};
 use crate::progress::Progress;
 
 /// Tables that get a line for being behind their sources, unless the output is verbose.
@@ -101,7 +100,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>) -> Result
         output::print(&format!("\n{}", warnings::of_pending(diff)))?;
     }
     if output::is_verbose() && !readiness.is_empty() {
-        output::print(&format!("\n{}", super::migrations::lifecycle::cutover::readiness(&readiness)))?;
+        output::print(&format!("\n{}", readiness_table(&readiness)))?;
     }
     output::print(&output::section(&(lag(&behind) + &before_copy(&readiness, &totals) + &costs(&totals))))?;
     if let Some(fix) = lacking.first() {
@@ -340,4 +339,21 @@ pub(crate) fn refusals(planned: &[PlannedDataset]) -> impl Iterator<Item = (&Tab
         Planned::Ready(_) => None,
         Planned::Refused(refusal) => Some((&refusal.dataset, refusal.problems.first()?)),
     })
+}
+
+/// The readiness items of a cut-over, the most pressing first. Items that are met need `--verbose`.
+pub(crate) fn readiness_table(items: &[ReadinessItem]) -> String {
+    let mut shown =
+        Vec::from_iter(items.iter().filter(|item| item.state != ReadinessState::Met || output::is_verbose()));
+    shown.sort_by_key(|item| (item.state == ReadinessState::Met, !item.is_required));
+    let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~WHAT TO DO"]);
+    for item in shown {
+        let name = if item.is_required { format!("{} (required)", item.name) } else { item.name.clone() };
+        table.row(&[&name, &item.state, &item.cure]);
+    }
+    let mut text = table.render();
+    for script in items.iter().flat_map(|item| &item.statements) {
+        text += &format!("\n{script}\n");
+    }
+    text
 }

@@ -10,12 +10,12 @@ use skein_protocol::api::{ApplyAnswer, GivenApproval, LintAnswer, Page, PolicyDe
 
 use super::migrations::act::Then;
 use super::migrations::{approvals, decide};
-use super::{wait, warnings};
+use super::wait;
 use crate::args::{ApplyArgs, Choice, PoliciesArgs, PoliciesCommand, PolicyFilterArgs};
 use crate::client::{Client, given};
 use crate::exit::Exit;
 use crate::input::{again, is_dialogue, on_interrupt, read_document, read_policy};
-use crate::output::{self, Table, note};
+use crate::output::{self, Table, note, warnings};
 use crate::{fixes, next_step};
 
 /// Checks a document here; no node is needed for that.

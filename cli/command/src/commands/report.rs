@@ -41,7 +41,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
     let is_detailed = batches || output::is_verbose();
     let row = &report.migration.row;
     let mut text = fitted(&output::tinted(tone(row), &report.verdict)) + "\n";
-    text.push_str(&super::warnings::of_row(row));
+    text.push_str(&output::warnings::of_row(row));
     text.push('\n');
     text += &field("source", 10, &row.dataset.to_string());
     text.extend(row.rows_text().map(|rows| field("rows", 10, &rows)));

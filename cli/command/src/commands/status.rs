@@ -6,8 +6,7 @@ use serde::Serialize;
 use skein_ledger::Phase;
 use skein_protocol::api::{BottleneckCause, FleetBottleneck, Status};
 
-use super::fleet;
-use super::migrations::attention;
+use super::attention;
 use crate::client::{Client, Names, given};
 use crate::next_step;
 use crate::output::{self, Tone};
@@ -54,7 +53,7 @@ pub(crate) fn run(client: &Client, policy: Option<&str>) -> Result<()> {
 /// Leads from the first line to what it speaks of: a node, or batches that fail. False if the work goes on in spite of the trouble.
 fn suggest_for_trouble(client: &Client, status: &Status) -> bool {
     match client.fleet() {
-        Ok(view) if fleet::suggest_silent(&view) => {}
+        Ok(view) if next_step::of_silent_node(&view) => {}
         Ok(view) if view.quorum && status.waiting_for_outages > 0 => {
             output::next("see the tables that wait", &["inbox", "--all"]);
         }

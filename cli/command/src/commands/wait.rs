@@ -7,12 +7,11 @@ use serde::Serialize;
 use skein_ledger::Phase;
 use skein_protocol::api::{MigrationRow, Status};
 
-use super::migrations::attention;
+use super::{attention, status};
 use crate::client::Client;
-use crate::commands::{status, warnings};
 use crate::exit::Exit;
 use crate::next_step;
-use crate::output::{self, Tone, note};
+use crate::output::{self, Tone, note, warnings};
 use crate::progress::Progress;
 
 /// The node is asked often at first, because small tables take a moment.

@@ -331,7 +331,7 @@ fn outlook(assessment: &Assessment) -> String {
         text += &output::fitted("\nThe waves do not consider who reads the tables: see `skein docs usage`.\n");
     }
     if output::is_verbose() && !assessment.readiness.is_empty() {
-        text += &format!("\n{}", crate::commands::migrations::lifecycle::cutover::readiness(&assessment.readiness));
+        text += &format!("\n{}", crate::commands::plan::readiness_table(&assessment.readiness));
     }
     let Some(estimate) = &assessment.estimate else {
         return text + "\nThere is no estimate: no sample could be measured.\n";

@@ -7,8 +7,10 @@ mod markdown;
 mod next;
 mod omissions;
 mod reasons;
+pub(crate) mod removals;
 mod table;
 mod verdict;
+pub(crate) mod warnings;
 mod wrap;
 
 use std::collections::BTreeMap;

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use itertools::Itertools;
 use serde_json::json;
 use skein_model::hash::Hash256;
+use skein_model::ids::TableName;
 use skein_protocol::consumers::TableMapping;
 
 use crate::code::line_start;
@@ -182,4 +183,17 @@ fn settle(source: &Source<'_>, tables: &Tables<'_>, unit: &mut Unit<'_>) {
     let mark = checked(unit, &uses[0], &doubt);
     unit.review.accepts_rule_effects = Mark::is_in(source, &mark);
     unit.review.if_differs = Some((doubt.why, mark));
+}
+
+/// Identifies a statement's use of a table in any file that gives it the same temporary views and, for a writer, the same deletion
+/// before it.
+pub(crate) fn statement_digest(table: &TableName, unit: &Unit<'_>) -> Option<Hash256> {
+    let deletion = unit.rewrite.writes().then(|| unit.deletion_before.as_deref().map(digest));
+    Some(Hash256::of(json!([table, unit.tokens_digest?, unit.view_digests, deletion]).to_string().as_bytes()))
+}
+
+/// Identifies a writer's overwrite mode, which another file can set.
+pub(crate) fn session_digest(unit: &Unit<'_>) -> Hash256 {
+    let mode = if unit.rewrite.writes() { unit.known_mode.as_deref() } else { None };
+    Hash256::of(mode.unwrap_or_default().as_bytes())
 }

@@ -8,9 +8,8 @@ use skein_ledger::consumers::ConsumerState;
 use crate::names::{Tables, has_same_shape, lost_name, was_partitioned};
 use crate::reader::{Mark, Unit, unchanged};
 use crate::repository::{MODE, Runner};
-use crate::sql::moved::repartitioned;
+use crate::sql::moved::{has_same_layout, repartitioned};
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
-use crate::sql::writes::has_same_layout;
 use crate::sql::{Use, early};
 
 pub(crate) const HELD_BY_OTHER: &str = "another part of its statement needs a person";

@@ -6,9 +6,11 @@ use std::ops::Range;
 use super::files::Language;
 use super::settings::{is_comment, is_name_char};
 use super::source::Source;
-use super::variables::Place;
 use crate::code::{line_start, range_in};
 use crate::names::base_name;
+
+/// A place in one of the files.
+pub(crate) type Place = (usize, Range<usize>);
 
 /// How far a command reaches before and after the name of its script.
 const COMMAND_BYTES: usize = 4000;

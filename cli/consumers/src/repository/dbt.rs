@@ -1,15 +1,16 @@
 //! Finds the dbt projects that files belong to, and loads their manifests. Only dbt knows which tables a project builds and reads.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use itertools::Itertools;
 use serde::Deserialize;
 use serde_json::Value;
 use skein_model::hash::Hash256;
 
-use super::files::{File, relative};
 use super::yaml::{Leaf, leaves};
 use crate::names::base_name;
 
@@ -41,6 +42,13 @@ pub(crate) struct ProjectFile {
     pub(crate) project: Arc<Project>,
     /// Its path from the project's folder.
     pub(crate) path: String,
+}
+
+/// The content of a project's file.
+pub(crate) struct ProjectText<'a> {
+    pub(crate) path: &'a str,
+    pub(crate) text: Cow<'a, str>,
+    pub(crate) modified: Option<SystemTime>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -117,7 +125,7 @@ impl Manifest {
 }
 
 impl Project {
-    fn load(file: String, settings: &[u8], read: impl Fn(&str) -> std::io::Result<Vec<u8>>) -> Self {
+    pub(super) fn load(file: String, settings: &[u8], read: impl Fn(&str) -> std::io::Result<Vec<u8>>) -> Self {
         let settings = leaves(&String::from_utf8_lossy(settings));
         let all: &[Leaf] = settings.as_deref().unwrap_or_default();
         let folders = |(key, default): (&str, &str)| {
@@ -149,27 +157,38 @@ impl Project {
         }
     }
 
+    pub(super) fn is_output(&self, path: &str) -> bool {
+        base_name(path).starts_with("dbt.log")
+            || self.output_folders.iter().any(|output| Path::new(path).starts_with(output))
+    }
+
+    /// Whether dbt reads the file at this path.
+    pub(super) fn has(&self, path: &str) -> bool {
+        let is_resource = is_in(path, &self.node_folders) || is_in(path, &self.other_folders);
+        path == PROJECT_FILE || is_resource && pattern!(r"\.(?:sql|py|ya?ml|csv)$").is_match(path)
+    }
+
     /// The manifest, unless it is missing or does not describe these files of the project.
     pub(crate) fn current_manifest<'a>(
         &self,
-        files: impl Iterator<Item = (&'a str, &'a File)>,
+        files: impl Iterator<Item = ProjectText<'a>>,
     ) -> Result<&Manifest, String> {
         let manifest = self.manifest.as_ref().map_err(String::clone)?;
         let generated_at =
             humantime::parse_rfc3339(&manifest.metadata.generated_at).map_err(|_| "does not say when it was made")?;
         let nodes: HashMap<String, &Node> =
             manifest.all_nodes().filter(|node| manifest.is_own(node)).map(|node| (node.path(), node)).collect();
-        for (path, file) in files {
+        for ProjectText { path, text, modified } in files {
             let ending = path.rsplit('.').next().unwrap_or_default();
             // YAML files and macros have no checksums in the manifest.
-            let is_newer = ending != "csv" && file.modified.is_some_and(|modified| modified > generated_at);
+            let is_newer = ending != "csv" && modified.is_some_and(|modified| modified > generated_at);
             let differs = match nodes.get(path) {
-                Some(node) => matches!(ending, "sql" | "py") && !node.had(&file.text()),
+                Some(node) => matches!(ending, "sql" | "py") && !node.had(&text),
                 None => {
                     ending == "sql"
                         && is_in(path, &self.node_folders)
                         && !self.has_ignore_file
-                        && !file.text().trim().is_empty()
+                        && !text.trim().is_empty()
                 }
             };
             if is_newer || differs {
@@ -182,36 +201,4 @@ impl Project {
 
 fn is_in(path: &str, folders: &[String]) -> bool {
     folders.iter().any(|folder| folder == "." || Path::new(path).starts_with(folder))
-}
-
-/// Gives each file its project, and removes dbt's own output. `locate` gives the path by which `read` finds a file.
-pub(super) fn attach(
-    files: &mut Vec<File>,
-    locate: impl Fn(&File) -> PathBuf,
-    shown: impl Fn(&Path) -> String,
-    read: impl Fn(&Path) -> std::io::Result<Vec<u8>>,
-) {
-    let mut by_folder: HashMap<PathBuf, Option<Arc<Project>>> = HashMap::new();
-    let mut project_in = |folder: &Path| {
-        let load = || {
-            let path = folder.join(PROJECT_FILE);
-            Some(Arc::new(Project::load(shown(&path), &read(&path).ok()?, |name| read(&folder.join(name)))))
-        };
-        by_folder.entry(folder.to_owned()).or_insert_with(load).clone()
-    };
-    files.retain_mut(|file| {
-        let whole = locate(file);
-        let nearest = whole.ancestors().skip(1).find_map(|folder| Some((folder, project_in(folder)?)));
-        let Some((folder, project)) = nearest else { return true };
-        let path = relative(folder, &whole).replace('\\', "/");
-        let is_log = base_name(&path).starts_with("dbt.log");
-        if is_log || project.output_folders.iter().any(|output| Path::new(&path).starts_with(output)) {
-            return false;
-        }
-        let is_resource = is_in(&path, &project.node_folders) || is_in(&path, &project.other_folders);
-        if path == PROJECT_FILE || is_resource && pattern!(r"\.(?:sql|py|ya?ml|csv)$").is_match(&path) {
-            file.dbt = Some(ProjectFile { project, path });
-        }
-        true
-    });
 }

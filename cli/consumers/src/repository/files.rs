@@ -9,10 +9,10 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
 use itertools::Itertools;
+use serde::Serialize;
 
-use super::dbt::{self, ProjectFile};
+use super::dbt::{PROJECT_FILE, Project, ProjectFile};
 use super::stated::{NAMES, Stated};
-use crate::Unread;
 
 /// Larger code is listed as not understood.
 const MAX_FILE_BYTES: u64 = 4 << 20;
@@ -170,6 +170,22 @@ impl File {
     }
 }
 
+/// A file, or a part of one, that is not understood. It may use any table.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Unread {
+    /// Its path.
+    pub file: String,
+    /// The line, from 1.
+    pub line: u32,
+    /// The reason.
+    pub why: String,
+    /// Whether it was parsed, and only the value of a variable is missing.
+    pub lacks_value: bool,
+    /// The comment with which a person settles it after checking it.
+    pub mark: Option<String>,
+}
+
 /// The code below some paths.
 #[derive(Debug, Clone, Default)]
 pub struct Files {
@@ -203,7 +219,7 @@ impl Files {
         let locate = |file: &File| file.path.canonicalize().unwrap_or_else(|_| file.path.clone());
         files.read = files.read.into_iter().unique_by(locate).collect();
         let root = root.join(".").canonicalize().context("the working folder cannot be read")?;
-        dbt::attach(&mut files.read, locate, |path| relative(&root, path), |path| std::fs::read(path));
+        attach_projects(&mut files.read, locate, |path| relative(&root, path), |path| std::fs::read(path));
         Ok(files)
     }
 
@@ -218,7 +234,7 @@ impl Files {
         }
         let contents: HashMap<PathBuf, Vec<u8>> =
             read.iter().map(|file| (file.path.clone(), file.bytes.clone())).collect();
-        dbt::attach(
+        attach_projects(
             &mut read,
             |file| file.path.clone(),
             |path| path.to_string_lossy().into_owned(),
@@ -338,7 +354,7 @@ fn shown_name(root: &Path, path: &Path) -> String {
 }
 
 /// The path from `folder`, or the whole path if it is not below that folder.
-pub(super) fn relative(folder: &Path, path: &Path) -> String {
+fn relative(folder: &Path, path: &Path) -> String {
     path.strip_prefix(folder).unwrap_or(path).to_string_lossy().into_owned()
 }
 
@@ -381,4 +397,34 @@ fn attach_stated(
         file.stated_path = relative(home, &path).replace('\\', "/");
     }
     Ok(())
+}
+
+/// Gives each file its project, and removes dbt's own output. `locate` gives the path by which `read` finds a file.
+fn attach_projects(
+    files: &mut Vec<File>,
+    locate: impl Fn(&File) -> PathBuf,
+    shown: impl Fn(&Path) -> String,
+    read: impl Fn(&Path) -> std::io::Result<Vec<u8>>,
+) {
+    let mut by_folder: HashMap<PathBuf, Option<Arc<Project>>> = HashMap::new();
+    let mut project_in = |folder: &Path| {
+        let load = || {
+            let path = folder.join(PROJECT_FILE);
+            Some(Arc::new(Project::load(shown(&path), &read(&path).ok()?, |name| read(&folder.join(name)))))
+        };
+        by_folder.entry(folder.to_owned()).or_insert_with(load).clone()
+    };
+    files.retain_mut(|file| {
+        let whole = locate(file);
+        let nearest = whole.ancestors().skip(1).find_map(|folder| Some((folder, project_in(folder)?)));
+        let Some((folder, project)) = nearest else { return true };
+        let path = relative(folder, &whole).replace('\\', "/");
+        if project.is_output(&path) {
+            return false;
+        }
+        if project.has(&path) {
+            file.dbt = Some(ProjectFile { project, path });
+        }
+        true
+    });
 }

@@ -1,12 +1,32 @@
 //! Decodes the cells of Jupyter's and Zeppelin's notebooks, and of Databricks' exports. Outputs are left out.
 
+use std::ops::Range;
+
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
 use super::files::Language;
 use super::runner::Runner;
-use super::source::Cell;
 use crate::code::{indentation, range_in};
+
+#[derive(Debug, Clone)]
+pub(crate) struct Cell {
+    pub(crate) range: Range<usize>,
+    pub(crate) language: Language,
+    /// The engine that its magic names.
+    pub(crate) runner: Option<Runner>,
+    /// Whether it must remain one statement, with no further lines.
+    pub(crate) is_single: bool,
+    /// How the file spells the start of a further line.
+    pub(crate) line_break: String,
+    pub(crate) is_json: bool,
+}
+
+impl Cell {
+    pub(super) fn new(range: Range<usize>, language: Language) -> Self {
+        Self { range, language, runner: None, is_single: false, line_break: "\n".to_owned(), is_json: false }
+    }
+}
 
 #[derive(Default)]
 pub(super) struct Decoded {

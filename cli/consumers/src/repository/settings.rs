@@ -2,8 +2,42 @@
 
 use std::ops::Range;
 
-use super::variables::Definition;
 use crate::code::range_in;
+
+#[derive(Debug, Clone)]
+pub(crate) struct Definition {
+    /// The last part of its name.
+    pub(crate) name: String,
+    /// Where the name is written.
+    pub(crate) key: Range<usize>,
+    /// It may hold `${other}`.
+    pub(crate) value: String,
+    /// Where the value is written.
+    pub(crate) range: Range<usize>,
+    /// Whether a caller that is not scanned can give another value.
+    pub(crate) is_default: bool,
+    /// Whether it is given to a command or a call, and so sets no variable of its own file.
+    pub(crate) is_argument: bool,
+    /// The function in which it is a parameter or a local variable.
+    pub(crate) scope: Option<Range<usize>>,
+}
+
+pub(super) fn last_part(name: &str) -> &str {
+    name.rsplit(['.', ':']).next().unwrap_or(name)
+}
+
+impl Definition {
+    pub(crate) fn new(name: &str, key: Range<usize>, value: String, range: Range<usize>) -> Self {
+        let name = last_part(name).trim_start_matches("-D").to_owned();
+        Self { name, key, value, range, is_default: false, is_argument: false, scope: None }
+    }
+
+    /// Whether it only passes on a variable of its own name, as `db=${db}` does.
+    pub(super) fn passes_on(&self) -> bool {
+        let inner = self.value.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
+        inner.is_some_and(|inner| !inner.contains('}') && last_part(inner) == self.name)
+    }
+}
 
 pub(crate) fn is_name_char(c: char) -> bool {
     c.is_alphanumeric() || matches!(c, '_' | '.' | '-')

@@ -6,23 +6,10 @@ use std::ops::Range;
 use itertools::Itertools;
 
 use super::files::{File, Language};
-use super::notebook;
+use super::notebook::{self, Cell};
 use super::runner::Runner;
 use super::stated::Stated;
 use crate::edit::Edit;
-
-#[derive(Debug, Clone)]
-pub(crate) struct Cell {
-    pub(crate) range: Range<usize>,
-    pub(crate) language: Language,
-    /// The engine that its magic names.
-    pub(crate) runner: Option<Runner>,
-    /// Whether it must remain one statement, with no further lines.
-    pub(crate) is_single: bool,
-    /// How the file spells the start of a further line.
-    pub(crate) line_break: String,
-    pub(crate) is_json: bool,
-}
 
 #[derive(Debug)]
 pub(crate) struct Source<'a> {
@@ -36,12 +23,6 @@ pub(crate) struct Source<'a> {
     pub(crate) file: &'a File,
     /// For each byte of a notebook's text, its position in the file.
     origins: Vec<usize>,
-}
-
-impl Cell {
-    pub(super) fn new(range: Range<usize>, language: Language) -> Self {
-        Self { range, language, runner: None, is_single: false, line_break: "\n".to_owned(), is_json: false }
-    }
 }
 
 impl<'a> Source<'a> {

@@ -4,12 +4,12 @@
 //! the settings that it loads; else, as a guess, from the nearest settings that name no script at all.
 
 use std::collections::{BTreeMap, HashMap};
-use std::ops::Range;
 
 use itertools::Itertools;
 
-use super::calls::{Calls, Nearby, command_around};
+use super::calls::{Calls, Nearby, Place, command_around};
 use super::files::Language;
+use super::settings::{Definition, last_part};
 use super::source::Source;
 use crate::code::{Code, Hole};
 use crate::edit::Edit;
@@ -22,44 +22,6 @@ const MAX_EXPANDED_BYTES: usize = 1 << 20;
 const MAX_PARTS: usize = 1_000;
 /// A value that is known only at run time.
 pub(crate) const UNKNOWN: &str = "${?}";
-
-#[derive(Debug, Clone)]
-pub(crate) struct Definition {
-    /// The last part of its name.
-    pub(crate) name: String,
-    /// Where the name is written.
-    pub(crate) key: Range<usize>,
-    /// It may hold `${other}`.
-    pub(crate) value: String,
-    /// Where the value is written.
-    pub(crate) range: Range<usize>,
-    /// Whether a caller that is not scanned can give another value.
-    pub(crate) is_default: bool,
-    /// Whether it is given to a command or a call, and so sets no variable of its own file.
-    pub(crate) is_argument: bool,
-    /// The function in which it is a parameter or a local variable.
-    pub(crate) scope: Option<Range<usize>>,
-}
-
-fn last_part(name: &str) -> &str {
-    name.rsplit(['.', ':']).next().unwrap_or(name)
-}
-
-impl Definition {
-    pub(crate) fn new(name: &str, key: Range<usize>, value: String, range: Range<usize>) -> Self {
-        let name = last_part(name).trim_start_matches("-D").to_owned();
-        Self { name, key, value, range, is_default: false, is_argument: false, scope: None }
-    }
-
-    /// Whether it only passes on a variable of its own name, as `db=${db}` does.
-    fn passes_on(&self) -> bool {
-        let inner = self.value.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
-        inner.is_some_and(|inner| !inner.contains('}') && last_part(inner) == self.name)
-    }
-}
-
-/// A place in one of the files.
-pub(crate) type Place = (usize, Range<usize>);
 
 /// One of the values that a variable can have.
 #[derive(Debug, Clone, PartialEq)]

@@ -5,7 +5,7 @@
 
 use skein_protocol::consumers::{NewColumn, TableMapping};
 
-use super::writes::has_same_layout;
+use super::moved::has_same_layout;
 use super::{Site, Use, rules};
 use crate::lexer::Cursor;
 use crate::names::{Tables, successors};

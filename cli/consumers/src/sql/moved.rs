@@ -6,7 +6,6 @@ use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
 use super::deletion::names_partitions;
 use super::statement::{Insert, Removal, STAGE, Statement, Verb};
-use super::writes::{SHOW_COLUMNS, has_same_layout};
 use super::{Rewrite, Site, Use};
 use crate::code::open_blocks;
 use crate::lexer::{Cursor, Span, Token, has_token};
@@ -15,6 +14,7 @@ use crate::repository::{MODE, Runner};
 use crate::sql::doubt::{Doubt, DoubtKind};
 use crate::sql::rules::{self, computed_columns};
 
+pub(super) const SHOW_COLUMNS: &str = "Spark has no SHOW COLUMNS for Iceberg tables: use DESCRIBE";
 pub(super) const MAY_ERASE: &str = "it may erase any partition";
 const UNKNOWN_VERB: &str =
     "Skein cannot check this statement on the new table, and a table that is created anew loses its layout";
@@ -414,4 +414,15 @@ fn computes(tokens: &[Token<'_>], table: &TableMapping, column: &NewColumn, item
     let named: Vec<&OldColumn> = table.columns.iter().filter(|old| has_name(value, old)).collect();
     let has_own_input = named.is_empty() || named.iter().any(|old| is_input(old, column));
     has_own_input && rules::is_expression_of(table, column, value)
+}
+
+/// Whether each old column goes into the new one at its position as it is.
+pub(crate) fn has_same_layout(table: &TableMapping) -> bool {
+    let is_same = |(old, new): (&OldColumn, &NewColumn)| {
+        let is_timestamp = old.data_type == "timestamp" && new.data_type == "timestamp_ntz";
+        let is_kept =
+            matches!(old.now, ColumnFate::Kept(_)) || (matches!(old.now, ColumnFate::Cast(_)) && is_timestamp);
+        is_kept && old.successor() == Some(&new.name) && old.padding().is_none()
+    };
+    table.columns.len() == table.new_columns.len() && table.columns.iter().zip(&table.new_columns).all(is_same)
 }

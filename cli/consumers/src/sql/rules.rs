@@ -1,5 +1,9 @@
 //! The policy's rules that a job must apply once it writes the new table itself.
 
+use std::fmt;
+
+use serde::Serialize;
+use skein_model::ids::TableName;
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
 use crate::lexer::{self, Cursor, FILLER, Kind, Token, has_token};
@@ -137,5 +141,41 @@ fn is_same(one: &Token<'_>, other: &Token<'_>) -> bool {
         (Kind::Text, Kind::Text) => one.content() == other.content(),
         _ if one.is_name() && other.is_name() => one.content().eq_ignore_ascii_case(&other.content()),
         _ => one.text.eq_ignore_ascii_case(&other.text.replace(FILLER, "")),
+    }
+}
+
+/// A rule by which a new table differs from its source on purpose.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PolicyRule {
+    /// The source table.
+    pub table: TableName,
+    /// What the rule does to it.
+    pub effect: RuleEffect,
+}
+
+/// The effect of a rule. A string is the name of the source's column.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub enum RuleEffect {
+    /// It masks the column, or computes it anew.
+    Changes(String),
+    /// It removes the padding of a `char` column.
+    Trims(String),
+    /// It drops the column.
+    Drops(String),
+    /// It copies a window of partitions, or filters or cleans the rows.
+    LeavesOutRows,
+}
+
+impl fmt::Display for PolicyRule {
+    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let table = &self.table;
+        match &self.effect {
+            RuleEffect::Changes(column) => write!(to, "masks or computes {table}.{column}"),
+            RuleEffect::Trims(column) => write!(to, "trims {table}.{column}"),
+            RuleEffect::Drops(column) => write!(to, "drops {table}.{column}"),
+            RuleEffect::LeavesOutRows => write!(to, "leaves out rows of {table}"),
+        }
     }
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use itertools::Itertools;
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping, ViewMapping};
 
-use super::moved::MAY_ERASE;
+use super::moved::{MAY_ERASE, SHOW_COLUMNS, has_same_layout};
 use super::statement::{self, DEFINES, Insert, Statement, Verb};
 use super::{Rewrite, Site, Use, early, moved};
 use crate::code::Code;
@@ -14,8 +14,6 @@ use crate::lexer::{self, Cursor, Kind, Span};
 use crate::names::{Legacy, MOVED_MARK, has_same_shape, old_column, partition_columns, quoted};
 use crate::repository::MODE;
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
-
-pub(super) const SHOW_COLUMNS: &str = "Spark has no SHOW COLUMNS for Iceberg tables: use DESCRIBE";
 
 /// A part of a `PARTITION` clause or of a list of columns.
 struct Part<'m> {
@@ -57,17 +55,6 @@ pub(crate) fn new_items(table: &TableMapping, old: impl Fn(&OldColumn) -> String
         .zip(table.new_columns.iter().map(|new| quoted(&new.name)))
         .map(item)
         .collect())
-}
-
-/// Whether each old column goes into the new one at its position as it is.
-pub(crate) fn has_same_layout(table: &TableMapping) -> bool {
-    let is_same = |(old, new): (&OldColumn, &NewColumn)| {
-        let is_timestamp = old.data_type == "timestamp" && new.data_type == "timestamp_ntz";
-        let is_kept =
-            matches!(old.now, ColumnFate::Kept(_)) || (matches!(old.now, ColumnFate::Cast(_)) && is_timestamp);
-        is_kept && old.successor() == Some(&new.name) && old.padding().is_none()
-    };
-    table.columns.len() == table.new_columns.len() && table.columns.iter().zip(&table.new_columns).all(is_same)
 }
 
 pub(super) fn rewrite<'m>(

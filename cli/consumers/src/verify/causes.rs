@@ -5,53 +5,14 @@
 //! An edit that also erases partitions differs from its control too, and gets no cause.
 
 use std::collections::BTreeSet;
-use std::fmt;
 
-use serde::Serialize;
-use skein_model::ids::TableName;
 use skein_protocol::consumers::{ColumnFate, OldColumn, TableMapping};
 
 use crate::edit::Edit;
 use crate::names::{Legacy, old_shape, quoted, successors};
-use crate::sql::rules::missing_rows;
+use crate::sql::rules::{PolicyRule, RuleEffect, missing_rows};
 use crate::sql::statement::Statement;
 use crate::sql::{Site, Use};
-
-/// A rule by which a new table differs from its source on purpose.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PolicyRule {
-    /// The source table.
-    pub table: TableName,
-    /// What the rule does to it.
-    pub effect: RuleEffect,
-}
-
-/// The effect of a rule. A string is the name of the source's column.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub enum RuleEffect {
-    /// It masks the column, or computes it anew.
-    Changes(String),
-    /// It removes the padding of a `char` column.
-    Trims(String),
-    /// It drops the column.
-    Drops(String),
-    /// It copies a window of partitions, or filters or cleans the rows.
-    LeavesOutRows,
-}
-
-impl fmt::Display for PolicyRule {
-    fn fmt(&self, to: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let table = &self.table;
-        match &self.effect {
-            RuleEffect::Changes(column) => write!(to, "masks or computes {table}.{column}"),
-            RuleEffect::Trims(column) => write!(to, "trims {table}.{column}"),
-            RuleEffect::Drops(column) => write!(to, "drops {table}.{column}"),
-            RuleEffect::LeavesOutRows => write!(to, "leaves out rows of {table}"),
-        }
-    }
-}
 
 fn effect_on(table: &TableMapping, column: &OldColumn) -> Option<RuleEffect> {
     let name = column.name.clone();

@@ -10,43 +10,63 @@ mod writers;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use anyhow::Result;
+use anyhow::{Result, anyhow};
 use itertools::Itertools;
-use serde::Serialize;
+use serde::Deserialize;
 use skein_ledger::consumers::{ConsumerState, ProofLevel};
 use skein_model::connection::LegacyEngine;
 use skein_model::ids::TableName;
 
 use crate::names::Tables;
+pub use crate::scan::Coverage;
+use crate::scan::Runnable;
 use crate::sql::rules::changed_columns;
+pub use crate::sql::rules::{PolicyRule, RuleEffect};
 use crate::{Finding, Options, Scan};
 pub(crate) use causes::control;
-pub use causes::{PolicyRule, RuleEffect};
 pub(crate) use results::compare;
 pub(crate) use steps::before_cutover;
 use steps::{Body, Side, Step};
 use writers::Copies;
 
-/// A statement for the engine, or why it cannot be run.
-#[derive(Debug, Clone)]
-pub(crate) struct Runnable {
-    pub(crate) sql: Result<String, String>,
-    /// The mode of overwriting in which it certainly runs.
-    pub(crate) mode: Option<String>,
-    /// The positions of its findings.
-    pub(crate) findings: std::ops::Range<usize>,
-}
-
 /// Rows of strings and nulls.
 pub type Rows = Vec<Vec<Option<String>>>;
 
+/// The engine's reply to a statement. `skein-node` sends it in the form of a `Result`.
+#[derive(Debug, Deserialize)]
+pub enum Reply<T = Rows> {
+    /// It has run the statement.
+    #[serde(rename = "Ok")]
+    Done(T),
+    /// It refuses the statement for this reason.
+    #[serde(rename = "Err")]
+    Refused(String),
+}
+
+impl<T> Reply<T> {
+    pub(crate) fn refusal(self) -> Option<String> {
+        match self {
+            Self::Done(_) => None,
+            Self::Refused(why) => Some(why),
+        }
+    }
+
+    /// For a statement that must not be refused.
+    fn required(self) -> Result<T> {
+        match self {
+            Self::Done(value) => Ok(value),
+            Self::Refused(why) => Err(anyhow!(why)),
+        }
+    }
+}
+
 /// A session of the engine.
 pub trait EngineSession {
-    /// Runs a statement. The inner result has its rows if they are wanted, or the engine's reason to refuse it.
+    /// Runs a statement. The reply has its rows if they are wanted.
     ///
     /// # Errors
     /// When the engine cannot be reached, which says nothing of the statement.
-    fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Result<Rows, String>>;
+    fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Reply>;
 }
 
 /// The outcome of a comparison, with its evidence.
@@ -80,16 +100,6 @@ impl Verdict {
     }
 }
 
-/// How many edits a verification had to test. A use with an edit counts as one.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Coverage {
-    /// All edits.
-    pub edits: usize,
-    /// Those that the engine did not run.
-    pub not_run: usize,
-}
-
 impl Coverage {
     fn of(old: &Scan, new: &Scan) -> Self {
         let unchanged = codes(new);
@@ -99,12 +109,6 @@ impl Coverage {
         let edits = || old.uses.iter().filter(is_edited);
         let not_run = edits().filter(|one| matches!(one.consumer.level, None | Some(ProofLevel::Parses)));
         Self { edits: edits().count(), not_run: not_run.count() }
-    }
-}
-
-impl std::fmt::Display for Coverage {
-    fn fmt(&self, to: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(to, "edits that could not be run: {} of {}", self.not_run, self.edits)
     }
 }
 
@@ -135,7 +139,7 @@ impl Sessions {
         let mut failure = None;
         for (session, step) in self.sides.iter_mut().zip(steps) {
             for statement in &step.setup {
-                failure = failure.or(session.run(statement, false)?.err());
+                failure = failure.or(session.run(statement, false)?.refusal());
             }
         }
         Ok(failure)
@@ -146,16 +150,16 @@ impl Sessions {
 struct Concealing(Box<dyn EngineSession>);
 
 impl EngineSession for Concealing {
-    fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Result<Rows, String>> {
-        let outcome = self.0.run(sql, wants_rows)?;
-        // These read no rows.
-        if pattern!(r"^(?:DESCRIBE|USE|DROP TABLE|CREATE TABLE) ").is_match(sql) {
-            return Ok(outcome);
-        }
-        Ok(outcome.map_err(|error| {
-            let class = pattern!(r"\[[A-Z]+(?:[_.][A-Z]+)+\]").find(&error).map_or("an error", |class| class.as_str());
-            format!("{class}, whose text is withheld because it may quote values")
-        }))
+    fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Reply> {
+        Ok(match self.0.run(sql, wants_rows)? {
+            // These read no rows.
+            Reply::Refused(error) if !pattern!(r"^(?:DESCRIBE|USE|DROP TABLE|CREATE TABLE) ").is_match(sql) => {
+                let class =
+                    pattern!(r"\[[A-Z]+(?:[_.][A-Z]+)+\]").find(&error).map_or("an error", |class| class.as_str());
+                Reply::Refused(format!("{class}, whose text is withheld because it may quote values"))
+            }
+            reply => reply,
+        })
     }
 }
 
@@ -170,7 +174,7 @@ impl Verifier<'_> {
         let mut sides = [self.session()?, self.session()?];
         for (side, database) in sides.iter_mut().flat_map(|side| Some((side, self.options.database.as_ref()?))) {
             let used = side.run(&format!("USE {}", crate::names::quoted(database)), false)?;
-            used.map_err(|why| anyhow::anyhow!("the engine does not know the database {database}: {why}"))?;
+            used.required().map_err(|why| anyhow!("the engine does not know the database {database}: {why}"))?;
         }
         Ok(Sessions { sides, engine: self.options.engine })
     }

@@ -5,7 +5,8 @@ use itertools::Itertools;
 use skein_model::connection::LegacyEngine;
 use skein_model::expr::quote_identifier;
 
-use super::{EngineSession, Sessions, Verdict};
+use super::Reply::{Done, Refused};
+use super::{EngineSession, Reply, Sessions, Verdict};
 use crate::lexer::{self, Kind};
 
 /// Functions that give another value each time.
@@ -49,7 +50,7 @@ impl std::fmt::Display for Digest {
     }
 }
 
-fn describe(session: &mut dyn EngineSession, engine: LegacyEngine, query: &str) -> Result<Result<Columns, String>> {
+fn describe(session: &mut dyn EngineSession, engine: LegacyEngine, query: &str) -> Result<Reply<Columns>> {
     let statements = match engine {
         LegacyEngine::Spark => vec![format!("DESCRIBE QUERY {query}")],
         LegacyEngine::Hive => vec![format!("CREATE TEMPORARY TABLE {RESULT} AS {query}"), format!("DESCRIBE {RESULT}")],
@@ -57,13 +58,13 @@ fn describe(session: &mut dyn EngineSession, engine: LegacyEngine, query: &str) 
     let mut rows = Vec::new();
     for statement in &statements {
         match session.run(statement, statement.starts_with("DESCRIBE"))? {
-            Ok(found) => rows = found,
-            Err(why) => return Ok(Err(why)),
+            Done(found) => rows = found,
+            Refused(why) => return Ok(Refused(why)),
         }
     }
     let cell =
         |row: &[Option<String>], at: usize| row.get(at).cloned().flatten().unwrap_or_default().trim().to_lowercase();
-    Ok(Ok(rows.iter().map(|row| (cell(row, 0), cell(row, 1))).collect()))
+    Ok(Done(rows.iter().map(|row| (cell(row, 0), cell(row, 1))).collect()))
 }
 
 /// The query of a [`Digest`] over `from`, which has these columns.
@@ -89,10 +90,13 @@ pub(super) fn digest_query<'a>(from: &str, columns: impl Iterator<Item = (String
     )
 }
 
-pub(super) fn digest(session: &mut dyn EngineSession, query: &str) -> Result<Result<Digest, String>> {
-    Ok(session
-        .run(query, true)?
-        .and_then(|mut rows| rows.pop().map(Digest).ok_or_else(|| "the engine gives no row".to_owned())))
+pub(super) fn digest(session: &mut dyn EngineSession, query: &str) -> Result<Reply<Digest>> {
+    Ok(match session.run(query, true)? {
+        Done(mut rows) => {
+            rows.pop().map_or_else(|| Refused("the engine gives no row".to_owned()), |row| Done(Digest(row)))
+        }
+        Refused(why) => Refused(why),
+    })
 }
 
 /// A type without what the migration widens.
@@ -139,11 +143,10 @@ pub(crate) fn compare(sessions: &mut Sessions, queries: [&String; 2]) -> Result<
     let verdict = compared(sessions, queries);
     for side in sessions.sides.iter_mut().filter(|_| sessions.engine == LegacyEngine::Hive) {
         // The name is dropped only while it is that of the temporary table.
-        let is_ours = side
-            .run(&format!("SHOW CREATE TABLE {RESULT}"), true)?
-            .is_ok_and(|rows| rows.iter().flatten().flatten().next().is_some_and(|line| line.contains("TEMPORARY")));
-        if is_ours {
-            side.run(&format!("DROP TABLE {RESULT}"), false)?.map_err(anyhow::Error::msg)?;
+        if let Done(rows) = side.run(&format!("SHOW CREATE TABLE {RESULT}"), true)?
+            && rows.iter().flatten().flatten().next().is_some_and(|line| line.contains("TEMPORARY"))
+        {
+            side.run(&format!("DROP TABLE {RESULT}"), false)?.required()?;
         }
     }
     verdict
@@ -152,10 +155,10 @@ pub(crate) fn compare(sessions: &mut Sessions, queries: [&String; 2]) -> Result<
 fn compared(Sessions { sides: [before, after], engine }: &mut Sessions, [old, new]: [&String; 2]) -> Result<Verdict> {
     let (old_columns, new_columns) =
         match (describe(&mut **before, *engine, old)?, describe(&mut **after, *engine, new)?) {
-            (Ok(old), Ok(new)) => (old, new),
-            (Ok(_), Err(why)) => return Ok(Verdict::Differs(format!("the engine refuses the new code: {why}"))),
-            (Err(why), Ok(_)) => return Ok(Verdict::Binds(format!("the engine refuses the old code: {why}"))),
-            (Err(why), Err(_)) => {
+            (Done(old), Done(new)) => (old, new),
+            (Done(_), Refused(why)) => return Ok(Verdict::Differs(format!("the engine refuses the new code: {why}"))),
+            (Refused(why), Done(_)) => return Ok(Verdict::Binds(format!("the engine refuses the old code: {why}"))),
+            (Refused(why), Refused(_)) => {
                 return Ok(Verdict::Parses(format!("the engine refuses the old code too: {why}")));
             }
         };
@@ -179,14 +182,16 @@ fn compared(Sessions { sides: [before, after], engine }: &mut Sessions, [old, ne
     };
     let (old, new) = (summed(old, &old_columns), summed(new, &new_columns));
     Ok(match (digest(&mut **before, &old)?, digest(&mut **after, &new)?) {
-        (Err(why), _) => Verdict::Binds(format!("the old code fails: {why}")),
-        (_, Err(why)) => Verdict::Differs(format!("the new code fails: {why}")),
-        (Ok(one), Ok(other)) if one == other && one.is_empty() => Verdict::Empty("both results are empty"),
-        (Ok(one), Ok(other)) if one == other => Verdict::SameResult(format!("both give {one} with the same checksum")),
-        (Ok(one), Ok(_)) if digest(&mut **before, &old)?.is_ok_and(|again| again != one) => {
+        (Refused(why), _) => Verdict::Binds(format!("the old code fails: {why}")),
+        (_, Refused(why)) => Verdict::Differs(format!("the new code fails: {why}")),
+        (Done(one), Done(other)) if one == other && one.is_empty() => Verdict::Empty("both results are empty"),
+        (Done(one), Done(other)) if one == other => {
+            Verdict::SameResult(format!("both give {one} with the same checksum"))
+        }
+        (Done(one), Done(_)) if matches!(digest(&mut **before, &old)?, Done(again) if again != one) => {
             Verdict::Binds("the old code gives another result each time, which proves nothing".to_owned())
         }
-        (Ok(one), Ok(other)) => {
+        (Done(one), Done(other)) => {
             Verdict::Differs(format!("the old code gives {one}, and the new code {}", other.against(&one)))
         }
     })
@@ -198,15 +203,15 @@ pub(super) fn compare_listings(
 ) -> Result<Verdict> {
     // As a subquery, the new code cannot be anything but a query.
     Ok(match (before.run(old, true)?, after.run(&format!("SELECT * FROM ({new}) AS listing"), true)?) {
-        (Err(why), _) => Verdict::Parses(format!("the old code fails: {why}")),
-        (_, Err(why)) => Verdict::Differs(format!("the new code fails: {why}")),
-        (Ok(old), Ok(_)) if old.is_empty() || old.len() >= MAX_LISTED => {
+        (Refused(why), _) => Verdict::Parses(format!("the old code fails: {why}")),
+        (_, Refused(why)) => Verdict::Differs(format!("the new code fails: {why}")),
+        (Done(old), Done(_)) if old.is_empty() || old.len() >= MAX_LISTED => {
             Verdict::Binds("there are no partitions, or too many to compare".to_owned())
         }
-        (Ok(old), Ok(new)) if old.len() == new.len() && old.iter().all(|row| new.contains(row)) => {
+        (Done(old), Done(new)) if old.len() == new.len() && old.iter().all(|row| new.contains(row)) => {
             Verdict::SameResult(format!("both list the same {} partitions", old.len()))
         }
-        (Ok(old), Ok(new)) => Verdict::Differs(format!(
+        (Done(old), Done(new)) => Verdict::Differs(format!(
             "the old code lists {} partitions, and the new code {} or others",
             old.len(),
             new.len()

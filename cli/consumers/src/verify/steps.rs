@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use skein_model::connection::LegacyEngine;
 use skein_protocol::consumers::TableMapping;
 
-use super::Runnable;
-use super::causes::{self, PolicyRule};
+use super::causes;
 use crate::edit::{Edit, Nesting, applied_to_text};
 use crate::lexer::Cursor;
 use crate::names::{Tables, quoted};
 use crate::repository::MODE;
+use crate::scan::Runnable;
+use crate::sql::rules::PolicyRule;
 use crate::sql::statement::{Effect, Statement, Verb};
 use crate::sql::{self, Session, Site, Use};
 

@@ -7,7 +7,7 @@ use skein_protocol::consumers::TableMapping;
 
 use super::results::{Digest, digest, digest_query, nondeterminism};
 use super::steps::{SCRATCH, Write};
-use super::{EngineSession, Rows, Sessions, Verdict, Verifier};
+use super::{EngineSession, Reply, Rows, Sessions, Verdict, Verifier};
 use crate::names::{Tables, quoted, quoted_table};
 use crate::repository::MODE;
 use crate::sql::writes::new_values;
@@ -97,14 +97,14 @@ fn purge(verifier: &Verifier<'_>, copies: &Copies<'_>) -> Result<()> {
     let mut session = verifier.session()?;
     let mut failures = Vec::new();
     for name in &copies.names {
-        failures.extend(session.run(&format!("DROP TABLE IF EXISTS {name} PURGE"), false)?.err());
+        failures.extend(session.run(&format!("DROP TABLE IF EXISTS {name} PURGE"), false)?.refusal());
     }
     if failures.is_empty() { Ok(()) } else { Err(anyhow!(failures.join(", and "))) }
 }
 
 fn prepare(session: &mut dyn EngineSession, copies: &Copies<'_>, statement: &str) -> Result<Rows> {
     let outcome = session.run(statement, statement.starts_with("DESCRIBE"))?;
-    outcome.map_err(|why| {
+    outcome.required().map_err(|why| {
         anyhow!("the scratch copies of {} cannot be made: {why}\nnext: {SCRATCH_ADVICE}", copies.table.old)
     })
 }
@@ -146,12 +146,12 @@ fn run(sessions: &mut Sessions, copies: &Copies<'_>, writes: [&Vec<Write>; 2]) -
     let stored = table.new_columns.iter().map(|column| quoted(&column.name)).collect();
     let sums = [digest_query(&copies.old_rows(), typed(values.clone())), digest_query(&names[1], typed(stored))];
     let sum = |sessions: &mut Sessions, side: usize| -> Result<Digest> {
-        digest(&mut *sessions.sides[side], &sums[side])?.map_err(anyhow::Error::msg)
+        digest(&mut *sessions.sides[side], &sums[side])?.required()
     };
     let (start, mut has_effect, mut evidence) = (sum(sessions, 0)?, false, String::new());
     for input in writes[0].iter().filter_map(|write| write.input.as_ref()) {
         let any = format!("SELECT '1' FROM ({}) AS input LIMIT 1", input.replace(SCRATCH, &names[0]));
-        has_effect |= sessions.sides[0].run(&any, true)?.is_ok_and(|rows| !rows.is_empty());
+        has_effect |= matches!(sessions.sides[0].run(&any, true)?, Reply::Done(rows) if !rows.is_empty());
     }
     // An overwrite without input changes the table too, but shows nothing about the values that it would write.
     let only_deletes = writes[0].iter().all(|write| write.input.is_none());
@@ -169,7 +169,7 @@ fn run(sessions: &mut Sessions, copies: &Copies<'_>, writes: [&Vec<Write>; 2]) -
                 for statement in
                     [mode, if number == 2 { &write.without_input } else { &write.sql }.replace(SCRATCH, &names[side])]
                 {
-                    failures[side] = failures[side].take().or(session.run(&statement, false)?.err());
+                    failures[side] = failures[side].take().or(session.run(&statement, false)?.refusal());
                 }
             }
         }

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::process::Command;
 
-use skein_consumers::verify::{EngineSession, Rows, Verifier};
+use skein_consumers::verify::{EngineSession, Reply, Verifier};
 use skein_consumers::{Files, Options, Scan};
 use skein_ledger::consumers::ConsumerState::{Moved, NeedsPerson};
 use skein_ledger::consumers::ProofLevel;
@@ -40,12 +40,14 @@ fn text(files: &Files) -> String {
 struct Scripted;
 
 impl EngineSession for Scripted {
-    fn run(&mut self, sql: &str, _: bool) -> anyhow::Result<Result<Rows, String>> {
-        let row = |values: &[&str]| Ok(vec![values.iter().map(|value| Some((*value).to_owned())).collect()]);
+    fn run(&mut self, sql: &str, _: bool) -> anyhow::Result<Reply> {
+        let row = |values: &[&str]| Reply::Done(vec![values.iter().map(|value| Some((*value).to_owned())).collect()]);
         Ok(match sql {
-            _ if sql.contains("music.people /*") => Err("the old table lacks that".to_owned()),
+            _ if sql.contains("music.people /*") => Reply::Refused("the old table lacks that".to_owned()),
             _ if sql.starts_with("DESCRIBE") => row(&["id", "string"]),
-            _ if sql.contains("boom") => Err("[CAST_INVALID_INPUT] The value '078-05-1120' cannot be cast".to_owned()),
+            _ if sql.contains("boom") => {
+                Reply::Refused("[CAST_INVALID_INPUT] The value '078-05-1120' cannot be cast".to_owned())
+            }
             _ if sql.contains("LIMIT") => row(&["1", "1", "1"]),
             _ => row(&["2", "2", "2"]),
         })

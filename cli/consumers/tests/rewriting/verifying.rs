@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use anyhow::{Result, bail};
-use skein_consumers::verify::{Coverage, EngineSession, Rows, RuleEffect, Verifier};
+use skein_consumers::verify::{Coverage, EngineSession, Reply, RuleEffect, Verifier};
 use skein_consumers::{Options, Scan};
 use skein_ledger::consumers::ProofLevel;
 
@@ -31,19 +31,19 @@ struct Scripted {
 }
 
 impl EngineSession for Scripted {
-    fn run(&mut self, sql: &str, _: bool) -> Result<Result<Rows, String>> {
+    fn run(&mut self, sql: &str, _: bool) -> Result<Reply> {
         self.has_ended |= self.fault == Fault::Timeout && sql.contains("SELECT 1, 2");
         if self.has_ended {
             bail!("the session has ended");
         }
         self.log.borrow_mut().push(sql.to_owned());
-        let row = |values: &[&str]| Ok(vec![values.iter().map(|value| Some((*value).to_owned())).collect()]);
+        let row = |values: &[&str]| Reply::Done(vec![values.iter().map(|value| Some((*value).to_owned())).collect()]);
         Ok(match sql {
             _ if sql.starts_with("DESCRIBE TABLE") && self.fault == Fault::SharedFolder => row(&["Location", "/towns"]),
             _ if sql.starts_with("DESCRIBE TABLE") => row(&["Location", sql]),
             _ if sql.starts_with("DESCRIBE") => row(&["id", "string"]),
             _ if sql.contains("skein_old") && sql.starts_with("DROP") && self.fault == Fault::RefusedDrop => {
-                Err("no right to drop".to_owned())
+                Reply::Refused("no right to drop".to_owned())
             }
             _ if sql.contains("LIMIT 1)") => row(&["1", "1", "1"]),
             _ if sql.contains("music_v2.") => row(&["2", "7", "2"]),

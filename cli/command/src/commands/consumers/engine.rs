@@ -8,7 +8,7 @@ use anyhow::{Context, Result, bail};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use skein_consumers::Options;
-use skein_consumers::verify::{EngineSession, Rows, Verifier};
+use skein_consumers::verify::{EngineSession, Reply, Verifier};
 use skein_model::connection::LegacyEngine;
 
 use crate::args::EngineArgs;
@@ -33,7 +33,7 @@ impl Helper {
 }
 
 impl EngineSession for Helper {
-    fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Result<Rows, String>> {
+    fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Reply> {
         self.ask(&json!([sql, wants_rows]))
     }
 }

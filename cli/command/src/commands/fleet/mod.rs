@@ -18,8 +18,8 @@ use skein_rpc::peer::Secret;
 
 use crate::args::{FleetCommand, FleetInit};
 use crate::client::{Client, Names};
-use crate::node_program;
 use crate::output::{self, Table, Tone, note};
+use crate::{next_step, node_program};
 
 /// What `skein-node init` says that it made.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -211,16 +211,8 @@ fn show(client: &Client) -> Result<()> {
     }
     output::say_lines(&format!("{}\n\n", output::one_line(&head(&view))))?;
     output::print(&node::table(&view.nodes, false))?;
-    suggest_silent(&view);
+    next_step::of_silent_node(&view);
     Ok(())
-}
-
-/// Leads to a node that does not answer; false if all do.
-pub(crate) fn suggest_silent(view: &FleetView) -> bool {
-    let Some(row) = view.nodes.iter().find(|row| row.is_silent()) else { return false };
-    let label = Names::of(&view.nodes).label(row.node);
-    output::next("see where the silent node runs and when it was heard", &["node", "show", &label]);
-    true
 }
 
 /// The fleet in a line.

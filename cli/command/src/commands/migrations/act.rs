@@ -13,15 +13,11 @@ use skein_protocol::api::{
 use super::outcome::await_ends;
 use super::selection::{Selection, SkippedTable, WithSkipped, filter_of, is_published};
 use crate::args::ActionArgs;
-use crate::client::Client;
-use crate::commands::warnings;
+use crate::client::{Client, ITEMS_PER_REQUEST};
 use crate::exit::Exit;
 use crate::input::require_consent;
 use crate::next_step;
-use crate::output::{self, note};
-
-/// Tables whose effect is asked for in one request, whose body is limited.
-const ITEMS_PER_REQUEST: usize = 5_000;
+use crate::output::{self, note, warnings};
 
 pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs) -> Result<Exit> {
     carry_out(client, action, &chosen(client, action, arguments)?, arguments)

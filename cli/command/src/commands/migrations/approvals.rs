@@ -11,9 +11,8 @@ use skein_protocol::api::{ApprovalRow, CutoverView, DEFAULT_PAGE, GivenApproval,
 
 use crate::args::ApprovalArgs;
 use crate::client::{Client, given};
-use crate::commands::warnings;
 use crate::exit::Exit;
-use crate::output::{self, Table, Tone};
+use crate::output::{self, Table, Tone, warnings};
 
 /// The document of `--output json`.
 #[derive(Serialize)]

@@ -12,15 +12,16 @@ use skein_protocol::api::{
 };
 
 use super::act::{Then, finish, tell_effect};
+use super::approvals;
 use super::lifecycle::cutover;
 use super::selection::{Selection, filter_of, is_published};
-use super::{approvals, attention};
 use crate::args::Choice;
 use crate::client::Client;
-use crate::commands::{status, wait, warnings};
+use crate::commands::{attention, status, wait};
 use crate::exit::Exit;
 use crate::input::{confirm, is_dialogue};
-use crate::{next_step, output};
+use crate::next_step;
+use crate::output::{self, warnings};
 
 /// How to decide.
 pub(crate) struct Options<'a> {

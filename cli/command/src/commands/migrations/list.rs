@@ -5,12 +5,11 @@ use skein_ledger::Phase;
 use skein_protocol::api::{Facets, Filter, MigrationRow, Page, ViewRow};
 use skein_protocol::stage::TableStage;
 
-use super::lifecycle::outages::OutageNotices;
+use super::outages::OutageNotices;
 use crate::args::{FilterArgs, ListArgs};
 use crate::client::{Client, is_table, names};
-use crate::commands::warnings;
 use crate::next_step;
-use crate::output::{self, Table, note};
+use crate::output::{self, Table, note, warnings};
 use crate::progress::Progress;
 
 pub(crate) fn run(client: &Client, wanted: &ListArgs) -> Result<()> {

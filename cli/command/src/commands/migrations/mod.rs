@@ -3,12 +3,12 @@
 pub(crate) mod act;
 pub(crate) mod anomalies;
 pub(crate) mod approvals;
-pub(crate) mod attention;
 pub(crate) mod decide;
 pub(crate) mod lifecycle;
 pub(crate) mod lineage;
 pub(crate) mod list;
 pub(crate) mod logs;
+mod outages;
 pub(crate) mod outcome;
 pub(crate) mod quarantine;
 pub(crate) mod rounds;

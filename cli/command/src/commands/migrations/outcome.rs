@@ -11,7 +11,7 @@ use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{ActionAnswer, Filter, MigrationDetail, MigrationRow, RefusedAction};
 
-use super::lifecycle::outages::OutageNotices;
+use super::outages::OutageNotices;
 use crate::client::{Client, ids, refused_ids};
 use crate::progress::Progress;
 

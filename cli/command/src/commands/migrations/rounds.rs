@@ -11,17 +11,16 @@ use skein_model::problem::Code;
 use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationRow, RoundRow, SyncRequest};
 
 use super::act::refusals;
-use super::lifecycle::outages::OutageNotices;
-use super::lifecycle::removals::{self, TableRemoval};
 use super::list::brief_table;
+use super::outages::OutageNotices;
 use super::selection::{Selection, WithSkipped, unless_published};
 use crate::args::Choice;
 use crate::client::{Client, ids, refused_ids};
 use crate::commands::wait::poll_interval;
-use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
-use crate::output::{self, Table, Tone, note};
+use crate::output::removals::{self, TableRemoval};
+use crate::output::{self, Table, Tone, note, warnings};
 use crate::progress::Progress;
 
 /// More tables are read from their policies' lists.

@@ -12,9 +12,8 @@ use skein_protocol::stage::TableStage;
 
 use crate::client::{Client, Names};
 use crate::commands::plan::whole;
-use crate::commands::warnings;
 use crate::next_step;
-use crate::output::{self, Table, Tone};
+use crate::output::{self, Table, Tone, warnings};
 
 /// Batches that are shown one by one to people.
 const SHOWN_BATCHES: usize = 20;
@@ -47,7 +46,7 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool) ->
         if detail.row.stage.is_some_and(|stage| (TableStage::Copied..TableStage::HandedOver).contains(&stage)) {
             let mut items: Vec<ReadinessItem> = client.part_of(detail.row.id, "readiness")?;
             items.retain(|item| item.is_required || output::is_verbose());
-            output::print(&output::section(&super::lifecycle::cutover::readiness(&items)))?;
+            output::print(&output::section(&crate::commands::plan::readiness_table(&items)))?;
         }
         if output::is_verbose() {
             output::print(&format!("\n{}", details(&detail, &Names::get(client))))?;

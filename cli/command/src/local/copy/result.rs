@@ -15,13 +15,13 @@ use skein_protocol::api::{MigrationRow, PlannedDataset, Report};
 
 use super::recheck::{Checked, Recheck, Rechecks};
 use crate::client::Client;
-use crate::commands::migrations::lifecycle::removals::{self, TableRemoval};
 use crate::commands::migrations::{anomalies, rounds};
 use crate::commands::plan::ready;
 use crate::exit::Exit;
 use crate::local::advice;
 use crate::local::tables::is_published;
 use crate::local::understood::{self, LISTED};
+use crate::output::removals::{self, TableRemoval};
 use crate::output::{self, Table, Tone, counted, counted_as, note, number};
 
 const SHOWN_ANOMALIES: usize = 3;

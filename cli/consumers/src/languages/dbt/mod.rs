@@ -13,7 +13,7 @@ use crate::code::{Hole, range_in};
 use crate::mentions::{expects_table, words_before};
 use crate::names::{Named, Tables, catalog_in, has_same_shape};
 use crate::reader::{Reader, Reading, Repository, Unit, unchanged};
-use crate::repository::dbt::{Manifest, Node, PROJECT_FILE, Project};
+use crate::repository::dbt::{Manifest, Node, PROJECT_FILE, Project, ProjectText};
 use crate::repository::{Engine, Evidence, Language, Runner, Setting, Source, Value};
 use crate::sql::Use;
 use crate::sql::doubt::{Doubt, DoubtKind};
@@ -75,7 +75,11 @@ pub(crate) fn graphs<'a>(files: &'a [Source<'a>]) -> (Vec<Graph<'a>>, Vec<Unread
     }
     let mut graphs = Vec::new();
     for (project, own) in projects.into_values() {
-        match project.current_manifest(own.iter().map(|(path, position)| (*path, files[*position].file))) {
+        let texts = own.iter().map(|(path, position)| {
+            let file = files[*position].file;
+            ProjectText { path, text: file.text(), modified: file.modified }
+        });
+        match project.current_manifest(texts) {
             Ok(manifest) => {
                 let runner = match manifest.metadata.adapter_type.as_deref() {
                     Some("spark" | "databricks" | "glue") => Runner::Spark,

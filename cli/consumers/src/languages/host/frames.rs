@@ -14,9 +14,9 @@ use crate::names::{Legacy, Named, has_same_shape, lost_columns, lost_name, old_s
 use crate::reader::{Reader, Reading, unchanged};
 use crate::repository::{Engine, Runner};
 use crate::sql::doubt::{Doubt, DoubtKind};
-use crate::sql::moved::{check_catalog, check_overwrite, repartitioned};
+use crate::sql::moved::{check_catalog, check_overwrite, has_same_layout, repartitioned};
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
-use crate::sql::writes::{has_same_layout, new_items};
+use crate::sql::writes::new_items;
 use crate::sql::{Rewrite, Use};
 
 /// A call whose first argument is a name or a path.

@@ -2,8 +2,6 @@
 
 pub(crate) mod cutover;
 pub(crate) mod inbox;
-pub(super) mod outages;
-pub(crate) mod removals;
 pub(crate) mod retire;
 pub(crate) mod rollback;
 pub(crate) mod tasks;

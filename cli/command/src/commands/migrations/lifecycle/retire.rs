@@ -14,10 +14,9 @@ use super::super::selection::Selection;
 use super::{ask, handover, run_tasks, select};
 use crate::args::RetireArgs;
 use crate::client::{Client, given};
-use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
-use crate::output::{self, Table, note};
+use crate::output::{self, Table, note, warnings};
 
 /// The node makes dozens of requests to the store and the catalog for each table's advice, and mostly waits for them.
 const REQUESTS_AT_ONCE: usize = 8;

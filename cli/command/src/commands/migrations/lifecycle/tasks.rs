@@ -9,10 +9,9 @@ use super::super::selection::{Selection, SkippedTable, WithSkipped, is_published
 use super::{TaskOutcome, handover, run_tasks, select};
 use crate::args::Choice;
 use crate::client::{Client, ids};
-use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
-use crate::output::{self, note};
+use crate::output::{self, note, warnings};
 
 pub(crate) fn detach(client: &Client, choice: &Choice, reason: &str) -> Result<Exit> {
     let Selection { tables, skipped } =

@@ -17,10 +17,9 @@ use super::super::selection::{Selection, SkippedTable, unless_published};
 use super::{TaskOutcome, handover, run_tasks};
 use crate::args::VerifyArgs;
 use crate::client::Client;
-use crate::commands::warnings;
 use crate::exit::Exit;
 use crate::next_step;
-use crate::output::{self, Table, Tone, field, note, one_line};
+use crate::output::{self, Table, Tone, field, note, one_line, warnings};
 
 /// Tables whose findings are printed; `-o json` has those of all.
 const EXPLAINED: usize = 10;

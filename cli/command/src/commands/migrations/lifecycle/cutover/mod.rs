@@ -24,7 +24,7 @@ use crate::input::{confirm, is_dialogue, on_interrupt, require_consent};
 use crate::next_step;
 use crate::output::{self, note};
 use crate::progress::Progress;
-pub(crate) use view::{list, readiness};
+pub(crate) use view::list;
 use view::{print, suggest, text, verdict};
 
 const INTERVAL: Duration = Duration::from_millis(100);

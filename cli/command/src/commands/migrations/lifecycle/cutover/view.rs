@@ -4,9 +4,9 @@ use anyhow::Result;
 use itertools::Itertools;
 use skein_ledger::cutover::CutoverStep;
 use skein_protocol::api::{CutoverView, NextKind};
-use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
 use crate::client::Client;
+use crate::commands::plan::readiness_table;
 use crate::next_step;
 use crate::output::{self, Table, Tone, note};
 
@@ -104,25 +104,8 @@ pub(super) fn text(cutover: &CutoverView, with_steps: bool) -> String {
         output::all_by_cause("left out", skipped),
         writers.chain(scans).collect(),
         tables(cutover),
-        readiness(&cutover.readiness),
+        readiness_table(&cutover.readiness),
         if with_steps || output::is_verbose() { steps(cutover) } else { String::new() },
     ];
     parts.iter().map(|part| output::section(part)).collect()
-}
-
-/// The readiness items of a cut-over, the most pressing first. Items that are met need `--verbose`.
-pub(crate) fn readiness(items: &[ReadinessItem]) -> String {
-    let mut shown =
-        Vec::from_iter(items.iter().filter(|item| item.state != ReadinessState::Met || output::is_verbose()));
-    shown.sort_by_key(|item| (item.state == ReadinessState::Met, !item.is_required));
-    let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~WHAT TO DO"]);
-    for item in shown {
-        let name = if item.is_required { format!("{} (required)", item.name) } else { item.name.clone() };
-        table.row(&[&name, &item.state, &item.cure]);
-    }
-    let mut text = table.render();
-    for script in items.iter().flat_map(|item| &item.statements) {
-        text += &format!("\n{script}\n");
-    }
-    text
 }

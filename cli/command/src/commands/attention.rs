@@ -8,9 +8,8 @@ use skein_protocol::api::{CauseRow, FacetName, Facets, MigrationRow, Page, Quara
 use skein_protocol::programme::InboxItem;
 
 use crate::client::Client;
-use crate::commands::warnings;
 use crate::next_step;
-use crate::output::{self, note};
+use crate::output::{self, note, warnings};
 
 /// Causes that are explained for each phase.
 const SHOWN_CAUSES: usize = 3;
