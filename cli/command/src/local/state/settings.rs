@@ -144,17 +144,19 @@ impl RecordedSettings {
                 continue;
             }
             let is_left_out = !policy.spec.source.selects(&row.dataset);
-            let settings = if is_left_out && let Some(label) = labels.get(&label_of(row.generation)) {
-                Settings::from_label(label)
-            } else if let Some(label) = labels.get(LABEL) {
-                Settings { rules: rules.clone(), ..Settings::from_label(label) }
-            } else if let Some(old_rules) = old.rules.get(&row.generation) {
-                Settings::imported(old_rules, old.settings.get(&row.dataset))
-            } else if row.old_rules.is_some() {
-                Settings::from_label(UNKNOWN)
-            } else {
-                Settings::from_label(&rules)
-            };
+            let settings =
+                if is_left_out && let Some(label) = labels.get(&label_of(row.generation)).or(labels.get(LABEL)) {
+                    Settings::from_label(label)
+                } else if let Some(label) = labels.get(LABEL) {
+                    // A person may have edited the rules and kept the label.
+                    Settings { rules: rules.clone(), ..Settings::from_label(label) }
+                } else if let Some(old_rules) = old.rules.get(&row.generation) {
+                    Settings::imported(old_rules, old.settings.get(&row.dataset))
+                } else if row.old_rules.is_some() {
+                    Settings::from_label(UNKNOWN)
+                } else {
+                    Settings::from_label(&rules)
+                };
             tables.insert(row.id, RecordedTable { row, settings });
         }
         let is_by_person = !labels.contains_key(LABEL) && old.rules.is_empty();
