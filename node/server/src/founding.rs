@@ -112,7 +112,7 @@ pub async fn join_by_name(
     let network = env.network.as_ref();
     let found =
         seed.resolve(network, fleet.listen).await.map_err(|error| FoundingError::Unresolved(seed.clone(), error))?;
-    // Members of release 0.5 admit only IP addresses. The node records its name when it opens its session.
+    // A request to join has an IP address. The node records its name when it opens its session.
     let own = fleet.advertised(fleet.listen).resolve_own(network, fleet.listen).await.unwrap_or_else(|error| {
         tracing::warn!(%error, "fleet.advertise does not resolve; this node joins with the address at which it listens");
         fleet.listen

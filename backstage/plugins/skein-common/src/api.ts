@@ -36,7 +36,7 @@ export type PolicyPreview = {
   /** The difference from the version in force, if it would wait for an approval. */
   pending?: PlanDiff | null;
   plans: PlanOutline[];
-  /** Every table that can be migrated, by its diff. A node of an earlier release sends no diffs. */
+  /** Every table that can be migrated, by its diff. */
   groups: { diff: PlanDiff; tables: string[] }[];
   /** Published tables whose rules would change. */
   published: PublishedTable[];

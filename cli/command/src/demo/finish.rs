@@ -85,7 +85,6 @@ pub(super) fn retire(client: &Client, policy: &str) -> Result<()> {
 }
 
 pub(super) fn show_result(client: &Client) -> Result<()> {
-    // Nodes that an earlier release left running do not count the lake's rows.
     let Some(lake) = status::get(client, None)?.lake else { return Ok(()) };
     let tables = counted(lake.tables, "Iceberg table");
     output::print("\n")?;

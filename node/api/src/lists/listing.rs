@@ -9,7 +9,7 @@ use skein_ledger::access::Rights;
 use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
-use skein_protocol::api::{FacetName, Facets, Filter, Page, Sort, SortKey};
+use skein_protocol::api::{Facets, Filter, Page, Sort, SortKey};
 
 use super::counting::Counts;
 use super::matching::Conditions;
@@ -97,13 +97,11 @@ impl Wanted {
         })
     }
 
-    /// The counts alone. Released clients cannot read those by stage, so they are there only for a caller that has the parameter.
+    /// The counts alone.
     pub(crate) fn facets(&self, api: &Api) -> Facets {
         api.core.ledger.read_at(|index, state| {
             let rows = api.roster.at(index, state);
-            let mut facets = self.conditions.count(&rows, state, |_, _| ()).facets(&rows, &self.conditions);
-            facets.facets.retain(|facet| facet.name != FacetName::Stage || self.conditions.asked.stage.is_some());
-            facets
+            self.conditions.count(&rows, state, |_, _| ()).facets(&rows, &self.conditions)
         })
     }
 

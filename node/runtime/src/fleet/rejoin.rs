@@ -48,7 +48,7 @@ pub async fn come_back(
     };
     let (old, node, csr, authority) = env.blocking.call(prepare).await??;
     let request = RenewRequest { node, csr: csr.clone() };
-    // Whatever format the fleet uses, it reads this one.
+    // A member's frame raises the format of its receiver, and without a ledger this node does not know the fleet's.
     let frame = Format::OLDEST.encode(Kind::Renew, &request).map_err(|source| LedgerError::NotStorable { source })?;
     let mut last = "no other member is known, so name one with --join".to_owned();
     let mut signed = None;

@@ -83,8 +83,7 @@ fn every_number_of_the_programme_leads_to_a_list_of_as_many_tables_and_no_total_
         let list = site.get(&format!("/v1/migrations?{}", writers["query"].as_str().unwrap())).await;
         assert_eq!(each(&list["items"], "dataset"), json!(["db.d"]));
         assert_eq!(site.get("/v1/status").await["rowsIn"], 25);
-        assert!(!site.get("/v1/migrations/facets").await.to_string().contains("stage"), "released clients read it");
-        assert!(site.get("/v1/migrations/facets?stage=").await.to_string().contains("handed-over"));
+        assert!(site.get("/v1/migrations/facets").await.to_string().contains("handed-over"));
 
         assert_eq!(programme["projectedEnd"], Value::Null, "a rate of some minutes is no basis for a forecast");
     });

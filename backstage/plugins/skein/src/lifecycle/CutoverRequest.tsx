@@ -13,9 +13,8 @@ type Props = { migrations: string[]; onClose: () => void; children?: ReactNode }
 
 /** Shows the dry run of a cut-over, and requests it once the person confirms. */
 export function CutoverRequest({ migrations, onClose, children }: Props): JSX.Element {
-  // Earlier releases refuse the field, so it is sent only once the person has accepted a window.
   const [acceptedWindow, setAcceptedWindow] = useState<string>();
-  const request = acceptedWindow ? { migrations, acceptedWindow } : { migrations };
+  const request = { migrations, acceptedWindow };
   // The preview asks about the writers, so they do not refuse it.
   const preview = useRead<CutoverView>('/cutovers', { body: { ...request, dryRun: true, ignoreWriters: true } });
   const [ignoreWriters, setIgnoreWriters] = useState(false);

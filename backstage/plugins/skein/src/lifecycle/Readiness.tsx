@@ -11,9 +11,9 @@ export function TableReadiness({ id }: { id: string }): JSX.Element {
   return <Await loaded={loaded}>{items => <Readiness items={items} />}</Await>;
 }
 
-/** The items that block a cut-over come first. A node of an earlier release sends no `items`. */
-export function Readiness({ items }: { items?: ReadinessItem[] }): JSX.Element | null {
-  if (!items?.length) return null;
+/** The items that block a cut-over come first. */
+export function Readiness({ items }: { items: ReadinessItem[] }): JSX.Element | null {
+  if (items.length === 0) return null;
   const met = items.filter(({ state }) => state === 'met');
   const open = items
     .filter(({ state }) => state !== 'met')
@@ -46,10 +46,8 @@ function State({ item: { state, isRequired } }: { item: ReadinessItem }): JSX.El
   );
 }
 
-export function DueBeforeCopy({ id }: { id: string }): JSX.Element | null {
+export function DueBeforeCopy({ id }: { id: string }): JSX.Element {
   const loaded = useRead<ReadinessItem[]>(`/migrations/${id}/readiness`);
-  // A node of an earlier release has no readiness.
-  if (loaded.problem?.status === 404) return null;
   return <Await loaded={loaded}>{items => <TimestampAdvice items={items} />}</Await>;
 }
 

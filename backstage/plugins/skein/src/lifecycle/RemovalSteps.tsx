@@ -42,14 +42,13 @@ function Step({ title, advice, sql, shell }: StepProps): JSX.Element | null {
 
 /** How to set a retired source aside, bring it back, and delete it later. */
 export function RemovalSteps({ source }: { source: Retirement }): JSX.Element {
-  // A node of an earlier release sends only `drop` and `commands`.
-  const { statements = [], setAsideLimits = [], withheld = [] }: Partial<Retirement> = source;
+  const { statements, setAsideLimits, withheld } = source;
   const linesOf = (step: 'setAside' | 'bringBack' | 'deleteLater') => ({
     sql: statements.filter(part => part.isSql).flatMap(part => part[step] ?? []),
     shell: statements.filter(part => !part.isSql).flatMap(part => part[step] ?? []),
   });
-  const direct = { sql: source.drop && !source.isDropped ? [source.drop] : [], shell: source.commands };
-  const deletion = statements.length > 0 ? linesOf('deleteLater') : direct;
+  const entryOnly = { sql: source.drop && !source.isDropped ? [source.drop] : [], shell: [] };
+  const deletion = statements.length > 0 ? linesOf('deleteLater') : entryOnly;
   const canSetAside = statements.some(part => part.setAside);
   const canDelete = deletion.sql.length + deletion.shell.length > 0;
   return (

@@ -6,7 +6,6 @@ import { Await } from '../parts/problems';
 /** The checks of each table take dozens of requests to the store and the catalog. */
 const MAX_CHECKED = 10;
 
-/** A node of an earlier release sends no `lines`. */
 function Findings({ heading, lines }: { heading: string; lines?: string[] }): JSX.Element | null {
   if (!lines?.length) return null;
   return (

@@ -21,7 +21,7 @@ import { PlanChanges, SinceApproval } from '../plan/Diff';
 import { VersionOfPlan } from '../plan/Version';
 
 /** Whose turn it is, and the buttons for what this person may do now. */
-export function Actions({ detail: { row, allowed, withoutRounds, next } }: { detail: MigrationDetail }): JSX.Element {
+export function Actions({ detail: { row, allowed, next } }: { detail: MigrationDetail }): JSX.Element {
   const rights = useRights();
   const approval = useRead<ApprovalRow | null>(
     row.phase === 'approval' ? `/migrations/${row.id}/approval` : undefined,
@@ -34,13 +34,11 @@ export function Actions({ detail: { row, allowed, withoutRounds, next } }: { det
   const sync = useWrite<ActionAnswer>();
   const maySync =
     row.phase === 'committed' &&
-    !withoutRounds &&
     !row.follow?.handover &&
     !next?.cutover &&
     next?.kind !== 'sync' &&
     rights.may('resume', row.team);
   const missingRows = row.follow?.missingRows;
-  // A node of an earlier release reports late writes only by its pause.
   const hasLateWrites = Boolean(missingRows) || row.problem === 'LATE_WRITE';
   const mayCopyLate = hasLateWrites && next?.kind !== 'copyLate' && rights.may('resume', row.team);
   const decisions: PortalAction[] = [];
@@ -120,7 +118,7 @@ function Turn({
   );
 }
 
-/** A node of an earlier release sends no diff since the last approval, so the rules are listed here too. */
+/** `withRules` lists the changed rules too, for a plan without a diff since the last approval. */
 function Changes({ id, withRules }: { id: string; withRules: boolean }): JSX.Element {
   return (
     <Await loaded={useRead<PlanDifference>(`/migrations/${id}/difference`)}>

@@ -72,10 +72,9 @@ export function Evidence({ id }: { id: string }): JSX.Element {
   );
 }
 
-/** A node of an earlier release sends no `rows`. */
-function TableEvidence({ table, rows }: { table: NonNullable<Report['table']>; rows?: Report['rows'] }): JSX.Element {
+function TableEvidence({ table, rows }: { table: NonNullable<Report['table']>; rows: Report['rows'] }): JSX.Element {
   const { witness } = table;
-  const { sums = [], steps = sums, accounts = [], misfits = [], checks = table.checks, skipped } = rows ?? {};
+  const { steps, accounts, misfits, checks, skipped } = rows;
   return (
     <>
       <Rows
@@ -84,7 +83,7 @@ function TableEvidence({ table, rows }: { table: NonNullable<Report['table']>; r
         rows={steps.map(([step, sum]) => [
           step,
           number(sum.rows),
-          skipped?.checksums ? 'not compared' : <code>{sum.sum}</code>,
+          skipped.checksums ? 'not compared' : <code>{sum.sum}</code>,
         ])}
       />
       {accounts.length > 0 && <Rows title="Where the rows went" heads={['Where', 'Rows']} rows={accounts} />}
@@ -95,7 +94,7 @@ function TableEvidence({ table, rows }: { table: NonNullable<Report['table']>; r
         rows={table.columns.map(one => [
           one.column,
           number(one.nullsExpected),
-          skipped?.nulls ? 'not compared' : number(one.nullsFound),
+          skipped.nulls ? 'not compared' : number(one.nullsFound),
         ])}
       />
       <Rows

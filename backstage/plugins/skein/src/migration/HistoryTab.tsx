@@ -7,10 +7,8 @@ import { Log } from './Log';
 import { Rounds } from './Rounds';
 
 export function HistoryTab({ detail, hasRounds }: { detail: MigrationDetail; hasRounds: boolean }): JSX.Element {
-  const { row, batches, history } = detail;
+  const { row, batches, story = [] } = detail;
   const mayUndo = useRights().may('rollback', row.team) && !row.follow?.handover;
-  // A node of an earlier release sends no `story`.
-  const story = detail.story ?? history.map(({ at_millis, actor, what }) => ({ atMillis: at_millis, actor, what }));
   return (
     <>
       <Rows

@@ -56,8 +56,7 @@ function doneLook({ row, spans }: MigrationDetail, step: number): StepLook {
 
 export function LifeSteps({ detail }: { detail: MigrationDetail }): JSX.Element {
   const current = currentStep(detail);
-  const endsAtPublication = detail.row.isChange || (current >= CUT_OVER && detail.withoutRounds);
-  const names = [...COPY_STEPS.map(([name]) => name), ...(endsAtPublication ? [] : LATER_STEPS)];
+  const names = [...COPY_STEPS.map(([name]) => name), ...(detail.row.isChange ? [] : LATER_STEPS)];
   return (
     <ol className={`${styles.fields} ${styles.steps}`} aria-label="Steps">
       {names.map((name, step) => {

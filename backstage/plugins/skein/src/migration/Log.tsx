@@ -11,15 +11,11 @@ export function Log({ id }: { id: string }): JSX.Element {
   const [onlyWarnings, setOnlyWarnings] = useState(false);
   const path = withQuery(`/migrations/${id}/logs`, { warnings: onlyWarnings || undefined });
   const loaded = useRead<MigrationLog>(path, { live: true, keep: true });
-  // A node of an earlier release sends no `dropped`. It stores no lines, and refuses the filter.
-  const isStored = loaded.value?.dropped !== undefined;
   return (
     <>
-      {(isStored || onlyWarnings) && (
-        <Checkbox isSelected={onlyWarnings} onChange={setOnlyWarnings}>
-          Only warnings and errors
-        </Checkbox>
-      )}
+      <Checkbox isSelected={onlyWarnings} onChange={setOnlyWarnings}>
+        Only warnings and errors
+      </Checkbox>
       <Await loaded={loaded}>
         {({ lines, silent, dropped }) => (
           <>
@@ -29,7 +25,7 @@ export function Log({ id }: { id: string }): JSX.Element {
                 icon
                 status="warning"
                 title={`Node ${nodeName ?? node} did not answer: ${why}`}
-                description={isStored ? 'Only its stored warnings and errors are shown.' : 'Its lines are missing.'}
+                description="Only its stored warnings and errors are shown."
               />
             ))}
             <Rows
@@ -45,11 +41,6 @@ export function Log({ id }: { id: string }): JSX.Element {
             {dropped && (
               <Text color="secondary">
                 Some warnings and errors were dropped because of the size limits of the stored log.
-              </Text>
-            )}
-            {!isStored && (
-              <Text color="secondary">
-                Upgrade the nodes to Skein 0.5 to keep warnings and errors after a node has stopped.
               </Text>
             )}
           </>

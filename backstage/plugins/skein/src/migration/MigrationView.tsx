@@ -20,7 +20,7 @@ function firstTab(row: MigrationRow, hasRounds: boolean): string {
 
 export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Element {
   const { row } = detail;
-  const hasRounds = Boolean(row.follow || row.phase === 'committed') && !detail.withoutRounds;
+  const hasRounds = Boolean(row.follow || row.phase === 'committed');
   // A key makes a tab read its document again when that has changed.
   const tabs = {
     Plan: <PlanTab key={`${row.plan} ${row.problem}`} detail={detail} />,

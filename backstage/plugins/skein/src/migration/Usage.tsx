@@ -8,8 +8,6 @@ import { Await } from '../parts/problems';
 /** Who has read the old table, according to the imported query history. */
 export function Usage({ id }: { id: string }): JSX.Element {
   const loaded = useRead<TableUsage>(`/migrations/${id}/usage`, { live: true });
-  if (loaded.problem?.status === 404)
-    return <Text color="secondary">Upgrade the nodes to Skein 0.5 to see who reads the old table.</Text>;
   return (
     <Await loaded={loaded}>
       {({ summary, caveats, readers, more }) => (

@@ -42,11 +42,9 @@ export function commandLine(words: string[]): string {
 }
 
 /** The rows that the lake holds now, or nothing for a table that is not published. */
-export function rowsNow({ rows, rowsNote, follow, phase, rowsOut, isChange }: MigrationRow): string | undefined {
+export function rowsNow({ rows, rowsNote }: MigrationRow): string | undefined {
   if (typeof rows === 'number') return number(rows);
-  if (rowsNote) return 'unknown';
-  // A node of an earlier release sends no `rows`.
-  return rows === undefined && phase === 'committed' && !isChange ? number(follow?.rows ?? rowsOut) : undefined;
+  return rowsNote ? 'unknown' : undefined;
 }
 
 export function sentence(text: string): string {

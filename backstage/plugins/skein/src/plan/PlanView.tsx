@@ -20,7 +20,7 @@ function effectOf(rule: Rule): string {
   }
 }
 
-/** The diff, then the children, then details on request. A node of an earlier release sends no diff, so its details are open. */
+/** The diff, then the children, then details on request. Without a diff, the details are open. */
 export function PlanView({ plan, children }: { plan: PlanOutline; children?: ReactNode }): JSX.Element {
   const types = new Map(plan.source.columns.map(({ name, type }) => [name, type]));
   const originOf = ({ origin }: TargetColumn): string => {

@@ -8,9 +8,7 @@ import { DiffLines } from './Diff';
 
 /** Enable it once the plans are loaded, so that no plan on the screen belongs to a newer version than the one shown. */
 export function usePendingVersions(isEnabled: boolean, policy?: string): Loaded<PendingVersion[]> {
-  const loaded = useRead<PendingVersion[]>(isEnabled ? withQuery('/approvals/versions', { policy }) : undefined);
-  // A node of an earlier release has neither the route nor pending versions.
-  return loaded.problem?.status === 404 ? { value: [] } : loaded;
+  return useRead<PendingVersion[]>(isEnabled ? withQuery('/approvals/versions', { policy }) : undefined);
 }
 
 /** Why the authors have applied a version. */

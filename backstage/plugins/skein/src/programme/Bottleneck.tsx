@@ -1,4 +1,4 @@
-// Where the fleet's time went in the last minutes. The labels come from Skein, so causes of a newer release show too.
+// Where the fleet's time went in the last minutes. The labels come from Skein.
 import { Text } from '@backstage/ui';
 import { counted, type FleetBottleneck, withQuery } from '@skein/backstage-plugin-common';
 import { useRead } from '../api/hooks';
@@ -11,11 +11,7 @@ export function Bottleneck({ policy }: { policy?: string }): JSX.Element {
   const loaded = useRead<FleetBottleneck>(withQuery('/fleet/bottleneck', { policy }), { live: true });
   return (
     <Section title="Bottleneck">
-      {loaded.problem?.status === 404 ? (
-        <Text color="secondary">Upgrade the nodes to Skein 0.5 to see where the fleet's time goes.</Text>
-      ) : (
-        <Await loaded={loaded}>{bottleneck => <Causes {...bottleneck} />}</Await>
-      )}
+      <Await loaded={loaded}>{bottleneck => <Causes {...bottleneck} />}</Await>
     </Section>
   );
 }

@@ -31,12 +31,8 @@ export function Groups({
 }
 
 function Group({ root, group: { name, stages } }: { root: string; group: ProgrammeGroup }): JSX.Element {
-  // A node of an earlier release sends no `current`.
   const parts = stages
-    .map(({ stage, current, tables }, index) => ({
-      ...lookOfStage(stage),
-      count: current ?? tables - (stages[index + 1]?.tables ?? 0),
-    }))
+    .map(({ stage, current }) => ({ ...lookOfStage(stage), count: current }))
     .filter(({ count }) => count > 0)
     .reverse();
   return (

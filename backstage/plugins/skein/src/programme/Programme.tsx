@@ -16,8 +16,6 @@ const FEW_TABLES = 200;
 type Props = { root: string; programme: ProgrammeOverview };
 
 export function Programme({ root, loaded }: { root: string; loaded: Loaded<ProgrammeOverview> }): JSX.Element | null {
-  // A node of an earlier release has no programme.
-  if (loaded.problem?.status === 404) return null;
   if (loaded.value?.grid.length === 0) return null;
   return <Await loaded={loaded}>{programme => <Overview root={root} programme={programme} />}</Await>;
 }

@@ -15,7 +15,7 @@ import { Detail, Rows, Section } from '../parts/layout';
 import { lookOf, PhaseLabel, STAGES } from '../parts/phases';
 import styles from '../parts/styles.module.css';
 import { Course, DRAWN } from '../programme/Course';
-import { publishedOf, rowsOf } from './totals';
+import { rowsOf } from './totals';
 
 const FIRST_LINES = 20;
 const MORE_LINES = 200;
@@ -54,12 +54,9 @@ export function ByPolicy({
         rows={summary.policies.map(({ policy, team, totals }) => [
           <Link href={hrefOf(policy)}>{policy}</Link>,
           team,
-          ...[
-            publishedOf(totals),
-            totals.phases.rolled_back ?? 0,
-            totals.phases.quarantined ?? 0,
-            totals.differences,
-          ].map(number),
+          ...[totals.published, totals.phases.rolled_back ?? 0, totals.phases.quarantined ?? 0, totals.differences].map(
+            number,
+          ),
           <>
             {rowsOf(totals)}
             <Detail>{totals.lake?.note}</Detail>
@@ -150,10 +147,8 @@ function cellsOf(root: string, line: DatasetLine): ReactNode[] {
   ];
 }
 
-/** A node of an earlier release sends no `programme`, or fewer milestones. */
-export function ByStage({ programme }: { programme?: Programme }): JSX.Element | null {
-  if (!programme?.all.planned.tables) return null;
-  const milestones = MILESTONES.filter(([, key]) => key in programme.all);
+export function ByStage({ programme }: { programme: Programme }): JSX.Element | null {
+  if (programme.all.planned.tables === 0) return null;
   const groups = Object.entries({ Team: programme.teams, Wave: programme.waves })
     .filter(([, sums]) => Object.keys(sums).length > 1)
     .flatMap(([kind, sums]) => Object.entries(sums).map(([name, sum]) => ({ name: `${kind} ${name}`, sum })));
@@ -161,10 +156,10 @@ export function ByStage({ programme }: { programme?: Programme }): JSX.Element |
     <Section title="The whole programme">
       <Rows
         title="Stages reached by the end of the period"
-        heads={['Tables', ...milestones.map(([stage]) => STAGES[stage].label)]}
+        heads={['Tables', ...MILESTONES.map(([stage]) => STAGES[stage].label)]}
         rows={[{ name: 'All', sum: programme.all }, ...groups].map(({ name, sum }) => [
           name,
-          ...milestones.map(([, key]) => `${number(sum[key].tables)} (${bytes(sum[key].bytes)})`),
+          ...MILESTONES.map(([, key]) => `${number(sum[key].tables)} (${bytes(sum[key].bytes)})`),
         ])}
       />
       <Course overTime={programme.overTime} />

@@ -1,12 +1,6 @@
 import type { RemovedRows, Totals } from '@skein/backstage-plugin-common';
 import { number } from '../parts/format';
 
-/** A node of an earlier release sends only the phases. */
-export function publishedOf({ published, phases }: Totals): number {
-  return published ?? phases.committed ?? 0;
-}
-
-/** A node of an earlier release sends no `lake`. */
 export function rowsOf({ lake }: Totals): string {
   return !lake || (lake.unknown > 0 && lake.unknown === lake.tables) ? 'unknown' : number(lake.rows);
 }

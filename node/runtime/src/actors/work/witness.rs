@@ -92,8 +92,8 @@ impl Worker {
             None => Err(Failure::permanent(Problem::new(
                 Code::Difference,
                 "validation",
-                "a node of an older version ran some of the batches, and left nothing to compare with the legacy engine",
-                "start all nodes with the same version, then retry the migration",
+                "an earlier release ran some of the batches, and left nothing to compare with the legacy engine",
+                "retry the migration",
             ))),
         }
     }

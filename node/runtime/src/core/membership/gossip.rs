@@ -31,7 +31,7 @@ pub struct PeerStatus {
     pub(crate) leaving: bool,
     /// It can sign certificates.
     pub(crate) signer: bool,
-    /// Its certificates; empty for a node of release 0.5.
+    /// Its certificates.
     pub(crate) certificates: Vec<CertificateValidity>,
 }
 

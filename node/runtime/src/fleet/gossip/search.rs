@@ -102,7 +102,7 @@ pub(super) async fn log_faults(core: &Core, fabric: &dyn Fabric) {
     }
 }
 
-/// The IP address that this node states in gossip. Nodes of release 0.5 resolve no names, and dial this address.
+/// The IP address that this node states in gossip.
 pub(super) async fn own_address(core: &Core, bound: SocketAddr) -> SocketAddr {
     let advertised = core.fleet.config.advertised(bound);
     let answer = timeout(SEARCH_PAUSE, advertised.resolve_own(core.env.network.as_ref(), bound)).await;

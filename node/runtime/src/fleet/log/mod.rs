@@ -33,7 +33,7 @@ pub async fn of_migration(core: &Core, migration: MigrationId, most: u32, only_w
         let members = state.members().values().filter(|member| member.node != core.node);
         members.map(|member| (member.node, member.standing)).collect()
     });
-    // The call has no filter, which nodes of earlier releases would not know.
+    // The call has no filter, so the warnings are picked from as many lines as a node gives.
     let call = LogCall { migration, most: if only_warnings { MAX_LOG_LINES } else { most } };
     let ask = async |(node, standing): (NodeId, Standing)| match standing {
         Standing::Active => {

@@ -93,12 +93,9 @@ impl RemovalStep {
         let mut delete = Self::of("Step 2, later: delete the old data", &parts, |part| &part.delete_later);
         let mut drop_entries = Self::of("Drop the old table's entry; its files stay", &[], |part| &part.delete_later);
         for source in sources.iter().filter(|source| source.statements.is_empty()) {
-            // With a reason against the removal, only an entry may go. Without one, the node is of an earlier release.
-            let step = if source.withheld.is_empty() { &mut delete } else { &mut drop_entries };
-            // A merge has a statement for each of its tables.
+            // Its files must stay, so only an entry may go. A merge has a statement for each of its tables.
             let drops = source.drop.iter().filter(|_| !source.is_dropped).flat_map(|drop| drop.split_inclusive(";\n"));
-            step.sql.extend(drops.map(|drop| drop.trim_end().to_owned()));
-            step.shell.extend(source.commands.iter().cloned());
+            drop_entries.sql.extend(drops.map(|drop| drop.trim_end().to_owned()));
         }
         if delete.has_statements() {
             let when =
