@@ -75,6 +75,20 @@ fn a_withdrawn_name_is_free_again_when_its_tombstone_has_stood_long_enough() {
 }
 
 #[test]
+fn a_retry_replaces_its_tombstone_although_the_folder_of_the_withdrawn_table_was_deleted() {
+    let world = world();
+    let node = world.start();
+    node.cli.migrate(&policy("music", "music.artists", ""));
+    node.cli.act("rollback", "music.artists");
+    node.stop();
+    std::fs::remove_dir_all(world.lake().join("music/artists")).unwrap();
+    let node = world.start();
+    node.cli.act("retry", "music.artists");
+    node.cli.expect("music.artists", "committed", "");
+    world.agrees(&["music.artists"], &[]);
+}
+
+#[test]
 fn a_table_that_somebody_changed_is_not_withdrawn() {
     let world = world();
     let node = world.start();

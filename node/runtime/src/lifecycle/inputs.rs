@@ -263,6 +263,11 @@ impl Subject {
             inspection.inputs.rejects = policy.spec.rejects.as_ref().map(|_| inspection.target.clone());
             return Ok(inspection);
         }
+        // The ledger knows a tombstone by its location, also if its metadata has been deleted with the withdrawn table's folder.
+        let connection = &policy.spec.target.connection;
+        let is_tombstone =
+            |at: &mut String| core.ledger.read(|state| state.tombstone_at(connection, &self.target, at).is_some());
+        inspection.target.occupied_by.take_if(is_tombstone);
         self.place(policy, &mut inspection.target);
         inspection.inputs.rejects = self.rejects_state(core, policy, is_preview).await?;
         if !is_preview {
@@ -274,7 +279,6 @@ impl Subject {
             inspection.target.occupied_by.take_if(|_| is_preview);
             return Ok(inspection);
         };
-        let connection = &policy.spec.target.connection;
         let request = ExistingRequest {
             connection: connection.clone(),
             name: self.target.clone(),

@@ -124,7 +124,7 @@ pub fn publish_verdict(
     if found.uuid == intended.uuid && found.shows(&intended.metadata_location) {
         return PublishVerdict::Committed;
     }
-    if found.tombstone && earlier.is_some_and(|tombstone| tombstone.location == found.metadata_location) {
+    if earlier.is_some_and(|tombstone| tombstone.location == found.metadata_location) {
         return PublishVerdict::Register { replacing: Some(found.metadata_location.clone()) };
     }
     if defects::is(Defect::PublishOverAnything) {

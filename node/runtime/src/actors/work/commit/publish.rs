@@ -141,7 +141,7 @@ impl Worker {
 
     /// The run's reservation, or the tombstone of an earlier run or of another migration of the same target, if that is what has the name.
     fn earlier_tombstone(&self, found: Option<&LoadedTable>) -> Option<Tombstone> {
-        let found = found.filter(|found| found.tombstone)?;
+        let found = found?;
         let at = &found.metadata_location;
         if self.has_reserved(found) {
             return Some(Tombstone { location: at.clone(), uuid: found.uuid, placed: true, until: 0 });
