@@ -12,7 +12,6 @@ pub mod glob;
 pub mod hash;
 pub mod ids;
 pub mod inspection;
-mod legacy;
 pub mod lifecycle;
 pub mod loss;
 pub mod note;

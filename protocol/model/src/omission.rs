@@ -132,7 +132,8 @@ impl Omission {
         match self.kind {
             OmissionKind::OverriddenValues => Some(LossKind::OverriddenValues),
             OmissionKind::LeftoverFiles => Some(LossKind::LeftoverFiles),
-            _ => self.stated_loss.or_else(|| released_loss(self)),
+            kind if kind.is_of_files() || kind == OmissionKind::OutsideWindow => self.stated_loss,
+            _ => self.stated_loss.or_else(|| skein_older::losses::kind(self.detail.as_deref()?)),
         }
     }
 
@@ -268,7 +269,6 @@ impl Omission {
             OmissionKind::UnknownMarkers => format!(
                 "Unknown marker files are not migrated{aside}: {files}. Check that they hold no rows, and do not say which data files count."
             ),
-            // In a fleet of format 8, the column is found again by these words.
             OmissionKind::MissingColumn => {
                 format!("Files have a column {column:?} that the table lacks: {detail}.{found_in}")
             }
@@ -313,7 +313,7 @@ impl Omission {
     }
 }
 
-/// The entry as a sentence. A plan's notes have the same sentence, for clients that do not know the list.
+/// The entry as a sentence. A plan's notes have the same sentence.
 impl fmt::Display for Omission {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&wording::sentence(match &self.table {
@@ -432,32 +432,6 @@ impl FromIterator<Omission> for Omissions {
         list.extend(omissions);
         list
     }
-}
-
-/// Releases up to 0.6 stored losses with a sentence only. These are the beginnings of those details, and must not be reworded.
-const RELEASED_LOSSES: [(&str, LossKind); 14] = [
-    ("read as null", LossKind::NulledValues),
-    ("shortened to fit", LossKind::ShortenedValues),
-    ("read with U+FFFD", LossKind::InvalidBytes),
-    ("nested fields or keys", LossKind::SkippedText),
-    ("fields beyond the last column", LossKind::SkippedText),
-    ("values of JSON keys", LossKind::SkippedText),
-    ("records or text after", LossKind::SkippedText),
-    ("escape characters", LossKind::SkippedText),
-    ("partitions that have files", LossKind::SkippedText),
-    ("Hive does not show it", LossKind::MissingColumns),
-    ("the description leaves it out", LossKind::MissingColumns),
-    ("it is a RangeIndex", LossKind::MissingColumns),
-    ("it is not migrated", LossKind::MissingColumns),
-    ("the dates in the names of files", LossKind::FileNames),
-];
-
-fn released_loss(omission: &Omission) -> Option<LossKind> {
-    if omission.kind.is_of_files() || omission.kind == OmissionKind::OutsideWindow {
-        return None;
-    }
-    let detail = omission.detail.as_deref()?;
-    RELEASED_LOSSES.iter().find(|(start, _)| detail.starts_with(start)).map(|(_, kind)| *kind)
 }
 
 /// Spark's streaming log has batches such as `0` and `9.compact`, and hidden checksum and temporary files.

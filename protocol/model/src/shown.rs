@@ -177,6 +177,13 @@ pub fn keep_forms(expected: &mut Option<String>, found: &mut Option<String>) {
 /// Follows a [`form`] in a message, so that nobody searches the data for it.
 pub const FORM_LEGEND: &str = "(digits shown as 9, letters as a)";
 
+/// Leaves only the forms of the values that a message of release 0.6 or earlier has quoted.
+pub fn hide_quoted_values(message: &mut String) {
+    if !message.contains(FORM_LEGEND) {
+        skein_older::quoted::replace_values(message, form);
+    }
+}
+
 /// A path, or a message with paths, in which folders such as `email=a@b.org` show only the [`form`] of their values.
 #[must_use]
 pub fn without_folder_values(text: &str) -> String {

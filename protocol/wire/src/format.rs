@@ -6,31 +6,16 @@ use std::sync::LazyLock;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
+use skein_older::frames::{self, Layout, Mismatch};
 
-use super::older::{self, Layout, Mismatch};
 use super::{Kind, NO_FLAGS, WireError, plain, unframed};
 
 /// A format of everything that nodes store and send: the first byte of each frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Format(pub u8);
 
-/// From the oldest format to the newest, whose file a test compares with today's types.
-static LAYOUTS: [LazyLock<Layout>; (Format::NEWEST.0 - Format::OLDEST.0 + 1) as usize] = [
-    LazyLock::new(|| parse(include_str!("../../formats/2.json"))),
-    LazyLock::new(|| parse(include_str!("../../formats/3.json"))),
-    LazyLock::new(|| parse(include_str!("../../formats/4.json"))),
-    LazyLock::new(|| parse(include_str!("../../formats/5.json"))),
-    LazyLock::new(|| parse(include_str!("../../formats/6.json"))),
-    LazyLock::new(|| parse(include_str!("../../formats/7.json"))),
-    LazyLock::new(|| parse(include_str!("../../formats/8.json"))),
-    LazyLock::new(|| parse(include_str!("../../formats/9.json"))),
-    LazyLock::new(|| parse(include_str!("../../formats/10.json"))),
-    LazyLock::new(|| parse(include_str!("../../formats/11.json"))),
-];
-
-fn parse(file: &str) -> Layout {
-    serde_json::from_str(file).expect("the file is part of the program, and tests read it")
-}
+/// A test compares this file with today's types.
+static NEWEST_LAYOUT: LazyLock<Layout> = LazyLock::new(|| Layout::parse(include_str!("../../formats/11.json")));
 
 /// What a frame's payload is: named as in the files of `formats/`.
 #[derive(Debug, Clone, Copy)]
@@ -108,7 +93,7 @@ impl Format {
 
 impl Format {
     /// The oldest one that this build reads and writes.
-    pub const OLDEST: Self = Self(2);
+    pub const OLDEST: Self = Self(frames::OLDEST);
     /// The newest one: today's types as they are.
     pub const NEWEST: Self = Self(11);
 
@@ -131,8 +116,8 @@ impl Format {
         frame.first().and_then(|version| Self::known(*version).ok()).unwrap_or(Self::OLDEST)
     }
 
-    pub(super) fn layout(self) -> &'static Layout {
-        &LAYOUTS[usize::from(self.0.saturating_sub(Self::OLDEST.0))]
+    fn layout(self) -> &'static Layout {
+        frames::layout(self.0).unwrap_or_else(|| &NEWEST_LAYOUT)
     }
 
     /// Makes a frame.
@@ -165,7 +150,7 @@ impl Format {
 
     fn downgrade(self, payload: Payload, newest: &[u8], out: &mut Vec<u8>) -> Result<(), WireError> {
         let kind = payload.kind();
-        match older::convert(&payload.name(), newest, Self::NEWEST.layout(), self.layout(), out) {
+        match frames::convert(&payload.name(), newest, Self::NEWEST.layout(), self.layout(), out) {
             Ok(read) if read == newest.len() => Ok(()),
             Ok(_) => Err(WireError::NotStorable { kind, why: "it is not the type of this kind of frame".to_owned() }),
             Err(Mismatch::Unknown(what)) => Err(WireError::NotInFormat { format: self.0, what }),
@@ -187,7 +172,7 @@ impl Format {
         }
         let kind = payload.kind();
         let mut newest = Vec::with_capacity(bytes.len());
-        let read = older::convert(&payload.name(), bytes, self.layout(), Self::NEWEST.layout(), &mut newest)
+        let read = frames::convert(&payload.name(), bytes, self.layout(), Self::NEWEST.layout(), &mut newest)
             .map_err(|mismatch| WireError::Damaged { kind, why: mismatch.to_string() })?;
         check_end(kind, bytes, read).map(|()| Cow::Owned(newest))
     }

@@ -10,7 +10,6 @@
 
 mod format;
 mod kind;
-mod older;
 pub mod plain;
 mod raw;
 pub mod seal;

@@ -159,5 +159,5 @@ fn the_engine_uses_only_the_model_outside_its_folder() {
     let needed = needs(&metadata, "skein-engine");
     let used = needed.iter().filter_map(|name| folders.get(name));
     let outside: Vec<_> = used.filter(|folder| !folder.starts_with("engine/")).collect();
-    assert_eq!(outside, ["protocol/model"]);
+    assert_eq!(outside, ["protocol/model", "protocol/older"]);
 }

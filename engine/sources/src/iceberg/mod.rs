@@ -34,7 +34,7 @@ use skein_model::inspection::{Inspection, TargetState};
 use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::note::IcebergNote;
 use skein_model::plan::{Plan, source_changes};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::source::{DescribedBy, IcebergFormat, ReadOptions, SourceFile, SourceFiles, SourceFormat};
 
 use super::findings::{Findings, changed, whole};
@@ -278,7 +278,8 @@ impl IcebergSource {
             None => {
                 let next = "Check its name; if it was dropped, apply the policy again";
                 let why = "the catalog does not have it";
-                Err(Failure::permanent(Problem::new(Code::NotFound, "There is no such table", why, next).of(dataset)))
+                let problem = Problem::new(Code::NotFound, "There is no such table", why, next);
+                Err(Failure::permanent(problem.with_kind(ProblemKind::NoSuchTable).of(dataset)))
             }
         }
     }

@@ -75,7 +75,7 @@ impl Present {
 pub async fn body(core: &Core, record: &ProposalRecord) -> Result<ProposalBody, Problem> {
     let Some(hash) = record.made.body else { return Ok(ProposalBody::default()) };
     let mut body: ProposalBody = core.document("the proposal", hash).await?;
-    body.problem.iter_mut().for_each(skein_ledger::migration::history::quoted::keep_forms_in);
+    body.problem.iter_mut().for_each(Problem::hide_quoted_values);
     Ok(body)
 }
 

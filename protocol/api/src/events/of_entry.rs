@@ -59,7 +59,7 @@ pub(super) fn happened(
     };
     let Said { kind, mut detail, mut migrations, policy, nodes, transfer } = said;
     if state.format() < skein_wire::Format::VALUE_FORMS {
-        skein_ledger::migration::history::quoted::keep_forms(&mut detail);
+        skein_model::shown::hide_quoted_values(&mut detail);
     }
     if let Answer::Partly(refused) = answer {
         // One that was named twice may have been changed the first time and refused the second.

@@ -2,14 +2,15 @@
 
 use skein_decisions::lifecycle::verify::{Verification, VerificationReport};
 use skein_decisions::lifecycle::{FirstRecord, RoundRecord};
-use skein_ledger::migration::history::quoted;
 use skein_model::anomaly::{Signal, Statistic};
 use skein_model::data_plane::BatchResult;
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, RuleCheck, TableEvidence};
 use skein_model::note::{NoteKind, TrialNote};
 use skein_model::plan::trial::{MASKED, RowFate};
 use skein_model::plan::{Plan, Planned, Refusal};
+use skein_model::problem::Problem;
 use skein_model::shown;
+use skein_model::shown::hide_quoted_values;
 use skein_model::witness::Testimony;
 use skein_planner::difference::PlanDifference;
 
@@ -153,7 +154,7 @@ impl Redact for ColumnEvidence {
 impl Redact for RuleCheck {
     /// Earlier releases quoted the value on which a check failed.
     fn redact(&mut self, _: &Redaction) {
-        quoted::keep_forms(&mut self.found);
+        hide_quoted_values(&mut self.found);
     }
 }
 
@@ -262,7 +263,7 @@ impl Redact for Planned {
 
 impl Redact for Refusal {
     fn redact(&mut self, _: &Redaction) {
-        self.problems.iter_mut().for_each(quoted::keep_forms_in);
+        self.problems.iter_mut().for_each(Problem::hide_quoted_values);
     }
 }
 
@@ -279,7 +280,7 @@ impl Redact for Report {
         self.comparison.redact(redaction);
         self.anomalies.redact(redaction);
         // Earlier releases quoted the value.
-        self.difference.iter_mut().for_each(|difference| quoted::keep_forms(&mut difference.found));
+        self.difference.iter_mut().for_each(|difference| hide_quoted_values(&mut difference.found));
         if !redaction.withheld.target.is_empty() {
             self.notes.retain(|kind| !matches!(kind, NoteKind::Trial(TrialNote::BrokenSample { .. })));
         }

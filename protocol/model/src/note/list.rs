@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 use super::{Note, NoteKind};
@@ -11,7 +11,7 @@ use super::{Note, NoteKind};
 /// The notes of a document, in the order in which they are shown.
 ///
 /// A document flattens it into the fields `notes`, with the sentences, and `noteKinds`, with the facts. A document that was stored
-/// without kinds is written back without them, so it keeps its hash. `Deserialize` is implemented in the module `legacy`.
+/// without kinds is written back without them, so it keeps its hash.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Notes {
     notes: Vec<Note>,
@@ -128,19 +128,6 @@ impl Notes {
         self.iter().filter(move |note| !other.iter().any(|theirs| is_same(note, theirs)))
     }
 
-    /// Reads the fields of a document. `parse` gives the kind of a sentence that was stored without one.
-    pub(crate) fn from_stored(stored: StoredNotes, parse: fn(&str) -> NoteKind) -> Self {
-        let StoredNotes { notes: sentences, note_kinds } = stored;
-        let omits_kinds = note_kinds.len() != sentences.len();
-        let kinds: Vec<NoteKind> = if omits_kinds {
-            sentences.iter().map(|sentence| parse(sentence)).collect()
-        } else {
-            note_kinds.into_iter().map(|kind| NoteKind::from_json(kind.0)).collect()
-        };
-        let notes = kinds.into_iter().zip(sentences).map(|(kind, sentence)| Note { kind, sentence }).collect();
-        Self { notes, omits_kinds }
-    }
-
     fn to_stored(&self) -> StoredNotes {
         let mut stored = StoredNotes { notes: self.sentences(), note_kinds: Vec::new() };
         if self.writes_kinds() {
@@ -186,6 +173,22 @@ impl Serialize for Notes {
     }
 }
 
+impl<'de> Deserialize<'de> for Notes {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let StoredNotes { notes: sentences, note_kinds } = StoredNotes::deserialize(deserializer)?;
+        let omits_kinds = note_kinds.len() != sentences.len();
+        let kinds: Vec<NoteKind> = if omits_kinds {
+            let parse =
+                |text: &String| skein_older::notes::kind(text).unwrap_or(NoteKind::LegacyText { text: text.clone() });
+            sentences.iter().map(parse).collect()
+        } else {
+            note_kinds.into_iter().map(|kind| NoteKind::from_json(kind.0)).collect()
+        };
+        let notes = kinds.into_iter().zip(sentences).map(|(kind, sentence)| Note { kind, sentence }).collect();
+        Ok(Self { notes, omits_kinds })
+    }
+}
+
 impl JsonSchema for Notes {
     fn schema_name() -> Cow<'static, str> {
         "Notes".into()
@@ -215,7 +218,7 @@ impl JsonSchema for Notes {
 /// The two fields of a document.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct StoredNotes {
+struct StoredNotes {
     #[serde(default)]
     notes: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

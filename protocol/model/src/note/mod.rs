@@ -19,7 +19,6 @@ use crate::ids::TableName;
 use crate::omission::{Omission, Omissions};
 use crate::wording;
 pub use list::Notes;
-pub(crate) use list::StoredNotes;
 pub use phrases::{FILE_TYPES, NameList};
 pub use topics::columns::{ColumnNote, FilesLike};
 pub use topics::lifecycle::{ComparisonNote, RetirementNote, RoundNote};
@@ -77,7 +76,7 @@ pub enum NoteKind {
         /// The note of its inspection.
         note: Box<NoteKind>,
     },
-    /// A sentence that was stored without its kind, and that no legacy parser knows.
+    /// A sentence that was stored without its kind, and that `skein_older` has no parser for.
     LegacyText {
         /// The sentence.
         text: String,

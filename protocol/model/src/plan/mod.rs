@@ -411,6 +411,7 @@ pub struct Refusal {
     /// The target that it would have had.
     pub target: Option<TableName>,
     /// The reasons; never empty.
+    #[serde(deserialize_with = "Problem::deserialize_stored")]
     pub problems: Vec<Problem>,
     /// Further observations.
     #[serde(flatten)]

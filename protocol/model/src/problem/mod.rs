@@ -11,7 +11,7 @@ use std::fmt;
 
 use schemars::JsonSchema;
 use serde::ser::SerializeStruct;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::wording;
 pub use kind::{ProblemKind, Tolerance};
@@ -148,8 +148,7 @@ pub struct Problem {
     pub why: String,
     /// The next step.
     pub next: String,
-    /// What exactly went wrong, for programs. Many problems have only their code, as do all from before format 9.
-    // Decisions read `Problem::kind`, which also knows the problems of earlier releases.
+    /// What exactly went wrong, for programs. Many problems have only their code.
     #[serde(default, rename = "kind")]
     #[schemars(skip_serializing_if = "Option::is_none")]
     pub stated_kind: Option<Box<ProblemKind>>,
@@ -214,6 +213,31 @@ impl Problem {
     pub fn with_kind(mut self, kind: ProblemKind) -> Self {
         self.stated_kind = Some(Box::new(kind));
         self
+    }
+
+    /// Its kind, if it has one.
+    #[must_use]
+    pub fn kind(&self) -> Option<ProblemKind> {
+        self.stated_kind.as_deref().cloned()
+    }
+
+    /// Gives a problem that was stored before format 9 its kind.
+    pub fn recover_kind(&mut self) {
+        if self.stated_kind.is_none() {
+            self.stated_kind = skein_older::problems::kind(self.code.as_str(), &self.what, &self.why, &self.next);
+        }
+    }
+
+    /// See [`hide_quoted_values`](crate::shown::hide_quoted_values). Only the reason ever had values.
+    pub fn hide_quoted_values(&mut self) {
+        crate::shown::hide_quoted_values(&mut self.why);
+    }
+
+    /// Decodes the problems of a stored document, which may be of any release.
+    pub(crate) fn deserialize_stored<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Self>, D::Error> {
+        let mut problems = Vec::<Self>::deserialize(deserializer)?;
+        problems.iter_mut().for_each(Self::recover_kind);
+        Ok(problems)
     }
 
     /// The same problem, said of `dataset`.

@@ -1,6 +1,6 @@
 //! Nodes join, open and close sessions, fall silent, are drained and removed.
 
-mod forms;
+mod import;
 pub(super) mod upgrade;
 
 use skein_model::defects::{self, Defect};
@@ -63,7 +63,7 @@ fn raise_format(state: &mut State, stamp: Stamp<'_>) {
     if common > Some(state.format()) {
         let forms = skein_wire::Format::VALUE_FORMS;
         if state.format() < forms && common >= Some(forms) {
-            forms::keep_only_forms(state);
+            import::convert_messages(state);
         }
         state.raised_to = common;
         state.ensure_identity(stamp.at_millis);

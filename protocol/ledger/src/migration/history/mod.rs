@@ -1,7 +1,5 @@
 //! The events in a migration's history. Decisions read an entry's event, and people read the sentence that it was recorded with.
 
-mod legacy;
-pub mod quoted;
 mod sentence;
 mod shown;
 #[cfg(test)]
@@ -235,13 +233,13 @@ impl HistoryItem {
     /// Its event. For an entry that was recorded before format 9, only the events that something decides on are recovered.
     #[must_use]
     pub fn event(&self) -> Option<HistoryEvent> {
-        self.stated_event.as_deref().cloned().or_else(|| legacy::event(&self.what))
+        self.stated_event.as_deref().cloned().or_else(|| skein_older::history::event(&self.what))
     }
 
     pub(crate) fn is_rejection(&self) -> bool {
         match self.stated_event.as_deref() {
             Some(event) => matches!(event, HistoryEvent::Rejected { .. }),
-            None => legacy::is_rejection(&self.what),
+            None => skein_older::history::is_rejection(&self.what),
         }
     }
 
@@ -255,7 +253,7 @@ impl HistoryItem {
                 | HistoryEvent::Rejected { reason, .. },
             ) => reason == given,
             Some(_) => false,
-            None => legacy::has_reason(&self.what, given),
+            None => self.what.ends_with(given),
         }
     }
 }

@@ -33,7 +33,9 @@ fn the_state_has_the_same_facts_at_either_format_and_nothing_that_its_snapshot_w
         let state = exhausted(format).state;
         let migration = state.migrations().values().next().unwrap();
         let problem = migration.problem.as_ref().unwrap();
-        assert_eq!(problem.kind(), Some(ProblemKind::Exhausted { last: Code::Io }));
+        let mut imported = problem.clone();
+        imported.recover_kind();
+        assert_eq!(imported.kind(), Some(ProblemKind::Exhausted { last: Code::Io }));
         assert!(matches!(
             migration.history[2].event(),
             Some(HistoryEvent::Requested { outcome: RequestOutcome::Resumed, .. })

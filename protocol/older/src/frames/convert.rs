@@ -11,13 +11,13 @@ use super::{Mismatch, wrong};
 /// Codes of problems are added all the time. An older format has this in the place of a new one; the problem's words say the rest.
 const SHOWN_INSTEAD: (&str, &str) = ("Code", "INTERNAL");
 
-/// An older format gets a problem without its kind, and its readers recover that from the problem's words.
+/// Formats before 9 get a problem without its kind.
 const RECOVERABLE: (&str, &str) = ("Problem", "kind");
 /// Only in these frames, which say something for the first time. Copies of the log and of the state must all be equal.
 const FIRST_HAND: [&str; 2] = ["Proposal", "Refusal"];
 
 /// Appends the converted payload of a frame to `out`, and returns how many bytes of `payload` it has read.
-pub(crate) fn convert(
+pub fn convert(
     frame: &str,
     payload: &[u8],
     source: &Layout,

@@ -1,10 +1,4 @@
-//! Releases up to 0.6 quoted values of tables in their messages. This leaves only the forms of those values.
-//!
-//! The entry that raises the format does so in the state. Documents and replayed events cannot change, so they pass through here when they
-//! are read. The words below are those of the releases, and stay as they are when today's sentences are reworded.
-
-use skein_model::problem::Problem;
-use skein_model::shown::{FORM_LEGEND, form};
+//! Releases up to 0.6 quoted values of tables in their messages.
 
 /// A message with one of these has values in double quotes.
 const QUOTING: [&str; 6] = [
@@ -19,13 +13,10 @@ const QUOTING: [&str; 6] = [
 const BEFORE_VALUES: [&str; 5] =
     ["least value: expected ", "greatest value: expected ", "Cast error: ", "Parser error: ", "refuses a query: "];
 
-/// Replaces the values in a message with their forms.
-pub fn keep_forms(message: &mut String) {
-    if message.contains(FORM_LEGEND) {
-        return;
-    }
+/// Replaces each value in a message with its `form`.
+pub fn replace_values(message: &mut String, form: fn(&str) -> String) {
     if QUOTING.iter().any(|words| message.contains(words)) {
-        *message = quotes_as_forms(message);
+        *message = quotes_as_forms(message, form);
     }
     if let Some(start) = BEFORE_VALUES.iter().filter_map(|words| Some(message.find(words)? + words.len())).min() {
         let rest = message.split_off(start);
@@ -33,12 +24,7 @@ pub fn keep_forms(message: &mut String) {
     }
 }
 
-/// The same for a problem. Only its reason ever had values.
-pub fn keep_forms_in(problem: &mut Problem) {
-    keep_forms(&mut problem.why);
-}
-
-fn quotes_as_forms(message: &str) -> String {
+fn quotes_as_forms(message: &str, form: fn(&str) -> String) -> String {
     let mut shown = String::new();
     let mut is_inside = false;
     let mut is_escaped = false;
@@ -56,11 +42,11 @@ fn quotes_as_forms(message: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::keep_forms;
+    use skein_model::shown::hide_quoted_values;
 
     fn shown(stored: &str) -> String {
         let mut message = stored.to_owned();
-        keep_forms(&mut message);
+        hide_quoted_values(&mut message);
         message
     }
 

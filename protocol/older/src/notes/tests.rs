@@ -1,16 +1,17 @@
 //! The sentences here are those of the releases, and must not follow a rewording.
 
-use super::*;
-use crate::note::Note;
+use skein_model::ids::TableName;
+use skein_model::note::{ComparisonNote, NoteKind, Notes, RoundNote, TimestampNote, TrialNote, Warning};
+use skein_model::omission::{Omission, OmissionKind};
 
 const NOT_SHOWN: &str = "Hive does not show it, and it is NOT migrated";
 
-/// Also checks that today's sentence of that kind is recognised, because a fleet of format 8 stores nothing else.
 #[track_caller]
 fn assert_kind(sentence: &str, expected: impl Into<NoteKind>) {
-    let expected = expected.into();
-    assert_eq!(kind_of(sentence), expected);
-    assert_eq!(kind_of(&Note::from(expected.clone()).to_string()), expected);
+    let stored = serde_json::json!({ "notes": [sentence] });
+    let notes: Notes = serde_json::from_value(stored.clone()).unwrap();
+    assert_eq!(Vec::from_iter(notes.kinds()), [&expected.into()]);
+    assert_eq!(serde_json::to_value(&notes).unwrap(), stored, "the document keeps its hash");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use super::Mismatch;
 
 /// What a format stores and sends.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Layout {
+pub struct Layout {
     /// What the frames hold, by the names of their kinds.
     pub(super) frames: BTreeMap<String, Shape>,
     /// Structs and enums by their names.
@@ -95,6 +95,12 @@ impl<T> TryFrom<BTreeMap<String, T>> for Named<T> {
 }
 
 impl Layout {
+    /// Reads a file of `formats/`, and panics on any other text.
+    #[must_use]
+    pub fn parse(file: &str) -> Self {
+        serde_json::from_str(file).expect("the file is part of the program, and tests read it")
+    }
+
     /// What frames with this name hold.
     pub(super) fn frame(&self, name: &str) -> Result<&Shape, Mismatch> {
         self.frames.get(name).ok_or_else(|| Mismatch::Unknown(format!("frame {name}")))

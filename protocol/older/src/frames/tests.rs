@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use skein_wire::{Format, plain};
 
 use super::layout::{Container, Content, Named, Shape};
 use super::*;
-use crate::{Format, plain};
 
 /// As a release had it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -88,13 +88,9 @@ const TODAY: &str = r#"{
     }
 }"#;
 
-fn layout(json: &str) -> Layout {
-    serde_json::from_str(json).unwrap()
-}
-
 fn read<T: DeserializeOwned>(frame: &str, stored: &[u8]) -> Result<(T, usize), Mismatch> {
     let mut newest = Vec::new();
-    let length = convert(frame, stored, &layout(LAYOUT), &layout(TODAY), &mut newest)?;
+    let length = convert(frame, stored, &Layout::parse(LAYOUT), &Layout::parse(TODAY), &mut newest)?;
     let (value, read) = plain::read(&newest).map_err(Mismatch::Wrong)?;
     assert_eq!(read, newest.len());
     Ok((value, length))
@@ -102,7 +98,7 @@ fn read<T: DeserializeOwned>(frame: &str, stored: &[u8]) -> Result<(T, usize), M
 
 fn write(frame: &str, value: &impl Serialize) -> Result<Vec<u8>, Mismatch> {
     let mut written = Vec::new();
-    convert(frame, &bytes(value), &layout(TODAY), &layout(LAYOUT), &mut written).map(|_| written)
+    convert(frame, &bytes(value), &Layout::parse(TODAY), &Layout::parse(LAYOUT), &mut written).map(|_| written)
 }
 
 fn released(state: ReleasedState) -> Released {
@@ -180,8 +176,8 @@ fn bytes_that_end_early_or_lie_about_lengths_are_refused() {
 fn a_type_whose_fields_were_moved_or_changed_is_refused() {
     let stored = bytes(&released(ReleasedState::Idle));
     let refused = |from: &str, to: &str| {
-        let changed = layout(&LAYOUT.replace(from, to));
-        convert("Thing", &stored, &layout(LAYOUT), &changed, &mut Vec::new()).unwrap_err().to_string()
+        let changed = Layout::parse(&LAYOUT.replace(from, to));
+        convert("Thing", &stored, &Layout::parse(LAYOUT), &changed, &mut Vec::new()).unwrap_err().to_string()
     };
     assert_eq!(
         refused(
@@ -218,9 +214,11 @@ fn assert_grew(name: &str, older: &Container, newest: &Container) {
 
 #[test]
 fn the_newest_format_has_every_frame_field_and_variant_of_the_older_ones() {
-    let newest = Format::NEWEST.layout();
+    let path = format!("{}/../formats/{}.json", env!("CARGO_MANIFEST_DIR"), Format::NEWEST.0);
+    let newest = Layout::parse(&std::fs::read_to_string(path).unwrap());
+    assert!(layout(Format::NEWEST.0).is_none());
     for number in Format::OLDEST.0..Format::NEWEST.0 {
-        let older = Format(number).layout();
+        let older = layout(number).unwrap();
         for (name, shape) in &older.frames {
             assert_eq!(newest.frame(name), Ok(shape));
         }
