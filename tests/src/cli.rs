@@ -101,6 +101,11 @@ impl Cli {
         run(self.command(Program::CommandLine, arguments), input)
     }
 
+    /// Runs a command of the released command line to its end.
+    pub fn run_released(&self, arguments: &[&str]) -> Answer {
+        run(self.command(Program::ReleasedCommandLine, arguments), "")
+    }
+
     /// Runs a command that must succeed; its document.
     #[track_caller]
     pub fn document(&self, arguments: &[&str]) -> Value {

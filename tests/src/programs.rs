@@ -21,6 +21,10 @@ pub enum Program {
     Node,
     /// The node whose batches take a stated time.
     PacedNode,
+    /// The node of the last release, in the folder `SKEIN_RELEASED_PROGRAMS`.
+    ReleasedNode,
+    /// The command line beside it.
+    ReleasedCommandLine,
     /// The simulator.
     Simulator,
 }
@@ -42,8 +46,14 @@ impl Program {
             Self::Node => SHIPPED.get_or_init(|| folder_of(SHIPPED_NAMES)).join("skein-node"),
             Self::PacedNode => PACED.get_or_init(|| folder_of(&["skein-paced-node"])).join("skein-paced-node"),
             Self::Simulator => SIMULATOR.get_or_init(|| folder_of(&["skein-sim"])).join("skein-sim"),
+            Self::ReleasedNode => released_folder().join("skein-node"),
+            Self::ReleasedCommandLine => released_folder().join("skein"),
         }
     }
+}
+
+fn released_folder() -> PathBuf {
+    std::env::var_os("SKEIN_RELEASED_PROGRAMS").expect("tests/upgrade sets SKEIN_RELEASED_PROGRAMS").into()
 }
 
 /// The folder that holds these programs.

@@ -27,6 +27,19 @@ async fn assert_works(site: &Site) {
     site.until("the format is raised", |state| state.format() == Format::NEWEST).await;
     site.apply(&policy("")).await;
     site.until_committed().await;
+    assert_eq!(site.node.ledger().metrics().stats().snapshots, 1, "one snapshot follows the upgrade");
+}
+
+#[test]
+fn a_new_fleet_has_nothing_to_upgrade_and_writes_no_snapshot() {
+    simulate(async {
+        let company = Company::with(3, |_, _| ()).await;
+        tokio::time::sleep(Duration::from_secs(30)).await;
+        for site in &company.sites {
+            assert_eq!(site.node.read(Fold::format), Format::NEWEST);
+            assert_eq!(site.node.ledger().metrics().stats().snapshots, 0);
+        }
+    });
 }
 
 #[test]

@@ -14,4 +14,5 @@ mod recovery;
 mod scaling;
 mod skew;
 mod support;
+mod upgrade;
 mod zombies;

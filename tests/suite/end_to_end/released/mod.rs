@@ -26,13 +26,16 @@ const WITH_ROUNDS: &str = "808dedf";
 const WITH_COMPARISONS: &str = "9caa480";
 /// The first release that stores file lists in pages, and the last whose ledgers have no identity.
 const WITH_PAGES: &str = "8cb8ad7";
+/// The first release with pending versions.
+const WITH_VERSIONS: &str = "e04003f0";
 /// Each release, with a table that it published and one that it rolled back.
-const RELEASES: [(&str, &str, &str); 5] = [
+const RELEASES: [(&str, &str, &str); 6] = [
     (FIRST, "music.plays_parquet", "music.plays_text"),
     ("f315e69", "committed.t0", "plain.t2"),
     (WITH_ROUNDS, "committed.t0", "plain.t2"),
     (WITH_COMPARISONS, "committed.t0", "plain.t2"),
     (WITH_PAGES, "committed.t0", "plain.t2"),
+    (WITH_VERSIONS, "committed.t0", "plain.t2"),
 ];
 /// Where the released node had its folders.
 const FOLDERS: &str = "/srv/skein";
@@ -43,7 +46,11 @@ fn file(release: &str, name: &str) -> PathBuf {
 
 /// The data folders of a release that have migrations in every phase.
 fn archives(release: &str) -> &'static [&'static str] {
-    if release == WITH_PAGES { &["one-node.tar.zst", "paged.tar.zst"] } else { &["one-node.tar.zst"] }
+    if [WITH_PAGES, WITH_VERSIONS].contains(&release) {
+        &["one-node.tar.zst", "paged.tar.zst"]
+    } else {
+        &["one-node.tar.zst"]
+    }
 }
 
 fn text(path: &Path) -> String {
@@ -95,6 +102,15 @@ impl Folders {
         node.wait_until_ready();
         node
     }
+
+    /// Kills a node once it has written the snapshot that follows its upgrade, and starts another.
+    fn restart_from_snapshot(&self, node: Node, config: &str, data: &str) -> Node {
+        until("it has written a snapshot", || node.log().contains("ledger snapshot written").then_some(()));
+        let address = node.cli.server.trim_start_matches("http://").to_owned();
+        node.kill();
+        assert_eq!(stored::snapshot_format(&self.path(data)), skein_wire::VERSION);
+        self.start(config, &address, data)
+    }
 }
 
 /// The first place at which `found` has not what `expected` has. Further fields of objects are welcome.
@@ -126,7 +142,7 @@ fn what_a_released_node_stored_opens_and_work_goes_on() {
 
 #[test]
 fn the_masks_of_release_0_6_protect_their_sources_from_the_first_request_on() {
-    let folders = Folders::unpacked("e04003f0", "one-node.tar.zst");
+    let folders = Folders::unpacked(WITH_VERSIONS, "one-node.tar.zst");
     let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
     let clear = skein_tests::policy("clear", "rejecting.t0", "approval: { required: false }")
         .replace("connection: lake", "connection: lake, name: scratch.t0");
@@ -183,7 +199,7 @@ fn understands_plans(release: &str, archive: &str) {
 
 #[test]
 fn the_rounds_and_cutovers_of_a_release_are_shown_as_they_were() {
-    for release in [WITH_ROUNDS, WITH_COMPARISONS, WITH_PAGES] {
+    for release in [WITH_ROUNDS, WITH_COMPARISONS, WITH_PAGES, WITH_VERSIONS] {
         for archive in archives(release) {
             shows_rounds_and_cutovers(release, archive);
         }
@@ -205,9 +221,7 @@ fn shows_rounds_and_cutovers(release: &str, archive: &str) {
     node.stop();
 }
 
-fn opens_and_goes_on(release: &str, archive: &str, published: &str, rolled_back: &str) {
-    let folders = Folders::unpacked(release, archive);
-    let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
+fn assert_recorded_answers(folders: &Folders, node: &Node, release: &str, published: &str) {
     for (name, command) in [
         ("expected-list.json", &["list", "--limit", "1000"][..]),
         ("expected-report.json", &["report", published]),
@@ -219,15 +233,35 @@ fn opens_and_goes_on(release: &str, archive: &str, published: &str, rolled_back:
             // It grows at each start of the owner.
             migration.remove("epoch");
         }
-        expected.get_mut("items").and_then(Value::as_array_mut).into_iter().flatten().for_each(without_live_state);
+        for item in expected.get_mut("items").and_then(Value::as_array_mut).into_iter().flatten() {
+            without_live_state(item);
+            let fields = item.as_object_mut().expect("it is an object");
+            // Their tables that were handed over pause at the first poll, because the lake has moved.
+            if fields.get("name").is_some_and(|policy| policy == "finished" || policy == "late") {
+                fields.remove("phases");
+            }
+            // They say how the pending mask would be applied, which has changed since that release.
+            if fields.get("policy").is_some_and(|policy| policy == "pending") {
+                fields.remove("warnings");
+            }
+        }
         // The addresses of the nodes that were asked.
         expected.as_object_mut().expect("it is an object").remove("compared");
         assert_eq!(
             lost(&expected, &folders.as_before(&node.cli.document(command)), ""),
             None,
-            "{release}/{archive}: {command:?}"
+            "{release}: {command:?}"
         );
     }
+}
+
+fn opens_and_goes_on(release: &str, archive: &str, published: &str, rolled_back: &str) {
+    println!("{release}/{archive}");
+    let folders = Folders::unpacked(release, archive);
+    let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
+    assert_recorded_answers(&folders, &node, release, published);
+    let node = folders.restart_from_snapshot(node, "node.yaml", "node");
+    assert_recorded_answers(&folders, &node, release, published);
     let report = node.cli.document(&["report", published]);
     assert_eq!(
         report["migration"]["row"]["rows"],
@@ -257,10 +291,6 @@ fn released_migrations_keep_their_ids_and_new_ones_depend_on_the_ledger() {
         let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
         let mut policy = document(&folders.path("policies/plain.yaml"));
         node.cli.apply(&policy.to_string());
-        // The tombstone's metadata is named by the archive's original path, so a plan would take it for another table.
-        until("its tombstone is released", || {
-            node.cli.show("plain.t2")["history"].to_string().contains("the name is free again").then_some(())
-        });
         node.cli.act("retry", "plain.t2");
         node.cli.rest();
         assert_eq!(node.cli.phase("plain.t2"), "committed");
@@ -307,6 +337,8 @@ fn a_released_ledger_with_a_snapshot_opens_after_a_kill() {
     let node = folders.start("many.yaml", "127.0.0.1:27401", "node-many");
     let expected = document(&folders.path("expected-many.json"));
     assert_eq!(lost(&expected, &node.cli.document(&["list", "--limit", "1000"]), ""), None);
+    let node = folders.restart_from_snapshot(node, "many.yaml", "node-many");
+    assert_eq!(lost(&expected, &node.cli.document(&["list", "--limit", "1000"]), ""), None);
     node.stop();
 }
 
@@ -348,7 +380,9 @@ fn programs_find_all_that_a_release_offered_them() {
     let node_options = offered(&skein_tests::run(help, "").ended_with(0).stdout);
 
     for (release, ..) in RELEASES {
-        let lost = schema::lost_endpoints(&document(&file(release, "openapi.json")), &today);
+        let mut lost = schema::lost_endpoints(&document(&file(release, "openapi.json")), &today);
+        // docs/upgrading.md gives the step for this field of a pending version.
+        lost.retain(|loss| release != WITH_VERSIONS || !loss.contains(".planning "));
         assert!(lost.is_empty(), "the API of {release}:\n{}", lost.join("\n"));
         let released = document(&file(release, "policy.schema.json"));
         let lost = Comparison::new(&released, &policies, Written::ByCallers).losses();

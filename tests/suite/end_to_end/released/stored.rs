@@ -11,6 +11,7 @@ use skein_wire::Kind;
 
 const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
 const BLOBS: TableDefinition<'_, [u8; 32], &[u8]> = TableDefinition::new("blobs");
+const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 const SNAPSHOT: TableDefinition<'_, u32, &[u8]> = TableDefinition::new("snapshot");
 
 /// Openraft's entry. Frames hold no names, so only the order of fields counts.
@@ -62,5 +63,24 @@ pub(super) fn read(data: &Path) -> (Folded<State>, Vec<Proposal<Entry>>) {
 pub(super) fn blobs(data: &Path) -> Vec<Vec<u8>> {
     let database = Database::open(data.join("ledger/ledger.redb")).expect("it is a ledger");
     let blobs = database.begin_read().expect("it can be read").open_table(BLOBS).expect("it has blobs");
-    blobs.iter().expect("it can be read").map(|entry| entry.expect("it can be read").1.value().to_vec()).collect()
+    let stored = blobs.iter().expect("it can be read").map(|entry| entry.expect("it can be read").1.value().to_vec());
+    let piece = |hash: &[u8; 32]| {
+        let piece = blobs.get(hash).expect("it can be read").expect("a list names only stored pieces");
+        piece.value().strip_prefix(b"\0piece\0").expect("it is a piece").to_vec()
+    };
+    let whole = |blob: Vec<u8>| {
+        // A list has a checksum, the number of pieces, the hash of the document, and the hashes of the pieces.
+        let Some(list) = blob.strip_prefix(b"\0list of pieces\0") else { return blob };
+        let (count, hashes) = list[32..].split_first_chunk().expect("it has a number");
+        let count = usize::try_from(u64::from_le_bytes(*count)).expect("it is small");
+        hashes.as_chunks().0[1..=count].iter().flat_map(piece).collect()
+    };
+    stored.map(whole).collect()
+}
+
+/// The format of the snapshot in the folder of a node that does not run.
+pub(super) fn snapshot_format(data: &Path) -> u8 {
+    let database = Database::open(data.join("ledger/ledger.redb")).expect("it is a ledger");
+    let meta = database.begin_read().expect("it can be read").open_table(META).expect("it has metadata");
+    meta.get("snapshot").expect("it can be read").expect("it has a snapshot").value()[0]
 }

@@ -236,11 +236,22 @@ impl Node {
         run(command, "").ended_with(0);
     }
 
+    /// Starts another program in its folder, and does not wait.
+    pub(crate) fn respawn_as(&mut self, program: Program) {
+        assert!(!self.runs(), "{} runs", self.name);
+        self.config.program = program;
+        self.launch(None);
+    }
+
+    /// Starts another program in its folder.
+    pub(crate) fn restart_as(&mut self, program: Program) {
+        self.respawn_as(program);
+        self.listens();
+    }
+
     /// Starts it again where it was.
     pub(crate) fn restart(&mut self) {
-        assert!(!self.runs(), "{} runs", self.name);
-        self.launch(None);
-        self.listens();
+        self.restart_as(self.config.program);
     }
 }
 

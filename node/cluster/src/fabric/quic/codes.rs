@@ -84,7 +84,10 @@ pub(super) fn why(error: &ConnectionError) -> String {
 /// What the end of its stream says about a call.
 fn of_stream(code: VarInt) -> CallError {
     match code {
-        MALFORMED => of(true, "the peer could not read the frame".to_owned()),
+        MALFORMED => {
+            let own = format!("Skein {} (format {})", env!("CARGO_PKG_VERSION"), skein_wire::VERSION);
+            of(true, format!("the peer could not read the frame; it may run another release than this node's {own}"))
+        }
         TOO_LONG => of(true, "the frame is longer than the peer takes".to_owned()),
         SLOW => of(true, "the frame came too slowly for the peer".to_owned()),
         DEADLINE => of(false, "the peer did not finish it in time".to_owned()),

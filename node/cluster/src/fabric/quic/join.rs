@@ -11,7 +11,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
 use skein_model::problem::Problem;
 use skein_rpc::peer::{JoinRequest, Joined};
-use skein_wire::{Format, Kind};
+use skein_wire::Kind;
 use std::sync::atomic::AtomicBool;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -109,8 +109,7 @@ pub async fn join(
 
 async fn ask(world: &QuicHost, connection: &Connection, request: &JoinRequest) -> Result<Joined, CallError> {
     let unreachable = |why: String| CallError::Unreachable { why };
-    // Whatever format the fleet uses, it reads this one.
-    let frame = Format::OLDEST.encode(Kind::Join, request).map_err(|error| unreachable(error.to_string()))?;
+    let frame = skein_wire::encode(Kind::Join, request).map_err(|error| unreachable(error.to_string()))?;
     let sealed = world.seal(frame).await;
     let memory = Arc::new(Semaphore::new(FRAMES_KIB));
     let frame = exchange(world, &memory, connection, sealed, JOIN_DEADLINE, &AtomicBool::new(false)).await?;

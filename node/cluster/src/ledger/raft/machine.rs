@@ -15,7 +15,7 @@ use openraft::{
 use parking_lot::Mutex;
 use skein_ledger::fold::{Fold, Folded, Folding};
 use skein_model::hash::Hash256;
-use skein_wire::{Kind, WireError};
+use skein_wire::{Format, Kind, WireError};
 use tokio::sync::watch;
 
 use super::cadence::{LastSnapshot, Progress};
@@ -43,9 +43,15 @@ struct Held<F: Fold> {
     applied: Option<LogId>,
     membership: StoredMembership<u64, BasicNode>,
     witnesses: Vec<Box<dyn Witness<F>>>,
+    /// Whether a start would replay a state of an earlier format. A new ledger has the newest one from its first proposal on.
+    replays_older: bool,
 }
 
 impl<F: Fold> Held<F> {
+    fn is_older(&self) -> bool {
+        self.folded.index() > 0 && self.folded.state().format() < Format::NEWEST
+    }
+
     fn progress(&self) -> Progress {
         Progress { entries: self.applied.map_or(0, |id| id.index + 1), proposals: self.folded.index() }
     }
@@ -54,8 +60,13 @@ impl<F: Fold> Held<F> {
 impl<F: Fold> View<F> {
     /// The state from a snapshot, or from nothing.
     pub(crate) fn new(snapshot: Option<Restored<F>>, witnesses: Vec<Box<dyn Witness<F>>>, format: FormatInUse) -> Self {
-        let held =
-            Held { folded: Folded::default(), applied: None, membership: StoredMembership::default(), witnesses };
+        let held = Held {
+            folded: Folded::default(),
+            applied: None,
+            membership: StoredMembership::default(),
+            witnesses,
+            replays_older: false,
+        };
         format.raise(held.folded.state().format());
         let view = Self {
             held: RwLock::new(held),
@@ -78,6 +89,7 @@ impl<F: Fold> View<F> {
         let earlier = std::mem::replace(&mut held.folded, folded);
         held.applied = meta.last_log_id;
         held.membership = meta.last_membership;
+        held.replays_older = held.is_older();
         *self.last_snapshot.lock() = LastSnapshot { covers: held.progress(), bytes };
         // Freeing a large state takes a while, and readers need not wait for it.
         drop(held);
@@ -110,16 +122,21 @@ impl<F: Fold> View<F> {
         Some(Applied { index, proposal, answer })
     }
 
-    /// Asks for each snapshot when it is due, at least `least_entries` after the one before, until openraft stops.
+    /// Asks for each snapshot when it is due, after an upgrade or at least `least_entries` after the one before, until openraft stops.
     pub(crate) async fn request_snapshots(self: Arc<Self>, raft: Raft<Types<F>>, least_entries: u64) {
         let mut applied = self.index();
         while applied.changed().await.is_ok() {
-            let now = self.held().progress();
-            let is_due = self.last_snapshot.lock().is_outdated(now, least_entries);
+            let is_due = self.is_snapshot_due(least_entries);
             if is_due && raft.trigger().snapshot().await.is_err() {
                 return;
             }
         }
+    }
+
+    fn is_snapshot_due(&self, least_entries: u64) -> bool {
+        let held = self.held();
+        let is_upgraded = held.replays_older && !held.is_older();
+        is_upgraded || self.last_snapshot.lock().is_outdated(held.progress(), least_entries)
     }
 
     /// Looks at the state; the first argument is the index of the last proposal in it.
@@ -160,7 +177,8 @@ impl<F: Fold> View<F> {
 
     /// The state for a new snapshot, and what it covers.
     fn capture(&self) -> (Meta, Folded<F>) {
-        let held = self.held();
+        let mut held = self.held_to_change();
+        held.replays_older = held.is_older();
         self.last_snapshot.lock().covers = held.progress();
         let snapshot_id = held.applied.map_or_else(|| "none".to_owned(), |id| id.to_string());
         (Meta { last_log_id: held.applied, last_membership: held.membership.clone(), snapshot_id }, held.folded.clone())
@@ -285,6 +303,7 @@ impl<F: Fold> RaftStateMachine<Types<F>> for Machine<F> {
                 }
             });
             held.applied = Some(id);
+            held.replays_older |= held.is_older();
             self.view.format.raise(held.folded.state().format());
         }
         // Whoever is told finds the state already there.

@@ -22,7 +22,7 @@ use skein_node_cluster::host::Entropy;
 use skein_node_cluster::ledger::{decode_call, encode_answer};
 use skein_node_cluster::pki::{self, ApiNames, Authority, JoinToken, PkiError};
 use skein_rpc::peer::{ApiSignRequest, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
-use skein_wire::Kind;
+use skein_wire::{Format, Kind};
 use tokio::time::sleep;
 
 use crate::core::recording::record;
@@ -88,6 +88,12 @@ pub(super) async fn issue_first(core: &Core) {
 /// Lets a stranger in.
 pub(super) async fn join(core: &Core, from: IpAddr, frame: &[u8]) -> Result<Vec<u8>, Problem> {
     let mut request: JoinRequest = decode_call(Kind::Join, frame)?;
+    // Releases up to 0.6 ask in the oldest format, and do not name their version.
+    if Format::of(frame) < Format::NEWEST {
+        let (version, format) = (&core.config.version, Format::NEWEST.0);
+        let why = format!("it runs an earlier release than this fleet, which has Skein {version} (format {format})");
+        return Err(Problem::new(Code::JoinRefused, "the joining node", why, "install the fleet's release on it"));
+    }
     let invalid = |why: String| Problem::new(Code::RequestInvalid, "the request to join", why, "correct it");
     request.check().map_err(|error| invalid(error.to_string()))?;
     let Ok(mut address) = request.address.parse::<std::net::SocketAddr>() else {
