@@ -57,6 +57,19 @@ pub fn until<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
     }
 }
 
+/// The format of the ledger's snapshot in the data folder of a node that does not run.
+///
+/// # Panics
+/// When there is no snapshot.
+#[must_use]
+pub fn snapshot_format(data: &std::path::Path) -> u8 {
+    use redb::{Database, ReadableDatabase, TableDefinition};
+    const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
+    let database = Database::open(data.join("ledger/ledger.redb")).expect("it is a ledger");
+    let meta = database.begin_read().expect("it can be read").open_table(META).expect("it has metadata");
+    meta.get("snapshot").expect("it can be read").expect("it has a snapshot").value()[0]
+}
+
 /// The blocks of shell commands in a page of the manual.
 #[must_use]
 pub fn commands(page: &str) -> Vec<&str> {

@@ -86,7 +86,6 @@ impl Story {
         self.lake.agrees(&self.tables);
         self.fleet.assert_agreement();
         for node in &self.fleet.nodes {
-            until("it has written a snapshot", || node.log().contains("ledger snapshot written").then_some(()));
             assert!(!node.log().contains("INVARIANT_BROKEN"), "{}", node.log());
         }
     }
@@ -114,7 +113,10 @@ fn a_stopped_fleet_is_upgraded_finishes_its_work_and_refuses_the_earlier_release
     node.kill();
     node.respawn_as(Program::ReleasedNode);
     assert_ne!(node.ended(), Some(0));
-    assert!(node.recent_log().contains(&format!("format {}", skein_wire::VERSION)), "{}", node.recent_log());
+    assert!(node.recent_log().contains("an earlier release than this fleet"), "{}", node.recent_log());
+    let id = node.id;
+    node.restart_as(Program::Node);
+    assert_eq!(node.id, id, "it has kept its ledger");
 }
 
 #[test]
@@ -138,6 +140,10 @@ fn a_fleet_that_crashes_before_during_and_after_its_upgrade_finishes_its_work() 
     story.fleet.nodes.iter_mut().for_each(Node::kill);
     story.fleet.nodes.iter_mut().for_each(Node::restart);
     story.finish();
+    for node in &mut story.fleet.nodes {
+        node.kill();
+        assert_eq!(skein_tests::snapshot_format(&node.data), skein_wire::VERSION);
+    }
 }
 
 #[test]

@@ -27,7 +27,10 @@ const QUORUM_DEADLINE: Duration = Duration::from_secs(5);
 impl<F: Fold> Ledger<F> {
     /// Answers a peer's call of one of the ledger's kinds; `None` for other kinds.
     pub async fn answer(&self, kind: Kind, frame: &[u8]) -> Option<Result<Vec<u8>, Problem>> {
-        self.0.peers.format().raise(Format::of(frame));
+        // A node that asks to rejoin has no ledger, so its frame says nothing about the fleet's format.
+        if kind != Kind::Renew {
+            self.0.peers.format().raise(Format::of(frame));
+        }
         Some(match kind {
             Kind::RaftEnvelope => self.answer_envelope(frame).await,
             Kind::RaftAppend | Kind::RaftVote | Kind::RaftSnapshot => self.answer_raft(frame).await,

@@ -109,7 +109,12 @@ impl LedgerError {
     /// Whether the stored ledger is unusable, so that no later start can open it.
     #[must_use]
     pub fn is_loss(&self) -> bool {
-        matches!(self, Self::DoesNotOpen { .. } | Self::Damaged { .. } | Self::Incomplete { .. } | Self::OutdatedCopy)
+        match self {
+            // A later release has written it, and can still read it.
+            Self::Damaged { source: WireError::Version { found }, .. } => *found < skein_wire::VERSION,
+            Self::DoesNotOpen { .. } | Self::Damaged { .. } | Self::Incomplete { .. } | Self::OutdatedCopy => true,
+            _ => false,
+        }
     }
 
     /// The stable code.
@@ -178,5 +183,17 @@ impl From<BlockingError> for LedgerError {
 impl From<LedgerError> for Problem {
     fn from(error: LedgerError) -> Self {
         error.problem()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_ledger_of_a_later_release_is_not_lost() {
+        let of_format = |found| LedgerError::damaged("log entry", WireError::Version { found });
+        assert!(!of_format(skein_wire::VERSION + 1).is_loss());
+        assert!(of_format(0).is_loss());
     }
 }

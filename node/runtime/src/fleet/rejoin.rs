@@ -15,7 +15,7 @@ use skein_node_cluster::fabric::{CallError, Fabric};
 use skein_node_cluster::ledger::{Boot, LEDGER_NAME, LedgerError};
 use skein_node_cluster::pki::{self, Authority};
 use skein_rpc::peer::{RenewRequest, Signed};
-use skein_wire::{Format, Kind};
+use skein_wire::Kind;
 use tokio::time::{Instant, sleep};
 
 /// A member answers within this time: it records the change and has a certificate signed.
@@ -48,8 +48,7 @@ pub async fn come_back(
     };
     let (old, node, csr, authority) = env.blocking.call(prepare).await??;
     let request = RenewRequest { node, csr: csr.clone() };
-    // A member's frame raises the format of its receiver, and without a ledger this node does not know the fleet's.
-    let frame = Format::OLDEST.encode(Kind::Renew, &request).map_err(|source| LedgerError::NotStorable { source })?;
+    let frame = skein_wire::encode(Kind::Renew, &request).map_err(|source| LedgerError::NotStorable { source })?;
     let mut last = "no other member is known, so name one with --join".to_owned();
     let mut signed = None;
     let give_up = Instant::now() + PATIENCE;

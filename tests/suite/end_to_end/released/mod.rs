@@ -108,7 +108,7 @@ impl Folders {
         until("it has written a snapshot", || node.log().contains("ledger snapshot written").then_some(()));
         let address = node.cli.server.trim_start_matches("http://").to_owned();
         node.kill();
-        assert_eq!(stored::snapshot_format(&self.path(data)), skein_wire::VERSION);
+        assert_eq!(skein_tests::snapshot_format(&self.path(data)), skein_wire::VERSION);
         self.start(config, &address, data)
     }
 }

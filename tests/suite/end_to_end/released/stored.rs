@@ -11,7 +11,6 @@ use skein_wire::Kind;
 
 const LOG: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("log");
 const BLOBS: TableDefinition<'_, [u8; 32], &[u8]> = TableDefinition::new("blobs");
-const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 const SNAPSHOT: TableDefinition<'_, u32, &[u8]> = TableDefinition::new("snapshot");
 
 /// Openraft's entry. Frames hold no names, so only the order of fields counts.
@@ -76,11 +75,4 @@ pub(super) fn blobs(data: &Path) -> Vec<Vec<u8>> {
         hashes.as_chunks().0[1..=count].iter().flat_map(piece).collect()
     };
     stored.map(whole).collect()
-}
-
-/// The format of the snapshot in the folder of a node that does not run.
-pub(super) fn snapshot_format(data: &Path) -> u8 {
-    let database = Database::open(data.join("ledger/ledger.redb")).expect("it is a ledger");
-    let meta = database.begin_read().expect("it can be read").open_table(META).expect("it has metadata");
-    meta.get("snapshot").expect("it can be read").expect("it has a snapshot").value()[0]
 }

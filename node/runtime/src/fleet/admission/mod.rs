@@ -85,15 +85,20 @@ pub(super) async fn issue_first(core: &Core) {
     }
 }
 
+/// Refuses a node that could not read the ledger. Releases up to 0.6 ask in the oldest format, and do not name their version.
+fn require_same_release(core: &Core, frame: &[u8]) -> Result<(), Problem> {
+    if Format::of(frame) == Format::NEWEST {
+        return Ok(());
+    }
+    let own = format!("Skein {} (format {})", core.config.version, Format::NEWEST.0);
+    let why = format!("it runs an earlier release than this fleet, which has {own}");
+    Err(Problem::new(Code::JoinRefused, "the node", why, "install the fleet's release on it"))
+}
+
 /// Lets a stranger in.
 pub(super) async fn join(core: &Core, from: IpAddr, frame: &[u8]) -> Result<Vec<u8>, Problem> {
     let mut request: JoinRequest = decode_call(Kind::Join, frame)?;
-    // Releases up to 0.6 ask in the oldest format, and do not name their version.
-    if Format::of(frame) < Format::NEWEST {
-        let (version, format) = (&core.config.version, Format::NEWEST.0);
-        let why = format!("it runs an earlier release than this fleet, which has Skein {version} (format {format})");
-        return Err(Problem::new(Code::JoinRefused, "the joining node", why, "install the fleet's release on it"));
-    }
+    require_same_release(core, frame)?;
     let invalid = |why: String| Problem::new(Code::RequestInvalid, "the request to join", why, "correct it");
     request.check().map_err(|error| invalid(error.to_string()))?;
     let Ok(mut address) = request.address.parse::<std::net::SocketAddr>() else {
@@ -142,6 +147,7 @@ async fn check_network(core: &Core, token: Hash256, from: IpAddr) -> Result<(), 
 /// A member asks for its next certificate, or for one under another name because its ledger is lost.
 pub(super) async fn renew(core: &Core, from: NodeId, frame: &[u8]) -> Result<Vec<u8>, Problem> {
     let request: RenewRequest = decode_call(Kind::Renew, frame)?;
+    require_same_release(core, frame)?;
     request.check().map_err(|error| {
         Problem::new(Code::RequestInvalid, "the request for a certificate", error.to_string(), "correct it")
     })?;
