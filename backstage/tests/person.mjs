@@ -66,6 +66,10 @@ export class Person {
     await primary.press('Enter');
   }
 
+  confirmsTheCode() {
+    return this.page.getByRole('dialog').getByText('This is the code that will run').click();
+  }
+
   /** Reads the effect in the open dialog, and confirms it. */
   async confirm(effect) {
     const dialog = this.page.getByRole('dialog');

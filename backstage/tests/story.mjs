@@ -267,6 +267,7 @@ step('the owner is told, finds the lineage and the evidence, and rolls a table b
   await olga.pressPrimary('Cut over');
   await olga.unfold('Steps and tables');
   await olga.sees('Every row of source and target is compared');
+  await olga.confirmsTheCode();
   await olga.confirm(/podcasts.episodes.*14 days/);
   await olga.seesItem('Steps', /Cut over\s*Awaiting approval/);
   await olga.inspect('cutover', () => olga.sees('waits for approval (0 of 1)'));
@@ -275,6 +276,7 @@ step('the owner is told, finds the lineage and the evidence, and rolls a table b
   assert.equal((await portal.call('vera', ...approval)).status, 403);
   assert.equal((await portal.call('paul', ...approval)).status, 200);
   await olga.pressPrimary('Confirm that the writers are stopped');
+  await olga.confirmsTheCode();
   await olga.confirm('podcasts.episodes');
   const timer = olga.page.getByRole('timer');
   await olga.inspect('countdown', () => timer.waitFor());

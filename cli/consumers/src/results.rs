@@ -5,7 +5,8 @@ use skein_ledger::consumers::{ProofLevel, StatementResult, StatementResults};
 use crate::{Finding, Scan};
 
 /// The evidence of a result that comes from the node.
-const RECORDED: &str = "an earlier `skein consumers verify` has shown this";
+const RECORDED: &str =
+    "an earlier `skein consumers verify` has shown this, and only a run that compares rows can end it";
 
 impl Finding {
     /// The result that the engine has just shown. A level without evidence comes from a `skein:verified` comment.
@@ -36,12 +37,10 @@ impl Scan {
     pub fn with_differences(mut self, differences: &StatementResults) -> Self {
         for one in &mut self.uses {
             one.consumer.result = one.compared();
-            if one.consumer.result.is_none() {
+            if one.consumer.result.is_none() && one.consumer.has_difference_in(differences) {
                 one.consumer.take_result(differences);
-                if one.consumer.result.is_some() {
-                    one.evidence = Some(RECORDED.to_owned());
-                    one.offer_rule_review();
-                }
+                one.evidence = Some(RECORDED.to_owned());
+                one.offer_rule_review();
             }
         }
         self

@@ -206,15 +206,27 @@ impl Consumer {
         if self.standing() == UseStanding::Differs { "gives another result" } else { self.state.name() }
     }
 
-    /// Takes the result of its statement, if `results` has one.
-    ///
     /// A scan and a verification may see different settings, so a difference counts in every session that has no result of its
     /// own. The same result is believed only for the session that gave it.
-    pub fn take_result(&mut self, results: &StatementResults) {
-        let Some(by_session) = self.statement.and_then(|statement| results.get(&statement)) else { return };
+    fn result_in(&self, results: &StatementResults) -> Option<StatementResult> {
+        let by_session = results.get(&self.statement?)?;
         let own = self.session.and_then(|session| by_session.get(&session));
         let worst = by_session.values().filter(|result| **result != StatementResult::Same).max();
-        self.result = own.or(worst).copied();
+        own.or(worst).copied()
+    }
+
+    /// Whether `results` have a difference that counts for it.
+    #[must_use]
+    pub fn has_difference_in(&self, results: &StatementResults) -> bool {
+        self.result_in(results).is_some_and(|result| result != StatementResult::Same)
+    }
+
+    /// Takes the result of its statement, if `results` know that statement.
+    pub fn take_result(&mut self, results: &StatementResults) {
+        if !self.statement.is_some_and(|statement| results.contains_key(&statement)) {
+            return;
+        }
+        self.result = self.result_in(results);
         self.level = match self.result {
             Some(StatementResult::Same) => Some(ProofLevel::SameResult),
             Some(StatementResult::ChangedByRule | StatementResult::Differs) => Some(ProofLevel::Differs),

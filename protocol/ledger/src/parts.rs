@@ -209,7 +209,7 @@ pub struct RemovalBound {
     pub files: Hash256,
     /// The rows of those files that are not written again.
     pub rows: u64,
-    /// The rows that the last of those partitions lose, in their order. `files` fixes the losses of any before them.
+    /// The rows that the last of those partitions lose, in the source and then in the target. `files` fixes the losses of any before them.
     pub losses: Vec<u64>,
 }
 

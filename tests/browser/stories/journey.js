@@ -49,10 +49,12 @@ export function journey(shop) {
     shop.runInRepository(await until('the command is copied', async () => (await clipboard()).match(/^skein consumers scan .*/)?.[0]));
 
     await press('Cut over');
+    await page.getByLabel('This is the code that will run').check();
     await confirm('Cut over', /shop\.customers.*shop\.orders/s);
     await press('Approve');
     await confirm('Approve', /writers/);
     await press('The writers are stopped');
+    await page.getByLabel('This is the code that will run').check();
     await confirm('The writers are stopped', /last changes/);
     await Promise.all([countsDown(page), inAnotherTab(erin, showsTheCutover)]);
     await erin.picture('journey-countdown');

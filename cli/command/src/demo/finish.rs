@@ -6,6 +6,7 @@ use anyhow::{Result, bail};
 use skein_ledger::Phase;
 use skein_ledger::cutover::CutoverStep;
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverView, HandoverRequest};
+use skein_protocol::consumers::SeenCommits;
 
 use super::in_phase;
 use crate::client::Client;
@@ -34,7 +35,8 @@ pub(super) fn cut_over(client: &Client, policy: &str) -> Result<()> {
     }
     cutover = await_rest(client, cutover)?;
     while let Some(decision) = cutover.waits_for {
-        let request = CutoverDecisionRequest::new(decision, REASON);
+        let commits = SeenCommits::confirming(&cutover.scans);
+        let request = CutoverDecisionRequest { commits, ..CutoverDecisionRequest::new(decision, REASON) };
         cutover = await_rest(client, client.post(&format!("/v1/cutovers/{}/decision", cutover.number), &request)?)?;
     }
     if cutover.step != CutoverStep::Done {
@@ -55,10 +57,15 @@ fn request(client: &Client, policy: &str) -> Result<Option<CutoverView>> {
         reason: REASON.to_owned(),
         ..CutoverRequest::default()
     };
-    if request.migrations.is_empty() || client.post::<CutoverView>("/v1/cutovers", &request)?.problem.is_some() {
+    if request.migrations.is_empty() {
         return Ok(None);
     }
-    client.post("/v1/cutovers", &CutoverRequest { dry_run: false, ..request }).map(Some)
+    let preview: CutoverView = client.post("/v1/cutovers", &request)?;
+    if preview.problem.is_some() {
+        return Ok(None);
+    }
+    let commits = SeenCommits::confirming(&preview.scans);
+    client.post("/v1/cutovers", &CutoverRequest { dry_run: false, commits, ..request }).map(Some)
 }
 
 pub(super) fn retire(client: &Client, policy: &str) -> Result<()> {

@@ -9,7 +9,7 @@ use skein_ledger::Phase;
 use skein_ledger::cutover::CutoverStep;
 use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
-use skein_protocol::consumers::JudgedScan;
+use skein_protocol::consumers::{JudgedScan, SeenCommits};
 use skein_testing::scripted::{Call, Change, Effect, Fault};
 use tokio::time::sleep;
 
@@ -22,7 +22,7 @@ const RULES: &str = "  follow: { every: 1min, settle: 10s }\n  cutover: { quiet:
 
 fn confirmed_scans(site: &Site) -> Value {
     let scans = site.node.read(|state| JudgedScan::all(state, &"p".into(), u64::MAX));
-    json!({ "confirmed": Vec::from_iter(scans.iter().map(|scan| &scan.id)) })
+    json!(SeenCommits::confirming(&scans))
 }
 
 async fn post(site: &Site, path: &str, mut body: Value) {

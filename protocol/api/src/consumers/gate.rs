@@ -31,6 +31,14 @@ pub struct SeenCommits {
     pub confirmed: Vec<String>,
 }
 
+impl SeenCommits {
+    /// The answer of a caller who vouches for all of `scans`.
+    #[must_use]
+    pub fn confirming(scans: &[JudgedScan]) -> Self {
+        Self { confirmed: scans.iter().map(|scan| scan.id.clone()).collect(), ..Self::default() }
+    }
+}
+
 /// The newest commit of a branch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
@@ -47,7 +55,7 @@ pub struct BranchHead {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct JudgedScan {
-    /// The id by which a person confirms it: that of its commit, or without git a digest of the scan.
+    /// The id by which a person confirms it: that of its commit, or one of its own if no commit has exactly its files.
     pub id: String,
     /// The repository's name.
     pub repository: String,
@@ -87,11 +95,10 @@ impl JudgedScan {
         scans.filter(|one| one.at_millis <= until).map(Self::of).collect()
     }
 
-    fn of(scanned: &ScannedRepository) -> Self {
-        let ScannedRepository { repository, scan, .. } = scanned;
+    fn of(ScannedRepository { repository, scan, at_millis, .. }: &ScannedRepository) -> Self {
         let id = match &scan.commit {
-            Some(commit) => commit.id.clone(),
-            None => Hash256::of_document(scanned).expect("a scan has a JSON form").to_string(),
+            Some(commit) if !commit.has_changes => commit.id.clone(),
+            _ => Hash256::of(format!("{at_millis} {repository}").as_bytes()).to_string(),
         };
         let mut summary = match &scan.commit {
             Some(commit) => {
@@ -145,7 +152,7 @@ impl CodeGate {
                 Currency::Stale(head) => stale.push(format!(
                     "{} was scanned at {}, which lacks commit {} of {}",
                     scan.repository,
-                    short(&scan.id),
+                    scan.commit.as_ref().map_or("", |commit| short(&commit.id)),
                     short(&head.commit),
                     head.branch
                 )),
@@ -179,8 +186,7 @@ impl CodeGate {
     /// A caller's reason for the history, with the commits that were judged and with what was ignored.
     #[must_use]
     pub fn noted(&self, reason: &str) -> String {
-        let in_git = self.scans.iter().filter(|scan| scan.commit.is_some());
-        let commits: Vec<String> = in_git.map(|scan| scan.summary.clone()).collect();
+        let commits: Vec<String> = self.scans.iter().map(|scan| scan.summary.clone()).collect();
         let scanned = (!commits.is_empty()).then(|| format!("scanned: {}", NameList::first(NAMED_PLACES, &commits)));
         let notes = self.writers_problem().map(|problem| problem.why).into_iter().chain(scanned);
         notes.fold(reason.to_owned(), |text, note| format!("{text} ({note})")).trim_start().to_owned()

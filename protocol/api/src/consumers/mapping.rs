@@ -37,7 +37,7 @@ pub struct Mapping {
     /// The source's other views that may read the tables. Null if they could not be read.
     #[serde(default)]
     pub other_views: Option<Vec<ViewMapping>>,
-    /// The statements whose last verification showed another result.
+    /// The results of those statements that differed in at least one session.
     #[serde(default)]
     pub differences: StatementResults,
     /// The sources that are cut over, or whose writers are stopped for a cut-over. Edits for them can be merged.

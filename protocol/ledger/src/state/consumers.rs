@@ -30,7 +30,7 @@ impl State {
         self.consumers.get(policy).into_iter().flat_map(|scans| scans.values())
     }
 
-    /// The statements of a policy's consumers whose last comparison showed another result.
+    /// The results of those statements of a policy's consumers that differed in at least one session.
     #[must_use]
     pub fn differences(&self, policy: &PolicyName) -> StatementResults {
         self.differences.get(policy).cloned().unwrap_or_default()

@@ -216,6 +216,9 @@ fn cut_over(person: &mut Person<'_>) {
         Skein verifies 2 tables while the writers still run. You then stop the writers,
           for at least [DURATION], and Skein copies the last changes. A probation of [DURATION]
           follows.
+        Skein cannot check that this is the code that will run:
+          [DIR]/jobs without a git commit
+        is this the code that will run? [y/N] y
         cut over 2 tables? [y/N] y
         cut-over 1 of shop: waits for approval (0 of 1)
 
@@ -245,6 +248,8 @@ fn cut_over(person: &mut Person<'_>) {
     "#]],
     );
     person.pastes("cutover --policy shop --confirm", 0).sees(&expect![[r#"
+        Skein cannot check that this is the code that will run:
+          [DIR]/jobs without a git commit
         cut-over 1 of shop: done at [TIME]; writers waited [DURATION]
 
         scanned: [DIR]/jobs without a git commit

@@ -97,6 +97,16 @@ fn a_difference_counts_in_every_session_and_a_match_only_in_its_own() {
 }
 
 #[test]
+fn an_accepted_difference_does_not_outweigh_a_newer_one_in_another_session() {
+    let mut jobs = Jobs::new();
+    jobs.scan_use(Consumer { accepts_rule: true, ..moved("x") });
+    jobs.verify("x", StatementResult::ChangedByRule);
+    assert!(!jobs.is_blocked());
+    jobs.verify_in("static", "x", StatementResult::Differs);
+    assert!(jobs.is_blocked());
+}
+
+#[test]
 fn a_review_ends_only_a_difference_that_a_rule_causes() {
     for (result, accepts_rule, is_blocked) in [
         (StatementResult::ChangedByRule, true, false),
@@ -122,6 +132,7 @@ fn a_scan_counts_while_no_branch_has_other_code_and_else_needs_a_confirmation() 
         (&[("B", None)], true, "", unconfirmed),
         (&[], false, "A", unconfirmed),
         (&[], false, "B", None),
+        (&[], true, "B", unconfirmed),
     ] {
         let mut jobs = Jobs::new();
         jobs.scan(RepositoryScan {
@@ -162,8 +173,7 @@ fn a_scan_without_git_needs_a_confirmation_that_holds_for_no_other_scan() {
     let gate = jobs.gate(&SeenCommits::default());
     assert!(gate.refusal(false).unwrap().why.contains("nobody has confirmed"));
 
-    let confirmed = gate.scans[0].to_confirm(&SeenCommits::default()).unwrap().to_owned();
-    let seen = SeenCommits { confirmed: vec![confirmed], ..SeenCommits::default() };
+    let seen = SeenCommits::confirming(&gate.scans);
     assert_eq!(jobs.gate(&seen).refusal(false), None);
     jobs.scan_use(moved("y"));
     assert!(jobs.gate(&seen).refusal(false).is_some());

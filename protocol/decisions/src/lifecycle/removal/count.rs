@@ -104,8 +104,12 @@ impl RoundOutcome {
         let in_source = plan.round().map(|round| self.source_losses(&round.partitions.changed)).unwrap_or_default();
         let dropped = plan.round().map(|round| &round.partitions.dropped);
         let partitions = (Vec::from_iter(in_target.keys()), Vec::from_iter(in_source.keys()), dropped);
-        let mut fixed_losses: Vec<u64> = in_source.values().chain(in_target.values()).copied().collect();
-        let losses = fixed_losses.split_off(fixed_losses.len().saturating_sub(MAX_RECORDED_LOSSES));
+        let mut fixed_losses: [Vec<u64>; 2] =
+            [in_source.values().copied().collect(), in_target.values().copied().collect()];
+        let mut losses = Vec::new();
+        for of_side in &mut fixed_losses {
+            losses.extend(of_side.split_off(of_side.len().saturating_sub(MAX_RECORDED_LOSSES)));
+        }
         let bound = RemovalBound {
             files: Hash256::of_document(&(number, files, partitions, fixed_losses))
                 .expect("locations and numbers have a JSON form"),

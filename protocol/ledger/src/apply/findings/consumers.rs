@@ -6,8 +6,8 @@ use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
 
 use crate::consumers::{
-    ConsumerState, ConsumersReport, MAX_TEXT_CHARS, PullState, RepositoryScan, ScannedRepository, StatementResult,
-    StatementResults, has_difference, view_file,
+    ConsumerState, ConsumersReport, MAX_TEXT_CHARS, PullState, RepositoryScan, ScannedRepository, StatementResults,
+    has_difference, view_file,
 };
 use crate::{Answer, State};
 
@@ -102,10 +102,9 @@ fn record_results(state: &mut State, policy: &PolicyName, results: &StatementRes
     let differences = state.differences.entry(policy.clone()).or_default();
     for (statement, by_session) in results {
         let known = differences.entry(*statement).or_default();
-        // An older match does not outweigh a new difference.
-        if has_difference(by_session) {
-            known.retain(|_, result| *result != StatementResult::Same);
-        }
+        // An older result of another session does not outweigh a worse one that is new.
+        let worst = by_session.values().max();
+        known.retain(|_, result| Some(&*result) >= worst);
         known.extend(by_session);
     }
     for scanned in state.consumers.get_mut(policy).into_iter().flat_map(|scans| scans.values_mut()) {
