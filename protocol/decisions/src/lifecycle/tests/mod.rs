@@ -1,3 +1,4 @@
+mod approval_keys;
 mod drift;
 mod lost_documents;
 mod source_changes;
