@@ -45,7 +45,7 @@ pub(super) struct PolicyTally {
 pub(super) struct Part {
     running: u32,
     /// Tables only ever join a merge, so their number tells whether there are new names.
-    merged_tables: usize,
+    source_tables: usize,
     keys: IndexKeys,
 }
 
@@ -79,7 +79,7 @@ impl Part {
             is_flagged: is_flagged(migration),
             is_unfinished: migration.is_unfinished(),
         };
-        Self { running, merged_tables: migration.merged.len(), keys }
+        Self { running, source_tables: migration.datasets().count(), keys }
     }
 }
 
@@ -119,7 +119,7 @@ impl Tally {
 
     pub(super) fn changed(&mut self, migration: &Migration, before: Part, after: Part) {
         self.count_running(migration, before.running, after.running);
-        if before.merged_tables != after.merged_tables {
+        if before.source_tables != after.source_tables {
             self.add_names(migration);
         }
         if before.keys != after.keys {

@@ -1,7 +1,5 @@
 //! From the source's columns to the target's: lowers the policy's column rules, then finds partition fields and sort order.
 
-use std::collections::BTreeSet;
-
 use skein_model::expr::typed::Numerals;
 use skein_model::expr::{Expression, Kind};
 use skein_model::inspection::Inspection;
@@ -54,12 +52,6 @@ pub(super) fn has_suffix(inspection: &Inspection, name: &str) -> bool {
     suffixed.any(|column| same_name(column, name))
 }
 
-/// The dropped columns and fields that are not read, because their type is not supported.
-pub(super) fn unread(inspection: &Inspection) -> BTreeSet<&str> {
-    let readings = inspection.inputs.merged.iter().map(|table| &table.reading).chain([&inspection.inputs.reading]);
-    readings.flat_map(|reading| &reading.dropped).map(String::as_str).collect()
-}
-
 impl Columns {
     /// Maps the columns of one dataset.
     pub(super) fn of(policy: &Policy, inspection: &Inspection) -> Self {
@@ -75,7 +67,7 @@ impl Columns {
         let mut projection = Projection::of(inspection);
         for listed in schema.all() {
             let what = format!("{} of {}", listed.key, listed.rule.column());
-            let is_unread = unread(inspection).contains(listed.rule.column());
+            let is_unread = inspection.unread().contains(listed.rule.column());
             match (listed.rule.lower(&mut projection), listed.rule.if_missing()) {
                 (Ok(()), _) => projection.notes.extend(listed.rule.warning()),
                 (Err(NotLowered::Missing(_)), _) if is_unread && listed.key == "drop" => {}
@@ -328,7 +320,7 @@ impl Columns {
 
     /// Keeps a partition field that the source has over one of its columns.
     fn keep_field(&mut self, field: &PartitionField, inspection: &Inspection) {
-        let is_unread = unread(inspection).iter().any(|name| same_name(name, &field.column));
+        let is_unread = inspection.unread().iter().any(|name| same_name(name, &field.column));
         if !is_unread && !inspection.columns.iter().any(|column| column.name == field.column) {
             self.problems.push(Problem::new(
                 Code::RuleInapplicable,

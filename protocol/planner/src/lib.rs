@@ -250,12 +250,13 @@ fn draft(
         anomalies: None,
         dated_partitions: None,
         only_batch: None,
-        // A grant on one of several tables must not open the rows of the others.
-        grants: Some(inspection.documentation.grants.clone())
-            .filter(|_| change.is_none() && inspection.inputs.merged.is_empty())
-            .unwrap_or_default(),
+        grants: Vec::new(),
         change: change.map(Box::new),
     };
+    // A grant on one of several tables must not open the rows of the others.
+    if plan.sole_source().is_some() {
+        plan.grants.clone_from(&inspection.documentation.grants);
+    }
     if let Some(layout) = existing.and_then(|(table, _)| table.layout.as_ref().ok()) {
         (plan.target.location, plan.target.format_version) = (layout.location.clone(), layout.format_version);
         (plan.target.existing, plan.target.properties) = (Some(layout.definition.clone()), BTreeMap::new());
@@ -397,7 +398,7 @@ fn strategy(policy: &Policy, inspection: &Inspection, columns: &Columns, has_rul
     let copies = reasons.is_empty();
     match policy.spec.strategy {
         skein_policy::Strategy::Merge => {
-            let names: Vec<String> = inspection.inputs.merged.iter().map(|table| table.dataset.to_string()).collect();
+            let names: Vec<String> = inspection.sources().iter().map(|table| table.dataset.to_string()).collect();
             reasons.insert(
                 0,
                 format!(

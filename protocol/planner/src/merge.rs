@@ -7,7 +7,7 @@ use skein_model::inspection::Inspection;
 use skein_model::note::ColumnNote;
 use skein_model::note::{MergeNote, TypeInTable};
 use skein_model::omission::Omission;
-use skein_model::plan::merge::{partition_positions, united_file, united_path};
+use skein_model::plan::merge::FileMapping;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::FilePositions;
 use skein_model::source::{DescribedBy, PlainFormat, SourceColumn, SourceFiles, SourceFormat};
@@ -77,8 +77,8 @@ pub fn unite(policy: &Policy, mut tables: Vec<Inspection>, earlier: &EarlierColu
     union.partitioned_columns = tables.iter().flat_map(masked_paths::partitioned_columns).cloned().collect();
     union.partitioning.retain(|field| tables.iter().all(|table| table.partitioning.contains(field)));
     for table in &tables {
-        let positions = partition_positions(&union.columns, &table.columns);
-        union.files.extend(table.files.iter().map(|file| united_file(&table.dataset, &positions, &file)));
+        let mapping = FileMapping::into_union(&table.dataset, &table.columns, &union.columns);
+        union.files.extend(table.files.iter().map(|file| mapping.file(file)));
         union.format = union.format.filter(|_| table.format.is_some());
     }
     union.files.sort_by_path();
@@ -142,7 +142,8 @@ fn absent_columns(union: &Inspection, tables: &[Inspection]) -> BTreeMap<String,
         if table.absent_columns.is_empty() && table.columns.len() == union.columns.len() {
             continue;
         }
-        let united: Vec<u32> = table.files.iter().map(|file| position(united_path(&table.dataset, &file))).collect();
+        let mapping = FileMapping::into_union(&table.dataset, &table.columns, &union.columns);
+        let united: Vec<u32> = table.files.iter().map(|file| position(mapping.path(&file.path))).collect();
         for column in &union.columns {
             let files = match find(&table.columns, &column.name) {
                 None => united.clone(),

@@ -15,13 +15,12 @@ use super::{existing, script};
 
 /// The examples that are about a plan, each with its number in the policy.
 fn examples<'a>(policy: &'a Policy, plan: &'a Plan) -> impl Iterator<Item = (usize, &'a Example)> {
-    let tables = || plan.merged.iter().chain([&plan.source]);
     policy
         .spec
         .examples
         .iter()
         .enumerate()
-        .filter(move |(_, example)| tables().any(|table| example.is_about(&table.dataset)))
+        .filter(move |(_, example)| plan.sources().iter().any(|table| example.is_about(&table.dataset)))
 }
 
 fn example_row(plan: &Plan, number: usize, example: &Example) -> Result<ExampleRow, Problem> {

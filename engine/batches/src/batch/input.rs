@@ -91,6 +91,8 @@ pub(crate) struct Sources<'a> {
     texts: TextForm,
     inputs: std::vec::IntoIter<BatchInput>,
     reader: Option<(OpenInput<'a>, Place)>,
+    /// Whether the open file's table has other columns than the plan's source.
+    has_other_columns: bool,
     /// Rows that the footers promise; absent once a file has none.
     pub(super) footer_rows: Option<u64>,
     /// How values were read, by column of the source.
@@ -133,6 +135,7 @@ impl<'a> Sources<'a> {
             files,
             texts,
             inputs: inputs.into_iter(),
+            has_other_columns: false,
             reader: None,
             footer_rows: Some(0),
             readings: Readings::new(),
@@ -183,8 +186,8 @@ impl<'a> Sources<'a> {
                     let here = *place;
                     place.row += batch.num_rows() as u64;
                     Counters::add(&self.work.counters.rows_read, batch.num_rows() as u64);
-                    let is_merged = !self.work.plan().merged.is_empty();
-                    let batch = if is_merged { super::union::united(&batch, self.work.plan())? } else { batch };
+                    let batch =
+                        if self.has_other_columns { super::union::united(&batch, self.work.plan())? } else { batch };
                     return Ok(Some(Input::Rows(batch, here)));
                 }
             }
@@ -198,6 +201,7 @@ impl<'a> Sources<'a> {
         }
         let (table, own) =
             plan.table_of(input.file).ok_or_else(|| internal("reading a batch", "the plan has no such file"))?;
+        self.has_other_columns = table.columns != plan.source.columns;
         if matches!(table.format, SourceFormat::Opaque(_)) {
             let reader = Box::new(ExportReader::new(self.work, table, input.file)?);
             Counters::add(&self.work.counters.bytes_read, table.files.at(own as usize).bytes);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
-use skein_decisions::lifecycle::{RoundRecord, TableIndex};
+use skein_decisions::lifecycle::{RoundRecord, TableIndex, TableRules};
 use skein_ledger::Migration;
 use skein_ledger::exports::{Milestone, MilestoneKind};
 use skein_model::evidence::TableEvidence;
@@ -101,13 +101,13 @@ async fn plan_at(core: &Core, milestone: &Milestone) -> Result<Plan, DocumentErr
     if follows_rounds(milestone)
         && let Some(rules) = changed_rules(core, milestone).await?
     {
-        return Ok(Plan { change: plan.change, ..*rules });
+        return Ok(Plan { change: plan.change, ..rules.into_plan() });
     }
     Ok(plan)
 }
 
 /// The last rules that a round gave the table before a milestone.
-async fn changed_rules(core: &Core, milestone: &Milestone) -> Result<Option<Box<Plan>>, DocumentError> {
+async fn changed_rules(core: &Core, milestone: &Milestone) -> Result<Option<TableRules>, DocumentError> {
     let following = core.ledger.read(|state| state.migration(milestone.migration)?.following.clone());
     let Some(following) = following else { return Ok(None) };
     for blob in following.records.iter().rev() {
@@ -140,7 +140,7 @@ async fn events(
         (None, _) => {}
     }
     if let Some(rules) = round.as_mut().and_then(|round| round.rules.take()) {
-        *plan = Plan { anomalies: plan.anomalies, ..*rules };
+        *plan = Plan { anomalies: plan.anomalies, ..rules.into_plan() };
     }
     if round.as_ref().is_some_and(|round| round.staged.is_none()) {
         return Ok(Vec::new());

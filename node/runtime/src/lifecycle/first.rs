@@ -203,23 +203,14 @@ async fn copy_to_compare(
     Ok(core.compute(plan).await?)
 }
 
-/// Lists the whole source. Only an inspection tells the partition columns of a merge.
+/// Lists the whole source.
 async fn list(
     core: &Core,
     policy: &Arc<Policy>,
     subject: &Subject,
     opaque: &[PlanSource],
 ) -> Result<(SourceTables, SourceListing), FollowError> {
-    let mut sources = SourceTables::of_table(policy, &subject.dataset, subject.keeps_labels(policy));
-    if !subject.merged.is_empty() {
-        let union = subject.inspect_sources(core, policy, Reach::Sample, Known::Opaque(opaque)).await?;
-        if let Some(problem) = union.problems.first() {
-            return Err(Failure::permanent(problem.clone()).into());
-        }
-        sources = sources.as_inspected(&union);
-    } else if !opaque.is_empty() {
-        sources = sources.through_spark();
-    }
+    let sources = subject.source_tables(core, policy, opaque).await?;
     let listing = super::list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await?;
     Ok((sources, listing))
 }

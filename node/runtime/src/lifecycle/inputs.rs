@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use skein_decisions::lifecycle::{loads, staging};
+use skein_decisions::lifecycle::{SourceTables, loads, staging};
 use skein_decisions::machine::misreported::Misreported;
 use skein_ledger::Migration;
 use skein_model::data_plane::{BESIDE, BatchResult, Class, Failure, FolderContents, InspectRequest, is_placed};
@@ -85,6 +85,33 @@ impl Subject {
         Self { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone(), inferred: None }
     }
 
+    /// The same with only these `tables`. The ledger may have further ones, which have joined since.
+    pub(crate) fn of_tables<'a>(migration: &Migration, tables: impl Iterator<Item = &'a TableName>) -> Self {
+        let mut subject = Self::of(migration);
+        if !subject.merged.is_empty() {
+            subject.merged = tables.cloned().collect();
+        }
+        subject
+    }
+
+    /// Its tables before their first plan. Only an inspection tells the partition columns of a merge.
+    pub(super) async fn source_tables(
+        &self,
+        core: &Core,
+        policy: &Arc<Policy>,
+        opaque: &[PlanSource],
+    ) -> Result<SourceTables, FollowError> {
+        let sources = SourceTables::of_table(policy, &self.dataset, self.keeps_labels(policy));
+        if self.merged.is_empty() {
+            return Ok(if opaque.is_empty() { sources } else { sources.through_spark() });
+        }
+        let union = self.inspect_sources(core, policy, Reach::Sample, Known::Opaque(opaque)).await?;
+        match union.problems.first() {
+            Some(problem) => Err(Failure::permanent(problem.clone()).into()),
+            None => Ok(sources.as_inspected(&union)),
+        }
+    }
+
     /// How the inspection of one of its tables divides the work on text files.
     fn text_scan(
         &self,
@@ -117,7 +144,7 @@ impl Subject {
     }
 
     /// Whether a first plan tells the partitions of an Iceberg source apart.
-    pub(crate) fn keeps_labels(&self, policy: &Policy) -> bool {
+    fn keeps_labels(&self, policy: &Policy) -> bool {
         self.merged.is_empty() && policy.spec.validate.witness.is_none()
     }
 

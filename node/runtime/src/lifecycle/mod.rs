@@ -31,7 +31,7 @@ use skein_ledger::State;
 use skein_model::data_plane::Failure;
 use skein_model::defects::{self, Defect};
 use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing, original_name};
-use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::problem::{Code, Problem};
 use tokio::time::sleep;
 
 use crate::core::{Core, DocumentError};
@@ -103,12 +103,7 @@ pub(crate) async fn list_all(
     let listings = stream::iter(sources.requests(scope, known_version)).map(|request| async move {
         let dataset = request.dataset.clone();
         list(core, team, request).await.map_err(|mut failure| {
-            // A merge is shown under its first table.
-            if sources.is_merge() {
-                failure.problem.what = format!("{dataset}: {}", failure.problem.what);
-                // The merge is still there when one of its tables is not.
-                failure.problem.stated_kind.take_if(|kind| **kind == ProblemKind::NoSuchTable);
-            }
+            sources.attribute(&dataset, &mut failure.problem);
             failure
         })
     });

@@ -197,11 +197,11 @@ pub(crate) async fn repeated_load(
 /// The problem of a merge of Iceberg tables that may have the same rows.
 pub(crate) async fn repeated_source(core: &Core, plan: &Plan) -> Result<Option<Problem>, Failure> {
     let is_iceberg = matches!(core.config.connections.get(&plan.source.connection), Some(Connection::Iceberg(_)));
-    if !is_iceberg || plan.source.files.is_empty() {
+    if !is_iceberg || plan.sources().len() < 2 || plan.source.files.is_empty() {
         return Ok(None);
     }
     let mut origins = loads::MergedOrigins::of(plan);
-    for part in plan.merged.chunks(MERGED_AT_ONCE) {
+    for part in plan.sources().chunks(MERGED_AT_ONCE) {
         let mut heads = Vec::new();
         for source in part {
             heads.push(core.act(|plane| plane.target_head(plan.source.connection.clone(), source.dataset.clone())));

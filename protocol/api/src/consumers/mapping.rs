@@ -162,18 +162,17 @@ impl TableMapping {
     /// The tables that a plan moves.
     #[must_use]
     pub fn of(plan: &Plan) -> Vec<Self> {
-        let (source, target) = (&plan.source, &plan.target);
-        if !plan.merged.is_empty() || plan.change.is_some() {
+        let target = &plan.target;
+        let Some(source) = plan.sole_source() else {
             let why = format!("{} also has the rows of other tables: say which of them are meant", target.name);
-            let sources = if plan.merged.is_empty() { std::slice::from_ref(source) } else { &plan.merged };
-            let mixed = sources.iter().map(|one| Self {
+            let mixed = plan.sources().iter().map(|one| Self {
                 location: one.location.clone(),
                 kept_rows: parts::kept_rows(plan),
                 window: plan.source.window_sql(),
                 ..Self::of_names(one.dataset.clone(), target.name.clone(), Some(why.clone()))
             });
             return mixed.collect();
-        }
+        };
         let columns: Vec<OldColumn> = source.columns.iter().map(|column| old_column(plan, column)).collect();
         let new_columns = target.columns.iter().map(|column| NewColumn {
             name: column.name.clone(),

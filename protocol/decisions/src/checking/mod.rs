@@ -64,12 +64,6 @@ pub struct CheckRecord {
     pub result: CheckResult,
 }
 
-/// The part of a plan that its check batches need.
-#[must_use]
-pub fn rules_of(plan: &Plan) -> Plan {
-    crate::lifecycle::rules::of(plan)
-}
-
 /// The number of `count(distinct …)` in the checks. One that does not parse has none, and is reported when it is evaluated.
 #[must_use]
 pub fn distinct_counts(checks: &[SqlCheck]) -> usize {

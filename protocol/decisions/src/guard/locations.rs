@@ -221,11 +221,7 @@ fn output_read_by(plan: &Plan, source: &PlanSource, surroundings: &Surroundings)
 /// The uuid of an Iceberg source. Only the plans of rounds and of followed tables have it.
 fn uuid_of(plan: &Plan, source: &PlanSource) -> Option<TableUuid> {
     let identity = &plan.follow.as_ref()?.identity;
-    if plan.merged.is_empty() {
-        return identity.parse().ok();
-    }
-    let prefix = format!("{} ", source.dataset);
-    identity.lines().find_map(|line| line.strip_prefix(&prefix))?.parse().ok()
+    plan.mapping_of(source).own_identity(identity).parse().ok()
 }
 
 /// The folders that nothing may be written into, each with its spelling.

@@ -15,7 +15,7 @@ use skein_model::source::SourceColumn;
 use skein_policy::{Follow, Policy};
 
 use super::poll::hold;
-use super::rules;
+use super::{rules, sources};
 
 /// How many times `settle` a first plan waits for busy partitions.
 const PATIENCE: u64 = 2;
@@ -130,7 +130,7 @@ pub fn plan(
         let class =
             |partition: &Partition| coupling.as_ref().map_or_else(|| partition.clone(), |by| by.class(partition));
         let classes: BTreeSet<Partition> = busy.iter().map(class).collect();
-        rules::restrict(&mut inspection, |file| !classes.contains(&class(&file.partition)));
+        sources::restrict(&mut inspection, |file| !classes.contains(&class(&file.partition)));
         if inspection.files.is_empty() {
             return None;
         }

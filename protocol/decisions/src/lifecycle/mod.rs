@@ -48,6 +48,7 @@ pub use outcome::RoundOutcome;
 pub use poll::{CopiedPartitions, Observation, Settled, TableWatch, next_slot};
 pub use record::{FirstRecord, RoundRecord};
 pub use round::{RoundPlanner, RoundPlanning, add_target_batches};
+pub use rules::TableRules;
 pub use sources::SourceTables;
 
 /// Runs in a row that may be planned again without finishing a batch. After that, a changed source pauses the migration.

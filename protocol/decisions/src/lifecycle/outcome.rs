@@ -8,7 +8,7 @@ use skein_model::data_plane::{
     Aggregates, BatchResult, CheckPart, FileDelta, FileReadings, StagedFile, StagedRound, TableReading,
 };
 use skein_model::defects::{self, Defect};
-use skein_model::evidence::{BatchEvidence, RuleCheck, SourceEvidence, TableEvidence};
+use skein_model::evidence::{BatchEvidence, RuleCheck, TableEvidence};
 use skein_model::ids::{Run, TableUuid};
 use skein_model::lifecycle::{
     FileGroup, GroupChange, GroupKind, LocationKey, Output, Partition, PlannedRound, TargetFile, TargetHead,
@@ -24,6 +24,7 @@ use super::groups::{self, FIRST_OF_OTHERS, merged_sources};
 use super::index::profiles;
 use super::loads::LoadedRows;
 use super::removal::RowRemoval;
+use super::rules::TableRules;
 use super::source_columns::{self, ColumnChange};
 use super::{RoundRecord, TableIndex, reading, rules};
 use crate::anomaly::{self, ScoredTable};
@@ -128,7 +129,7 @@ impl RoundOutcome {
         change.removed.extend(&round.replaced);
 
         let keeps_rules = matches!(kind, PlanKind::Rollback { .. } | PlanKind::Compaction { .. });
-        let mut rules = if keeps_rules { (*index.rules).clone() } else { rules::of(plan) };
+        let mut rules = if keeps_rules { index.rules.clone() } else { TableRules::from_plan(plan) };
         let has_same_ids = index.is_guest() || rules.target.field_ids() == index.rules.target.field_ids();
         let is_same_schema = !round.changes_schema && has_same_ids;
         let leaving: Vec<&FileGroup> = index.groups_of(&change.removed).collect();
@@ -175,15 +176,15 @@ impl RoundOutcome {
         // were rolled back, the next round would take the files outside the window for deleted ones, and remove their rows unasked.
         let moves_border = rules.source.reading.window != approved.source.reading.window
             && !(round.partitions.changed.is_empty() && round.partitions.dropped.is_empty())
-            && (is_declared || !rules.merged.is_empty());
+            && !rules.has_partition_folders();
         let has_same_rows = is_same_schema
             && !changes_rejects_schema
             && !(is_rewritten && reading::has_changed(approved, &rules))
             && source_columns::changes(approved, &rules).all(|(_, change)| change == ColumnChange::Unchanged)
             && (&rules.rules, &rules.checks.rows) == (&approved.rules, &approved.checks.rows)
             && rules.target.columns == approved.target.columns;
-        let has_new_rules = rules != **approved;
-        let last_written = std::mem::replace(&mut *index.rules, rules).target;
+        let has_new_rules = rules != *approved;
+        let last_written = std::mem::replace(&mut index.rules, rules).into_plan().target;
         // The groups are about to be in memory twice.
         for result in &mut results {
             result.follow = None;
@@ -329,9 +330,7 @@ impl RoundOutcome {
                 found: format!("{} rows", self.reread_rows),
             });
         }
-        for table in &plan.merged {
-            SourceEvidence::of(&mut evidence.sources, &table.dataset);
-        }
+        plan.complete_shares(&mut evidence.sources);
         evidence.change = plan.change.as_ref().map(|_| self.displaced.clone());
         if plan.kind().is_round() {
             evidence.totals = Some(if self.is_judged() { self.index.totals() } else { Default::default() });

@@ -10,10 +10,9 @@ use skein_model::evidence::TableEvidence;
 use skein_model::lifecycle::{GroupChange, Partition, PartitionChanges};
 use skein_model::note::Notes;
 use skein_model::omission::Omissions;
-use skein_model::plan::Plan;
 
-use super::TableIndex;
 use super::removal::RowRemoval;
+use super::{TableIndex, TableRules};
 use crate::anomaly::history;
 
 /// The index is written again when so many records are not in it, or one of them adds more groups.
@@ -57,7 +56,7 @@ pub struct RoundRecord {
     pub changes: Vec<GroupChange>,
     /// The rules from now on, if they are other than before.
     #[serde(default, deserialize_with = "skein_planner::format::understood")]
-    pub rules: Option<Box<Plan>>,
+    pub rules: Option<TableRules>,
     /// The changes that lead back to the index before it, in order. Absent if it changed the rules for rows or columns.
     pub undo: Option<Vec<GroupChange>>,
     /// The partitions that are held after it.

@@ -1,24 +1,108 @@
-//! The approved rules of a followed table: its plan without files and batches.
+//! The rules by which a table's rows are made, and the key under which a person approves them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Deref, DerefMut};
 
+use serde::{Deserialize, Serialize};
 use skein_ledger::entry::RulesApproval;
 use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
-use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{
     FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, SourceListing, TargetHead, nested_fields,
 };
 use skein_model::note::RoundNote;
 use skein_model::plan::change::{PlannedChange, TableDefinition};
-use skein_model::plan::merge::united_path;
-use skein_model::plan::{Plan, PlanSource, PlanTarget, SparkRole, Strategy, TargetColumn};
-use skein_model::source::{
-    DescribedBy, IcebergFormat, OtherFormat, SourceColumn, SourceFile, SourceFiles, SourceFormat,
-};
+use skein_model::plan::{Plan, PlanSource, PlanTarget, SparkRole, TargetColumn};
+use skein_model::source::{DescribedBy, IcebergFormat, SourceFormat};
 use skein_model::types::NameIndex;
 use skein_planner::coupling::Coupling;
 use skein_policy::{Policy, Revision};
+
+/// The part of a plan that holds for every round: its tables, columns, rules and checks. Nothing in it follows from the files
+/// that the source and the target had.
+///
+/// It is stored, hashed and read as a plan without work, because the indexes and approvals of every release have that form.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct TableRules(Box<Plan>);
+
+impl TableRules {
+    /// The rules that `plan` applies.
+    #[must_use]
+    pub fn from_plan(plan: &Plan) -> Self {
+        let mut rules = Plan {
+            merged: plan.merged.iter().map(bare).collect(),
+            readings: plan.readings.clone(),
+            facts: plan.facts.clone(),
+            rules: plan.rules.clone(),
+            masking: plan.masking.clone(),
+            rejects: plan.rejects.clone(),
+            undo: plan.undo.clone(),
+            anomalies: None,
+            ..plan.with_source(bare(&plan.source))
+        };
+        rules.strategy.adopting_batches = 0;
+        if let Some(witness) = &mut rules.checks.witness {
+            witness.sample = None;
+        }
+        if let Some(change) = &plan.change {
+            let base = TargetHead::of_table(change.base.uuid);
+            rules.change = Some(Box::new(PlannedChange { mode: change.mode, base, files: Vec::new(), table: None }));
+        }
+        if let Some(follow) = &plan.follow {
+            let identity = follow.identity.clone();
+            rules.follow = Some(PlanFollow { identity, contexts: Vec::new(), round: None, ..*follow });
+        }
+        Self(Box::new(rules))
+    }
+
+    /// A plan with these rules and no work yet.
+    #[must_use]
+    pub fn to_plan(&self) -> Plan {
+        (*self.0).clone()
+    }
+
+    /// The same without a copy.
+    #[must_use]
+    pub fn into_plan(self) -> Plan {
+        *self.0
+    }
+
+    /// The part that an approval covers, and the source's identity. Comments, properties, readings, facts and locations are left
+    /// out, because they change with the data.
+    fn into_approved(self) -> (Plan, Option<String>) {
+        let mut rules = self.into_plan();
+        let identity = rules.follow.take().map(|follow| follow.identity);
+        rules.generation = Generation::default();
+        for table in rules.sources_and_union_mut() {
+            table.location.clear();
+            if let SourceFormat::Iceberg(format) = &mut table.format {
+                format.reused_fields.clear();
+            }
+            table.format.set_exact_types(false);
+        }
+        rules.readings.clear();
+        rules.facts.clear();
+        rules.checks.string_orders.clear();
+        rules.target.properties.clear();
+        rules.target.columns.iter_mut().for_each(|column| column.doc = None);
+        (rules, identity)
+    }
+}
+
+impl Deref for TableRules {
+    type Target = Plan;
+
+    fn deref(&self) -> &Plan {
+        &self.0
+    }
+}
+
+impl DerefMut for TableRules {
+    fn deref_mut(&mut self) -> &mut Plan {
+        &mut self.0
+    }
+}
 
 /// A table without anything that follows from the files that it had.
 fn bare(source: &PlanSource) -> PlanSource {
@@ -41,68 +125,9 @@ fn bare(source: &PlanSource) -> PlanSource {
     PlanSource { format, described_by, ..source.without_files() }
 }
 
-/// A plan without anything that follows from the files that its source and its target had.
-pub(crate) fn of(plan: &Plan) -> Plan {
-    let mut checks = plan.checks.clone();
-    checks.witness.iter_mut().for_each(|witness| witness.sample = None);
-    let change = plan.change.as_ref().map(|change| PlannedChange {
-        mode: change.mode,
-        base: TargetHead::of_table(change.base.uuid),
-        files: Vec::new(),
-        table: None,
-    });
-    Plan {
-        source: bare(&plan.source),
-        checks,
-        follow: plan.follow.as_ref().map(|follow| PlanFollow {
-            identity: follow.identity.clone(),
-            contexts: Vec::new(),
-            round: None,
-            ..*follow
-        }),
-        stages: Vec::new(),
-        notes: Default::default(),
-        omissions: Default::default(),
-        script: String::new(),
-        policy: plan.policy.clone(),
-        target: plan.target.clone(),
-        strategy: Strategy { adopting_batches: 0, ..plan.strategy.clone() },
-        rules: plan.rules.clone(),
-        undo: plan.undo.clone(),
-        masking: plan.masking.clone(),
-        merged: plan.merged.iter().map(bare).collect(),
-        rejects: plan.rejects.clone(),
-        change: change.map(Box::new),
-        comparison: None,
-        inference: None,
-        anomalies: None,
-        grants: Vec::new(),
-        dated_partitions: None,
-        only_batch: None,
-        readings: plan.readings.clone(),
-        facts: plan.facts.clone(),
-        ..*plan
-    }
-}
-
-/// The approval that a plan needs. Its key leaves out comments, properties, readings, facts and the source's location, which change
-/// with the data.
+/// The approval that a plan needs.
 pub(super) fn approval(plan: &Plan, are_new: bool, question: Option<String>) -> RulesApproval {
-    let mut rules = of(plan);
-    let identity = rules.follow.take().map(|follow| follow.identity);
-    (rules.generation, rules.source.location) = (Generation::default(), String::new());
-    rules.merged.iter_mut().for_each(|table| table.location.clear());
-    for table in rules.merged.iter_mut().chain([&mut rules.source]) {
-        if let SourceFormat::Iceberg(format) = &mut table.format {
-            format.reused_fields.clear();
-        }
-        table.format.set_exact_types(false);
-    }
-    rules.readings.clear();
-    rules.facts.clear();
-    rules.checks.string_orders.clear();
-    rules.target.properties.clear();
-    rules.target.columns.iter_mut().for_each(|column| column.doc = None);
+    let (rules, identity) = TableRules::from_plan(plan).into_approved();
     // An approved drop or rewrite is approved for its round alone.
     let round = plan.round().filter(|_| question.is_some()).map(|round| (round.number, &round.partitions.dropped));
     let key = Hash256::of_document(&(rules, identity, &question, round)).expect("a plan always has a JSON form");
@@ -154,66 +179,6 @@ pub(super) fn rejects_columns(plan: &Plan) -> &[TargetColumn] {
 /// The coupling of a plan's partitions.
 pub(crate) fn coupling(plan: &Plan) -> Option<Coupling> {
     Coupling::of(&plan.source.columns, &plan.rules, plan.checks.witness.is_some())
-}
-
-/// Leaves an inspection only the files that `keeps` accepts.
-pub(super) fn restrict(inspection: &mut Inspection, keeps: impl Fn(&SourceFile) -> bool) {
-    restrict_table(&mut inspection.files, &mut inspection.other_formats, inspection.format.as_mut(), keeps);
-    inspection.absent_columns.clear();
-    if inspection.inputs.merged.is_empty() {
-        return;
-    }
-    let united = &inspection.files;
-    for PlanSource { dataset, files, other_formats, format, .. } in &mut inspection.inputs.merged {
-        restrict_table(files, other_formats, Some(format), |file| {
-            united.position_of(&united_path(dataset, file)).is_some()
-        });
-    }
-}
-
-fn restrict_table(
-    files: &mut SourceFiles,
-    other_formats: &mut Vec<OtherFormat>,
-    format: Option<&mut SourceFormat>,
-    keeps: impl Fn(&SourceFile) -> bool,
-) {
-    let mut positions = Vec::with_capacity(files.len());
-    let mut next = 0_u32..;
-    files.retain(|file| {
-        positions.push(if keeps(file) { next.next() } else { None });
-        positions.last().is_some_and(Option::is_some)
-    });
-    for other in other_formats.iter_mut() {
-        other.files = other.files.iter().filter_map(|file| *positions.get(*file as usize)?).collect();
-    }
-    other_formats.retain(|other| !other.files.is_empty());
-    match format {
-        Some(SourceFormat::Delta(format)) => keep_values_of(files, &mut format.partition_values),
-        Some(SourceFormat::Iceberg(format)) => keep_values_of(files, &mut format.partition_values),
-        _ => {}
-    }
-}
-
-fn keep_values_of<V>(files: &SourceFiles, by_path: &mut BTreeMap<String, V>) {
-    let paths: BTreeSet<String> =
-        files.iter().map(|file| file.path).filter(|path| by_path.contains_key(path)).collect();
-    by_path.retain(|path, _| paths.contains(path));
-}
-
-/// Puts columns that are found by name into the published order. Their own order is that of whichever file is listed first.
-pub(super) fn keep_column_order(published: &[SourceColumn], inspection: &mut Inspection) {
-    let is_by_name = match &inspection.format {
-        Some(SourceFormat::Plain(format)) => format.csv.as_ref().is_none_or(|dialect| dialect.header),
-        Some(SourceFormat::Parquet(format)) => !format.by_position && inspection.described_by == DescribedBy::Footers,
-        _ => false,
-    };
-    if is_by_name && inspection.inputs.merged.is_empty() {
-        let stored = inspection.columns.iter().take_while(|column| !column.partition).count();
-        let names = NameIndex::of(published.iter().map(|column| &column.name));
-        let position =
-            |column: &SourceColumn| names.position(&column.name).filter(|at| published[*at].name == column.name);
-        inspection.columns[..stored].sort_by_cached_key(|column| position(column).unwrap_or(usize::MAX));
-    }
 }
 
 /// The field ids of `new`. A column keeps its ids while its name and type stay; any other gets ids that the table never had,

@@ -6,7 +6,7 @@ use skein_model::source::SourceColumn;
 use skein_policy::rules::projection::same_name;
 
 use super::reading;
-use super::rules::{self, rejects_columns};
+use super::rules::{TableRules, rejects_columns};
 use super::source_columns::{self, ColumnChange};
 
 /// The published rows that new rules make wrong.
@@ -46,8 +46,8 @@ pub(super) struct RulesChange {
 ///
 /// # Errors
 /// The reason why no round can make this change.
-pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<RulesChange, String> {
-    let new = &rules::of(new);
+pub(super) fn compare(approved: &TableRules, new: &Plan, is_complete: bool) -> Result<RulesChange, String> {
+    let new = &TableRules::from_plan(new);
     if let Some(why) = other_kind(approved, new) {
         return Err(why.to_owned());
     }
@@ -84,7 +84,8 @@ pub(super) fn compare(approved: &Plan, new: &Plan, is_complete: bool) -> Result<
     let is_revised =
         approved.follow.as_ref().zip(new.follow.as_ref()).is_some_and(|(was, now)| was.policy != now.policy);
     let by_policy = has_other_rows
-        || (approved.merged.len(), approved.rejects.is_some()) != (new.merged.len(), new.rejects.is_some())
+        || approved.sources().len() != new.sources().len()
+        || approved.rejects.is_some() != new.rejects.is_some()
         || (&approved.checks.sql, &approved.checks.rows) != (&new.checks.sql, &new.checks.rows)
         || is_revised;
     let addition = (!added.is_empty()).then(|| format!("the source has new columns: {}", added.join(", ")));

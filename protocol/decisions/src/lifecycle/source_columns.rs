@@ -75,13 +75,11 @@ fn keeps_fields(before: &[IcebergField], after: &[IcebergField]) -> bool {
 /// from its files is left out, because a listing shows its changes.
 #[must_use]
 pub fn changed_tables(rules: &Plan, inspection: &Inspection) -> Vec<TableName> {
-    let alone = if rules.merged.is_empty() { inspection.as_source_without_files() } else { None };
     let has_changed = |after: &&PlanSource| {
         let before = rules.sources().iter().find(|before| before.dataset == after.dataset);
         after.described_by != DescribedBy::Footers
             && !after.columns.is_empty()
             && before.is_some_and(|before| ColumnChange::of(before, after) != ColumnChange::Unchanged)
     };
-    let tables = alone.iter().chain(&inspection.inputs.merged);
-    tables.filter(has_changed).map(|table| table.dataset.clone()).collect()
+    inspection.sources().iter().filter(has_changed).map(|table| table.dataset.clone()).collect()
 }

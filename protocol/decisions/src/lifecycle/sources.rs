@@ -1,13 +1,19 @@
 //! The source of a migration as one listing. A merge's tables are listed one by one, and united as their inspections are.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{ListRequest, Partition, PartitionScope, SourceListing, Writer, overlap_key, split_label};
-use skein_model::plan::merge::{add_contexts, partition_positions, united_file, united_partition};
+use skein_model::plan::merge::FileMapping;
 use skein_model::plan::{Plan, PlanSource};
-use skein_model::source::{ReadOptions, SourceColumn, SparkReading};
+use skein_model::problem::{Problem, ProblemKind};
+use skein_model::source::{
+    DescribedBy, OtherFormat, ReadOptions, SourceColumn, SourceFile, SourceFiles, SourceFormat, SparkReading,
+};
+use skein_model::types::NameIndex;
 use skein_policy::Policy;
 
 use super::TableIndex;
@@ -28,8 +34,7 @@ pub struct SourceTables {
 struct SourceTable {
     dataset: TableName,
     reading: ReadOptions,
-    /// The positions of the union's partition columns among its own.
-    positions: Vec<usize>,
+    mapping: FileMapping,
     /// Whether it has exactly the union's partition columns.
     has_same_partitions: bool,
 }
@@ -39,7 +44,8 @@ impl SourceTables {
     #[must_use]
     pub fn of_table(policy: &Policy, dataset: &TableName, keeps_labels: bool) -> Self {
         let reading = policy.spec.reading_of(dataset);
-        let table = SourceTable { dataset: dataset.clone(), reading, positions: Vec::new(), has_same_partitions: true };
+        let table =
+            SourceTable { dataset: dataset.clone(), reading, mapping: FileMapping::Same, has_same_partitions: true };
         Self {
             connection: policy.spec.source.connection.clone(),
             tables: vec![table],
@@ -61,7 +67,7 @@ impl SourceTables {
     #[must_use]
     pub fn of_plan(plan: &Plan) -> Self {
         let mut tables: Vec<_> =
-            plan.sources().iter().map(|table| SourceTable::of(table, &plan.source.columns)).collect();
+            plan.sources().iter().map(|table| SourceTable::of(table, plan.mapping_of(table))).collect();
         tables.iter_mut().for_each(|table| table.reading.rules.rejects_lines = plan.rejects.is_some());
         Self {
             connection: plan.source.connection.clone(),
@@ -73,13 +79,13 @@ impl SourceTables {
         }
     }
 
-    /// The tables of a published table. `merged` are those that the ledger has for it. An index keeps the
+    /// The tables of a published table. `further` are those that the ledger has after its first one. An index keeps the
     /// [labels](skein_model::lifecycle::Partition) of an Iceberg source for life or never.
     #[must_use]
-    pub fn of_index(index: &TableIndex, merged: &[TableName]) -> Self {
+    pub fn of_index(index: &TableIndex, further: &[TableName]) -> Self {
         let tables = Self::of_plan(&index.rules);
         Self {
-            joining: merged.iter().filter(|table| !tables.datasets().any(|known| known == *table)).cloned().collect(),
+            joining: further.iter().filter(|table| !tables.datasets().any(|known| known == *table)).cloned().collect(),
             keeps_labels: !tables.is_merge && index.keeps_labels(),
             may_be_missing: !index.has_sources(),
             ..tables
@@ -89,7 +95,8 @@ impl SourceTables {
     /// The same source, with the tables and partition columns that an inspection of a merge has found.
     #[must_use]
     pub fn as_inspected(self, union: &Inspection) -> Self {
-        let tables = union.inputs.merged.iter().map(|table| SourceTable::of(table, &union.columns)).collect();
+        let mapping = |table: &PlanSource| FileMapping::into_union(&table.dataset, &table.columns, &union.columns);
+        let tables = union.sources().iter().map(|table| SourceTable::of(table, mapping(table))).collect();
         Self { tables, is_merge: true, joining: Vec::new(), keeps_labels: false, ..self }
     }
 
@@ -166,6 +173,15 @@ impl SourceTables {
         self.tables.iter().map(request).collect()
     }
 
+    /// Makes the problem of listing one table that of the whole source.
+    pub fn attribute(&self, table: &TableName, problem: &mut Problem) {
+        if self.is_merge {
+            // A merge is shown under its first table, and is still there when one of its tables is not.
+            problem.what = format!("{table}: {}", problem.what);
+            problem.stated_kind.take_if(|kind| **kind == ProblemKind::NoSuchTable);
+        }
+    }
+
     /// Unites the answers to [`Self::requests`].
     #[must_use]
     pub fn unite(&self, mut listings: Vec<SourceListing>) -> SourceListing {
@@ -178,20 +194,16 @@ impl SourceTables {
         }
         let mut union = SourceListing { is_atomic: true, is_registered: true, ..SourceListing::default() };
         let mut definitions = format!("{:?}", self.joining.iter().map(ToString::to_string).collect::<Vec<_>>());
-        for (SourceTable { dataset, positions, .. }, own) in self.tables.iter().zip(listings) {
-            let united = |partition: &[Option<String>]| united_partition(positions, partition);
+        for (SourceTable { dataset, mapping, .. }, own) in self.tables.iter().zip(listings) {
             union.identity += &format!("{dataset} {}\n", own.identity);
             definitions += &own.definition.to_string();
             union.is_atomic &= own.is_atomic;
             union.is_registered &= own.is_registered;
-            add_contexts(&mut union.formats, positions, &own.partitions());
-            union.files.extend(own.files.iter().map(|file| united_file(dataset, positions, &file)));
-            union.skipped.extend(own.skipped.iter().map(|partition| united(partition)));
-            union.emptied.extend(own.emptied.iter().map(|partition| united(partition)));
-            // A job and a window may show only the first values of a partition.
-            let known = |own: &Partition| -> Partition {
-                positions.iter().map_while(|position| own.get(*position).cloned()).collect()
-            };
+            mapping.add_contexts(&mut union.formats, &own.partitions());
+            union.files.extend(own.files.iter().map(|file| mapping.file(file)));
+            union.skipped.extend(own.skipped.iter().map(|partition| mapping.partition(partition)));
+            union.emptied.extend(own.emptied.iter().map(|partition| mapping.partition(partition)));
+            let known = |own: &Partition| mapping.leading_values(own);
             union.outside_window.extend(own.outside_window.iter().map(known));
             let united_writer =
                 |writer: &Writer| Writer { partition: writer.partition.as_ref().map(known), ..writer.clone() };
@@ -206,21 +218,14 @@ impl SourceTables {
 }
 
 impl SourceTable {
-    fn of(table: &PlanSource, united: &[SourceColumn]) -> Self {
-        let positions = partition_positions(united, &table.columns);
-        let keys = table.columns.iter().filter(|column| column.partition).count();
+    fn of(table: &PlanSource, mapping: FileMapping) -> Self {
         Self {
             dataset: table.dataset.clone(),
             reading: table.reading.clone(),
-            has_same_partitions: positions.iter().copied().eq(0..keys),
-            positions,
+            has_same_partitions: mapping.keeps_partitions(&table.columns),
+            mapping,
         }
     }
-}
-
-/// The identity of one table within that of a merge.
-pub(super) fn identity_of<'a>(united: &'a str, dataset: &TableName) -> &'a str {
-    united.lines().find_map(|line| line.strip_prefix(&format!("{dataset} "))).unwrap_or_default()
 }
 
 /// Whether a row of one partition can also be in the other, or move there without changing. For example, `dt=2` and
@@ -235,4 +240,62 @@ pub(crate) fn can_share_rows(source: &PlanSource, one: &[Option<String>], other:
         !source.is_reused_field(field) && others.any(|(name, theirs)| name == field && theirs != value)
     };
     one == other || !one.iter().flatten().any(separates)
+}
+
+/// Leaves an inspection only the files that `keeps` accepts.
+pub(super) fn restrict(inspection: &mut Inspection, keeps: impl Fn(&SourceFile) -> bool) {
+    restrict_table(&mut inspection.files, &mut inspection.other_formats, inspection.format.as_mut(), keeps);
+    inspection.absent_columns.clear();
+    let united = &inspection.files;
+    for PlanSource { dataset, columns, files, other_formats, format, .. } in &mut inspection.inputs.merged {
+        let mapping = FileMapping::into_union(dataset, columns, &inspection.columns);
+        restrict_table(files, other_formats, Some(format), |file| {
+            united.position_of(&mapping.path(&file.path)).is_some()
+        });
+    }
+}
+
+fn restrict_table(
+    files: &mut SourceFiles,
+    other_formats: &mut Vec<OtherFormat>,
+    format: Option<&mut SourceFormat>,
+    keeps: impl Fn(&SourceFile) -> bool,
+) {
+    let mut positions = Vec::with_capacity(files.len());
+    let mut next = 0_u32..;
+    files.retain(|file| {
+        positions.push(if keeps(file) { next.next() } else { None });
+        positions.last().is_some_and(Option::is_some)
+    });
+    for other in other_formats.iter_mut() {
+        other.files = other.files.iter().filter_map(|file| *positions.get(*file as usize)?).collect();
+    }
+    other_formats.retain(|other| !other.files.is_empty());
+    match format {
+        Some(SourceFormat::Delta(format)) => keep_values_of(files, &mut format.partition_values),
+        Some(SourceFormat::Iceberg(format)) => keep_values_of(files, &mut format.partition_values),
+        _ => {}
+    }
+}
+
+fn keep_values_of<V>(files: &SourceFiles, by_path: &mut BTreeMap<String, V>) {
+    let paths: BTreeSet<String> =
+        files.iter().map(|file| file.path).filter(|path| by_path.contains_key(path)).collect();
+    by_path.retain(|path, _| paths.contains(path));
+}
+
+/// Puts columns that are found by name into the published order. Their own order is that of whichever file is listed first.
+pub(super) fn keep_column_order(published: &[SourceColumn], inspection: &mut Inspection) {
+    let is_by_name = match &inspection.format {
+        Some(SourceFormat::Plain(format)) => format.csv.as_ref().is_none_or(|dialect| dialect.header),
+        Some(SourceFormat::Parquet(format)) => !format.by_position && inspection.described_by == DescribedBy::Footers,
+        _ => false,
+    };
+    if is_by_name && inspection.inputs.merged.is_empty() {
+        let stored = inspection.columns.iter().take_while(|column| !column.partition).count();
+        let names = NameIndex::of(published.iter().map(|column| &column.name));
+        let position =
+            |column: &SourceColumn| names.position(&column.name).filter(|at| published[*at].name == column.name);
+        inspection.columns[..stored].sort_by_cached_key(|column| position(column).unwrap_or(usize::MAX));
+    }
 }

@@ -5,6 +5,7 @@
 mod adoption;
 pub use adoption::{ADOPTION_RULE, Adoptability, AdoptedColumn, AdoptedLayout};
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
@@ -195,15 +196,26 @@ impl Inspection {
 }
 
 impl Inspection {
+    /// The tables that it has read, as far as their formats are known. Only those of a union come with their files.
+    #[must_use]
+    pub fn sources(&self) -> Cow<'_, [PlanSource]> {
+        if self.inputs.merged.is_empty() {
+            return self.as_source_without_files().into_iter().collect();
+        }
+        Cow::Borrowed(&self.inputs.merged)
+    }
+
+    /// The dropped columns and fields that are not read, because their type is not supported.
+    #[must_use]
+    pub fn unread(&self) -> BTreeSet<&str> {
+        let readings = self.inputs.merged.iter().map(|table| &table.reading).chain([&self.inputs.reading]);
+        readings.flat_map(|reading| &reading.dropped).map(String::as_str).collect()
+    }
+
     /// Those of its tables that only Spark reads, without their files.
     #[must_use]
     pub fn opaque_tables(&self) -> Vec<PlanSource> {
-        let mut tables: Vec<PlanSource> = self.inputs.merged.iter().map(PlanSource::without_files).collect();
-        if tables.is_empty() {
-            tables.extend(self.as_source_without_files());
-        }
-        tables.retain(|table| table.format.is_opaque());
-        tables
+        self.sources().iter().filter(|table| table.format.is_opaque()).map(PlanSource::without_files).collect()
     }
 }
 

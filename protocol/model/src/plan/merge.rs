@@ -1,50 +1,98 @@
-//! Finds the files of a merge's tables in their union, where each path begins with its table's name.
+//! The source tables of a plan as a list, which has one entry unless the plan is a merge.
+//!
+//! Batches number the files of [`Plan::source`]. That is the only table itself, or the union of a merge's tables, in which
+//! `dt=1/a.orc` of `shop.de` is `shop.de/dt=1/a.orc`. A [`FileMapping`] leads from a table to the source in both cases.
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
+
 use super::{Plan, PlanSource};
+use crate::evidence::SourceEvidence;
 use crate::ids::TableName;
 use crate::lifecycle::{Partition, PartitionFiles};
 use crate::source::{SourceColumn, SourceFile, SourceFiles};
 
-/// Where the union's partition columns are among those of one table.
-#[must_use]
-pub fn partition_positions(united: &[SourceColumn], own: &[SourceColumn]) -> Vec<usize> {
-    let own: Vec<String> =
-        own.iter().filter(|column| column.partition).map(|column| column.name.to_lowercase()).collect();
-    let keys = united.iter().filter(|column| column.partition);
-    keys.filter_map(|key| own.iter().position(|name| *name == key.name.to_lowercase())).collect()
+/// How the files and partitions of one table appear in the source of a plan.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub enum FileMapping {
+    /// The table is the whole source.
+    Same,
+    /// The table is part of a union.
+    IntoUnion {
+        /// Its name.
+        table: TableName,
+        /// The positions of the union's partition columns among its own.
+        positions: Vec<usize>,
+    },
 }
 
-/// A table's partition as the union has it.
-#[must_use]
-pub fn united_partition(positions: &[usize], own: &[Option<String>]) -> Partition {
-    positions.iter().map(|position| own.get(*position).cloned().flatten()).collect()
-}
-
-/// Adds the contexts of one table's partitions to those of the union.
-pub fn add_contexts(
-    united: &mut BTreeMap<Partition, u64>,
-    positions: &[usize],
-    own: &BTreeMap<Partition, PartitionFiles>,
-) {
-    for (partition, files) in own.iter().filter(|(_, files)| files.context != 0) {
-        let context = united.entry(united_partition(positions, partition)).or_default();
-        *context = context.wrapping_add(files.context);
+impl FileMapping {
+    /// The mapping of a table with its `own` columns into a union with the `united` ones.
+    #[must_use]
+    pub fn into_union(table: &TableName, own: &[SourceColumn], united: &[SourceColumn]) -> Self {
+        let own: Vec<String> =
+            own.iter().filter(|column| column.partition).map(|column| column.name.to_lowercase()).collect();
+        let keys = united.iter().filter(|column| column.partition);
+        let positions = keys.filter_map(|key| own.iter().position(|name| *name == key.name.to_lowercase()));
+        Self::IntoUnion { table: table.clone(), positions: positions.collect() }
     }
-}
 
-/// The path of a table's file in the union.
-#[must_use]
-pub fn united_path(table: &TableName, file: &SourceFile) -> String {
-    format!("{table}/{}", file.path)
-}
+    /// The path in the source of a file of the table.
+    #[must_use]
+    pub fn path(&self, own: &str) -> String {
+        match self {
+            Self::Same => own.to_owned(),
+            Self::IntoUnion { table, .. } => format!("{table}/{own}"),
+        }
+    }
 
-/// A table's file as the union has it.
-#[must_use]
-pub fn united_file(table: &TableName, positions: &[usize], file: &SourceFile) -> SourceFile {
-    let partition = united_partition(positions, &file.partition);
-    SourceFile { path: united_path(table, file), partition, ..file.clone() }
+    /// The source's partition that has a partition of the table.
+    #[must_use]
+    pub fn partition(&self, own: &[Option<String>]) -> Partition {
+        match self {
+            Self::Same => own.to_vec(),
+            Self::IntoUnion { positions, .. } => positions.iter().map(|at| own.get(*at).cloned().flatten()).collect(),
+        }
+    }
+
+    /// The same for the first values of a partition, which are all that a job or a window may show.
+    #[must_use]
+    pub fn leading_values(&self, own: &Partition) -> Partition {
+        match self {
+            Self::Same => own.clone(),
+            Self::IntoUnion { positions, .. } => positions.iter().map_while(|at| own.get(*at).cloned()).collect(),
+        }
+    }
+
+    /// Whether the source has exactly the partition columns of a table with these columns.
+    #[must_use]
+    pub fn keeps_partitions(&self, own: &[SourceColumn]) -> bool {
+        let Self::IntoUnion { positions, .. } = self else { return true };
+        positions.iter().copied().eq(0..own.iter().filter(|column| column.partition).count())
+    }
+
+    /// A file of the table as the source has it.
+    #[must_use]
+    pub fn file(&self, own: SourceFile) -> SourceFile {
+        SourceFile { path: self.path(&own.path), partition: self.partition(&own.partition), ..own }
+    }
+
+    /// The table's part of the source's identity. That of a union has a line for each table.
+    #[must_use]
+    pub fn own_identity<'a>(&self, of_source: &'a str) -> &'a str {
+        let Self::IntoUnion { table, .. } = self else { return of_source };
+        let prefix = format!("{table} ");
+        of_source.lines().find_map(|line| line.strip_prefix(&prefix)).unwrap_or_default()
+    }
+
+    /// Adds the contexts of the table's partitions to those of the source.
+    pub fn add_contexts(&self, contexts: &mut BTreeMap<Partition, u64>, own: &BTreeMap<Partition, PartitionFiles>) {
+        for (partition, files) in own.iter().filter(|(_, files)| files.context != 0) {
+            let context = contexts.entry(self.partition(partition)).or_default();
+            *context = context.wrapping_add(files.context);
+        }
+    }
 }
 
 impl Plan {
@@ -52,6 +100,65 @@ impl Plan {
     #[must_use]
     pub fn sources(&self) -> &[PlanSource] {
         if self.merged.is_empty() { std::slice::from_ref(&self.source) } else { &self.merged }
+    }
+
+    /// The only table whose rows the target has. `None` for a merge, and for a target that existed before.
+    #[must_use]
+    pub fn sole_source(&self) -> Option<&PlanSource> {
+        (self.merged.is_empty() && self.change.is_none()).then_some(&self.source)
+    }
+
+    /// Whether each partition of the source is a folder that is listed and inspected by itself. A partition of a union, or of
+    /// an Iceberg or Delta table, is only known from the whole source, and can have files on both sides of a window's border.
+    #[must_use]
+    pub fn has_partition_folders(&self) -> bool {
+        self.merged.is_empty() && !self.source.described_by.is_table_format()
+    }
+
+    /// The mapping of one of its [sources](Self::sources).
+    #[must_use]
+    pub fn mapping_of(&self, table: &PlanSource) -> FileMapping {
+        if self.merged.is_empty() {
+            return FileMapping::Same;
+        }
+        FileMapping::into_union(&table.dataset, &table.columns, &self.source.columns)
+    }
+
+    /// Its sources, and their union if it has one.
+    pub fn sources_and_union_mut(&mut self) -> impl Iterator<Item = &mut PlanSource> {
+        std::iter::once(&mut self.source).chain(&mut self.merged)
+    }
+
+    /// The entry in `shares` of the table that has a source file. Evidence has no share for a table that is the whole source.
+    pub fn share_of<'a>(&self, file: u32, shares: &'a mut Vec<SourceEvidence>) -> Option<&'a mut SourceEvidence> {
+        if self.merged.is_empty() {
+            return None;
+        }
+        Some(SourceEvidence::of(shares, &self.table_of(file)?.0.dataset))
+    }
+
+    /// Adds an empty [share](Self::share_of) for each table of which no row was read.
+    pub fn complete_shares(&self, shares: &mut Vec<SourceEvidence>) {
+        for table in &self.merged {
+            SourceEvidence::of(shares, &table.dataset);
+        }
+    }
+
+    /// The source's files by partition.
+    #[must_use]
+    pub fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {
+        let source = &self.source;
+        if let Some(follow) = &self.follow {
+            return PartitionFiles::of(&source.files, None, &follow.contexts.iter().cloned().collect());
+        }
+        if self.merged.is_empty() {
+            return source.partitions();
+        }
+        let mut contexts = BTreeMap::new();
+        for table in &self.merged {
+            self.mapping_of(table).add_contexts(&mut contexts, &table.partitions());
+        }
+        PartitionFiles::of(&source.files, None, &contexts)
     }
 
     /// The table that a source file belongs to, and the file's position there.

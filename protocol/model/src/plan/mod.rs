@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::hash::Hash256;
 use crate::ids::{BatchId, ConnectionName, Generation, MigrationId, PolicyName, StageNo, TableName};
-use crate::lifecycle::{FieldIds, Output, Partition, PartitionFiles, PlanFollow, PlannedRound, nested_fields};
+use crate::lifecycle::{FieldIds, Output, PlanFollow, PlannedRound, nested_fields};
 use crate::note::Notes;
 use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
@@ -458,30 +458,12 @@ impl Plan {
         self.follow.as_ref()?.round.as_deref()
     }
 
-    /// The source's files by partition.
-    #[must_use]
-    pub fn partitions(&self) -> BTreeMap<Partition, PartitionFiles> {
-        let source = &self.source;
-        if let Some(follow) = &self.follow {
-            return PartitionFiles::of(&source.files, None, &follow.contexts.iter().cloned().collect());
-        }
-        if self.merged.is_empty() {
-            return source.partitions();
-        }
-        let mut contexts = BTreeMap::new();
-        for table in &self.merged {
-            let positions = merge::partition_positions(&source.columns, &table.columns);
-            merge::add_contexts(&mut contexts, &positions, &table.partitions());
-        }
-        PartitionFiles::of(&source.files, None, &contexts)
-    }
-
     /// The part of it that nodes before format 8 can publish, but cannot keep in step.
     #[must_use]
     pub fn beyond_plain_rounds(&self) -> Option<&'static str> {
         let parts = [
             (self.change.is_some(), "a change of an existing table"),
-            (!self.merged.is_empty(), "a merge"),
+            (self.sole_source().is_none(), "a merge"),
             (self.rejects.is_some(), "a table of rejects"),
         ];
         parts.into_iter().find_map(|(is_used, part)| is_used.then_some(part))
@@ -528,7 +510,7 @@ impl Plan {
     /// False for a table that was published before format 11.
     #[must_use]
     pub fn is_strict(&self) -> bool {
-        self.source.reading.is_strict && self.merged.iter().all(|table| table.reading.is_strict)
+        self.sources().iter().all(|table| table.reading.is_strict)
     }
 
     /// Why it must not be executed, if its expressions were approved with the meaning of release 0.1.

@@ -10,7 +10,7 @@ use skein_model::types::DataType;
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::{CleanRule, IfMissing, KeepOne, Policy, Upsert};
 
-use super::columns::{Columns, find, same_name, term, unread};
+use super::columns::{Columns, find, same_name, term};
 
 /// Planned rules, and what was found on the way.
 #[derive(Debug, Default)]
@@ -24,7 +24,7 @@ pub(super) struct Rules {
 
 pub(super) fn rules(policy: &Policy, inspection: &Inspection, columns: &Columns) -> Rules {
     let mut rules = Rules::default();
-    for column in unread(inspection) {
+    for column in inspection.unread() {
         for rule in readers_of(column, policy, inspection, columns, &mut rules.notes) {
             let why =
                 format!("it needs the values of {column}, which is dropped unread because its type is not supported");

@@ -45,7 +45,7 @@ pub fn equivalent(plan: &Plan) -> String {
     let mut script = Script::default();
     title(&mut script, plan);
     settings(&mut script, plan);
-    let external_tables = declare_source(&mut script, plan, &|_| None);
+    let external_tables = union::declare(&mut script, plan, &|_| None);
     keys::declare(&mut script, plan);
     let rows = declare_rules(&mut script, plan);
     let table = target::write(&mut script, plan, &rows);
@@ -60,15 +60,6 @@ pub fn equivalent(plan: &Plan) -> String {
 
 /// The condition on the rows that are read of a table, unless all are.
 type Condition<'a> = &'a dyn Fn(&PlanSource) -> Option<String>;
-
-/// Declares the view [`SOURCE`]. Returns the external tables that the script has to drop at its end.
-fn declare_source(script: &mut Script, plan: &Plan, condition: Condition<'_>) -> Vec<String> {
-    if plan.merged.is_empty() {
-        Vec::from_iter(source::declare(script, &plan.source, SOURCE, condition))
-    } else {
-        union::declare(script, plan, condition)
-    }
-}
 
 /// Declares a view for each rule that removes rows, and returns the last.
 fn declare_rules(script: &mut Script, plan: &Plan) -> String {
@@ -107,9 +98,7 @@ fn settings(script: &mut Script, plan: &Plan) {
 
 /// The rows of `from` that a rule over the source's columns keeps.
 fn rule_query(script: &mut Script, plan: &Plan, planned: &PlannedRule, from: &str) -> Option<String> {
-    let mut columns: Vec<_> =
-        plan.source.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
-    columns.extend((!plan.merged.is_empty()).then_some((ORIGIN, &DataType::String)));
+    let columns = union::columns(plan);
     Some(match &planned.rule {
         Rule::Filter { sql } => {
             script.section(&format!("{}: keeps the rows for which the condition is true.", planned.id));

@@ -14,7 +14,7 @@ use skein_model::witness::spark_comparable;
 use super::exports::{FILE_COLUMN, MAX_PARTITIONS, export_shape, files_for_spark};
 use super::spark_sql::{Script, lines, table_name, type_name};
 use super::target::iceberg_type;
-use super::{declare_rules, declare_source, source, target, title};
+use super::{declare_rules, source, target, title, union};
 
 /// Ranges that a script names.
 const NAMED_RANGES: usize = 50;
@@ -51,7 +51,7 @@ pub(crate) fn statements(plan: &Plan, id: StagingId, files: &[u32], is_renamed: 
     }
     let mut tables = Vec::new();
     if plan.strategy.spark_role() == Some(SparkRole::Writes) {
-        declare_source(&mut script, plan, &|table| Some(among(plan, table, &files_of(plan, table, files))));
+        union::declare(&mut script, plan, &|table| Some(among(plan, table, &files_of(plan, table, files))));
         let rows = declare_rules(&mut script, plan);
         let insert = format!("INSERT INTO {}\n{}", staging_name(plan, id), target::select(&mut script, plan, &rows));
         // Spark refuses to insert a nullable column into a required one.
@@ -80,7 +80,7 @@ pub(crate) fn statements(plan: &Plan, id: StagingId, files: &[u32], is_renamed: 
 /// Why Spark would not read the source as Skein does, or only through a table in its metastore.
 pub(crate) fn reading_obstacle(plan: &Plan) -> Option<String> {
     let mut script = Script::default();
-    if !declare_source(&mut script, plan, &|_| None).is_empty() {
+    if !union::declare(&mut script, plan, &|_| None).is_empty() {
         return Some("it reads this format only through a metastore".to_owned());
     }
     script.differences.into_iter().next()

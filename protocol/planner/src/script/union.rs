@@ -1,4 +1,4 @@
-//! The part of a script that unites the tables of a merge.
+//! The part of a script that makes one view of the source tables.
 
 use skein_model::expr::{quote_identifier as name, quote_text};
 use skein_model::plan::Plan;
@@ -8,8 +8,21 @@ use super::spark_sql::{Script, lines, type_name};
 use super::{Condition, ORIGIN, SOURCE, source};
 use crate::columns::{find, same_name};
 
+/// The columns of the view [`SOURCE`].
+pub(super) fn columns(plan: &Plan) -> Vec<(&str, &DataType)> {
+    let mut columns: Vec<_> =
+        plan.source.columns.iter().map(|column| (column.name.as_str(), &column.data_type)).collect();
+    if !plan.merged.is_empty() {
+        columns.push((ORIGIN, &DataType::String));
+    }
+    columns
+}
+
 /// Declares the view [`SOURCE`]. Returns the external tables that the script has to drop at its end.
 pub(super) fn declare(script: &mut Script, plan: &Plan, condition: Condition<'_>) -> Vec<String> {
+    if plan.merged.is_empty() {
+        return Vec::from_iter(source::declare(script, &plan.source, SOURCE, condition));
+    }
     let (mut external, mut selects) = (Vec::new(), Vec::new());
     for (number, table) in (1..).zip(&plan.merged) {
         let view = format!("{SOURCE}_{number}");

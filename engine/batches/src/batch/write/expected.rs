@@ -32,7 +32,7 @@ impl Expected {
     /// The sums by which a copy of a source file is recognised. Their digests become table properties, with which a reader could
     /// confirm a guess of a hidden value. A plan that hides values therefore gets the sums of the rows as written.
     pub(crate) fn file_sums(&self, plan: &Plan, passed: &RowPassTotals<'_>) -> Vec<(FileId, RowSum)> {
-        let is_plain_copy = plan.change.is_none() && plan.merged.is_empty() && !plan.kind().is_round();
+        let is_plain_copy = plan.sole_source().is_some() && !plan.kind().is_round();
         if is_plain_copy && plan.source.files.len() > MAX_SUMMED_FILES {
             return Vec::new();
         }

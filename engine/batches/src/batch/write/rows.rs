@@ -178,8 +178,7 @@ impl<'a> RowPass<'a> {
                 counts.add_removed(&rule.id, now.rows - before.rows);
             }
             self.file_sums.entry(file).or_default().merge(&self.source.without(source));
-            if let Some((table, _)) = plan.merged.first().and_then(|_| plan.table_of(file)) {
-                let share = SourceEvidence::of(&mut self.sources, &table.dataset);
+            if let Some(share) = plan.share_of(file, &mut self.sources) {
                 share.read.merge(&self.source.without(source));
                 share.kept.merge(&self.kept.without(kept));
             }

@@ -9,7 +9,6 @@ use skein_ledger::migration::RoundTrigger;
 use skein_model::data_plane::{Failure, StagedRound};
 use skein_model::evidence::TableEvidence;
 use skein_model::plan::Plan;
-use skein_model::plan::merge::{partition_positions, united_file};
 use skein_model::source::SourceFiles;
 
 use super::stage::Staged;
@@ -40,14 +39,11 @@ impl Worker {
     }
 
     async fn list_again(&self, plan: &Arc<Plan>) -> Result<SourceFiles, Failure> {
-        if plan.merged.is_empty() {
-            return self.core.act(|plane| plane.list_source(plan.clone())).await;
-        }
         let mut listed = SourceFiles::new();
-        for table in &plan.merged {
+        for table in plan.sources() {
             let files = self.core.act(|plane| plane.list_source(Arc::new(plan.with_source(table.clone())))).await?;
-            let positions = partition_positions(&plan.source.columns, &table.columns);
-            listed.extend(files.iter().map(|file| united_file(&table.dataset, &positions, &file)));
+            let mapping = plan.mapping_of(table);
+            listed.extend(files.iter().map(|file| mapping.file(file)));
         }
         Ok(listed)
     }

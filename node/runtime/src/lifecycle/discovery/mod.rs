@@ -97,9 +97,6 @@ pub(crate) async fn missing_from_merge(
     core: &Core,
     merge: &Migration,
 ) -> Result<Option<(Entry, Vec<TableName>)>, Failure> {
-    if merge.merged.is_empty() {
-        return Ok(None);
-    }
     let found = core.ledger.read(|state| {
         let record = state.policies().get(&merge.policy).filter(|record| record.generation == merge.stands_for)?;
         state.joining(&record.policy, &merge.target)?;

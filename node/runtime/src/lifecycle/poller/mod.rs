@@ -28,7 +28,7 @@ pub(super) use queue::poll_all;
 struct KnownState {
     uuid: TableUuid,
     rounds: u64,
-    merged_tables: usize,
+    source_tables: usize,
 }
 
 /// What is remembered of a table between its polls.
@@ -86,7 +86,7 @@ impl Poll {
             state: KnownState {
                 uuid: first.table.uuid,
                 rounds: following.map_or(0, |following| following.rounds),
-                merged_tables: migration.merged.len(),
+                source_tables: migration.datasets().count(),
             },
             lag: following.map(|following| following.lag.clone()).unwrap_or_default(),
             committed_at: migration.committed_at?,

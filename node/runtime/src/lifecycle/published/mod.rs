@@ -42,8 +42,8 @@ pub struct Published {
     pub(crate) version: Option<TargetVersion>,
     /// The first publication's metadata file.
     pub(crate) first_location: String,
-    /// All source tables, if it is a merge.
-    merged: Vec<TableName>,
+    /// The source tables after the first one.
+    further_sources: Vec<TableName>,
     index_blobs: IndexBlobs,
     /// The records of all kept rounds, the newest first.
     records: Vec<Hash256>,
@@ -67,7 +67,7 @@ impl Published {
             uuid: intent.table.uuid,
             version: following.and_then(|following| following.table).map(|table| table.version),
             first_location: intent.table.metadata_location.clone(),
-            merged: migration.merged.clone(),
+            further_sources: migration.datasets().skip(1).cloned().collect(),
             index_blobs: IndexBlobs::of(intent, stages, following),
             records: following.iter().flat_map(|following| following.records.iter().rev()).copied().collect(),
         })

@@ -17,7 +17,7 @@ use crate::lifecycle::{FollowError, list_all};
 impl Published {
     /// The source tables, as far as the index and the ledger describe them.
     pub(crate) fn sources(&self, index: &TableIndex) -> SourceTables {
-        SourceTables::of_index(index, &self.merged)
+        SourceTables::of_index(index, &self.further_sources)
     }
 
     /// The source tables, read as `policy` says.

@@ -101,11 +101,7 @@ pub(crate) async fn facts(
     purpose: FactsFor,
 ) -> Result<Vec<HandoverFacts>, FollowError> {
     let index = published.index(core).await?;
-    let mut records = match stored_record(core, table).await? {
-        Some(record) if record.merged.is_empty() => vec![record],
-        record => record.map(|record| record.merged).unwrap_or_default(),
-    }
-    .into_iter();
+    let mut records = stored_record(core, table).await?.into_iter().flat_map(retire::records_of_tables);
     let target_name = if is_renamed(table) { &table.dataset } else { &table.target };
     let mut target = core.act(|plane| plane.live_table(target_name.clone(), index.rules.target.clone())).await?;
     core.require_lake(&published.connection).await?;
@@ -159,9 +155,6 @@ pub(crate) async fn facts(
                 facts = renamed;
             }
         }
-        if !sources.is_merge() {
-            facts.listing = facts.listing.map(|listing| sources.unite(vec![listing]));
-        }
         tables.push(facts);
     }
     if purpose != FactsFor::Probation {
@@ -181,7 +174,7 @@ pub(crate) async fn facts(
             facts.unreadable.clone_from(&unshared);
         }
     }
-    retire::facts_of_merge(&mut tables);
+    retire::fit_to_listings(&mut tables, &published.sources(&index));
     Ok(tables)
 }
 

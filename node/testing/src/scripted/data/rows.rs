@@ -274,12 +274,8 @@ fn rejected(plan: &Plan, rows: &[Row]) -> Result<Vec<Row>, Failure> {
 /// The share of each table of a merge.
 fn shares(plan: &Plan, read: &[Row], kept: &[Row]) -> Vec<SourceEvidence> {
     let mut shares = Vec::new();
-    if plan.merged.is_empty() {
-        return shares;
-    }
     for row in read {
-        let (table, _) = plan.table_of(row.file).expect("the row was read from a file of the plan");
-        let share = SourceEvidence::of(&mut shares, &table.dataset);
+        let Some(share) = plan.share_of(row.file, &mut shares) else { continue };
         share.read.add(row128(&row.cells()));
         if kept.contains(row) {
             share.kept.add(row128(&row.cells()));

@@ -69,7 +69,7 @@ pub(super) fn plan(index: &TableIndex, mut round: PlannedRound, bins: Vec<FileBi
         }
     }
     let batches = work.iter().map(|bins| Batch { bytes: bytes_of(bins.iter().flatten()), ..Batch::default() });
-    let mut plan = index.rules.clone();
+    let mut plan = Box::new(index.rules.to_plan());
     plan.stages = vec![Stage { kind: StageKind::Compact, batches: batches.collect() }];
     // These compare with the source. `Compacted::of` has the proof, which no policy turns off.
     plan.checks.final_count = false;

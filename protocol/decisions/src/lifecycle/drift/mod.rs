@@ -15,9 +15,8 @@ use skein_planner::script;
 use skein_planner::{difference, name_in_rules};
 use skein_policy::Policy;
 
-use super::TableIndex;
-use super::rules;
 use super::rules_change::{self, Outdated};
+use super::{TableIndex, TableRules};
 pub use clear_values::newly_masked;
 pub use published::{PublishedTable, RulesEffect};
 pub use round::round_difference;
@@ -52,6 +51,7 @@ impl RulesInForce {
         if !is_revised {
             return Self { plan: first, is_revised, replaced_columns };
         }
+        let rules = rules.into_plan();
         let mut notes = first.notes;
         notes.clear();
         notes.push(RoundNote::RulesInForce);
@@ -64,7 +64,7 @@ impl RulesInForce {
             change: first.change,
             notes,
             omissions: first.omissions,
-            ..*rules
+            ..rules
         };
         plan.script = script::render(&plan);
         Self { plan, is_revised, replaced_columns }
@@ -152,7 +152,7 @@ impl RulesInForce {
                 problem.what, problem.why, problem.next
             ));
         }
-        let is_rewritten = match rules_change::compare(&rules::of(&self.plan), &revised.plan, false) {
+        let is_rewritten = match rules_change::compare(&TableRules::from_plan(&self.plan), &revised.plan, false) {
             Ok(change) => change.outdated == Outdated::Everything,
             Err(why) => return keeps(format!("its rounds are refused, because {why}. {again}")),
         };

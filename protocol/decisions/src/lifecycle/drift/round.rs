@@ -5,12 +5,12 @@ use skein_model::plan::{Plan, SparkRole};
 use skein_planner::difference::{PlanDifference, difference};
 use skein_planner::script;
 
-use crate::lifecycle::{TableIndex, rules};
+use crate::lifecycle::{TableIndex, TableRules};
 
 /// The changes that `round` makes to a table that was published with the plan `first`. `index` is present if the table has had rounds.
 #[must_use]
 pub fn round_difference(first: &Plan, index: Option<&TableIndex>, round: &Plan) -> PlanDifference {
-    let before = comparable(index.map_or(first, |index| &index.rules));
+    let before = comparable(index.map_or(first, |index| &*index.rules));
     let mut after = comparable(round);
     // The other notes are about the files that this round happens to read, or repeat its rules.
     after.notes = round.notes.clone();
@@ -23,7 +23,7 @@ pub fn round_difference(first: &Plan, index: Option<&TableIndex>, round: &Plan) 
 
 /// The rules of a plan, with a script that does not depend on its files.
 fn comparable(plan: &Plan) -> Plan {
-    let mut rules = rules::of(plan);
+    let mut rules = TableRules::from_plan(plan).into_plan();
     rules.strategy.spark.take_if(|spark| spark.role == SparkRole::Writes);
     rules.script = script::render(&rules);
     rules

@@ -142,7 +142,7 @@ pub fn undo(index: &TableIndex, table: &ExistingTable) -> Result<FileDelta, Stri
 /// The plan by which an [`undo`] is staged. It has the table's present columns, and reads no row.
 #[must_use]
 pub fn undoing_plan(index: &TableIndex, table: &ExistingTable) -> Plan {
-    let mut plan = (*index.rules).clone();
+    let mut plan = index.rules.to_plan();
     plan.checks.final_checksum = false;
     if let Ok(layout) = &table.layout {
         let columns = layout.columns.iter().map(|(name, data_type, _)| TargetColumn {

@@ -24,15 +24,16 @@ use skein_model::omission::Omissions;
 use skein_model::plan::{Plan, StrategyKind};
 use skein_model::sums::RowCounts;
 
-use super::{Groups, HiddenValues, groups, rules};
+use super::rules::TableRules;
+use super::{Groups, HiddenValues, groups};
 use crate::anomaly::{self, history};
 
 /// The index of a published table. Its [groups](Groups) may be loaded only in part.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TableIndex {
-    /// The plan of its rows, without files and batches.
+    /// The rules by which its rows were made.
     #[serde(rename = "follow", deserialize_with = "skein_planner::format::understood")]
-    pub rules: Box<Plan>,
+    pub rules: TableRules,
     /// Every live data file is in exactly one of them.
     pub groups: Groups,
     /// Partitions that were rolled back. Rounds leave them alone.
@@ -94,7 +95,7 @@ impl TableIndex {
     pub fn before(plan: &Plan, run: Run) -> Self {
         let files = plan.change.iter().flat_map(|change| &change.files);
         Self {
-            rules: Box::new(rules::of(plan)),
+            rules: TableRules::from_plan(plan),
             groups: groups::one_for_each(GroupId(run, groups::FIRST_OF_OTHERS), GroupKind::Others, files).into(),
             held: BTreeSet::new(),
             held_files: Vec::new(),

@@ -52,7 +52,7 @@ impl<'a> MergedOrigins<'a> {
     #[must_use]
     pub fn of(plan: &'a Plan) -> Self {
         let mut origins = Vec::new();
-        for source in &plan.merged {
+        for source in plan.sources() {
             let location = source.location.clone();
             origins.push(Origin { dataset: source.dataset.clone(), location, is_loaded: false, later_load: None });
         }

@@ -7,15 +7,13 @@
 //! The index has the digests of the published files. If a new file has the size of one that lacks a digest for today's
 //! columns, the round reads both.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use skein_model::hash::Hash256;
 use skein_model::lifecycle::Ownership;
-use skein_model::plan::loaded_from::DISJOINT;
 use skein_model::plan::{Plan, Rule};
 use skein_model::problem::Problem;
 
-use super::rows::{LoadedPart, file_tag, table_tag};
+use super::rows::{LoadedPart, file_tag, statement, table_tag};
 use super::{LoadedRows, collision, is_stated};
 
 /// Refuses a commit of `plan` that has a source file or table with the rows of another one, of this commit or of an earlier one.
@@ -63,17 +61,6 @@ fn add_published(rows: &LoadedRows, recorded: &LoadedRows, by_digest: &mut BTree
             equal.push(*part);
         }
     }
-}
-
-/// The name stands for the source tables that have the `equal` parts, so one answer covers all files that they share.
-fn statement(plan: &Plan, equal: &[LoadedPart]) -> String {
-    let tables: BTreeSet<u64> = equal.iter().filter_map(|part| part.table).collect();
-    let mut named: Vec<u8> = tables.into_iter().flat_map(u64::to_le_bytes).collect();
-    if plan.merged.is_empty() {
-        // Folders that are appended one after another often have the same name.
-        named.extend(plan.source.location.bytes());
-    }
-    format!("{DISJOINT}{}", Hash256::of(&named).short())
 }
 
 fn refusal(plan: &Plan, part: &LoadedPart, twin: Option<&LoadedPart>, statement: &str) -> Problem {

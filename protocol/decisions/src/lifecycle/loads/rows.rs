@@ -10,6 +10,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::lifecycle::{FileDigest, FileId, Ownership};
 use skein_model::plan::change::ChangeMode;
+use skein_model::plan::loaded_from::DISJOINT;
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::sums::RowSum;
 
@@ -36,6 +37,17 @@ pub(super) fn file_tag(file: FileId) -> u64 {
 /// Whether equal source files would double rows. In a plain copy, they are the table's content.
 pub(in crate::lifecycle) fn compares_files(plan: &Plan, mode: Option<ChangeMode>) -> bool {
     mode == Some(ChangeMode::Append) || !plan.merged.is_empty()
+}
+
+/// The property that allows the `equal` parts. It stands for their source tables, so one answer covers all files that they share.
+pub(super) fn statement(plan: &Plan, equal: &[LoadedPart]) -> String {
+    let tables: BTreeSet<u64> = equal.iter().filter_map(|part| part.table).collect();
+    let mut named: Vec<u8> = tables.into_iter().flat_map(u64::to_le_bytes).collect();
+    if plan.merged.is_empty() {
+        // Folders that are appended one after another often have the same name.
+        named.extend(plan.source.location.bytes());
+    }
+    format!("{DISJOINT}{}", Hash256::of(&named).short())
 }
 
 /// The [`FileDigest::columns`] of the files that `plan` reads.

@@ -101,7 +101,7 @@ pub(super) fn replaces_notation(approved: &Plan, inspection: &Inspection) -> boo
 
 /// Completes the readings of a plan with those of the published files that were not inspected.
 pub(super) fn add_published(plan: &mut Plan, approved: &Plan) {
-    for table in plan.merged.iter_mut().chain([&mut plan.source]) {
+    for table in plan.sources_and_union_mut() {
         let is_same = |was: &&PlanSource| was.dataset == table.dataset && was.described_by == table.described_by;
         if approved.sources().iter().find(is_same).is_some_and(|was| was.format.has_exact_types()) {
             table.format.set_exact_types(true);

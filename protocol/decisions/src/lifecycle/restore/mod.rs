@@ -288,7 +288,7 @@ impl Rollback {
             }
         }
         restored.extend(self.earlier.into_iter().map(|cut| parted(cut).0));
-        let mut plan = self.index.rules;
+        let mut plan = Box::new(self.index.rules.into_plan());
         // No row is read, and files that others wrote have no recorded hash.
         plan.checks.final_count = false;
         plan.checks.witness = None;

@@ -3,41 +3,41 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::ids::Run;
-use skein_model::lifecycle::{FileGroup, GroupId, GroupKind, GroupSource, Partition};
-use skein_model::plan::merge::{partition_positions, united_file, united_partition};
+use skein_model::lifecycle::{FileGroup, FileId, GroupId, GroupKind, GroupSource, Partition};
 
 use super::{HandoverFacts, RemovalStatements, RetirementRecord};
-use crate::lifecycle::sources::identity_of;
 use crate::lifecycle::{SourceTables, TableIndex};
 
-/// Gives each table an index of its own, in which its files have the ids that its own listing gives them.
-pub fn facts_of_merge(tables: &mut [HandoverFacts]) {
-    let Some(whole) = tables.first().map(|first| first.index.clone()).filter(|index| !index.rules.merged.is_empty())
-    else {
+/// Makes the index of each table fit its listing. A table of a merge gets an index of its own, in which its files have the ids
+/// that its own listing gives them.
+pub fn fit_to_listings(tables: &mut [HandoverFacts], sources: &SourceTables) {
+    if !sources.is_merge() {
+        for facts in tables {
+            facts.listing = facts.listing.take().map(|listing| sources.unite(vec![listing]));
+        }
         return;
-    };
+    }
+    let Some(whole) = tables.first().map(|first| first.index.clone()) else { return };
     let listings = tables.iter().map(|table| table.listing.clone().unwrap_or_default()).collect();
     let changed = whole.changed(&SourceTables::of_plan(&whole.rules).unite(listings));
     let migrated = whole.source_files();
     let mut unexplained: BTreeSet<&Partition> = changed.keys().collect();
-    for (facts, source) in tables.iter_mut().zip(&whole.rules.merged) {
-        let positions = partition_positions(&whole.rules.source.columns, &source.columns);
+    for (facts, source) in tables.iter_mut().zip(whole.rules.sources()) {
+        let mapping = whole.rules.mapping_of(source);
         let listing = facts.listing.clone().unwrap_or_default();
         let mut sources: BTreeMap<Partition, GroupSource> = BTreeMap::new();
         for (partition, files) in listing.partitions() {
-            let united = united_partition(&positions, &partition);
+            let united = mapping.partition(&partition);
             unexplained.remove(&united);
             let context = files.context.wrapping_add(changed.get(&united).map_or(0, |fingerprint| fingerprint | 1));
             sources.insert(partition.clone(), GroupSource { partition, context, ..GroupSource::default() });
         }
-        for file in
-            listing.files.iter().filter(|file| migrated.contains(&united_file(&source.dataset, &positions, file).id()))
-        {
+        for file in listing.files.iter().filter(|file| migrated.contains(&mapping.file(file.clone()).id())) {
             sources.entry(file.partition.clone()).and_modify(|known| known.files.push(file.id()));
         }
         facts.index.rules.source = source.clone();
         if let Some(follow) = &mut facts.index.rules.follow {
-            follow.identity = identity_of(&follow.identity, &source.dataset).to_owned();
+            follow.identity = mapping.own_identity(&follow.identity).to_owned();
         }
         facts.index.groups.iter_mut().for_each(|group| group.sources.clear());
         add_sources(&mut facts.index, sources.into_values().collect());
@@ -50,8 +50,23 @@ pub fn facts_of_merge(tables: &mut [HandoverFacts]) {
     }
 }
 
+/// The files that a table's record must name. Only a listing relates those of a merged table to the index, and a dropped table
+/// has none.
+pub(super) fn files_outside_index(facts: &HandoverFacts) -> Vec<FileId> {
+    if facts.index.rules.merged.is_empty() {
+        return Vec::new();
+    }
+    facts.accounted_files().map(|file| file.id).collect()
+}
+
 fn add_sources(index: &mut TableIndex, sources: Vec<GroupSource>) {
     index.groups.push(FileGroup { sources, ..FileGroup::new(GroupId(Run(0), 0), GroupKind::Copied, Vec::new()) });
+}
+
+/// The records that [`advice_for_all`] was given.
+#[must_use]
+pub fn records_of_tables(all: RetirementRecord) -> Vec<RetirementRecord> {
+    if all.merged.is_empty() { vec![all] } else { all.merged }
 }
 
 /// The record of a migration from that of each of its tables. One obstacle withholds the statements for all.

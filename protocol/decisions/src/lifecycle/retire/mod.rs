@@ -23,7 +23,7 @@ use skein_model::shown;
 
 pub use facts::{EntryNaming, HandoverFacts};
 pub use inventory::{Inventory, Overlap};
-pub use merge::{advice_for_all, facts_of_merge};
+pub use merge::{advice_for_all, fit_to_listings, records_of_tables};
 pub use probation::{alert, new_strays, vanished_partitions};
 pub use removal::{NOT_RETIRED, RemovalStatements, RemovalStep, Retirement};
 
@@ -107,10 +107,7 @@ pub fn advise(facts: &HandoverFacts, surroundings: &Surroundings) -> RetirementR
     advice.withheld.extend(adoption);
     let mut auxiliary = facts.auxiliary_files();
     auxiliary.extend(facts.migrated_single_file());
-    // Only a listing relates the files of a merged table to the index, and a dropped table has none.
-    if !facts.index.rules.merged.is_empty() {
-        auxiliary.extend(facts.accounted_files().map(|file| file.id));
-    }
+    auxiliary.extend(merge::files_outside_index(facts));
     RetirementRecord { advice, folders: facts.contents.folders.clone(), auxiliary, merged: Vec::new() }
 }
 

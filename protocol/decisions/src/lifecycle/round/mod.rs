@@ -36,7 +36,7 @@ use super::groups::tainted;
 use super::index::Known;
 use super::rules_change::{self, Outdated, RulesChange};
 use super::{CopiedPartitions, TableIndex};
-use super::{reading, removal, rules};
+use super::{reading, removal, rules, sources};
 use choice::Choice;
 use replacement::Replacement;
 pub use verification::add_target_batches;
@@ -241,13 +241,13 @@ impl RoundPlanner {
             return held_back.map_or(RoundPlanning::Nothing(choice.postponed), RoundPlanning::Paused);
         }
         let mut plan = match &mut inspection {
-            None => self.index.rules.clone(),
+            None => Box::new(self.index.rules.to_plan()),
             Some(inspection) => {
                 let stays = self.index.groups.loaded().iter().filter(|group| !replaced.contains(&group.id));
                 let sources =
                     stays.flat_map(|group| &group.sources).filter(|one| partitions.contains_key(&one.partition));
                 let copied: BTreeSet<FileId> = sources.flat_map(|source| &source.files).copied().collect();
-                rules::restrict(inspection, |file| {
+                sources::restrict(inspection, |file| {
                     !choice.blocked.contains(&file.partition) && !copied.contains(&file.id())
                 });
                 match self.planned(inspection) {
@@ -371,7 +371,7 @@ impl RoundPlanner {
                 }
             }
         }
-        rules::keep_column_order(&approved.source.columns, &mut inspection);
+        sources::keep_column_order(&approved.source.columns, &mut inspection);
         inspection
     }
 
@@ -412,7 +412,8 @@ impl RoundPlanner {
             return Some((listing.clone(), BTreeSet::new()));
         };
         let acid = inspection.described_by.acid();
-        let has_all_files = inspection.described_by.is_table_format() && inspection.inputs.merged.is_empty();
+        let has_all_files = inspection.described_by.is_table_format()
+            && inspection.sources().iter().all(|table| table.described_by.is_table_format());
         if listing.is_atomic && has_all_files {
             // All partitions must be of one snapshot, or a move into or out of a blocked one would show only its other end.
             let mut seen = SourceListing { files: inspection.files.clone(), ..listing.clone() };

@@ -16,7 +16,7 @@ impl RoundPlanner {
             // If the loaded sections have none, the round is planned again on the whole index.
             let sources = self.index.groups.loaded().iter().flat_map(|group| &group.sources);
             let copied: BTreeSet<&FileId> = sources.flat_map(|source| &source.files).collect();
-            let prefix = if new.merged.is_empty() { String::new() } else { format!("{}/", table.dataset) };
+            let prefix = new.mapping_of(table).path("");
             listing.files.iter().any(|file| file.path.starts_with(&prefix) && copied.contains(&file.id()))
         };
         self.index.rules.sources().iter().find_map(|before| {

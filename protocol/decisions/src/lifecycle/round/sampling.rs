@@ -28,10 +28,7 @@ impl RoundPlanner {
         let has_one_format =
             matches!(&rules.readings[..], [reading] if reading.formats.len() == 1) && listing.formats.is_empty();
         // In other tables, only the inspection finds each file's deleted rows or partition values.
-        let has_plain_files = rules.merged.is_empty()
-            && listing.acid.is_none()
-            && !source.described_by.is_table_format()
-            && !source.format.is_opaque();
+        let has_plain_files = rules.has_partition_folders() && listing.acid.is_none() && !source.format.is_opaque();
         // The search for duplicates divides its memory by row counts.
         let needs_counts = rules
             .rules

@@ -12,11 +12,10 @@ impl RoundPlanner {
     pub fn sections_to_begin(&self) -> WantedSections {
         let index = &self.index;
         let source = &index.rules.source;
-        // Merges, Iceberg tables and Delta tables are inspected as a whole, and rows can move between labels.
+        // Rows can move between labels.
         let is_inspected_in_part = source.columns.iter().any(|column| column.partition)
-            && !source.described_by.is_table_format()
-            && !index.had_labels
-            && index.rules.merged.is_empty();
+            && index.rules.has_partition_folders()
+            && !index.had_labels;
         // The policy may tie more partitions than the rules did when the sections were made.
         let keeps_ties = self.coupling().is_none_or(|coupling| index.groups.keeps_together(coupling.leading_values()));
         if !is_inspected_in_part || !keeps_ties || index.is_guest() {

@@ -14,9 +14,9 @@ use skein_model::plan::{Batch, Plan, PlanKind, PlanTarget, Stage, StageKind};
 
 use super::RoundPlanner;
 use super::choice::Choice;
-use crate::lifecycle::rules;
 use crate::lifecycle::rules_change::{self, Outdated, RulesChange};
 use crate::lifecycle::verify::integrity;
+use crate::lifecycle::{rules, sources};
 
 /// Bytes and number of the target's files in one batch.
 const BATCH_BYTES: u64 = 64 << 20;
@@ -67,7 +67,7 @@ impl RoundPlanner {
             }
             None => listing.files.iter().map(|file| file.id()).collect(),
         };
-        rules::restrict(&mut inspection, |file| wanted.contains(&file.id()));
+        sources::restrict(&mut inspection, |file| wanted.contains(&file.id()));
         let (read, listed) = (
             PartitionFiles::of(&inspection.files, inspection.described_by.acid(), &listing.formats),
             listing.partitions(),
@@ -79,7 +79,7 @@ impl RoundPlanner {
             return Ok(None);
         }
         let mut plan = match self.planned(&inspection) {
-            _ if wanted.is_empty() => approved.clone(),
+            _ if wanted.is_empty() => Box::new(approved.to_plan()),
             Ok(plan) => plan,
             Err(refusal) => {
                 return Err(refusal

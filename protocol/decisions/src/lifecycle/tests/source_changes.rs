@@ -14,7 +14,7 @@ use skein_model::inspection::Inspection;
 use skein_model::lifecycle::{
     FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Partition, PartitionChanges, SourceListing,
 };
-use skein_model::plan::{Plan, Planned};
+use skein_model::plan::Planned;
 use skein_model::source::{DescribedBy, IcebergField, IcebergFormat, SourceColumn, SourceFile, SourceFormat};
 use skein_planner::merge;
 use skein_planner::samples::{inspection, policy};
@@ -24,7 +24,9 @@ use crate::lifecycle::restore::Rollback;
 use crate::lifecycle::rules;
 use crate::lifecycle::rules_change::{self, NewColumn, Outdated};
 use crate::lifecycle::sources::can_share_rows;
-use crate::lifecycle::{RoundPlanner, RoundPlanning, RoundRecord, SourceTables, TableIndex, source_columns};
+use crate::lifecycle::{
+    RoundPlanner, RoundPlanning, RoundRecord, SourceTables, TableIndex, TableRules, source_columns,
+};
 
 /// Labels as `skein rollback` takes them.
 fn labels(name: &str) -> Partition {
@@ -56,9 +58,9 @@ fn flat(table: &str, columns: &[(&str, i32)]) -> Inspection {
     iceberg(table, &columns.iter().map(|(name, id)| (*name, "string", *id, &[][..])).collect::<Vec<_>>())
 }
 
-fn rules_of(spec: &str, source: &Inspection) -> Plan {
+fn rules_of(spec: &str, source: &Inspection) -> TableRules {
     match skein_planner::plan(&policy(spec), migration(), Generation(1), &source.dataset, source) {
-        Planned::Ready(plan) => rules::of(&plan),
+        Planned::Ready(plan) => TableRules::from_plan(&plan),
         Planned::Refused(refusal) => panic!("{:?}", refusal.problems),
     }
 }
@@ -97,7 +99,7 @@ fn listing_of(files: Vec<SourceFile>) -> SourceListing {
 
 #[test]
 fn labels_separate_rows_only_by_a_field_that_both_have_with_one_meaning() {
-    let mut source = rules_of("", &flat("t", &[("dt", 1)])).source;
+    let mut source = rules_of("", &flat("t", &[("dt", 1)])).into_plan().source;
     for (one, other, can_share) in [
         ("dt=1", "dt=1", true),
         ("dt=1", "dt=2", false),
@@ -113,7 +115,7 @@ fn labels_separate_rows_only_by_a_field_that_both_have_with_one_meaning() {
     let SourceFormat::Iceberg(format) = &mut source.format else { unreachable!() };
     format.reused_fields.insert("dt".to_owned());
     assert!(can_share_rows(&source, &labels("dt=1"), &labels("dt=null")));
-    let hive = rules_of("", &inspection()).source;
+    let hive = rules_of("", &inspection()).into_plan().source;
     assert!(!can_share_rows(&hive, &labels("a=1"), &labels("b=1")));
 }
 
@@ -246,7 +248,7 @@ fn a_move_between_the_listing_and_the_inspection_pauses_the_table() {
 
 #[test]
 fn a_hive_source_with_a_further_partition_column_is_inspected_whole_and_waits_for_held_partitions() {
-    let hive = TableIndex { rules: Box::new(rules_of("", &inspection())), ..index_of("", &[source_file("a", "1")]) };
+    let hive = TableIndex { rules: rules_of("", &inspection()), ..index_of("", &[source_file("a", "1")]) };
     let mut planner = planner_with_held_day(hive);
     planner.policy = Arc::new(policy("  target: { connection: lake, partitioning: [{ column: dt }] }\n"));
     let mut deeper = Inspection { files: vec![source_file("b", "1/x")].into(), ..inspection() };

@@ -10,7 +10,6 @@ mod source;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use super::merge::united_path;
 use super::{Batch, BatchInput, Plan};
 use crate::pages::{Granularity, PageRef};
 use crate::source::{FilePage, LoadedPages};
@@ -59,7 +58,8 @@ impl Plan {
     fn has_order_of_union(&self, table: &PlanSource) -> bool {
         let start = self.start_in_union(table);
         let united = self.source.files.range(start..start + table.files.len()).map(|file| file.path);
-        united.eq(table.files.iter().map(|file| united_path(&table.dataset, &file)))
+        let mapping = self.mapping_of(table);
+        united.eq(table.files.iter().map(|file| mapping.path(&file.path)))
     }
 
     /// The plan as it is stored, hashed and shown. A plan without pages is its own root.

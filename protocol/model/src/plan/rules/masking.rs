@@ -143,7 +143,7 @@ impl Plan {
     /// Whether a malformed line can put a masked value into a column without a mask.
     #[must_use]
     pub fn can_shift_masked_values(&self) -> bool {
-        !self.masking.hidden.is_empty() && self.merged.iter().chain([&self.source]).any(PlanSource::can_shift_values)
+        !self.masking.hidden.is_empty() && self.sources().iter().any(PlanSource::can_shift_values)
     }
 }
 

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use futures::{StreamExt, TryStreamExt, stream};
-use skein_decisions::checking::{self, CheckFindings, CheckPlan, CheckRecord, CheckTasks, Prepared};
+use skein_decisions::checking::{CheckFindings, CheckPlan, CheckRecord, CheckTasks, Prepared};
+use skein_decisions::lifecycle::TableRules;
 use skein_ledger::Entry;
 use skein_ledger::migration::checking::{Checking, PlannedChecks};
 use skein_model::data_plane::{CheckResult, CheckedFiles};
@@ -49,7 +50,7 @@ impl Worker {
         let tasks = pages.iter().map(Page::reference).collect();
         self.core.store_pages(pages).await?;
         let fence = self.context.fence;
-        let rules = checking::rules_of(plan);
+        let rules = TableRules::from_plan(plan).into_plan();
         let bounds = WitnessBounds::take(prepared.answered_facts());
         let planned = CheckPlan { made_by: (fence.run, self.attempt), rules, tasks, ranges, prepared };
         let (document, _) = self.core.store(planned).await?;

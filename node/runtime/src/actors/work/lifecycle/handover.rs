@@ -62,8 +62,7 @@ impl Worker {
         let is_due = self
             .cutover(migration)
             .is_some_and(|cutover| cutover.settings.rename && cutover.step == CutoverStep::Verify);
-        let keeps_own_name = index.is_guest() || !migration.merged.is_empty();
-        if !is_due || keeps_own_name {
+        if !is_due || index.rules.sole_source().is_none() {
             return Ok(None);
         }
         match self.change_entry(published, &index.rules.source.connection, EntryChange::PrepareSwap).await {

@@ -22,12 +22,11 @@ impl Worker {
         purpose: InspectionPurpose,
     ) -> Result<Inspection, WorkError> {
         let (core, policy, context) = (&self.core, &planner.policy, &self.context);
-        let merged = if sources.is_merge() { sources.datasets().cloned().collect() } else { Vec::new() };
         let dataset = if context.has_swapped_names { backup_name(&context.dataset) } else { context.dataset.clone() };
         let migration = self.migration()?;
-        let inferred = (migration.step() == skein_ledger::Phase::Preparation).then_some(migration.inferred);
-        let subject =
-            Subject { id: context.id, dataset, merged, target: planner.index.rules.target.name.clone(), inferred };
+        let inferred = (migration.step() == skein_ledger::Phase::Preparation).then(|| migration.inferred.clone());
+        let target = planner.index.rules.target.name.clone();
+        let subject = Subject { dataset, target, inferred, ..Subject::of_tables(&migration, sources.datasets()) };
         let known = Known::Published(&planner.index.rules, purpose);
         let mut inspection = subject.inspect_sources(core, policy, reach, known).await?;
         inspection.dataset.clone_from(&context.dataset);

@@ -132,7 +132,7 @@ fn strategy(plan: &Plan) -> Option<DiffLine> {
     let text = match plan.strategy.kind {
         StrategyKind::Copy | StrategyKind::Transform => return None,
         StrategyKind::Merge => {
-            let names: Vec<String> = plan.merged.iter().map(|table| table.dataset.to_string()).collect();
+            let names: Vec<String> = plan.sources().iter().map(|table| table.dataset.to_string()).collect();
             format!("{} tables become one: {}", names.len(), shown::shortened(&names.join(", "), MERGED_CHARS))
         }
         StrategyKind::Adopt => "uses the source's data files in place, so they must not be deleted".to_owned(),

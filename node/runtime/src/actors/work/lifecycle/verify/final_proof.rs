@@ -28,7 +28,7 @@ impl Worker {
 
     /// The policy's checks over a table whose files are proved unchanged. A large table is not read again while its writers wait.
     async fn final_checks(&self, migration: &Migration, planner: &RoundPlanner) -> Result<Vec<RuleCheck>, WorkError> {
-        let plan = Arc::new((*planner.index.rules).clone());
+        let plan = Arc::new(planner.index.rules.to_plan());
         if plan.checks.sql.is_empty() {
             return Ok(Vec::new());
         }
@@ -108,7 +108,7 @@ impl Worker {
         findings.checked(self.final_checks(migration, planner).await?, None);
         Box::pin(self.compare_with_second_node(published, planner, listing, findings)).await?;
         let renames = self.cutover(migration).is_some_and(|cutover| cutover.settings.rename);
-        if renames && (planner.index.is_guest() || !migration.merged.is_empty()) {
+        if renames && planner.index.rules.sole_source().is_none() {
             findings
                 .add(Comparison::Unknown, "cutover.rename: a merge, or a table that existed before, keeps its name");
         } else if renames {

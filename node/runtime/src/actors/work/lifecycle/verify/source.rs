@@ -75,8 +75,7 @@ impl Worker {
         if rules.follow.is_some() {
             return Ok(());
         }
-        let merged = rules.merged.iter().map(|table| table.dataset.clone()).collect();
-        let subject = Subject { merged, ..Subject::of(migration) };
+        let subject = Subject::of_tables(migration, rules.sources().iter().map(|table| &table.dataset));
         let reach = Reach::Scope(PartitionScope::NoFiles);
         let known = Known::Published(rules, InspectionPurpose::Verification);
         match subject.inspect_sources(&self.core, &planner.policy, reach, known).await {
