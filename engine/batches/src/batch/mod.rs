@@ -1,7 +1,7 @@
 //! Runs a batch: source files in, staged files and evidence out.
 //!
 //! [`run_batch`] dispatches on the batch's [kind](BatchKind), and each kind has a module. Begin with `write`, which copies source
-//! rows into data files and reads those back. `adopt`, `rewrite`, `verify` and `compare` reuse its pass over the rows. Plans whose
+//! rows into data files and reads those back. `adopt`, `rewrite` and `compare` reuse its pass over the rows. Plans whose
 //! duplicates may be anywhere have two stages before the writing, in `dedup`. Where several batches write to one partition, `pack`
 //! makes its files in a stage after it.
 //!
@@ -28,7 +28,6 @@ mod tests;
 mod transformation;
 mod trial;
 mod union;
-mod verify;
 mod work;
 mod write;
 
@@ -62,8 +61,7 @@ pub fn run_batch(work: &Work<'_>) -> Result<BatchResult, Failure> {
         BatchKind::Merge => pack::merge_runs(work),
         BatchKind::Pack => pack::pack(work),
         BatchKind::Compact => pack::compact::compact(work),
-        BatchKind::Verify { round, planned, side } => verify::verify(work, round, planned, side),
-        BatchKind::Compare { planned, side } => compare::compare(work, planned, side),
+        BatchKind::Compare(side) => compare::compare(work, side),
     });
     let read_back = std::mem::take(&mut *work.counters.readings());
     Ok(BatchResult { read_back, ..result? })

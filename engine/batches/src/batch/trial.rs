@@ -18,11 +18,11 @@ use skein_model::plan::trial::{
 };
 use skein_model::plan::{BatchInput, Plan, Rule, SparkRole};
 
+use super::compare::values;
 use super::dedup::identify::key_hasher;
 use super::dedup::matching::{KEY_BYTES, KeySet, each_match, request_of_keys};
 use super::failures::{OrRefused, placed};
 use super::input::{Place, Sources};
-use super::verify::values;
 use super::work::{Work, is_uniform};
 
 /// Rows at the start of each sampled file.

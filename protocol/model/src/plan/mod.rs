@@ -36,7 +36,7 @@ use crate::problem::{Code, Problem};
 use crate::types::DataType;
 pub use description::description_entry;
 pub use dialect::Dialect;
-pub use kind::{BatchKind, ComparedSide, PlanKind, VerifiedSide};
+pub use kind::{BatchKind, ComparedSide, PlanKind};
 pub use paged::{OnlyBatch, PlanSource};
 pub use rules::masking::Masking;
 pub use rules::rejects;

@@ -1,7 +1,8 @@
-//! A batch of a comparison. It decodes and hashes the rows of one side once, and writes nothing.
+//! A batch of a verification or a comparison. It sums the rows of one side by Iceberg partition, and writes nothing.
 
 mod conform;
 mod placement;
+mod published;
 mod statistics;
 mod sums;
 mod window;
@@ -10,44 +11,92 @@ use std::collections::BTreeMap;
 
 use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_rows::transform::TransformError;
+use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{BatchRequest, BatchResult, Failure, VerifiedBatch};
 use skein_model::evidence::{BatchEvidence, RuleCheck};
+use skein_model::lifecycle::Partition;
 use skein_model::plan::comparison::{CHANGED_IN_READING, PlannedComparison};
-use skein_model::plan::{BatchInput, ComparedSide};
+use skein_model::plan::{BatchInput, ComparedSide, PlanKind};
 
-use super::verify::kept_rows;
 use crate::batch::input::{Readings, Sources};
 use crate::batch::work::Work;
+use crate::batch::write::rows::{Kept, RowPass};
+use crate::batch::write::witness::WitnessRows;
 use crate::checks;
 use conform::Conformer;
 use statistics::ManifestStatistics;
 use sums::SideSums;
+pub(super) use sums::values;
 use window::WindowRows;
 
-pub(super) fn compare(
-    work: &Work<'_>,
-    planned: &PlannedComparison,
-    side: ComparedSide,
-) -> Result<BatchResult, Failure> {
-    let hidden = |failure: Failure| Failure { problem: work.plan().masking.hide_paths(failure.problem), ..failure };
-    let (evidence, verified) = match side {
-        ComparedSide::Source => read_source(work, planned)?,
-        ComparedSide::Table => (BatchEvidence::default(), read_table(work, planned).map_err(hidden)?),
-        ComparedSide::Checks => (BatchEvidence::default(), run_checks(work, planned).map_err(hidden)?),
+/// The source partition of a comparison's sums, which need none.
+static WHOLE_SOURCE: Partition = Vec::new();
+
+pub(super) fn compare(work: &Work<'_>, side: ComparedSide<'_>) -> Result<BatchResult, Failure> {
+    let plan = work.plan();
+    let hidden = |failure: Failure| Failure { problem: plan.masking.hide_paths(failure.problem), ..failure };
+    let mut evidence = BatchEvidence::default();
+    let verified = match side {
+        ComparedSide::Source => read_source(work, &mut evidence)?,
+        ComparedSide::Published { round, planned, chunk } => published::read(work, round, planned, chunk)?,
+        ComparedSide::Table(planned) => read_table(work, planned).map_err(hidden)?,
+        ComparedSide::Checks(planned) => run_checks(work, planned).map_err(hidden)?,
     };
-    Ok(BatchResult { evidence, verified: Some(Box::new(verified)), ..BatchResult::default() })
+    // This marks the result as a round's, which is removed once no entry names it.
+    let follow = plan.kind().is_round().then(Vec::new);
+    Ok(BatchResult { evidence, follow, verified: Some(Box::new(verified)), ..BatchResult::default() })
 }
 
-fn read_source(work: &Work<'_>, planned: &PlannedComparison) -> Result<(BatchEvidence, VerifiedBatch), Failure> {
-    let failed = |error: TransformError| error.into_failure(work.plan(), None);
-    let names: Vec<&str> = work.plan().target.columns.iter().map(|column| column.name.as_str()).collect();
-    let conformer = Conformer::new(&planned.columns, &names).map_err(failed)?;
-    let mut sums = SideSums::new(work, planned, &conformer.schema)?;
-    let (evidence, readings) =
-        kept_rows(work, |kept| sums.add(kept.file, &conformer.apply(kept.target).map_err(failed)?))?;
-    let mut omissions = evidence.skipped.clone();
-    omissions.extend(readings.iter().flat_map(|(column, reading)| reading.omissions(column)));
-    Ok((evidence, VerifiedBatch { checks: changed_values("source", &readings), omissions, ..sums.finish(true) }))
+fn read_source(work: &Work<'_>, evidence: &mut BatchEvidence) -> Result<VerifiedBatch, Failure> {
+    let plan = work.plan();
+    match plan.kind() {
+        PlanKind::Verification { planned, .. } => {
+            let mut sums = SideSums::of_published(work, planned.probe.as_ref())?;
+            let partition = |kept: &Kept<'_>| plan.source.files.partition_at(kept.file as usize);
+            kept_rows(work, evidence, |kept| sums.add(Some(partition(kept)), None, kept.target))?;
+            Ok(sums.finish(VerifiedBatch::default()))
+        }
+        PlanKind::Comparison(planned) => {
+            let failed = |error: TransformError| error.into_failure(plan, None);
+            let names: Vec<&str> = plan.target.columns.iter().map(|column| column.name.as_str()).collect();
+            let conformer = Conformer::new(&planned.columns, &names).map_err(failed)?;
+            let mut sums = SideSums::of_compared(work, planned, &conformer.schema)?;
+            let readings = kept_rows(work, evidence, |kept| {
+                sums.add(Some(&WHOLE_SOURCE), Some(kept.file), &conformer.apply(kept.target).map_err(failed)?)
+            })?;
+            let mut omissions = evidence.skipped.clone();
+            omissions.extend(readings.iter().flat_map(|(column, reading)| reading.omissions(column)));
+            let checks = changed_values("source", &readings);
+            Ok(sums.finish(VerifiedBatch { checks, omissions, ..VerifiedBatch::default() }))
+        }
+        _ => Err(internal("comparing rows", "the plan compares nothing")),
+    }
+}
+
+/// Gives the rows that the rules make of the batch's source files to `take`.
+fn kept_rows<'a>(
+    work: &'a Work<'a>,
+    evidence: &mut BatchEvidence,
+    mut take: impl FnMut(&Kept<'_>) -> Result<(), Failure>,
+) -> Result<Readings, Failure> {
+    // The sums show that the table has these rows, so the witness may be compared with them.
+    let mut witness = WitnessRows::of_table(work);
+    let passed = RowPass::new(work, false)?.run(|kept| {
+        witness.iter_mut().try_for_each(|witness| witness.add(work, kept.target))?;
+        take(kept)
+    })?;
+    *evidence = BatchEvidence {
+        footer_rows: passed.footer_rows,
+        source: passed.source,
+        removed: passed.removed,
+        kept: passed.kept,
+        rules: passed.checks,
+        skipped: passed.skipped,
+        changed_keys: passed.changed_keys,
+        witness: passed.witness.zip(witness).map(|(source, table)| source.join(table)),
+        ..BatchEvidence::default()
+    };
+    Ok(passed.readings)
 }
 
 /// Names the columns that can be equal although their stored values are not.
@@ -121,7 +170,7 @@ fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
     let positions = inputs.clone().map(|input| input.file).collect();
     let mut statistics = ManifestStatistics::of(work.files, &planned.table, &positions)?;
     let mut sources = Sources::of(&reading, inputs.collect(), TextForm::Dictionary);
-    let mut sums = SideSums::new(work, planned, &conformer.schema)?;
+    let mut sums = SideSums::of_compared(work, planned, &conformer.schema)?;
     let mut misplaced = BTreeMap::new();
     let window = WindowRows::of(&planned.table)?;
     while let Some((rows, place)) = sources.next()? {
@@ -132,11 +181,11 @@ fn read_table(work: &Work<'_>, planned: &PlannedComparison) -> Result<VerifiedBa
         }
         let rows = window.select(rows)?;
         if rows.num_rows() > 0 {
-            sums.add(first + place.file, &conformer.apply(&rows).map_err(failed)?)?;
+            sums.add(None, Some(first + place.file), &conformer.apply(&rows).map_err(failed)?)?;
         }
     }
     let mut checks = changed_values("table", &sources.readings);
     checks.extend(repeated_keys(&sources.readings));
     checks.extend(statistics.into_iter().flat_map(ManifestStatistics::finish));
-    Ok(VerifiedBatch { damaged: misplaced.into_values().collect(), checks, ..sums.finish(false) })
+    Ok(sums.finish(VerifiedBatch { damaged: misplaced.into_values().collect(), checks, ..VerifiedBatch::default() }))
 }

@@ -18,8 +18,8 @@ use skein_model::plan::Plan;
 use skein_model::plan::comparison::PlannedComparison;
 use skein_model::shown;
 
+use super::sums::broken;
 use super::sums::is_constant;
-use crate::batch::verify::broken;
 
 /// The finding for the table's file at `position`, if one of these `rows` of it belongs to another partition.
 pub(super) fn wrong_partition(

@@ -18,7 +18,7 @@ use skein_model::plan::PlanSource;
 use skein_model::source::SourceFormat;
 
 use super::placement::column_at;
-use crate::batch::verify::broken;
+use super::sums::broken;
 
 /// The manifest entries of a batch's files.
 pub(super) struct ManifestStatistics {

@@ -9,7 +9,7 @@ use skein_model::data_plane::Failure;
 use skein_model::plan::PlanSource;
 use skein_model::source::window_problem;
 
-use crate::batch::verify::broken;
+use super::sums::broken;
 
 pub(super) struct WindowRows {
     /// The positions of the columns that the condition reads.

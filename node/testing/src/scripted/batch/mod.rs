@@ -102,7 +102,7 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
             let PlanKind::Compaction { bins, .. } = plan.kind() else { return Err(absent()) };
             Ok(compact_files(inner, request, &bins[request.batch.batch.0 as usize], strike))
         }
-        BatchKind::Compare { planned, side: ComparedSide::Table } => {
+        BatchKind::Compare(ComparedSide::Table(planned)) => {
             let verified = Some(existing::compared(&existing::compared_rows(inner, plan, planned, batch)?, false));
             Ok(Running { result: BatchResult { verified, ..BatchResult::default() }, ..Running::default() })
         }
@@ -112,10 +112,7 @@ pub(super) fn read(inner: &mut Inner, request: &BatchRequest, strike: Option<&St
         | BatchKind::Write
         | BatchKind::Adopt
         | BatchKind::Rewrite
-        | BatchKind::Verify { .. }
-        | BatchKind::Compare { side: ComparedSide::Source | ComparedSide::Checks, .. } => {
-            apply_rules(inner, request, batch, kind, strike)
-        }
+        | BatchKind::Compare(_) => apply_rules(inner, request, batch, kind, strike),
     }
 }
 
@@ -188,18 +185,18 @@ fn apply_rules(
             (moved, rejected)
         }
     };
-    match kind {
-        BatchKind::Compare { .. } => {
+    match (kind, plan.kind()) {
+        (_, PlanKind::Comparison(_)) => {
             let rows: Vec<_> = moved.into_iter().map(|row| row.target).collect();
             running.result.verified = Some(existing::compared(&rows, true));
         }
-        BatchKind::Verify { planned, .. } => {
+        (_, PlanKind::Verification { planned, .. }) => {
             let made: Vec<_> =
                 moved.iter().map(|row| (cells::partition(row.part), std::slice::from_ref(&row.target))).collect();
             running.result.verified =
                 Some(Box::new(super::lifecycle::rounds::verified(inner, planned, batch.range, &made)));
         }
-        BatchKind::Adopt => {
+        (BatchKind::Adopt, _) => {
             for (file, object) in adopted(plan, &tables, &moved) {
                 inner.store.put(&file.location, object);
                 running.result.files.push(file);

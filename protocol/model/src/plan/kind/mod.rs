@@ -73,7 +73,7 @@ impl PlanKind<'_> {
 
 /// The work of one batch.
 ///
-/// This is finer than [`StageKind`]: the batches of a writing stage may write, adopt, rewrite, verify or compare.
+/// This is finer than [`StageKind`]: the batches of a writing stage may write, adopt, rewrite or compare.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BatchKind<'a> {
     /// Summarises the values of text files, for the inference of types.
@@ -107,56 +107,35 @@ pub enum BatchKind<'a> {
     Pack,
     /// Rewrites small data files of the published table.
     Compact,
-    /// Sums the rows of one side of a verification.
-    Verify {
+    /// Sums the rows of one side of a verification or a comparison, and writes nothing.
+    Compare(ComparedSide<'a>),
+}
+
+/// The rows that a batch of a verification or a comparison reads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ComparedSide<'a> {
+    /// Source files, under the plan's rules.
+    Source,
+    /// Data files that Skein has published.
+    Published {
         /// The verification's round.
         round: &'a PlannedRound,
         /// The verification.
         planned: &'a PlannedVerification,
-        /// The rows that this batch reads.
-        side: VerifiedSide,
-    },
-    /// Sums the rows of one side of a comparison, or runs its checks.
-    Compare {
-        /// The comparison.
-        planned: &'a PlannedComparison,
-        /// The rows that this batch reads.
-        side: ComparedSide,
-    },
-}
-
-/// The rows that a batch of a verification reads.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum VerifiedSide {
-    /// Source files, under the plan's rules.
-    Source,
-    /// Published data files.
-    Table {
         /// Their position in [`PlannedVerification::files`].
         chunk: u32,
     },
-}
-
-/// The rows that a batch of a comparison reads.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ComparedSide {
-    /// Source files, under the plan's rules.
-    Source,
-    /// Some files of the table.
-    Table,
-    /// The whole table, to run the policy's checks.
-    Checks,
+    /// Some files of a table that any tool has made.
+    Table(&'a PlannedComparison),
+    /// The whole of that table, to run the policy's checks.
+    Checks(&'a PlannedComparison),
 }
 
 impl BatchKind<'_> {
     /// Whether it reads the table's side of a verification or a comparison.
     #[must_use]
     pub fn is_table_side(self) -> bool {
-        matches!(
-            self,
-            Self::Verify { side: VerifiedSide::Table { .. }, .. }
-                | Self::Compare { side: ComparedSide::Table | ComparedSide::Checks, .. }
-        )
+        matches!(self, Self::Compare(side) if side != ComparedSide::Source)
     }
 }
 
@@ -212,21 +191,15 @@ impl Plan {
     fn kind_in_writing_stage(&self, number: BatchNo, batch: &Batch) -> BatchKind<'_> {
         match self.kind() {
             PlanKind::Inference { settings } => BatchKind::Infer { settings },
-            PlanKind::Comparison(planned) => {
-                let side = match batch.range {
-                    Some(_) => ComparedSide::Checks,
-                    None if self.reads_target(batch) => ComparedSide::Table,
-                    None => ComparedSide::Source,
-                };
-                BatchKind::Compare { planned, side }
-            }
-            PlanKind::Verification { round, planned } => {
-                let side = match batch.range {
-                    Some(chunk) => VerifiedSide::Table { chunk },
-                    None => VerifiedSide::Source,
-                };
-                BatchKind::Verify { round, planned, side }
-            }
+            PlanKind::Comparison(planned) => BatchKind::Compare(match batch.range {
+                Some(_) => ComparedSide::Checks(planned),
+                None if self.reads_target(batch) => ComparedSide::Table(planned),
+                None => ComparedSide::Source,
+            }),
+            PlanKind::Verification { round, planned } => BatchKind::Compare(match batch.range {
+                Some(chunk) => ComparedSide::Published { round, planned, chunk },
+                None => ComparedSide::Source,
+            }),
             PlanKind::FirstCopy | PlanKind::Update(_) | PlanKind::Rollback { .. } | PlanKind::Compaction { .. } => {
                 if self.reads_target(batch) {
                     BatchKind::Rewrite

@@ -194,8 +194,8 @@ fn the_batches_of_a_verification_never_adopt_and_each_reads_one_side() {
     let mut plan = with_stage(verification(), StageKind::Write, vec![reading(0), of_range(3)]);
     plan.strategy.adopting_batches = 2;
     let kinds: Vec<_> = plan.last_batch_kinds().collect();
-    assert!(matches!(kinds[0], BatchKind::Verify { side: VerifiedSide::Source, .. }));
-    assert!(matches!(kinds[1], BatchKind::Verify { side: VerifiedSide::Table { chunk: 3 }, .. }));
+    assert!(matches!(kinds[0], BatchKind::Compare(ComparedSide::Source)));
+    assert!(matches!(kinds[1], BatchKind::Compare(ComparedSide::Published { chunk: 3, .. })));
     assert_eq!(kinds.into_iter().map(BatchKind::is_table_side).collect::<Vec<_>>(), [false, true]);
 }
 
@@ -203,9 +203,9 @@ fn the_batches_of_a_verification_never_adopt_and_each_reads_one_side() {
 fn the_batches_of_a_comparison_never_rewrite_the_table() {
     let plan = with_stage(comparison(), StageKind::Write, vec![reading(1), reading(TARGET_FILE), of_range(0)]);
     let kinds: Vec<_> = plan.last_batch_kinds().collect();
-    assert!(matches!(kinds[0], BatchKind::Compare { side: ComparedSide::Source, .. }));
-    assert!(matches!(kinds[1], BatchKind::Compare { side: ComparedSide::Table, .. }));
-    assert!(matches!(kinds[2], BatchKind::Compare { side: ComparedSide::Checks, .. }));
+    assert!(matches!(kinds[0], BatchKind::Compare(ComparedSide::Source)));
+    assert!(matches!(kinds[1], BatchKind::Compare(ComparedSide::Table(_))));
+    assert!(matches!(kinds[2], BatchKind::Compare(ComparedSide::Checks(_))));
     assert_eq!(kinds.into_iter().map(BatchKind::is_table_side).collect::<Vec<_>>(), [false, true, true]);
 }
 

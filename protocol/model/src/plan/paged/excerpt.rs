@@ -132,7 +132,7 @@ impl Plan {
     }
 
     fn wanted_files(&self, only: &OnlyBatch) -> WantedFiles {
-        if let Some(BatchKind::Compare { planned, side: ComparedSide::Checks }) = self.batch_kind(only.id) {
+        if let Some(BatchKind::Compare(ComparedSide::Checks(planned))) = self.batch_kind(only.id) {
             return WantedFiles((self.source.files.len()..).take(planned.table.files.len()).collect());
         }
         let files = only.batch.inputs.iter().map(|input| input.file).chain(only.first_file_of_unit);
