@@ -130,15 +130,19 @@ fn strategy(plan: &Plan) -> String {
 
 async fn readers(core: &Core, migration: &Migration) -> Vec<ReaderHint> {
     let visible = migration.phase == Phase::Committed;
-    let Some(intent) = migration.intent.as_ref().filter(|_| visible) else { return Vec::new() };
+    if !visible || migration.intent.is_none() {
+        return Vec::new();
+    }
     let is_agreed = core.ledger.read(|state| core.has_fleet_settings(state, &migration.target_connection));
     let Some(connection) = iceberg(&core.config, &migration.target_connection).filter(|_| is_agreed) else {
         return report::unknown_target(&migration.target_connection);
     };
     let name = published_name(migration);
     let hints = |location: &str| report::readers(connection, name, location);
-    if migration.first_publication().is_none() && !migration.is_change() {
-        return hints(&intent.table.metadata_location);
+    if migration.first_publication().is_none()
+        && let Some(table) = migration.created_table()
+    {
+        return hints(&table.metadata_location);
     }
     match present_head(core, migration).await {
         Ok(head) => head.map(|head| hints(&head.metadata_location)).unwrap_or_default(),

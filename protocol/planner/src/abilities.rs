@@ -4,7 +4,7 @@ use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, Hoste
 use skein_model::lifecycle::HANDOVER_SNAPSHOT_PROPERTY;
 use skein_model::note::{TargetNote, Warning};
 use skein_model::partitioning::Transform;
-use skein_model::plan::{Plan, PlanTarget, Planned, Refusal};
+use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::{Code, Problem};
 use skein_policy::Policy;
 
@@ -14,7 +14,7 @@ const RETENTION_PROPERTIES: [&str; 2] = ["history.expire.max-snapshot-age-ms", "
 /// The question about a plan's target.
 #[must_use]
 pub fn request(plan: &Plan) -> AbilitiesRequest {
-    let new_format = plan.change_mode().is_none().then_some(plan.target.format_version);
+    let new_format = plan.own_target().map(|table| table.format_version);
     AbilitiesRequest { connection: plan.target.connection.clone(), name: plan.target.name.clone(), new_format }
 }
 
@@ -67,7 +67,7 @@ pub fn admit(policy: &Policy, mut plan: Box<Plan>, found: &CatalogAbilities) -> 
     if found.hosted == Some(HostedCatalog::S3Tables) {
         plan.notes.push(TargetNote::UnreferencedFilesInS3Tables);
     }
-    for warning in limits(&plan.target, found.hosted) {
+    for warning in limits(&plan, found.hosted) {
         plan.notes.push_front(warning);
     }
     if problems.is_empty() {
@@ -77,7 +77,8 @@ pub fn admit(policy: &Policy, mut plan: Box<Plan>, found: &CatalogAbilities) -> 
 }
 
 /// These limits are known only from the services' documentation, and may be lifted, so they refuse no plan.
-fn limits(target: &PlanTarget, hosted: Option<HostedCatalog>) -> Vec<Warning> {
+fn limits(plan: &Plan, hosted: Option<HostedCatalog>) -> Vec<Warning> {
+    let target = &plan.target;
     let mut warnings = Vec::new();
     match hosted {
         Some(HostedCatalog::S3Tables) => {
@@ -97,8 +98,9 @@ fn limits(target: &PlanTarget, hosted: Option<HostedCatalog>) -> Vec<Warning> {
                 warnings.push(Warning::RetentionInS3Tables { properties });
             }
         }
-        Some(HostedCatalog::Databricks) if target.existing.is_none() => {
-            let transformed = target.partitioning.iter().filter(|field| field.transform != Transform::Identity);
+        Some(HostedCatalog::Databricks) => {
+            let chosen = plan.own_target().into_iter().flat_map(|table| &table.partitioning);
+            let transformed = chosen.filter(|field| field.transform != Transform::Identity);
             let fields: Vec<String> =
                 transformed.map(|field| format!("{} of {}", field.transform, field.column)).collect();
             if !fields.is_empty() {

@@ -95,7 +95,7 @@ fn does_the_same(plan: &Plan, earlier: &Plan) -> bool {
     (&now.columns, &now.location, &plan.rules, plan.dialect)
         == (&before.columns, &before.location, &earlier.rules, earlier.dialect)
         && (&plan.rejects, plan.change_mode()) == (&earlier.rejects, earlier.change_mode())
-        && plan.change_mode() != Some(ChangeMode::Upsert)
+        && plan.write_mode() != ChangeMode::Upsert
         && plan.merged.iter().map(how_read).eq(earlier.merged.iter().map(how_read))
         && !matches!(plan.kind(), PlanKind::Compaction { .. })
         && plan.masking == earlier.masking

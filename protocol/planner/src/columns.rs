@@ -107,12 +107,7 @@ impl Columns {
         columns.masked_paths = masked_paths::problems(schema, inspection);
         columns.problems.extend(columns.masked_paths.clone());
         columns.note_reserved();
-        if let Some(layout) = inspection.inputs.existing.as_ref().and_then(|table| table.layout.as_ref().ok()) {
-            columns.fit_into(policy, inspection, layout);
-        } else {
-            columns.partition(policy, inspection);
-            columns.sort_by(&policy.spec.target.sort_by);
-        }
+        columns.lay_out(policy, inspection);
         columns
     }
 
@@ -285,7 +280,7 @@ impl Columns {
         }
     }
 
-    fn partition(&mut self, policy: &Policy, inspection: &Inspection) {
+    pub(super) fn partition(&mut self, policy: &Policy, inspection: &Inspection) {
         match &policy.spec.target.partitioning {
             Partitioning::Mode(PartitioningMode::Keep) => self.keep_partitions(inspection),
             Partitioning::Mode(PartitioningMode::None) => {
@@ -374,7 +369,7 @@ impl Columns {
         self.partitioning.push(PartitionField { column, transform: field.transform, name });
     }
 
-    fn sort_by(&mut self, terms: &[skein_policy::OrderBy]) {
+    pub(super) fn sort_by(&mut self, terms: &[skein_policy::OrderBy]) {
         for order in terms {
             let Some(column) = self.target.iter().find(|column| same_name(&column.name, &order.column)) else {
                 self.problems.push(missing("sort order", &order.column));

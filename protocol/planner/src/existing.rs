@@ -1,25 +1,30 @@
-//! Plans a change of a table that exists: fits the columns into its schema, and lists the files that may be replaced.
+//! Chooses between a new table and one that exists. For the latter, it fits the columns into its schema, and lists the files that may be replaced.
 
 use std::collections::BTreeMap;
 
 use skein_model::expr::quote_identifier;
 use skein_model::ids::TableName;
-use skein_model::inspection::{Inspection, PlanInputs};
+use skein_model::inspection::Inspection;
 use skein_model::lifecycle::TargetFile;
-use skein_model::note::TargetNote;
-use skein_model::plan::change::{ChangeMode, DefinedColumn, ExistingTable, PlannedChange, TableLayout};
-use skein_model::plan::{Conversion, Origin, PlanSource, SqlCheck, TargetColumn};
+use skein_model::note::{IdentifierLoss, TargetNote};
+use skein_model::plan::change::{ChangeMode, DefinedColumn, ExistingTable, PlannedChange, TableLayout, Target};
+use skein_model::plan::{Conversion, Origin, Plan, PlanSource, SqlCheck, TargetColumn};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::{IcebergField, SourceColumn, SourceFormat};
 use skein_model::types::DataType;
-use skein_policy::{Partitioning, Policy};
+use skein_policy::{Partitioning, Policy, Strategy};
 
 use super::columns::{Columns, same_name};
 use super::conversion;
 
 impl Columns {
-    /// Gives the target the table's columns, in its order and with its types, and its partitioning.
-    pub(super) fn fit_into(&mut self, policy: &Policy, inspection: &Inspection, layout: &TableLayout) {
+    /// Gives a new table the policy's partitioning and order. An existing one keeps its columns, their types and its partitioning.
+    pub(super) fn lay_out(&mut self, policy: &Policy, inspection: &Inspection) {
+        let Some(layout) = found_layout(inspection) else {
+            self.partition(policy, inspection);
+            self.sort_by(&policy.spec.target.sort_by);
+            return;
+        };
         self.fit_columns(policy, inspection, &layout.columns);
         self.ask_about_padding(policy, inspection);
         self.check_units(inspection, layout);
@@ -67,12 +72,7 @@ impl Columns {
     }
 
     /// Maps the columns to those of an existing table, each with its name, its type and whether it is required.
-    pub(super) fn fit_columns(
-        &mut self,
-        policy: &Policy,
-        inspection: &Inspection,
-        existing: &[(String, DataType, bool)],
-    ) {
+    fn fit_columns(&mut self, policy: &Policy, inspection: &Inspection, existing: &[(String, DataType, bool)]) {
         let mut own = std::mem::take(&mut self.target);
         let is_upsert = policy.spec.target.change_mode() == Some(ChangeMode::Upsert);
         let mut refuse = |name: &str, why: String, next: &str| {
@@ -167,14 +167,97 @@ pub fn has_deletes(target: &TableName, file: &str) -> Problem {
     )
 }
 
-/// The change of `table` by rows with these columns. An upsert can be executed only if `inputs` has the table's inspection.
+fn found_layout(inspection: &Inspection) -> Option<&TableLayout> {
+    inspection.inputs.existing.as_ref()?.layout.as_ref().ok()
+}
+
+/// The table that has the target's name, if the policy says how to change it.
+fn chosen<'a>(policy: &Policy, inspection: &'a Inspection) -> Option<(&'a ExistingTable, ChangeMode)> {
+    inspection.inputs.existing.as_deref().zip(policy.spec.target.change_mode())
+}
+
+/// The problem of a new table whose name is taken.
+pub(super) fn occupied(policy: &Policy, target: &TableName, inspection: &Inspection) -> Option<Problem> {
+    let metadata = inspection.target.occupied_by.as_ref().filter(|_| chosen(policy, inspection).is_none())?;
+    Some(Problem::new(
+        Code::TargetExists,
+        format!("target {target}"),
+        format!("a table of that name already exists, with metadata {metadata}"),
+        "choose another name for the target in the policy (spec.target.name), or set spec.target.ifExists; the existing table stays as it is",
+    ))
+}
+
+/// Why the target can have no identifier fields, whichever the source has.
+pub(super) fn identifier_loss(policy: &Policy, inspection: &Inspection) -> Option<IdentifierLoss> {
+    if inspection.inputs.existing.is_some() {
+        Some(IdentifierLoss::ExistingTable)
+    } else if policy.spec.strategy == Strategy::Merge {
+        Some(IdentifierLoss::Merged)
+    } else {
+        inspection.inputs.identifier_loss.clone()
+    }
+}
+
+/// Replaces the parts of a drafted plan that only a new table gets.
+pub(super) fn keep_layout(plan: &mut Plan, inspection: &Inspection) {
+    let (Target::Existing(_), Some(layout)) = (plan.target_kind(), found_layout(inspection)) else { return };
+    let table = &mut plan.target;
+    table.location.clone_from(&layout.location);
+    table.format_version = layout.format_version;
+    table.existing = Some(layout.definition.clone());
+    table.properties.clear();
+    table.distinct_counts = false;
+
+    plan.undo = format!(
+        "skein rollback {} commits the reverse of this change to {}; other commits stay",
+        inspection.dataset, table.name
+    );
+}
+
+/// Says what the kind of target means for the migration.
+pub(super) fn note_target(plan: &mut Plan, policy: &Policy, is_round: bool) {
+    if plan.target_kind() == Target::Placed {
+        plan.notes.push(TargetNote::PlacedByCatalog);
+    }
+    // These notes describe the first load. A round may also remove rows, which only its batches can count.
+    if is_round {
+        return;
+    }
+    if let Some(mode) = plan.change_mode() {
+        let is_append = mode == ChangeMode::Append;
+        let most_rows = plan.source_rows();
+        plan.notes.push(TargetNote::ChangesExistingTable { most_rows, mode: mode.as_str().to_owned(), is_append });
+        plan.notes.push(TargetNote::RoundsChangeExistingTable { may_displace: !is_append });
+    } else if policy.spec.target.change_mode().is_some() {
+        plan.notes.push(TargetNote::Created);
+    }
+}
+
+/// Gives a published plan the layout and the `ifExists` of another version of its policy.
+pub(super) fn revise(plan: &mut Plan, columns: &mut Columns, policy: &Policy, inspection: &Inspection) {
+    let Some(change) = plan.change.take() else {
+        plan.target.partitioning.clone_from(&columns.partitioning);
+        plan.target.sort.clone_from(&columns.sort);
+        plan.target.format_version = policy.spec.target.format_version.unwrap_or(super::FORMAT_VERSION);
+        return;
+    };
+    plan.change = policy.spec.target.change_mode().map(|mode| Box::new(PlannedChange { mode, ..*change }));
+    let is_required = |name: &str| plan.checks.rows.iter().any(|check| check.name == format!("required column {name}"));
+    let published = plan.target.columns.iter();
+    let published: Vec<_> =
+        published.map(|one| (one.name.clone(), one.data_type.clone(), is_required(&one.name))).collect();
+    columns.fit_columns(policy, inspection, &published);
+}
+
+/// The change of an existing target by rows with these columns. An upsert can be executed only if the table's rows are inspected.
 pub(super) fn change(
-    mode: ChangeMode,
+    policy: &Policy,
     target: &TableName,
-    table: &ExistingTable,
-    inputs: &PlanInputs,
+    inspection: &Inspection,
     columns: &[TargetColumn],
-) -> Result<PlannedChange, Problem> {
+) -> Result<Option<PlannedChange>, Problem> {
+    let Some((table, mode)) = chosen(policy, inspection) else { return Ok(None) };
+    let inputs = &inspection.inputs;
     table.layout.as_ref().map_err(|why| unchangeable(target, why, "change the table, or migrate into a new one"))?;
     let mut change = PlannedChange { mode, base: table.head.clone(), files: Vec::new(), table: None };
     // The index of a first append begins with the files of others. A round's index has them.
@@ -183,7 +266,7 @@ pub(super) fn change(
         change.files.sort_by(|one, other| one.location.cmp(&other.location));
     }
     if mode == ChangeMode::Append {
-        return Ok(change);
+        return Ok(Some(change));
     }
     if let Some(file) = &table.odd_file {
         let why = format!("its data file {file} is not Parquet, or is of an earlier partitioning");
@@ -198,12 +281,14 @@ pub(super) fn change(
     {
         return Err(has_deletes(target, file));
     }
-    let Some(rows) = &inputs.existing_rows else { return Ok(change) };
+    let Some(rows) = &inputs.existing_rows else { return Ok(Some(change)) };
     if let Some(problem) = rows.problems.first() {
         return Err(Problem { what: format!("target {target}: {}", problem.what), ..problem.clone() });
     }
     let why = "its manifests and its inspection list other files";
-    with_rows(&change, &table.files, rows, columns).ok_or_else(|| unchangeable(target, why, "retry the migration"))
+    with_rows(&change, &table.files, rows, columns)
+        .map(Some)
+        .ok_or_else(|| unchangeable(target, why, "retry the migration"))
 }
 
 /// Lets the files of a table be read with `columns` that it is about to get.

@@ -37,13 +37,12 @@ mod witness;
 
 use std::collections::BTreeMap;
 
-use skein_model::data_plane::is_placed;
 use skein_model::expr::Expression;
 use skein_model::expr::typed::NotPlanned;
 use skein_model::ids::{Generation, MigrationId, TableName};
 use skein_model::inspection::Inspection;
 use skein_model::note::{SourceNote, TargetNote};
-use skein_model::plan::change::ChangeMode;
+
 use skein_model::plan::write_properties::WriteProperties;
 use skein_model::plan::{
     Conversion, Dialect, Origin, PLAN_FORMAT, Plan, PlanTarget, Planned, PlannedChecks, Refusal, SqlCheck, Strategy,
@@ -153,20 +152,13 @@ fn draft(
     let mut checks = checks(policy, inspection, &columns);
     checks.0.string_orders.clone_from(&rules.string_orders);
     let mut problems = masked_paths::inspection_problems(&policy.spec.schema_of(dataset), inspection);
-    let existing = inspection.inputs.existing.as_deref().zip(policy.spec.target.change_mode());
-    let change =
-        existing.map(|(table, mode)| existing::change(mode, target, table, &inspection.inputs, &columns.target));
-    let change = change.and_then(|change| change.map_err(|problem| problems.push(problem)).ok());
+    let change = existing::change(policy, target, inspection, &columns.target)
+        .map_err(|problem| problems.push(problem))
+        .ok()
+        .flatten();
     let rejects =
         rejects::rejects(policy, inspection, target, &columns).map_err(|problem| problems.push(problem)).ok().flatten();
-    if let Some(metadata) = inspection.target.occupied_by.as_ref().filter(|_| existing.is_none()) {
-        problems.push(Problem::new(
-            Code::TargetExists,
-            format!("target {target}"),
-            format!("a table of that name already exists, with metadata {metadata}"),
-            "choose another name for the target in the policy (spec.target.name), or set spec.target.ifExists; the existing table stays as it is",
-        ));
-    }
+    problems.extend(existing::occupied(policy, target, inspection));
     // Without readable columns every rule would complain; the first cause is enough.
     if !inspection.columns.is_empty() {
         problems.extend(columns.problems.iter().chain(&rules.problems).chain(&checks.1).cloned());
@@ -224,7 +216,7 @@ fn draft(
             partitioning: columns.partitioning,
             sort: columns.sort,
             identifier_fields: columns.identifier_fields,
-            distinct_counts: policy.spec.target.distinct_counts && existing.is_none(),
+            distinct_counts: policy.spec.target.distinct_counts,
             properties: properties(&inspection.documentation, &own_properties, &policy.spec.target.table_properties),
             ..new_table(policy, target, &inspection.target.location, columns.target)
         },
@@ -257,12 +249,7 @@ fn draft(
     if plan.sole_source().is_some() {
         plan.grants.clone_from(&inspection.documentation.grants);
     }
-    if let Some(layout) = existing.and_then(|(table, _)| table.layout.as_ref().ok()) {
-        (plan.target.location, plan.target.format_version) = (layout.location.clone(), layout.format_version);
-        (plan.target.existing, plan.target.properties) = (Some(layout.definition.clone()), BTreeMap::new());
-        plan.undo =
-            format!("skein rollback {dataset} commits the reverse of this change to {target}; other commits stay");
-    }
+    existing::keep_layout(&mut plan, inspection);
     Planned::Ready(Box::new(plan))
 }
 
@@ -319,24 +306,7 @@ fn new_table(policy: &Policy, name: &TableName, location: &str, columns: Vec<Tar
 
 /// Says what a change, a table of rejects or a write property means for the migration.
 fn note_kind(plan: &mut Plan, policy: &Policy, is_round: bool) {
-    if is_placed(&plan.target.location) && plan.change.is_none() {
-        plan.notes.push(TargetNote::PlacedByCatalog);
-    }
-    match (policy.spec.target.change_mode(), &plan.change) {
-        // These notes describe the first load. A round may also remove rows, which only its batches can count.
-        _ if is_round => {}
-        (Some(mode), Some(_)) => {
-            let is_append = mode == ChangeMode::Append;
-            plan.notes.push(TargetNote::ChangesExistingTable {
-                most_rows: plan.source_rows(),
-                mode: mode.as_str().to_owned(),
-                is_append,
-            });
-            plan.notes.push(TargetNote::RoundsChangeExistingTable { may_displace: !is_append });
-        }
-        (Some(_), None) => plan.notes.push(TargetNote::Created),
-        (None, _) => {}
-    }
+    existing::note_target(plan, policy, is_round);
     if let Some(rejects) = &plan.rejects {
         plan.notes.push(TargetNote::Rejects {
             table: rejects.target.name.clone(),
@@ -354,7 +324,7 @@ fn note_kind(plan: &mut Plan, policy: &Policy, is_round: bool) {
         plan.notes
             .push(TargetNote::PropertiesPassedOn { properties: passed_on.iter().map(ToString::to_string).collect() });
     }
-    if policy.spec.target.distinct_counts && plan.change.is_some() {
+    if policy.spec.target.distinct_counts && !plan.target.distinct_counts {
         plan.notes.push(TargetNote::NoDistinctCounts);
     }
     if plan.rejects.is_some() && plan.can_shift_masked_values() {

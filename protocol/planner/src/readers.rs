@@ -7,8 +7,7 @@ use skein_policy::Policy;
 
 pub(super) fn notes(plan: &Plan) -> Notes {
     let mut notes = Notes::default();
-    // The version of an existing table is not the policy's choice.
-    if plan.target.format_version >= 3 && plan.change.is_none() {
+    if plan.own_target().is_some_and(|table| table.format_version >= 3) {
         notes.push(TargetNote::Version3Readers);
     }
     if plan.strategy.kind == StrategyKind::Adopt {
@@ -25,7 +24,7 @@ pub(super) fn notes(plan: &Plan) -> Notes {
 
 /// The note for a table with row lineage whose unchanged rows the policy will move to other files.
 pub(super) fn row_lineage(policy: &Policy, plan: &Plan) -> Option<TargetNote> {
-    let rewrites = policy.spec.follow.is_some() || plan.change_mode() == Some(ChangeMode::Upsert);
+    let rewrites = policy.spec.follow.is_some() || plan.write_mode() == ChangeMode::Upsert;
     (plan.target.format_version >= 3 && rewrites).then_some(TargetNote::RowIdsNotKept)
 }
 

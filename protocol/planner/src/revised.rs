@@ -28,18 +28,7 @@ pub fn revise(policy: &Policy, published: &Plan, masking_keys: BTreeMap<String, 
     let inspection = as_copied(published, masking_keys);
     let mut columns = Columns::of(policy, &inspection);
     let mut plan = published.clone();
-    if published.change.is_some() {
-        let is_required =
-            |name: &str| published.checks.rows.iter().any(|check| check.name == format!("required column {name}"));
-        let existing = published.target.columns.iter();
-        let existing: Vec<_> =
-            existing.map(|one| (one.name.clone(), one.data_type.clone(), is_required(&one.name))).collect();
-        columns.fit_columns(policy, &inspection, &existing);
-    } else {
-        plan.target.partitioning.clone_from(&columns.partitioning);
-        plan.target.sort.clone_from(&columns.sort);
-        plan.target.format_version = policy.spec.target.format_version.unwrap_or(super::FORMAT_VERSION);
-    }
+    super::existing::revise(&mut plan, &mut columns, policy, &inspection);
     let rules = super::rules::rules(policy, &inspection, &columns);
     let (checks, unfit_checks) = super::checks(policy, &inspection, &columns);
     plan.source.connection = policy.spec.source.connection.clone();
@@ -55,10 +44,7 @@ pub fn revise(policy: &Policy, published: &Plan, masking_keys: BTreeMap<String, 
         (Some(published), Some(wanted)) => published.target.name = wanted.name_for(&plan.target.name),
         _ => plan.rejects = None,
     }
-    match (plan.change.as_mut(), policy.spec.target.change_mode()) {
-        (Some(published), Some(mode)) => published.mode = mode,
-        _ => plan.change = None,
-    }
+
     plan.checks = PlannedChecks { sql: checks.sql, rows: checks.rows, ..plan.checks };
     RevisedRules { plan, problems: [columns.problems, rules.problems, unfit_checks].concat() }
 }

@@ -48,7 +48,7 @@ pub fn trials(policy: &Policy, plan: &Plan) -> Vec<Trial> {
         || columns.any(|column| {
             matches!(column.origin, Origin::Computed { .. }) || matches!(column.conversion, Conversion::Cast { .. })
         });
-    let replaces = plan.change.as_ref().is_some_and(|change| change.mode != ChangeMode::Append);
+    let replaces = plan.write_mode() != ChangeMode::Append;
     let all = [
         (can_break && plan.strategy.spark_role() != Some(SparkRole::Reads)).then_some(Trial::Sample { shown: 0 }),
         rows.ok().filter(|rows| !rows.is_empty()).map(Trial::Examples),
@@ -103,8 +103,8 @@ pub fn conclude(
                     |partition: &Option<String>| partition.as_ref().is_some_and(|one| touched.partitions.contains(one));
                 let mut matter = deletes.iter().filter(|(partition, _)| is_replaced(partition));
                 problems.extend(matter.next().map(|(_, file)| existing::has_deletes(&plan.target.name, file)));
-                notes.push(match plan.change.as_ref().map(|change| change.mode) {
-                    Some(ChangeMode::Upsert) => TrialNote::UpsertRewrites {
+                notes.push(match plan.write_mode() {
+                    ChangeMode::Upsert => TrialNote::UpsertRewrites {
                         matched_rows: touched.matched,
                         files: touched.files,
                         rows: touched.rows,

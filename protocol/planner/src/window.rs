@@ -19,7 +19,7 @@ pub(super) fn check(plan: &mut Plan, inspection: &Inspection) -> Result<(), Prob
     if plan.source.files.iter().all(|file| file.rows == Some(0)) && !inspection.inputs.is_round {
         return Err(empty_window(&window));
     }
-    if plan.change_mode() == Some(ChangeMode::ReplacePartitions) {
+    if plan.write_mode() == ChangeMode::ReplacePartitions {
         check_replacement(plan, &window)?;
     }
     narrow_witness(plan, &window)

@@ -249,7 +249,7 @@ fn check_example(plan: &Plan, transform: &mut Transform, example: &ExampleRow) -
 /// None if the source has more keys than fit into memory.
 fn touched(work: &Work<'_>, transform: &mut Transform) -> Result<Option<Touched>, Failure> {
     let plan = work.plan();
-    let change = plan.change.as_ref().ok_or_else(|| internal("counting rows", "the plan changes no table"))?;
+    let found = plan.found_files();
     let key = plan
         .rules
         .iter()
@@ -279,18 +279,15 @@ fn touched(work: &Work<'_>, transform: &mut Transform) -> Result<Option<Touched>
     }
     let (mut matched, first) = (BTreeMap::<usize, u64>::new(), plan.source.files.len());
     if key.is_some() {
-        let inputs = (0..).skip(first).take(change.files.len()).map(|file| BatchInput { file, row_groups: None });
+        let inputs = (0..).skip(first).take(found.len()).map(|file| BatchInput { file, row_groups: None });
         let request = request_of_keys(work, inputs.collect())?;
         each_match(&Work { request: &request, ..*work }, &keys, |_, place, rows| {
             *matched.entry(place.file as usize - first).or_default() += rows.len() as u64;
             Ok(())
         })?;
     }
-    let files = change
-        .files
-        .iter()
-        .enumerate()
-        .filter(|(at, file)| matched.contains_key(at) || partitions.contains(&file.partition));
+    let files =
+        found.iter().enumerate().filter(|(at, file)| matched.contains_key(at) || partitions.contains(&file.partition));
     let (files, rows) = files.fold((0, 0), |(files, rows), (_, file)| (files + 1, rows + file.rows));
     Ok(Some(Touched { files, rows, matched: matched.values().sum(), partitions }))
 }

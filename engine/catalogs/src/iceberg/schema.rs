@@ -49,6 +49,8 @@ pub struct TableShape {
     pub sort: SortOrder,
     /// Version of the format.
     pub format_version: u8,
+    /// Whether the table may have further columns, which its owners have added.
+    pub may_have_more_columns: bool,
 }
 
 impl TableShape {
@@ -67,7 +69,14 @@ impl TableShape {
         let spec = partition_spec(target, &schema).map_err(|why| refused(target, why))?;
         let partition_type = spec.partition_type(&schema).map_err(|error| refused(target, error.to_string()))?;
         let sort = sort_order(target).map_err(|why| refused(target, why))?;
-        Ok(Self { schema, spec, partition_type, sort, format_version: target.format_version })
+        Ok(Self {
+            schema,
+            spec,
+            partition_type,
+            sort,
+            format_version: target.format_version,
+            may_have_more_columns: false,
+        })
     }
 
     /// New files claim no sort order, whatever the table's is.
@@ -79,7 +88,14 @@ impl TableShape {
             schema = schema.into_builder().with_fields(new_fields(target, known)?).build()?;
         }
         let (partition_type, sort) = (spec.partition_type(&schema)?, SortOrder::unsorted_order());
-        Ok(Self { schema: Arc::new(schema), spec, partition_type, sort, format_version: target.format_version })
+        Ok(Self {
+            schema: Arc::new(schema),
+            spec,
+            partition_type,
+            sort,
+            format_version: target.format_version,
+            may_have_more_columns: true,
+        })
     }
 
     /// Whether rows have numbers that they keep.

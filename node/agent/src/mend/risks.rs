@@ -74,9 +74,7 @@ pub(super) fn of(edits: &[PolicyEdit], sample: &Sample) -> Vec<String> {
         let folders: Vec<&str> = subfolders.iter().map(|folder| sample.shown_path(folder)).collect();
         doubts.extend((!folders.is_empty()).then(|| format!("These folders are read: {}.", some_of(&folders))));
     }
-    if sample.plan.change.is_some() {
-        doubts.push("The rows go into a table that exists, where they may replace others.".to_owned());
-    }
+    doubts.extend(sample.plan.target_kind().risk().map(str::to_owned));
     doubts
 }
 

@@ -120,11 +120,13 @@ async fn target_query(core: &Core, migration: &Migration) -> Result<(String, u64
     let scan = |location: &str, more: &str| format!("iceberg_scan('{}'{more})", duckdb_path(location));
     let (version, rows) = match migration.following.as_ref().and_then(|following| following.table) {
         Some(table) => (table.version, table.rows),
-        None if migration.is_change() => {
+        None if let Some(table) = migration.created_table() => {
+            return Ok((scan(&table.metadata_location, ""), table.rows));
+        }
+        None => {
             let record: FirstRecord = core.document("the evidence", first.evidence).await?;
             record.staged.as_ref().and_then(table_after).ok_or("the rows of the existing table were not counted")?
         }
-        None => return Ok((scan(&first.table.metadata_location, ""), first.table.rows)),
     };
     let head = present_head(core, migration).await.map_err(|failure| failure.problem)?;
     let head = head.filter(|head| head.uuid == first.table.uuid).ok_or("the catalog no longer has the table")?;

@@ -95,10 +95,8 @@ pub(super) struct JobContext {
     /// When its target was found published.
     pub(super) committed_at: Option<u64>,
     pub(super) kind: RunKind,
-    /// Whether its table existed before.
-    pub(super) is_change: bool,
-    /// Whether it is a first copy of one table into a new one, without rejects. Its intent then tells all about its commit.
-    pub(super) is_plain: bool,
+    /// The id in its markers, if its table existed before.
+    pub(super) guest: Option<MigrationId>,
     /// Whether a changed source gets a new plan instead of a pause.
     pub(super) tolerates_change: bool,
     /// Present if its validation has batches. Any batch that is not done is then one of those.
@@ -137,9 +135,7 @@ impl JobContext {
             changed_at: migration.changed_at,
             created_at: migration.created_at,
             committed_at: migration.committed_at,
-            is_change: migration.is_change(),
-            is_plain: migration.first_publication().is_none()
-                && migration.plan.as_ref().is_some_and(|plan| plan.without_rounds.is_none()),
+            guest: migration.as_guest(),
             kind: migration.run_kind(),
             tolerates_change: migration.plan.as_ref().is_some_and(|plan| plan.rules.is_some())
                 && migration

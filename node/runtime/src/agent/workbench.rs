@@ -62,7 +62,7 @@ impl Workbench for PolicyTables {
         self.core.require_policy(&policy).await.map_err(Failure::transient)?;
         let mut inspection = subject.inspect(&self.core, &policy, !is_whole).await.map_err(failed)?;
         // Whether the names are free is for the migration to find out. They may be its own.
-        inspection.target.occupied_by.take_if(|_| inspection.inputs.existing.is_none());
+        inspection.target.occupied_by = None;
         inspection.inputs.rejects.iter_mut().for_each(|rejects| rejects.occupied_by = None);
         let draft = policy.clone();
         let plan = move || {

@@ -97,13 +97,13 @@ fn follows_rounds(milestone: &Milestone) -> bool {
 
 /// A milestone's plan, with the rules that the table had at that time.
 async fn plan_at(core: &Core, milestone: &Milestone) -> Result<Plan, DocumentError> {
-    let plan: Plan = core.document("the plan", milestone.plan).await?;
+    let first: Plan = core.document("the plan", milestone.plan).await?;
     if follows_rounds(milestone)
         && let Some(rules) = changed_rules(core, milestone).await?
     {
-        return Ok(Plan { change: plan.change, ..rules.into_plan() });
+        return Ok(Plan { change: first.change, ..rules.into_plan() });
     }
-    Ok(plan)
+    Ok(first)
 }
 
 /// The last rules that a round gave the table before a milestone.

@@ -68,11 +68,8 @@ pub(crate) async fn withdrawn_plans(core: &Core, migration: &Migration) -> Resul
     for hash in migration.withdrawn_plans() {
         match core.document::<Plan>("the plan", hash).await {
             Ok(mut plan) => {
-                // Only the plan of a first copy tells that the table existed before.
-                if plan.change.is_none()
-                    && let Some(first) = plans.last()
-                {
-                    plan.change.clone_from(&first.change);
+                if let Some(first) = plans.last() {
+                    plan.inherit_target(first);
                 }
                 plans.push(plan);
             }
@@ -156,7 +153,7 @@ pub(crate) async fn try_compare(
     }
     let rules = rules_in_force(core, &migration, first).await?;
     let keys = core.config.masking_keys_of(&policy.metadata.owner);
-    let is_shared = migration.is_change() || core.ledger.read(|state| !state.guests_of(&migration).is_empty());
+    let is_shared = core.ledger.read(|state| state.guests_of(&migration).pop()).or(migration.as_guest()).is_some();
     let mut table = core.compute(move || rules.compare(&migration, &policy, keys)).await?;
     if is_shared && !table.masked_late.is_empty() {
         let warning = "the mask covers only this policy's rows: add it to the other policies that load this table";

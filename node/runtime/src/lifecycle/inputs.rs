@@ -449,15 +449,17 @@ async fn take_free_folder(core: &Core, state: &mut TargetState) -> Result<(), Fa
     Ok(())
 }
 
+pub(crate) enum FolderCheck {
+    /// There is a warning for each folder that cannot be checked.
+    Free(Vec<Warning>),
+    Occupied(Problem),
+}
+
 /// Refuses a new table whose folder has the files of another table. That table's readers would meet Iceberg's files, and the
-/// removal of the new table's orphan files would delete its rows. Returns a warning for each folder that cannot be checked.
-pub(crate) async fn check_folders(core: &Core, plan: &Plan) -> Result<Result<Vec<Warning>, Problem>, Failure> {
+/// removal of the new table's orphan files would delete its rows.
+pub(crate) async fn check_folders(core: &Core, plan: &Plan) -> Result<FolderCheck, Failure> {
     let mut warnings = Vec::new();
-    for table in plan.written_tables() {
-        let exists = plan.change.is_some() && table.name == plan.target.name;
-        if exists || is_placed(&table.location) {
-            continue;
-        }
+    for table in plan.own_tables().filter(|table| !is_placed(&table.location)) {
         match core.act(|plane| plane.folder_contents(table.location.clone())).await? {
             FolderContents::Free | FolderContents::Table => {}
             FolderContents::Unknown => warnings.push(Warning::FolderNotListed { folder: table.location.clone() }),
@@ -465,11 +467,11 @@ pub(crate) async fn check_folders(core: &Core, plan: &Plan) -> Result<Result<Vec
                 let why = format!("its folder {} has other data, such as {example}", table.location);
                 let next = "give the table another name, choose another warehouse, or move that data away";
                 let problem = Problem::new(Code::LocationForbidden, format!("target {}", table.name), why, next);
-                return Ok(Err(problem.of(&plan.source.dataset)));
+                return Ok(FolderCheck::Occupied(problem.of(&plan.source.dataset)));
             }
         }
     }
-    Ok(Ok(warnings))
+    Ok(FolderCheck::Free(warnings))
 }
 
 /// Runs the trials of a plan, asks its catalog what it can do, and DataHub about its columns.
@@ -485,9 +487,8 @@ pub(super) async fn tried(
         Ok(()) => Box::pin(super::masks::missing_in_load(core, &policy, &plan)).await?,
         Err(problem) => Some(problem),
     };
-    if let (None, Some(change)) = (&problem, &plan.change) {
-        problem =
-            Box::pin(super::others::repeated_load(core, &plan, &change.base, &loads::LoadedRows::default())).await?;
+    if let (None, Some(head)) = (&problem, plan.found_head()) {
+        problem = Box::pin(super::others::repeated_load(core, &plan, head, &loads::LoadedRows::default())).await?;
     }
     if problem.is_none() {
         problem = Box::pin(super::others::repeated_source(core, &plan)).await?;
@@ -495,8 +496,8 @@ pub(super) async fn tried(
     let mut warnings = Vec::new();
     if problem.is_none() {
         match check_folders(core, &plan).await? {
-            Ok(found) => warnings = found,
-            Err(occupied) => problem = Some(occupied),
+            FolderCheck::Free(found) => warnings = found,
+            FolderCheck::Occupied(occupied) => problem = Some(occupied),
         }
     }
     if let Some(problem) = problem {

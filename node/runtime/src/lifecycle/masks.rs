@@ -155,7 +155,7 @@ pub(crate) async fn missing_in_guests(
         });
         let Some((loader, hash)) = guest else { continue };
         let load = super::drift::plan_in_force(core, hash).await?;
-        if load.change.as_ref().map(|change| change.base.uuid) == uuid
+        if load.found_head().map(|head| head.uuid) == uuid
             && let Some(column) = clear_column(policy, rules, &loader, &load)
         {
             return Ok(Some(purge::unmasked_load(&rules.target.name, &load.policy, column)));
@@ -168,13 +168,13 @@ pub(crate) async fn missing_in_guests(
 /// first plan.
 fn masking_policies(core: &Core, state: &State, policy: &Policy, plan: &Plan) -> Vec<(Arc<Policy>, Hash256)> {
     let mut found = Vec::new();
-    let Some(change) = &plan.change else { return found };
+    let uuid = plan.found_head().map(|head| head.uuid);
     let loaded_at = state.migration(plan.migration).and_then(|load| load.committed_at).unwrap_or(u64::MAX);
     // A new policy is the way to take over a table whose documents are lost.
     let readable = state.named(&plan.target.name).filter(|one| !state.lacks_essential_documents(one));
     for migration in readable.filter(|one| one.policy != plan.policy && one.is_published() && state.protects(one)) {
         if let Some(intent) = migration.first_intent()
-            && intent.table.uuid == change.base.uuid
+            && Some(intent.table.uuid) == uuid
             && migration.committed_at.is_none_or(|at| at <= loaded_at)
             && let Some(other) = state.record_of(migration).and_then(|record| core.parsed_policy(record))
             && other.metadata.owner == policy.metadata.owner

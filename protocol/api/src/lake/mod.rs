@@ -93,7 +93,7 @@ impl LastCommit {
         if let Some(table) = migration.following.as_ref().and_then(|following| following.table) {
             return Self { at_millis: table.at_millis, rows: Some(table.rows) };
         }
-        let rows = if migration.is_change() { None } else { migration.first_intent().map(|intent| intent.table.rows) };
+        let rows = migration.created_table().map(|table| table.rows);
         Self { at_millis: migration.committed_at.unwrap_or_default(), rows }
     }
 }

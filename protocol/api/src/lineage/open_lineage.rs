@@ -288,7 +288,7 @@ impl LineageRun<'_> {
     }
 
     fn lifecycle(&self) -> Option<&'static str> {
-        match (&self.milestone.kind, self.plan.change.as_ref().map(|change| change.mode)) {
+        match (&self.milestone.kind, self.plan.change_mode()) {
             (MilestoneKind::Published, None) => Some("CREATE"),
             (MilestoneKind::RolledBack, None) => Some("DROP"),
             (MilestoneKind::Published, Some(ChangeMode::Append)) | (MilestoneKind::Stopped(_), _) => None,

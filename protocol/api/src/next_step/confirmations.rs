@@ -96,14 +96,7 @@ fn effect_on(action: BulkAction, table: &Migration) -> &'static str {
             "The migration of {} ends, and none of its rows stay in the target. The source is not changed, and you can migrate \
              it again. No later policy waits for a cancelled table; pause it to keep them waiting."
         }
-        A::Rollback if table.is_change() => {
-            "Skein reverses its own changes to the target of {}, unless another writer's changes prevent that. The table \
-             stays, and the source is not changed."
-        }
-        A::Rollback => {
-            "Skein drops the target of {}, unless another writer has changed it. For some minutes, readers find an empty table \
-             in its place. The source is not changed."
-        }
+        A::Rollback => table.undo().effect(),
     }
 }
 

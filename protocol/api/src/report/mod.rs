@@ -107,10 +107,7 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
             }
         }
         (Phase::Committed, None) => format!("{target} is published."),
-        (Phase::RolledBack, _) if migration.is_change() => {
-            format!("The change of {target} was rolled back; the source was never touched.")
-        }
-        (Phase::RolledBack, _) => format!("{target} was rolled back; the source was never touched."),
+        (Phase::RolledBack, _) => migration.undo().verdict(target),
         (Phase::Cancelled, _) => "Cancelled; nothing is visible and the source was never touched.".to_owned(),
         (Phase::Paused, _) => format!(
             "Paused{because}. Nothing of it is visible. After a resume it goes on, and is published only if every check holds."

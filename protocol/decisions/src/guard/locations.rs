@@ -200,8 +200,7 @@ fn output_read_by(plan: &Plan, source: &PlanSource, surroundings: &Surroundings)
     // A round knows both uuids, and they decide: two Iceberg tables can share a folder.
     let is_target =
         |head: &TargetHead| has_uuid(head.uuid) || !plan.kind().is_round() && has_metadata(&head.metadata_location);
-    let head = plan.round().map(|round| &round.base).or(plan.change.as_ref().map(|change| &change.base));
-    if head.is_some_and(is_target) || reads_files_of(&plan.target.location) {
+    if plan.base().is_some_and(is_target) || reads_files_of(&plan.target.location) {
         return Some(format!("the target {}", plan.target.name));
     }
     if let Some(rejects) = plan.rejects.as_ref().map(|rejects| &rejects.target) {

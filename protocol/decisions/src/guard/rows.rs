@@ -146,10 +146,10 @@ fn harm_to_other_writers(change: FinishedChange<'_>) -> Option<String> {
     let copied = change.added.iter().filter(|group| group.kind == GroupKind::Copied);
     let written: BTreeSet<&String> = copied.flat_map(|group| &group.files).map(|file| &file.partition).collect();
     let of_others = change.removed.iter().filter(|group| group.kind == GroupKind::Others);
-    let file = of_others.flat_map(|group| &group.files).find(|file| match change.plan.change_mode() {
-        None | Some(ChangeMode::Append) => true,
-        Some(ChangeMode::ReplacePartitions) => !written.contains(&file.partition),
-        Some(ChangeMode::Upsert) => false,
+    let file = of_others.flat_map(|group| &group.files).find(|file| match change.plan.write_mode() {
+        ChangeMode::Append => true,
+        ChangeMode::ReplacePartitions => !written.contains(&file.partition),
+        ChangeMode::Upsert => false,
     })?;
     Some(format!("it would remove {}, which has rows of another writer", file.location))
 }

@@ -152,8 +152,7 @@ pub fn whole(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
 /// The problem that people get for a difference.
 #[must_use]
 pub fn problem(difference: &Difference, plan: &Plan) -> Problem {
-    let is_published = plan.round().is_some() || plan.change.is_some();
-    let unharmed = if is_published { "the published table is as before" } else { "nothing is visible" };
+    let unharmed = if plan.base().is_some() { "the published table is as before" } else { "nothing is visible" };
     let is_sparks = difference.batch.is_some() && plan.strategy.spark_role() == Some(SparkRole::Writes);
     let (code, next) = match &difference.kind {
         DifferenceKind::NothingKept => {

@@ -7,7 +7,7 @@ use skein_model::ids::Run;
 use skein_model::lifecycle::{
     FileGroup, FileId, FileShare, GroupChange, GroupId, GroupKind, GroupSource, LocationKey, Partition, TargetFile,
 };
-use skein_model::plan::change::{ChangeMode, PlannedChange};
+use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{Batch, Plan};
 use skein_model::sums::{RowCounts, Sum128};
 
@@ -60,9 +60,7 @@ pub(super) fn change_by_batches(
         group.id = GroupId(run, number);
     }
     let mut change = GroupChange { removed: Vec::new(), added };
-    if let Some(planned) = &plan.change {
-        displace(&mut change, index, taken, planned, results);
-    }
+    displace(&mut change, index, taken, plan, results);
     change
 }
 
@@ -70,18 +68,21 @@ fn displace(
     change: &mut GroupChange,
     index: &TableIndex,
     taken: &BTreeSet<String>,
-    planned: &PlannedChange,
+    plan: &Plan,
     results: &[BatchResult],
 ) {
     let mut written = BTreeSet::new();
-    if planned.mode == ChangeMode::ReplacePartitions {
+    if plan.write_mode() == ChangeMode::ReplacePartitions {
         let copied = change.added.iter().filter(|group| group.kind == GroupKind::Copied);
         written.extend(copied.flat_map(|group| &group.files).map(|file| file.partition.clone()));
         written.retain(|partition| !taken.contains(partition));
     }
     let positions = results.iter().flat_map(|result| result.replaced.iter().flatten());
     let rewritten: BTreeSet<LocationKey> =
-        positions.filter_map(|position| planned.files.get(*position as usize)).map(TargetFile::key).collect();
+        positions.filter_map(|position| plan.found_files().get(*position as usize)).map(TargetFile::key).collect();
+    if written.is_empty() && rewritten.is_empty() {
+        return;
+    }
     let leaves = |file: &TargetFile| written.contains(&file.partition) || rewritten.contains(&file.key());
     for group in index.groups.iter().filter(|group| !group.kind.is_of_source() && group.files.iter().any(leaves)) {
         match group.kind {

@@ -157,7 +157,7 @@ pub fn conflict(index: &TableIndex, survey: &Survey, delta: &FileDelta) -> Optio
         return Some(refusal(why));
     }
     let keeps_one = index.rules.rules.iter().any(|planned| matches!(planned.rule, Rule::KeepOne { .. }));
-    if (keeps_one || index.rules.change_mode() == Some(ChangeMode::Upsert)) && !survey.is_as_known() {
+    if (keeps_one || index.rules.write_mode() == ChangeMode::Upsert) && !survey.is_as_known() {
         return Some(refusal("the table has been written since, and late rows could have the keys of newer ones"));
     }
     let missing: BTreeSet<&String> = survey.missing.iter().collect();

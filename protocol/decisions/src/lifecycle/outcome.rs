@@ -26,7 +26,7 @@ use super::loads::LoadedRows;
 use super::removal::RowRemoval;
 use super::rules::TableRules;
 use super::source_columns::{self, ColumnChange};
-use super::{RoundRecord, TableIndex, reading, rules};
+use super::{RoundRecord, TableIndex, guest, reading, rules};
 use crate::anomaly::{self, ScoredTable};
 use crate::{judge, packing};
 
@@ -103,7 +103,7 @@ impl RoundOutcome {
         let round = plan.round().unwrap_or(&first);
         let changed_profiles = profiles::after_round(&index, round, anomaly::take_profiles(&mut results));
         let mut taken = BTreeSet::new();
-        if plan.change.is_some() {
+        if plan.write_mode() == ChangeMode::ReplacePartitions {
             taken.extend(index.copied_files().map(|file| file.partition.clone()));
         }
         let ungrouped = index.change_undoably(&round.regrouped);
@@ -130,8 +130,7 @@ impl RoundOutcome {
 
         let keeps_rules = matches!(kind, PlanKind::Rollback { .. } | PlanKind::Compaction { .. });
         let mut rules = if keeps_rules { index.rules.clone() } else { TableRules::from_plan(plan) };
-        let has_same_ids = index.is_guest() || rules.target.field_ids() == index.rules.target.field_ids();
-        let is_same_schema = !round.changes_schema && has_same_ids;
+        let is_same_schema = !round.changes_schema && !guest::renumbers_fields(&index.rules, &rules);
         let leaving: Vec<&FileGroup> = index.groups_of(&change.removed).collect();
         let mut known_rows = 0;
         // An adopted file is a source file. Once that has changed it cannot stay, even if its partition has the same rows.
@@ -319,7 +318,7 @@ impl RoundOutcome {
             evidence.spark_role = plan.strategy.spark_role();
         }
         evidence.file_differences.extend(self.lost_in_packing.iter().take(NAMED_LOSSES).cloned());
-        if plan.change_mode() == Some(ChangeMode::Upsert) {
+        if plan.write_mode() == ChangeMode::Upsert {
             let listed: u64 = self.displaced.removed.iter().map(|file| file.rows).sum();
             evidence.checks.push(RuleCheck {
                 rule: "upsert".to_owned(),
@@ -331,7 +330,7 @@ impl RoundOutcome {
             });
         }
         plan.complete_shares(&mut evidence.sources);
-        evidence.change = plan.change.as_ref().map(|_| self.displaced.clone());
+        evidence.change = guest::evidence(plan, &self.displaced);
         if plan.kind().is_round() {
             evidence.totals = Some(if self.is_judged() { self.index.totals() } else { Default::default() });
         }

@@ -8,10 +8,10 @@ use skein_ledger::entry::RulesApproval;
 use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
 use skein_model::lifecycle::{
-    FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, SourceListing, TargetHead, nested_fields,
+    FieldIds, Partition, PartitionFiles, PlanFollow, PlannedRound, SourceListing, nested_fields,
 };
 use skein_model::note::RoundNote;
-use skein_model::plan::change::{PlannedChange, TableDefinition};
+use skein_model::plan::change::TableDefinition;
 use skein_model::plan::{Plan, PlanSource, PlanTarget, SparkRole, TargetColumn};
 use skein_model::source::{DescribedBy, IcebergFormat, SourceFormat};
 use skein_model::types::NameIndex;
@@ -45,10 +45,7 @@ impl TableRules {
         if let Some(witness) = &mut rules.checks.witness {
             witness.sample = None;
         }
-        if let Some(change) = &plan.change {
-            let base = TargetHead::of_table(change.base.uuid);
-            rules.change = Some(Box::new(PlannedChange { mode: change.mode, base, files: Vec::new(), table: None }));
-        }
+        rules.change = plan.bare_change();
         if let Some(follow) = &plan.follow {
             let identity = follow.identity.clone();
             rules.follow = Some(PlanFollow { identity, contexts: Vec::new(), round: None, ..*follow });
@@ -167,7 +164,7 @@ pub(super) fn mark(
 /// Makes a [marked](mark) plan, or the approved rules, the plan of `round`.
 pub(super) fn into_round(plan: &mut Plan, round: PlannedRound) {
     plan.strategy.spark.take_if(|spark| spark.role == SparkRole::Writes);
-    plan.change.iter_mut().for_each(|change| change.base = round.base.clone());
+    plan.rebase(&round.base);
     plan.follow.get_or_insert_default().round = Some(Box::new(round));
 }
 

@@ -148,11 +148,12 @@ fn is_recreated(approved: &Plan, new: &Plan) -> bool {
 fn makes_other_rows(approved: &Plan, new: &Plan, added: &[String]) -> bool {
     let is_of_added =
         |column: &&TargetColumn| matches!(&column.origin, Origin::Source { column } if added.contains(column));
-    let is_of_owners = |column: &&TargetColumn| {
-        let is_known = || approved.target.columns.iter().any(|known| known.name == column.name);
-        approved.change.is_some() && column.origin == (Origin::Constant { value: None }) && !is_known()
-    };
-    let other_columns = new.target.columns.iter().filter(|column| !is_of_added(column) && !is_of_owners(column));
+
+    let other_columns = new
+        .target
+        .columns
+        .iter()
+        .filter(|column| !is_of_added(column) && !super::guest::is_column_of_owners(approved, column));
     // Any row may break a new check, and any rejected row may pass without an old one.
     let has_other_row_checks =
         new.checks.rows.iter().any(|check| !approved.checks.rows.iter().any(|old| old.sql == check.sql))

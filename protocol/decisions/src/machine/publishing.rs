@@ -36,7 +36,8 @@ pub fn empty_until(migration: &Migration, now: u64, millis: u64) -> Option<u64> 
     if let Some(standing) = migration.tombstone.as_ref().filter(|tombstone| tombstone.placed) {
         return Some(standing.until);
     }
-    let withdrawing = migration.phase == Phase::RollingBack && migration.intent.is_some() && !migration.is_change();
+    let withdrawing =
+        migration.phase == Phase::RollingBack && migration.intent.is_some() && migration.created_table().is_some();
     withdrawing.then(|| tombstone_until(migration.committed_at, true, now, millis)).filter(|until| *until > now)
 }
 
@@ -44,9 +45,7 @@ pub fn empty_until(migration: &Migration, now: u64, millis: u64) -> Option<u64> 
 #[must_use]
 pub fn may_be_dropping(migration: &Migration) -> bool {
     let is_new = migration.run == Run(1) && migration.plan.is_none();
-    // The rollback of a change records no tombstone before it drops the table of rejects.
-    let is_undoing = migration.withdrawing.is_some() && migration.is_change();
-    migration.tombstone.is_some() || is_undoing || !is_new && !has_finished_publishing(migration)
+    migration.has_begun_undo() || !is_new && !has_finished_publishing(migration)
 }
 
 /// Whether the first copy and every round with an intent have been published. A publication ends only when its drops have arrived.

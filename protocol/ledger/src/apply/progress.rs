@@ -119,10 +119,7 @@ pub(super) fn replanned(
     let tolerates = migration.plan.as_ref().is_some_and(|plan| plan.rules.is_some());
     let fits = match (batch, migration.step()) {
         (Some((id, attempt)), _) => migration.is_running(id, attempt),
-        // The intent of a first publication stays until it is fulfilled or rolled back.
-        (None, step) => {
-            step == Phase::Validation || step == Phase::Commit && (migration.round().is_some() || migration.is_change())
-        }
+        (None, step) => step == Phase::Validation || step == Phase::Commit && migration.may_give_up_intent(),
     };
     if !tolerates || !fits {
         return Err(wrong_phase(migration, "new plan"));

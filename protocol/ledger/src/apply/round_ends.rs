@@ -36,9 +36,7 @@ pub(super) fn closed(
     };
     let task = migration.open_task().filter(|_| behind.is_some()).cloned();
     let is_update = !round.is_task && !migration.is_proposed;
-    // Every round of an upsert calls its rules new.
-    let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
-    let has_new_rules = rules.is_some_and(|rules| rules.are_new) && !migration.is_change();
+    let has_new_rules = migration.plans_new_rules();
     // A sync that has caught up goes on to plan the pending version.
     let proposes = is_update && round.settled.is_none() && behind.is_some() && may_propose(state, migration);
     if recorded.is_some() && matches!(task, Some(Task::CopyLate(_))) {

@@ -7,6 +7,7 @@ pub mod history;
 mod kind;
 pub mod late_files;
 pub mod outage;
+mod target;
 pub mod tasks;
 
 use schemars::JsonSchema;
@@ -27,6 +28,7 @@ use super::following::{EarlierRun, Following};
 use crate::parts::{Fence, PlanSummary, Work};
 pub use batches::{AllBatches, BatchCounts, Batches};
 pub use kind::{RoundTrigger, RunKind};
+pub use target::Undo;
 
 /// History items that are kept for one migration; older ones make room. Batches are not in it (they have their
 /// own table), so this is reached only by a migration that people or failures turn over hundreds of times.
@@ -410,18 +412,6 @@ impl Migration {
     pub fn is_answered(&self) -> bool {
         let has_question = self.plan.as_ref().and_then(|plan| plan.rules.as_ref()?.question.as_ref()).is_some();
         has_question && self.approved.as_ref().map(|given| given.0) == self.plan_hash()
-    }
-
-    /// Whether it changes a table that existed before.
-    #[must_use]
-    pub fn is_change(&self) -> bool {
-        self.first_plan().is_some_and(|plan| plan.is_change)
-    }
-
-    /// Its id, if it changes a table that existed before.
-    #[must_use]
-    pub fn as_guest(&self) -> Option<MigrationId> {
-        self.is_change().then_some(self.id)
     }
 
     /// Why its table can have no rounds in a fleet of this format, if it cannot.

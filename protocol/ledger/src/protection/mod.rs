@@ -102,9 +102,9 @@ impl State {
         }
         for (dataset, _) in &version.datasets {
             for own in self.named(dataset) {
-                if own.policy == *writer.name && own.is_published() && own.is_change() {
+                if own.policy == *writer.name && own.is_published() {
                     let others = self.writers_in_catalog(&own.target_connection, &own.target);
-                    self.check_against(writer, &own.target, others.filter(|other| seniority(other) < seniority(own)))?;
+                    self.check_against(writer, &own.target, own.seniors(others))?;
                 }
             }
         }
@@ -156,7 +156,7 @@ impl State {
             return Ok(());
         }
         let mut others: Vec<&Migration> = others.collect();
-        others.sort_by_key(|other| seniority(other));
+        others.sort_by_key(|other| other.seniority());
         // A team cannot take a table from the one that published it first, by approving a load of its own.
         let mut came_first = false;
         for other in others {
@@ -172,11 +172,6 @@ impl State {
         }
         Ok(())
     }
-}
-
-/// Orders migrations by their publication. Those without one come last.
-fn seniority(migration: &Migration) -> (u64, u64) {
-    (migration.committed_at.unwrap_or(u64::MAX), migration.created_at)
 }
 
 fn judge(writer: WritingPolicy<'_>, protector: WritingPolicy<'_>, table: &TableName) -> Result<(), Problem> {

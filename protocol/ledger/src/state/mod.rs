@@ -203,7 +203,7 @@ impl State {
     /// The migrations that have published the target of `migration` or have a plan to change it, even if that was rolled back.
     pub fn writers_of_target<'a>(&'a self, migration: &'a Migration) -> impl Iterator<Item = &'a Migration> {
         let same = self.with_target(&migration.target_connection, &migration.target);
-        same.filter(|one| one.committed_at.is_some() || one.is_change())
+        same.filter(|one| one.writes_target())
     }
 
     /// What `owner` has due in `phase`, a queue for each policy.

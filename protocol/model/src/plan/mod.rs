@@ -458,27 +458,10 @@ impl Plan {
         self.follow.as_ref()?.round.as_deref()
     }
 
-    /// The part of it that nodes before format 8 can publish, but cannot keep in step.
-    #[must_use]
-    pub fn beyond_plain_rounds(&self) -> Option<&'static str> {
-        let parts = [
-            (self.change.is_some(), "a change of an existing table"),
-            (self.sole_source().is_none(), "a merge"),
-            (self.rejects.is_some(), "a table of rejects"),
-        ];
-        parts.into_iter().find_map(|(is_used, part)| is_used.then_some(part))
-    }
-
     /// Whether its data files escape the dots in the names of columns.
     #[must_use]
     pub fn escapes_dots(&self) -> bool {
         self.format >= ESCAPED_DOTS_FORMAT
-    }
-
-    /// How it changes a table that exists, if it does.
-    #[must_use]
-    pub fn change_mode(&self) -> Option<change::ChangeMode> {
-        self.change.as_ref().map(|change| change.mode)
     }
 
     /// The table of an output, if it has that one.

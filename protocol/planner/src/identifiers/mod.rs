@@ -25,17 +25,14 @@ pub(super) fn kept(
         return Vec::new();
     }
     let is_unread = |field: &str| inspection.inputs.reading.dropped.iter().any(|name| is_part_of(field, name));
-    let found: Result<Vec<IdentifierField>, IdentifierLoss> = if inspection.inputs.existing.is_some() {
-        Err(IdentifierLoss::ExistingTable)
-    } else if policy.spec.strategy == Strategy::Merge {
-        Err(IdentifierLoss::Merged)
-    } else if let Some(why) = &inspection.inputs.identifier_loss {
-        Err(why.clone())
-    } else if let Some(field) = paths.iter().map(|path| path.join(".")).find(|field| is_unread(field)) {
-        Err(IdentifierLoss::Dropped { field })
-    } else {
-        paths.iter().map(|path| in_target(path, columns)).collect()
-    };
+    let found: Result<Vec<IdentifierField>, IdentifierLoss> =
+        if let Some(why) = crate::existing::identifier_loss(policy, inspection) {
+            Err(why)
+        } else if let Some(field) = paths.iter().map(|path| path.join(".")).find(|field| is_unread(field)) {
+            Err(IdentifierLoss::Dropped { field })
+        } else {
+            paths.iter().map(|path| in_target(path, columns)).collect()
+        };
     match found {
         Ok(kept) => {
             let fields = kept.iter().map(|field| field.path.join(".")).collect();

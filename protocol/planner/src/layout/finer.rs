@@ -28,7 +28,7 @@ pub(super) fn is_remote(plan: &Plan) -> bool {
 fn may_be_cut(plan: &Plan) -> bool {
     plan.strategy.spark.is_none()
         && plan.strategy.adopting_batches == 0
-        && plan.change_mode() != Some(ChangeMode::Upsert)
+        && plan.write_mode() != ChangeMode::Upsert
         && !plan.is_rewrite()
         && plan.inference.is_none()
         && !is_remote(plan)

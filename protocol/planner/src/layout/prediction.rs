@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use skein_model::note::{FileGrouping, Notes, Warning, WorkNote};
 use skein_model::partitioning::{PartitionField, Transform};
-use skein_model::plan::Plan;
+use skein_model::plan::{Plan, PlanTarget};
 use skein_model::types::DataType;
 
 use super::classes::shared_keys;
@@ -47,19 +47,22 @@ pub fn notes(plan: &Plan, partitions: u64) -> Notes {
         rules_remove_rows: !plan.rules.is_empty(),
         grouping,
     });
-    if partitions >= MANY_PARTITIONS && partition_bytes < TINY_BYTES && plan.change.is_none() {
+    if partitions >= MANY_PARTITIONS
+        && partition_bytes < TINY_BYTES
+        && let Some(table) = plan.own_target()
+    {
         notes.push(Warning::TinyPartitions {
             partition_bytes,
-            coarser: coarser(plan, TINY_BYTES.div_ceil(partition_bytes.max(1))),
+            coarser: coarser(table, TINY_BYTES.div_ceil(partition_bytes.max(1))),
         });
     }
     notes
 }
 
 /// A partitioning, as a policy writes it, whose partitions are `factor` times as large if one field can do that.
-fn coarser(plan: &Plan, factor: u64) -> String {
-    let mut fields = plan.target.partitioning.clone();
-    match fields.iter_mut().rev().find_map(|field| Some((coarser_transform(plan, field, factor)?, field))) {
+fn coarser(table: &PlanTarget, factor: u64) -> String {
+    let mut fields = table.partitioning.clone();
+    match fields.iter_mut().rev().find_map(|field| Some((coarser_transform(table, field, factor)?, field))) {
         Some((transform, field)) => field.transform = transform,
         None => drop(fields.pop()),
     }
@@ -69,9 +72,9 @@ fn coarser(plan: &Plan, factor: u64) -> String {
     if fields.is_empty() { "none".to_owned() } else { format!("[{}]", fields.join(", ")) }
 }
 
-fn coarser_transform(plan: &Plan, field: &PartitionField, factor: u64) -> Option<Transform> {
+fn coarser_transform(table: &PlanTarget, field: &PartitionField, factor: u64) -> Option<Transform> {
     const HOURS: [(Transform, u64); 3] = [(Transform::Day, 24), (Transform::Month, 730), (Transform::Year, 8_766)];
-    let column = plan.target.columns.iter().find(|column| column.name == field.column)?;
+    let column = table.columns.iter().find(|column| column.name == field.column)?;
     let hours = match (field.transform, &column.data_type) {
         (Transform::Bucket(count), _) => {
             return u32::try_from(u64::from(count) / factor).ok().filter(|count| *count > 1).map(Transform::Bucket);

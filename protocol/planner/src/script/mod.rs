@@ -48,8 +48,8 @@ pub fn equivalent(plan: &Plan) -> String {
     let external_tables = union::declare(&mut script, plan, &|_| None);
     keys::declare(&mut script, plan);
     let rows = declare_rules(&mut script, plan);
-    let table = target::write(&mut script, plan, &rows);
-    checks(&mut script, plan, &table);
+    let written = target::write(&mut script, plan, &rows);
+    checks(&mut script, plan, &written);
     for external_table in external_tables {
         script.section("The table is external: its files stay.");
         script.statement(&format!("DROP TABLE {external_table}"));
@@ -159,21 +159,22 @@ fn note_functions(script: &mut Script, sql: &str, kind: Kind) {
     }
 }
 
-fn checks(script: &mut Script, plan: &Plan, table: &str) {
+fn checks(script: &mut Script, plan: &Plan, written: &target::WrittenTable) {
+    let target::WrittenTable { table, new_rows } = written;
     script.section("Checks. Skein also compares checksums of every batch.");
     script.statement(&format!("SELECT 'rows in the source' AS `check`, count(*) AS `found` FROM {SOURCE}"));
     script.statement(&format!("SELECT 'rows in the target' AS `check`, count(*) AS `found` FROM {table}"));
-    let table = if plan.change.is_some() { target::ROWS } else { table };
+
     for check in plan.checks.rows.iter().filter(|_| plan.rejects.is_none()) {
         let label = quote_text(&check.name);
         script.statement(&format!(
-            "SELECT {label} AS `check`, count_if(NOT ({})) = 0 AS `holds` FROM {table}",
+            "SELECT {label} AS `check`, count_if(NOT ({})) = 0 AS `holds` FROM {new_rows}",
             check.sql
         ));
     }
     for check in &plan.checks.sql {
         note_functions(script, &check.sql, Kind::Aggregate);
         let label = quote_text(&check.name);
-        script.statement(&format!("SELECT {label} AS `check`, ({}) AS `holds` FROM {table}", check.sql));
+        script.statement(&format!("SELECT {label} AS `check`, ({}) AS `holds` FROM {new_rows}", check.sql));
     }
 }

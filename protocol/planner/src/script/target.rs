@@ -2,7 +2,7 @@
 
 use skein_model::expr::{Expression, Kind, quote_identifier as name, quote_text};
 use skein_model::partitioning::{PartitionField, Transform};
-use skein_model::plan::change::ChangeMode;
+use skein_model::plan::change::{ChangeMode, Target};
 use skein_model::plan::{Conversion, OrderBy, Origin, Plan, PlanTarget, Rule, TargetColumn};
 use skein_model::source::SourceColumn;
 use skein_model::types::{DataType, NameIndex};
@@ -14,15 +14,22 @@ use super::{ORIGIN, first_of_each, keys, note_functions};
 const RESERVED: [&str; 4] = ["external", "location", "owner", "provider"];
 
 /// The view of the rows that the target gets, where more happens to them than an insert.
-pub(super) const ROWS: &str = "skein_rows";
+const ROWS: &str = "skein_rows";
 
-/// Fills the target from the view `rows`, and returns its name.
-pub(super) fn write(script: &mut Script, plan: &Plan, rows: &str) -> String {
+/// The names under which the checks find the target.
+pub(super) struct WrittenTable {
+    pub(super) table: String,
+    /// The table or view with only the rows of this migration.
+    pub(super) new_rows: String,
+}
+
+/// Fills the target from the view `rows`.
+pub(super) fn write(script: &mut Script, plan: &Plan, rows: &str) -> WrittenTable {
     let target = &plan.target;
     let table = table_name(&target.connection.0, &target.name);
     script.section(&format!("The target, in an Iceberg catalog that Spark calls {}.", target.connection));
-    if plan.change.is_none() {
-        create(script, target, &table);
+    if let Some(own) = plan.own_target() {
+        create(script, own, &table);
     }
     let mut query = select(script, plan, rows);
     let upsert = plan
@@ -37,9 +44,9 @@ pub(super) fn write(script: &mut Script, plan: &Plan, rows: &str) -> String {
         let order: Vec<String> = order.iter().map(order_term).collect();
         query = first_of_each(script, &columns, &format!("(\n{query}\n)"), key, &order);
     }
-    let Some(change) = &plan.change else {
+    let Target::Existing(change) = plan.target_kind() else {
         script.statement(&format!("INSERT INTO {table}\n{query}"));
-        return table;
+        return WrittenTable { new_rows: table.clone(), table };
     };
     script.view(ROWS, &query);
     match upsert {
@@ -52,7 +59,7 @@ pub(super) fn write(script: &mut Script, plan: &Plan, rows: &str) -> String {
             script.statement(&format!("INSERT OVERWRITE {table} SELECT * FROM {ROWS}"));
         }
     }
-    table
+    WrittenTable { table, new_rows: ROWS.to_owned() }
 }
 
 /// The table has no location, so Spark stays out of Skein's folder.

@@ -113,8 +113,7 @@ impl<'a> SparkFiles<'a> {
         }
         let mask = ProjectionMask::roots(builder.parquet_schema(), columns.iter().copied());
         let broken = |error: ArrowError| changed(self.work.plan(), location, &error.to_string());
-        // Files that are added to an existing table claim no order.
-        let sorter = if target.existing.is_none() { Sorter::of(target) } else { None };
+        let sorter = Sorter::of(target);
         let mut partition = None;
         let mut last: Option<OwnedRow> = None;
         for rows in builder.with_projection(mask).build().map_err(|error| unreadable(location, &error))? {

@@ -31,7 +31,7 @@ pub fn survey(files: &Files, request: &SurveyRequest) -> Result<Survey, Failure>
     let has_other_writers = request.others.is_some();
     let summary = metadata.current_snapshot().map(|snapshot| &snapshot.summary().additional_properties);
     let mut survey = Survey {
-        objection: other_layout(&metadata, &shape, request.target.existing.is_some()),
+        objection: other_layout(&metadata, &shape),
         last_writer: summary.and_then(|summary| summary.get("skein.migration").cloned()),
         ..Survey::default()
     };
@@ -100,8 +100,8 @@ fn by_spelling<'a>(files: &Files, locations: &'a [String]) -> BTreeMap<String, &
     locations.iter().map(|location| (spelt(files, location), location)).collect()
 }
 
-fn other_layout(metadata: &TableMetadata, shape: &TableShape, may_have_more_columns: bool) -> Option<String> {
-    if !has_columns(metadata.current_schema(), &shape.schema, may_have_more_columns) {
+fn other_layout(metadata: &TableMetadata, shape: &TableShape) -> Option<String> {
+    if !has_columns(metadata.current_schema(), shape) {
         return Some("it has other columns than when Skein last wrote it".to_owned());
     }
     let is_same = metadata.default_partition_spec_id() == shape.spec.spec_id()

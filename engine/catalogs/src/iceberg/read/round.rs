@@ -27,7 +27,7 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
     let cached = &from.with_metadata_from(MetadataSource::Cache);
     let metadata = updated(&metadata_at(cached, base)?, base, &staged.updates)?.metadata;
     let mut differences = Differences::default();
-    if !has_columns(metadata.current_schema(), &shape.schema, request.added.plan.target.existing.is_some()) {
+    if !has_columns(metadata.current_schema(), &shape) {
         differences.add(format!("{list}: the table's columns would not be the plan's"));
     }
     let mut before = manifests_of(from, &metadata, staged.base.version.snapshot)?;

@@ -160,7 +160,7 @@ pub fn spelt(files: &Files, location: &str) -> String {
 }
 
 /// Whether a table has the planned columns in their order, whatever their comments say, and `may_have_more` if it has others.
-pub(super) fn has_columns(table: &Schema, planned: &Schema, may_have_more: bool) -> bool {
+pub(super) fn has_columns(table: &Schema, shape: &super::schema::TableShape) -> bool {
     fn without_comments(value: &mut Value) {
         match value {
             Value::Object(fields) => {
@@ -171,10 +171,13 @@ pub(super) fn has_columns(table: &Schema, planned: &Schema, may_have_more: bool)
             _ => {}
         }
     }
-    let [mut one, mut other] = [table, planned].map(|schema| super::manifest::schema_value(schema)["fields"].take());
+    let [mut one, mut other] =
+        [table, &shape.schema].map(|schema| super::manifest::schema_value(schema)["fields"].take());
     without_comments(&mut one);
     without_comments(&mut other);
-    if may_have_more && let (Some(found), Some(wanted)) = (one.as_array_mut(), other.as_array()) {
+    if shape.may_have_more_columns
+        && let (Some(found), Some(wanted)) = (one.as_array_mut(), other.as_array())
+    {
         found.retain(|field| wanted.iter().any(|known| known["id"] == field["id"]));
     }
     one == other

@@ -14,7 +14,7 @@ use skein_model::note::RetirementNote;
 use skein_model::plan::StrategyKind;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::lifecycle::FollowError;
-use skein_node_runtime::lifecycle::published::Published;
+use skein_node_runtime::lifecycle::published::{Published, RollbackPlanning};
 use skein_node_runtime::lifecycle::retirement::{advise, facts_for_request, inventory, is_read_by_request};
 use skein_protocol::api::{
     ActionAnswer, LateRequest, NOT_RETIRED, RetirementQuery, RollbackPreview, RollbackRequest, VerificationStatus,
@@ -201,11 +201,13 @@ pub async fn rollback(
     core.ledger.read(|state| state.allows_task(&migration, &Task::Restore(wanted.clone()), core.now()))?;
     let published = Published::of(&migration).ok_or_else(|| none(name))?;
     let index = published.index(core).await?;
-    let refused = |why| {
-        Problem::new(Code::WrongPhase, "the rollback", why, "`skein rounds` lists what each round changed")
-            .of(&migration.dataset)
+    let partitions = match published.rollback(core, index, Default::default(), &wanted).await? {
+        RollbackPlanning::Ready(rollback) => rollback.preview(),
+        RollbackPlanning::Impossible(why) => {
+            let next = "`skein rounds` lists what each round changed";
+            return Err(Problem::new(Code::WrongPhase, "the rollback", why, next).of(&migration.dataset).into());
+        }
     };
-    let partitions = published.rollback(core, index, Default::default(), &wanted).await?.map_err(refused)?.preview();
     if wanted.round.is_some() {
         wanted.partitions.extend(partitions.iter().take(MAX_PARTITIONS).map(|one| one.partition.clone()));
     }

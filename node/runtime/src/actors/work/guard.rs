@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use skein_decisions::guard::{self, CommitOrder, DroppedTable, JudgedPartitions, OrderScope, RollbackOrder};
-use skein_decisions::lifecycle::{RoundOutcome, RoundRecord, loads};
-use skein_ledger::Entry;
+use skein_decisions::lifecycle::{RoundOutcome, RoundRecord};
+
 use skein_ledger::migration::RunKind;
 use skein_ledger::tasks::Task;
 use skein_model::data_plane::Survey;
@@ -13,11 +13,12 @@ use skein_model::lifecycle::{PartitionScope, TargetVersion};
 use skein_model::plan::Plan;
 use skein_model::problem::Problem;
 
-use super::{WorkError, Worker, defect};
+use super::{Halt, WorkError, Worker, defect};
 use crate::lifecycle::list_all;
 
-/// Why a finished change must not be committed.
-enum Objection {
+/// The verdict on a finished change.
+enum GuardVerdict {
+    Passes(Box<RoundOutcome>),
     /// It breaks a rule.
     Refused(Problem),
     /// The source has moved rows into or out of a held partition, possibly after the plan was made.
@@ -25,61 +26,48 @@ enum Objection {
 }
 
 impl Worker {
-    /// Returns the outcome if it may be committed, and otherwise the entry that stops the run.
-    pub(super) async fn guarded(
-        &self,
-        plan: &Arc<Plan>,
-        outcome: RoundOutcome,
-    ) -> Result<Result<RoundOutcome, Entry>, WorkError> {
-        Ok(self.ask_guard(plan, outcome).await?.map_err(|objection| match (objection, &self.context.kind) {
-            (Objection::Moved(problem), _) => self.replanned(problem.why),
-            (Objection::Refused(problem), RunKind::Task(Task::Restore(_) | Task::CopyLate(_))) => {
-                self.task_refused(problem)
+    /// Returns the outcome if it may be committed.
+    pub(super) async fn guarded(&self, plan: &Arc<Plan>, outcome: RoundOutcome) -> Result<RoundOutcome, WorkError> {
+        let halt = match (self.ask_guard(plan, outcome).await?, &self.context.kind) {
+            (GuardVerdict::Passes(outcome), _) => return Ok(*outcome),
+            (GuardVerdict::Moved(problem), _) => Halt::Replanned(problem.why),
+            (GuardVerdict::Refused(problem), RunKind::Task(Task::Restore(_) | Task::CopyLate(_))) => {
+                Halt::TaskRefused(problem)
             }
-            (Objection::Refused(problem), _) => self.paused(problem),
-        }))
+            (GuardVerdict::Refused(problem), _) => Halt::Paused(problem),
+        };
+        Err(halt.into())
     }
 
-    /// The entry for an intent that must not be sent. An intent that this process did not make may be of a release with fewer rules.
+    /// Halts if the intent must not be sent. An intent that this process did not make may be of a release with fewer rules.
     ///
     /// An earlier attempt may still be in flight, so the run pauses with its intent. A round pauses with a recorded difference,
     /// which makes it give up its intent when it is resumed.
-    pub(super) async fn refused_intent(&self) -> Result<Option<Entry>, WorkError> {
+    pub(super) async fn guard_intent(&self, record: &RoundRecord) -> Result<(), WorkError> {
         if self.run_cells.is_guarded.load(Ordering::Acquire) {
-            return Ok(None);
+            return Ok(());
         }
         let plan = self.load_plan().await?;
         let outcome = self.outcome(&plan).await?;
-        let Err(Objection::Refused(mut problem) | Objection::Moved(mut problem)) =
-            self.ask_guard(&plan, outcome).await?
-        else {
-            return Ok(None);
+        let mut problem = match self.ask_guard(&plan, outcome).await? {
+            GuardVerdict::Passes(_) => return Ok(()),
+            GuardVerdict::Refused(problem) | GuardVerdict::Moved(problem) => problem,
         };
-        let (Some(_), Some(intent)) = (plan.round(), &self.context.intent) else {
-            return Ok(Some(self.paused(problem)));
-        };
-        let record: RoundRecord = self.core.document("the round's record", intent.evidence).await?;
-        let evidence = Some(self.core.store(record.evidence).await?.0);
+        if plan.round().is_none() {
+            return Err(Halt::Paused(problem).into());
+        }
+        let (evidence, _) = self.core.store(record.evidence.clone()).await?;
         "the table is unchanged. `skein resume` gives up this round, and the next one is planned anew"
             .clone_into(&mut problem.next);
-        let problem = problem.of(&self.context.dataset);
-        Ok(Some(Entry::Differs { fence: self.context.fence, batch: None, problem, evidence }))
+        Err(Halt::Differs { problem: problem.of(&self.context.dataset), evidence }.into())
     }
 
-    async fn ask_guard(
-        &self,
-        plan: &Arc<Plan>,
-        outcome: RoundOutcome,
-    ) -> Result<Result<RoundOutcome, Objection>, WorkError> {
+    async fn ask_guard(&self, plan: &Arc<Plan>, outcome: RoundOutcome) -> Result<GuardVerdict, WorkError> {
         let core = &self.core;
         let migration = self.migration()?;
         let kind = &self.context.kind;
-        // The name of a new table may have become protected since its plan. A change is checked with the table that it finds.
-        if *kind == RunKind::First
-            && plan.change.is_none()
-            && let Err(problem) = core.ledger.read(|state| loads::check(state, plan, &Default::default()))
-        {
-            return Ok(Err(Objection::Refused(problem)));
+        if let Err(problem) = self.check_new_name(plan) {
+            return Ok(GuardVerdict::Refused(problem));
         }
         let mut records = Vec::new();
         let mut recorded = None;
@@ -101,17 +89,17 @@ impl Worker {
         };
         let (borders_on_held, outcome) = match core.compute(decide).await? {
             Ok(passed) => passed,
-            Err(problem) => return Ok(Err(Objection::Refused(problem))),
+            Err(problem) => return Ok(GuardVerdict::Refused(problem)),
         };
-        if borders_on_held && let Err(problem) = Box::pin(self.check_held(plan.clone())).await? {
-            return Ok(Err(Objection::Moved(problem)));
+        if borders_on_held && let Some(problem) = Box::pin(self.check_held(plan.clone())).await? {
+            return Ok(GuardVerdict::Moved(problem));
         }
         self.run_cells.is_guarded.store(true, Ordering::Release);
-        Ok(Ok(outcome))
+        Ok(GuardVerdict::Passes(Box::new(outcome)))
     }
 
     /// Compares a round with the held partitions as the source has them now, whichever release has planned it.
-    async fn check_held(&self, plan: Arc<Plan>) -> Result<Result<(), Problem>, WorkError> {
+    async fn check_held(&self, plan: Arc<Plan>) -> Result<Option<Problem>, WorkError> {
         let core = &self.core;
         let migration = self.migration()?;
         let policy = core.ledger.read(|state| core.policy_of(&migration, state));
@@ -124,7 +112,7 @@ impl Worker {
             if let Some(round) = plan.round() {
                 index.change(&round.regrouped);
             }
-            guard::check_round(&plan, &index, &listing, JudgedPartitions::Held)
+            guard::check_round(&plan, &index, &listing, JudgedPartitions::Held).err()
         };
         Ok(core.compute(decide).await?)
     }
@@ -136,19 +124,19 @@ impl Worker {
         Ok(RollbackOrder { uuid: published.uuid, first_location: published.first_location, is_cut_over })
     }
 
-    /// Asks whether a rollback may drop a table. At its `recorded` version, the index has all of its files. The table is then not
+    /// Why a rollback must not drop a table. At its `recorded` version, the index has all of its files. The table is then not
     /// read, so that it can be rolled back even if its manifests are damaged.
     pub(super) async fn guard_drop(
         &self,
         table: DroppedTable<'_>,
         recorded: Option<TargetVersion>,
-    ) -> Result<Result<(), Problem>, WorkError> {
+    ) -> Result<Option<Problem>, WorkError> {
         let order = self.rollback_order()?;
         let is_known = recorded == Some(table.head.version) || table.head.metadata_location == order.first_location;
         let mut survey = Survey::default();
         if !is_known && let Some(request) = table.survey() {
             survey = self.core.act(|plane| plane.survey(request)).await?;
         }
-        Ok(order.check_drop(table, &survey))
+        Ok(order.check_drop(table, &survey).err())
     }
 }

@@ -7,20 +7,20 @@ use skein_decisions::lifecycle::commit::GuestMarker;
 use skein_decisions::lifecycle::guest::doubled_keys::{self, FilesAfterRollback, KeyComparison};
 use skein_decisions::lifecycle::guest::{self, ChangeFit, MAX_REPLANS};
 use skein_decisions::lifecycle::loads::{self, LoadedRows};
-use skein_ledger::Entry;
+
 use skein_ledger::migration::RunKind;
 use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
 use skein_ledger::tasks::Task;
 use skein_model::data_plane::{Class, Failure, FileDelta};
 use skein_model::lifecycle::{LocationKey, PartitionScope, TargetFile, TargetHead};
 use skein_model::plan::Plan;
-use skein_model::plan::change::{ChangeMode, ExistingRequest, ExistingTable, PlannedChange};
+use skein_model::plan::change::{ExistingRequest, ExistingTable, PlannedChange};
 use skein_model::plan::trial::Trial;
 use skein_model::problem::{Code, Problem};
 use skein_planner::existing;
 
 use super::stage::SnapshotDraft;
-use super::{WorkError, Worker, defect};
+use super::{Halt, WorkError, Worker, defect};
 use crate::lifecycle::inputs::inspect_files;
 use crate::lifecycle::others::repeated_load;
 
@@ -62,55 +62,64 @@ impl Worker {
         }
     }
 
-    /// The state of the table to commit on, or the entry for a change that no longer fits. `harmless` are the files that an upsert
+    /// The state of the table to commit on. It halts a change that no longer fits. `harmless` are the files that an upsert
     /// need not compare: its own, and those of others that have none of its keys.
     pub(super) async fn fitting_base(
         &self,
         plan: &Plan,
+        change: &PlannedChange,
         delta: &FileDelta,
         rows: &LoadedRows,
         table: Option<ExistingTable>,
         harmless: &mut BTreeSet<LocationKey>,
-    ) -> Result<Result<TargetHead, Entry>, WorkError> {
-        let change = plan.change.as_deref().ok_or_else(|| defect("its plan changes no table"))?;
+    ) -> Result<TargetHead, WorkError> {
         let why = match (guest::fit(plan, change, delta, table.as_ref()), table) {
-            (ChangeFit::Refused(problem), _) => return Ok(Err(self.paused(problem))),
+            (ChangeFit::Refused(problem), _) => return Err(Halt::Paused(problem).into()),
             (ChangeFit::Overtaken(why), _) => why,
             (ChangeFit::Fits(_), None) => {
                 return Err(defect("a change fits a table that is gone").into());
             }
             (ChangeFit::Fits(mut new), Some(table)) => {
                 // Commits are conditional on this state, so only one of two ledgers that append a source at once gets through.
-                if let Err(problem) = self.core.ledger.read(|state| loads::check(state, plan, &table.head.ownership)) {
-                    return Ok(Err(self.load_refused(problem)));
-                }
-                if let Some(problem) = Box::pin(repeated_load(&self.core, plan, &table.head, rows)).await? {
-                    return Ok(Err(self.load_refused(problem)));
-                }
+                let checked = self.core.ledger.read(|state| loads::check(state, plan, &table.head.ownership));
+                checked.map_err(|problem| self.load_refused(problem))?;
+                Box::pin(self.refuse_repeated_load(plan, &table.head, rows)).await?;
                 new.retain(|file| !harmless.contains(&file.key()));
                 if new.is_empty() || !self.may_match(plan, change, &new).await? {
                     harmless.extend(new.iter().map(TargetFile::key));
-                    return Ok(Ok(table.head));
+                    return Ok(table.head);
                 }
                 "another writer has written rows that may have the source's keys".to_owned()
             }
         };
-        Ok(Err(self.overtaken(&why)?))
+        Err(self.overtaken(&why)?.into())
     }
 
-    /// The entry for a run that would repeat another load. A rollback that has no intent yet is refused, and the table goes on.
-    pub(super) fn load_refused(&self, problem: Problem) -> Entry {
-        match self.context.kind {
-            RunKind::Task(Task::Restore(_)) if self.context.intent.is_none() => self.task_refused(problem),
-            _ => self.paused(problem),
+    pub(super) async fn refuse_repeated_load(
+        &self,
+        plan: &Plan,
+        head: &TargetHead,
+        rows: &LoadedRows,
+    ) -> Result<(), WorkError> {
+        match repeated_load(&self.core, plan, head, rows).await? {
+            Some(problem) => Err(self.load_refused(problem).into()),
+            None => Ok(()),
         }
     }
 
-    /// The entry that plans a run again because of another writer, or pauses it if that keeps happening.
-    pub(super) fn overtaken(&self, why: &str) -> Result<Entry, WorkError> {
+    /// Halts a run that would repeat another load. A rollback that has no intent yet is refused, and the table goes on.
+    pub(super) fn load_refused(&self, problem: Problem) -> Halt {
+        match self.context.kind {
+            RunKind::Task(Task::Restore(_)) if self.context.intent.is_none() => Halt::TaskRefused(problem),
+            _ => Halt::Paused(problem),
+        }
+    }
+
+    /// Plans a run again because of another writer, or pauses it if that keeps happening.
+    pub(super) fn overtaken(&self, why: &str) -> Result<Halt, WorkError> {
         let migration = self.migration()?;
         if migration.earlier.as_ref().is_none_or(|earlier| migration.run.0 - earlier.first_run.0 < MAX_REPLANS) {
-            return Ok(self.replanned(why));
+            return Ok(Halt::replanned(why));
         }
         let why = format!("other writers have overtaken {MAX_REPLANS} plans; the last time, {why}");
         let next = match migration.round() {
@@ -123,9 +132,9 @@ impl Worker {
                 && matches!(item.event(), Some(HistoryEvent::Requested { outcome: RequestOutcome::Resumed, .. }))
         });
         if was_resumed && migration.round().is_some() {
-            return Ok(self.replanned(why));
+            return Ok(Halt::Replanned(why));
         }
-        Ok(self.paused(Problem::new(Code::TargetModified, format!("target {}", migration.target), why, next)))
+        Ok(Halt::Paused(Problem::new(Code::TargetModified, format!("target {}", migration.target), why, next)))
     }
 
     /// Whether these data files of the table may have keys of the upsert's source.
@@ -171,14 +180,14 @@ impl Worker {
         rules: &Plan,
         mut files: FilesAfterRollback,
     ) -> Result<Option<String>, WorkError> {
-        let Some(change) = rules.change.as_deref().filter(|change| change.mode == ChangeMode::Upsert) else {
+        let Some(change) = rules.upsert() else {
             return Ok(None);
         };
         let migration = self.migration()?;
         // The table may have had a key twice from the start, and a rollback must be able to return to that.
         if let Some(intent) = migration.first_intent() {
             let first: Plan = self.core.document("the plan", intent.plan).await?;
-            files.earlier.extend(first.change.iter().flat_map(|change| &change.files).map(TargetFile::key));
+            files.earlier.extend(first.found_files().iter().map(TargetFile::key));
         }
         for comparison in files.comparisons() {
             let matched = match self.common_keys(rules, change, &comparison).await {

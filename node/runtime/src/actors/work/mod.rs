@@ -46,7 +46,7 @@ use super::context::{CheckCells, JobContext, PlanCell, PriorCell, RunCells, resu
 use super::job::{End, Job, JobError, sort};
 use crate::core::{Core, DocumentError, Recorded};
 use crate::lifecycle::published::{Published, condensed_results, documents};
-use error::WorkError;
+use error::{Halt, WorkError};
 
 /// One job's work.
 pub(super) struct Worker {
@@ -162,13 +162,12 @@ impl Worker {
         let is_small = |state: &State| {
             let migration = state.migration(context.id)?;
             Some(
-                migration.plan.as_ref()?.bytes <= SMALL_BYTES
+                migration.first_copy_bytes()? <= SMALL_BYTES
                     && core.policy_of(migration, state)?.spec.validate.witness.is_none(),
             )
         };
-        let is_plain =
-            job != Job::Prepare && self.runner.is_none() && context.kind == RunKind::First && !context.is_change;
-        core.config.small_tables > 0 && is_plain && core.ledger.read(is_small).unwrap_or(false)
+        let may_be_small = job != Job::Prepare && self.runner.is_none() && context.kind == RunKind::First;
+        core.config.small_tables > 0 && may_be_small && core.ledger.read(is_small).unwrap_or(false)
     }
 
     /// Refuses work that the connections' rules no longer allow the policy's team.
@@ -300,36 +299,45 @@ impl Worker {
         }
     }
 
-    /// The entry that plans the run again.
-    fn replanned(&self, why: impl Into<String>) -> Entry {
-        Entry::Replanned { fence: self.context.fence, batch: None, why: why.into() }
+    fn entry_of(&self, halt: Halt) -> Entry {
+        let fence = self.context.fence;
+        match halt {
+            Halt::Paused(problem) => self.paused(problem),
+            Halt::Differs { problem, evidence } => {
+                Entry::Differs { fence, batch: None, problem, evidence: Some(evidence) }
+            }
+            Halt::AwaitsApproval(approval) => Entry::ApprovalAsked(fence, approval),
+            Halt::Replanned(why) => Entry::Replanned { fence, batch: None, why },
+            Halt::TaskRefused(problem) => self.task_refused(problem),
+            Halt::GivenUp => Entry::RoundClosed { fence, recorded: None, behind: None },
+        }
     }
 
     /// Records the outcome of work that is not a batch.
     async fn finish(&self, work: Work, outcome: Result<Entry, WorkError>) -> Result<End, JobError> {
-        if outcome.is_ok()
-            && let Err(gone) = self.core.require_lake(&self.context.target_connection).await
-        {
+        let entry = match outcome {
+            Ok(entry) => entry,
+            Err(WorkError::Halted(halt)) => self.entry_of(halt),
+            Err(WorkError::Failed(failure)) => return self.failed(work, &failure).await,
+            Err(WorkError::Document(error)) => return self.undocumented(work, error).await,
+            Err(WorkError::Outdated(problem)) => return self.replan(None, problem).await,
+            Err(WorkError::Deferred(_)) => {
+                return self.failed(work, &Failure::permanent(crate::lifecycle::inputs::unexpected_deferral())).await;
+            }
+            Err(WorkError::Later(problem)) => return Ok(End::Later(problem)),
+            Err(WorkError::Superseded) => return Ok(End::Superseded),
+        };
+        if let Err(gone) = self.core.require_lake(&self.context.target_connection).await {
             return self.failed(work, &gone).await;
         }
         // A source that is down can look like a table that cannot be read, or that has lost its files.
-        if let Ok(Entry::Refused { problem, .. } | Entry::Differs { problem, .. }) = &outcome
+        if let Entry::Refused { problem, .. } | Entry::Differs { problem, .. } = &entry
             && let ControlFlow::Break(end) =
                 self.wait_out(BlockedJob::Work(work), Failure::permanent(problem.clone())).await
         {
             return end;
         }
-        match outcome {
-            Ok(entry) => self.close(entry).await,
-            Err(WorkError::Failed(failure)) => self.failed(work, &failure).await,
-            Err(WorkError::Document(error)) => self.undocumented(work, error).await,
-            Err(WorkError::Outdated(problem)) => self.replan(None, problem).await,
-            Err(WorkError::Deferred(_)) => {
-                self.failed(work, &Failure::permanent(crate::lifecycle::inputs::unexpected_deferral())).await
-            }
-            Err(WorkError::Later(problem)) => Ok(End::Later(problem)),
-            Err(WorkError::Superseded) => Ok(End::Superseded),
-        }
+        self.close(entry).await
     }
 
     /// The request for a batch of this run and attempt, with the default effort.

@@ -5,16 +5,16 @@ use std::sync::Arc;
 
 use skein_decisions::lifecycle::removal::{DisplacedKeys, KeyCounts, RemovalVerdict};
 use skein_decisions::lifecycle::{RoundOutcome, RoundPlanner, RoundPlanning, SourceTables};
+use skein_ledger::Migration;
 use skein_ledger::entry::RulesApproval;
 use skein_ledger::migration::RunKind;
-use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{Class, Failure};
 use skein_model::lifecycle::{PartitionScope, SourceListing, TargetFile};
 use skein_model::plan::Plan;
 use skein_model::problem::Code;
 use skein_policy::Policy;
 
-use super::{WorkError, Worker, defect};
+use super::{Halt, WorkError, Worker, defect};
 use crate::lifecycle::list_all;
 
 impl Worker {
@@ -22,16 +22,12 @@ impl Worker {
         self.core.ledger.read(|state| self.core.parsed_policy(state.record_of(migration)?))
     }
 
-    /// The entry that makes a run wait, if it removes rows that need an approval. Only the finished batches tell that. The
+    /// Makes a run wait, if it removes rows that need an approval. Only the finished batches tell that. The
     /// `outcome` gets the removal, and its table's new count of unapproved losses.
-    pub(super) fn ask_about_removal(
-        &self,
-        plan: &Plan,
-        outcome: &mut RoundOutcome,
-    ) -> Result<Option<Entry>, WorkError> {
+    pub(super) fn ask_about_removal(&self, plan: &Plan, outcome: &mut RoundOutcome) -> Result<(), WorkError> {
         let migration = self.migration()?;
         let policy = self.policy_in_force(&migration).ok_or_else(|| defect("its policy cannot be read"))?;
-        let Some(balance) = outcome.balance(plan, &policy) else { return Ok(None) };
+        let Some(balance) = outcome.balance(plan, &policy) else { return Ok(()) };
         outcome.removal = (balance.removal.rows > 0).then_some(balance.removal);
         outcome.index.unapproved_loss = match balance.judge(policy.spec.approval.removal_limit()) {
             RemovalVerdict::Passes { unapproved_loss } => unapproved_loss,
@@ -40,12 +36,12 @@ impl Worker {
                 let bounds = migration.approved_removal.as_deref().zip(approval.removal.as_ref());
                 let is_covered = bounds.is_some_and(|(approved, asked)| approved.covers(asked));
                 if !is_covered && migration.approved_rules.as_deref() != Some(&approval.key) {
-                    return Ok(Some(Entry::ApprovalAsked(self.context.fence, Box::new(approval))));
+                    return Err(Halt::AwaitsApproval(Box::new(approval)).into());
                 }
                 0
             }
         };
-        Ok(None)
+        Ok(())
     }
 
     /// Returns the outcome, unless it removes rows with an approval and the source has changed there while the plan waited.
@@ -56,18 +52,23 @@ impl Worker {
         &self,
         plan: &Arc<Plan>,
         outcome: RoundOutcome,
-    ) -> Result<Option<RoundOutcome>, WorkError> {
+    ) -> Result<RoundOutcome, WorkError> {
         let migration = self.migration()?;
         // Any change of a source stops a first copy that is not followed.
         if outcome.removal.is_none() || plan.follow.is_none() || !migration.is_answered() {
-            return Ok(Some(outcome));
+            return Ok(outcome);
         }
         let policy = self.core.ledger.read(|state| self.core.policy_of(&migration, state));
         let policy = policy.ok_or_else(|| defect("its policy cannot be read"))?;
         let sources = SourceTables::of_index(&outcome.index, &[]).under(&policy);
         let listing = list_all(&self.core, &policy.metadata.owner, &sources, PartitionScope::All, None).await?;
         let plan = plan.clone();
-        Ok(self.core.compute(move || (!outcome.is_overtaken(&plan, &listing)).then_some(outcome)).await?)
+        let (is_overtaken, outcome) =
+            self.core.compute(move || (outcome.is_overtaken(&plan, &listing), outcome)).await?;
+        if is_overtaken {
+            return Err(Halt::replanned("the source changed while the plan waited for its approval").into());
+        }
+        Ok(outcome)
     }
 
     /// Stops the round of an upsert that would delete keys of the table, or adds a question if that cannot be ruled out.
@@ -115,7 +116,7 @@ impl Worker {
         scope: fn(BTreeSet<String>) -> PartitionScope,
     ) -> Result<Option<u64>, Failure> {
         let rows: u64 = files.iter().map(|file| file.rows).sum();
-        let change = match plan.change.as_deref() {
+        let change = match plan.upsert() {
             Some(change) if rows > 0 && !plan.source.files.is_empty() => change,
             _ => return Ok(Some(rows)),
         };

@@ -122,6 +122,7 @@ impl Worker {
             Err(WorkError::Later(problem) | WorkError::Outdated(problem)) => Ok(End::Later(problem)),
             Err(WorkError::Document(error)) => Ok(End::Later(sort(error)?)),
             Err(WorkError::Deferred(_)) => Ok(End::Later(crate::lifecycle::inputs::unexpected_deferral())),
+            Err(WorkError::Halted(_)) => Ok(End::Later(super::defect("a cleanup was halted like a run").problem)),
             Err(WorkError::Superseded) => Ok(End::Superseded),
         }
     }

@@ -17,7 +17,7 @@ use skein_model::plan::rejects::PlannedRejects;
 use skein_model::plan::{Plan, PlanTarget};
 use skein_model::problem::{Code, Problem};
 
-use super::Worker;
+use super::{WorkError, Worker};
 
 /// A snapshot to be written.
 pub(super) struct SnapshotDraft<'a> {
@@ -192,15 +192,15 @@ impl Worker {
         Err(Failure::permanent(Problem::new(Code::StagedFileChanged, "the staged snapshot", why, next)))
     }
 
-    /// Stages what makes the table of rejects have the index's files, whatever a round that was given up has left there. `None`
-    /// if others have changed it since the plan.
+    /// Stages what makes the table of rejects have the index's files, whatever a round that was given up has left there. It halts
+    /// the run if others have changed that table since the plan.
     pub(super) async fn stage_rejects(
         &self,
         plan: &Plan,
         outcome: &RoundOutcome,
         prepared: &Prepared,
-    ) -> Result<Option<Staged>, Failure> {
-        let Some(mut own) = plan.of_rejects() else { return Ok(Some(Staged::default())) };
+    ) -> Result<Staged, WorkError> {
+        let Some(mut own) = plan.of_rejects() else { return Ok(Staged::default()) };
         let wanted: Vec<&TargetFile> = outcome.index.files(Output::Rejects).collect();
         own.checks.final_checksum &= wanted.iter().all(|file| file.content.is_some());
         let own = Arc::new(own);
@@ -214,14 +214,14 @@ impl Worker {
         }
         let Some(base) = head.filter(|head| head.uuid == uuid) else {
             let files = wanted.iter().map(|file| file.to_staged()).collect();
-            return Ok(Some(self.stage_table(&own, files, uuid, BTreeMap::new(), prepared).await?));
+            return Ok(self.stage_table(&own, files, uuid, BTreeMap::new(), prepared).await?);
         };
         let table = JudgedTable { index: &outcome.index, output: Output::Rejects, guests: &[] };
         let request = table.survey(&base.metadata_location, false).expect("the index has the plan's table of rejects");
         let survey = self.core.act(|plane| plane.survey(request)).await?;
         let is_own = survey.last_writer == Some(plan.migration.to_string());
         if survey.has_deletes || !is_own && !is_as_planned(&survey, outcome) {
-            return Ok(None);
+            return Err(self.overtaken("another writer committed to the table of rejects")?.into());
         }
         let missing: BTreeSet<&String> = survey.missing.iter().collect();
         let added =
@@ -230,7 +230,7 @@ impl Worker {
         let delta = FileDelta { added, removed };
         let changes_schema = survey.objection.is_some();
         if delta.is_empty() && !changes_schema {
-            return Ok(Some(Staged::default()));
+            return Ok(Staged::default());
         }
         let draft = SnapshotDraft {
             plan: own,
@@ -241,7 +241,7 @@ impl Worker {
             properties: BTreeMap::new(),
             last_written: None,
         };
-        Ok(Some(self.stage_snapshot(draft, prepared).await?))
+        Ok(self.stage_snapshot(draft, prepared).await?)
     }
 }
 

@@ -3,7 +3,6 @@
 //! A small index is one document, with the records of later rounds applied to it. A large one is a root that names pages, and each
 //! round stores a new root.
 
-use skein_decisions::lifecycle::commit::{CommitVerdict, GuestMarker, GuestState, commit_verdict};
 use skein_decisions::lifecycle::{RoundRecord, TableIndex};
 use skein_ledger::following::Following;
 use skein_ledger::migration::Intent;
@@ -109,14 +108,7 @@ impl Published {
         // Without an open round, the intent is the first copy's.
         let (Some(_), Some(intent)) = (migration.round(), &migration.intent) else { return Ok(index) };
         let record: RoundRecord = core.document("the round's record", intent.evidence).await?;
-        let is_applied = if index.is_guest() {
-            // In a table that existed before, a property tells, because its owners may expire the round's snapshot.
-            let marker = GuestMarker { migration: self.migration, run: intent.run, round: Some(intent.plan) };
-            marker.state(head) == GuestState::Applied
-        } else {
-            record.staged.as_ref().is_some_and(|staged| commit_verdict(staged, Some(head)) == CommitVerdict::Committed)
-        };
-        if is_applied {
+        if index.is_applied(intent, &record, head) {
             record.apply(&mut index);
             self.version = Some(record.table.version);
         }

@@ -23,6 +23,7 @@ use crate::core::Core;
 use index::IndexBlobs;
 pub use reading::documents;
 pub(crate) use reading::{condensed_results, read_files};
+pub use rounds::RollbackPlanning;
 
 /// The ledger's facts about a published table.
 #[derive(Debug, Clone)]

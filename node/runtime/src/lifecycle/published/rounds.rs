@@ -9,26 +9,36 @@ use super::{Published, documents};
 use crate::core::{Core, DocumentError};
 use crate::lifecycle::list_all;
 
+/// The answer to a request to roll partitions back.
+pub enum RollbackPlanning {
+    /// It can be done.
+    Ready(Box<Rollback>),
+    /// It cannot, for this reason.
+    Impossible(String),
+}
+
 impl Published {
-    /// The rollback that `wanted` describes, or why there is none. `accepted` are the changes of others since the last record.
+    /// The rollback that `wanted` describes. `accepted` are the changes of others since the last record.
     pub async fn rollback(
         &self,
         core: &Core,
         index: TableIndex,
         accepted: GroupChange,
         wanted: &Restore,
-    ) -> Result<Result<Rollback, String>, DocumentError> {
+    ) -> Result<RollbackPlanning, DocumentError> {
         let records = self.kept_records(core).await?;
         let wanted = wanted.clone();
         let mut listing = None;
         if wanted.round.is_none() && index.has_doubtful_name(&wanted.partitions) {
             let policy = core.present_policy(self.migration);
-            let Some(policy) = policy else { return Ok(Err("its policy is not there".to_owned())) };
+            let Some(policy) = policy else {
+                return Ok(RollbackPlanning::Impossible("its policy is not there".to_owned()));
+            };
             let sources = self.sources(&index).under(&policy);
             match list_all(core, &policy.metadata.owner, &sources, PartitionScope::All, None).await {
                 Ok(listed) => listing = Some(listed),
                 Err(failure) => {
-                    return Ok(Err(format!(
+                    return Ok(RollbackPlanning::Impossible(format!(
                         "only the source can tell whether a name means several partitions, and it cannot be listed: {}",
                         failure.problem.why
                     )));
@@ -40,7 +50,10 @@ impl Published {
             Some(why) => Err(why),
             None => Rollback::of(&index, &accepted, &records, &wanted),
         };
-        core.compute(decide).await
+        Ok(match core.compute(decide).await? {
+            Ok(rollback) => RollbackPlanning::Ready(Box::new(rollback)),
+            Err(why) => RollbackPlanning::Impossible(why),
+        })
     }
 
     /// The newest comes first.

@@ -87,7 +87,7 @@ impl RulesInForce {
             || self.plan.masking.keys != revised.plan.masking.keys
             || self.plan.source.reading != revised.plan.source.reading
             || self.plan.rejects.is_some() != policy.spec.rejects.is_some()
-            || self.plan.change.is_some() && self.plan.change_mode() != policy.spec.target.change_mode();
+            || self.plan.change_mode() != revised.plan.change_mode();
         let mut unmasked = newly_masked(policy, &self.plan, &revised.plan, &self.replaced_columns);
         if unmasked.is_empty() && !revised.problems.is_empty() {
             // A mask that does not fit leaves its column as it is.

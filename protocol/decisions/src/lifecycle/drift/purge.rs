@@ -31,7 +31,7 @@ pub fn requests(migration: &Migration, rules: &Plan) -> Vec<PurgeRequest> {
         // It has had its masks from the start, or got them from 0.6, where nobody approved that its history goes.
         (None, _) => return Vec::new(),
     };
-    let before_load = rules.change.as_ref().map(|change| change.base.sequence);
+    let before_load = rules.found_head().map(|head| head.sequence);
     let request = |output: Output| {
         let table = rules.table(output)?;
         let (before_load, last) = match output {

@@ -6,17 +6,19 @@ pub mod doubled_keys;
 use std::collections::BTreeSet;
 
 use skein_ledger::entry::RulesApproval;
+use skein_ledger::migration::Intent;
 use skein_model::data_plane::FileDelta;
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
 use skein_model::ids::Generation;
-use skein_model::lifecycle::{GroupKind, LocationKey, TargetFile};
-use skein_model::plan::change::{ChangeMode, ExistingTable, PlannedChange};
+use skein_model::lifecycle::{GroupKind, LocationKey, TargetFile, TargetHead};
+use skein_model::plan::change::{ChangeEvidence, ChangeMode, ExistingTable, PlannedChange, Target};
 use skein_model::plan::{Conversion, Origin, Plan, TargetColumn};
 use skein_model::problem::{Code, Problem};
 use skein_planner::existing::has_deletes;
 
-use super::TableIndex;
+use super::commit::{CommitVerdict, GuestMarker, GuestState, commit_verdict};
+use super::{RoundRecord, TableIndex, WantedSections};
 
 /// Plans in a row that other writers may overtake before a person is asked.
 pub const MAX_REPLANS: u32 = 10;
@@ -36,10 +38,53 @@ fn keys<'a>(files: impl IntoIterator<Item = &'a TargetFile>) -> BTreeSet<Locatio
     files.into_iter().map(TargetFile::key).collect()
 }
 
+fn is_guest(plan: &Plan) -> bool {
+    matches!(plan.target_kind(), Target::Existing(_))
+}
+
+impl TableIndex {
+    /// Whether others may commit to the target although no other migration does.
+    pub(super) fn has_other_writers(&self) -> bool {
+        is_guest(&self.rules) || self.has_rows_of_others()
+    }
+
+    /// The sections that every round needs: a guest's commit is compared with all files of the table.
+    pub(super) fn sections_to_fit(&self) -> WantedSections {
+        if is_guest(&self.rules) { self.all_sections() } else { WantedSections::default() }
+    }
+
+    /// Whether `head` has the marker of the round with this intent and record.
+    #[must_use]
+    pub fn is_applied(&self, intent: &Intent, record: &RoundRecord, head: &TargetHead) -> bool {
+        if is_guest(&self.rules) {
+            // Only a property tells, because the table's owners may expire the round's snapshot.
+            let marker = GuestMarker { migration: self.rules.migration, run: intent.run, round: Some(intent.plan) };
+            return marker.state(head) == GuestState::Applied;
+        }
+        record.staged.as_ref().is_some_and(|staged| commit_verdict(staged, Some(head)) == CommitVerdict::Committed)
+    }
+}
+
+/// Whether the `new` rules give fields other ids. Those of an existing table are its owners' choice.
+pub(super) fn renumbers_fields(approved: &Plan, new: &Plan) -> bool {
+    !is_guest(approved) && new.target.field_ids() != approved.target.field_ids()
+}
+
+/// Whether the owners of an existing table have added this column since the rules were approved.
+pub(super) fn is_column_of_owners(approved: &Plan, column: &TargetColumn) -> bool {
+    let is_known = || approved.target.columns.iter().any(|known| known.name == column.name);
+    is_guest(approved) && column.origin == (Origin::Constant { value: None }) && !is_known()
+}
+
+/// The evidence that only the commit of a guest has.
+pub(super) fn evidence(plan: &Plan, displaced: &ChangeEvidence) -> Option<ChangeEvidence> {
+    is_guest(plan).then(|| displaced.clone())
+}
+
 /// Whether [`fit`] needs the table's files.
 #[must_use]
 pub fn needs_files(plan: &Plan, delta: &FileDelta) -> bool {
-    plan.change_mode() != Some(ChangeMode::Append) || !delta.removed.is_empty() || plan.source.files.is_empty()
+    plan.write_mode() != ChangeMode::Append || !delta.removed.is_empty() || plan.source.files.is_empty()
 }
 
 /// Judges the table as it is now.
@@ -164,7 +209,7 @@ pub fn undoing_plan(index: &TableIndex, table: &ExistingTable) -> Plan {
 /// The approval of an upsert. It is of the rules and the source's files, and holds while others write to the table.
 #[must_use]
 pub fn approval(plan: &Plan) -> Option<RulesApproval> {
-    let change = plan.change.as_ref().filter(|change| change.mode == ChangeMode::Upsert)?;
+    let change = plan.upsert()?;
     let rules = Plan { generation: Generation::default(), ..plan.with_source(plan.source.clone()) };
     let key = Hash256::of_document(&(rules, &plan.rules, &plan.masking, &plan.rejects, change.base.uuid));
     Some(RulesApproval {

@@ -93,7 +93,7 @@ impl TableIndex {
     /// The index on which the plan of a first copy builds. It has the files of a table that exists.
     #[must_use]
     pub fn before(plan: &Plan, run: Run) -> Self {
-        let files = plan.change.iter().flat_map(|change| &change.files);
+        let files = plan.found_files();
         Self {
             rules: TableRules::from_plan(plan),
             groups: groups::one_for_each(GroupId(run, groups::FIRST_OF_OTHERS), GroupKind::Others, files).into(),
@@ -204,12 +204,6 @@ impl TableIndex {
     /// The source files from which the groups were made. It needs the whole index.
     pub(crate) fn source_files(&self) -> BTreeSet<FileId> {
         self.sources().flat_map(|source| &source.files).copied().collect()
-    }
-
-    /// Whether the table existed before its migration.
-    #[must_use]
-    pub fn is_guest(&self) -> bool {
-        self.rules.change.is_some()
     }
 
     /// Whether the target is known to have rows of other writers.

@@ -66,14 +66,12 @@ fn loads_beside(plan: &Plan, table: &Ownership) -> Vec<MigrationId> {
         PlanKind::Rollback { .. } => !incoming_partitions(plan).is_empty(),
         kind => !kind.is_round(),
     };
-    match &plan.change {
-        _ if !adds_rows => Vec::new(),
-        None => guests(table, &[]),
-        Some(change) if change.mode == ChangeMode::Append => {
-            creator(table).into_iter().chain(guests(table, &change.files)).collect()
-        }
-        Some(_) => Vec::new(),
+    if !adds_rows || plan.write_mode() != ChangeMode::Append {
+        return Vec::new();
     }
+    // The creator's rows are among those that the migration has found.
+    let host = plan.found_head().and(creator(table));
+    host.into_iter().chain(guests(table, plan.found_files())).collect()
 }
 
 /// The source partitions whose rows `plan` puts into the table: those that it copies, or those that a rollback brings back.
@@ -298,11 +296,11 @@ fn overlaps_a_source(plan: &Plan, location: &str) -> bool {
 #[must_use]
 pub fn rival(state: &State, rules: &Plan, table: &Ownership, new: &[TargetFile]) -> Option<String> {
     for other in guests(table, new) {
-        let could_double = match rules.change_mode() {
-            None | Some(ChangeMode::Append) => true,
+        let could_double = match rules.write_mode() {
+            ChangeMode::Append => true,
             // A replacement may follow another ledger's load, whose rows it has displaced.
-            Some(ChangeMode::ReplacePartitions) => new.iter().any(|file| file.is_written_by(other)),
-            Some(ChangeMode::Upsert) => false,
+            ChangeMode::ReplacePartitions => new.iter().any(|file| file.is_written_by(other)),
+            ChangeMode::Upsert => false,
         };
         let Some(recorded) = table.properties.get(&loaded_from::property(other)) else { continue };
         let load = EarlierLoad::of(other, recorded, table);

@@ -76,7 +76,7 @@ fn creator(table: &Ownership) -> Option<MigrationId> {
 /// `FORBIDDEN` or `TARGET_COLLISION`.
 pub fn admit(state: &State, policy: &skein_policy::Policy, plan: &Plan) -> Result<(), Problem> {
     let new_table = Ownership::default();
-    let table = plan.change.as_ref().map_or(&new_table, |change| &change.base.ownership);
+    let table = plan.found_head().map_or(&new_table, |head| &head.ownership);
     check_approval(state, WritingPolicy::of(policy), plan, table)?;
     check_marker(plan, table)
 }

@@ -69,8 +69,7 @@ fn refusal(plan: &Plan, part: &LoadedPart, twin: Option<&LoadedPart>, statement:
         "{} has the same row count and checksum as {other}, so the table would have those rows twice",
         describe(plan, part)
     );
-    let exists = plan.change.is_some() || plan.kind().is_round();
-    let place = if exists { "on the table" } else { "in the policy's target.tableProperties" };
+    let place = if plan.base().is_some() { "on the table" } else { "in the policy's target.tableProperties" };
     let next = format!(
         "remove a copied file from the source, or leave a copied table out with the policy's source.exclude. If all equal files \
          of these sources belong in the table, also future ones, set the property {statement} to \"true\" {place}. Then retry"

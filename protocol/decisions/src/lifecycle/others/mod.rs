@@ -34,7 +34,7 @@ impl JudgedTable<'_> {
     #[must_use]
     pub fn is_open(&self) -> bool {
         let Self { index, output, guests } = self;
-        *output == Output::Target && (index.is_guest() || !guests.is_empty() || index.has_rows_of_others())
+        *output == Output::Target && (!guests.is_empty() || index.has_other_writers())
     }
 
     /// The request to compare the table at a metadata file with the index. `None` if the migration has no such output.

@@ -143,7 +143,6 @@ impl Rollback {
 
     /// Gives the rows of others the state that they had, where the rows that displaced them leave.
     fn return_displaced(&mut self, earlier: &TableIndex) -> Result<(), String> {
-        let Some(mode) = self.index.rules.change_mode() else { return Ok(()) };
         let keys = |index: &TableIndex, kind| -> BTreeSet<LocationKey> {
             index.files_of_kind(kind).map(TargetFile::key).collect()
         };
@@ -157,7 +156,7 @@ impl Rollback {
         };
         let mut displaced = only_in(&self.index, earlier, GroupKind::Displaced);
         displaced.retain(|group| self.present.iter().all(|cut| cut.part.id != group.id));
-        if mode == ChangeMode::Upsert {
+        if self.index.rules.write_mode() == ChangeMode::Upsert {
             self.earlier_files.extend(earlier.files(Output::Target).map(TargetFile::key));
             if self.index.of_kind(GroupKind::Lost).count() > earlier.of_kind(GroupKind::Lost).count() {
                 return Err(MIXED.to_owned());

@@ -19,7 +19,7 @@ impl RoundPlanner {
     /// Whether it upserts into a table that existed before.
     #[must_use]
     pub fn is_upsert(&self) -> bool {
-        self.index.rules.change_mode() == Some(ChangeMode::Upsert)
+        self.index.rules.write_mode() == ChangeMode::Upsert
     }
 
     /// Makes an upsert run again, because others have changed rows against which the source's rows win or lose.

@@ -18,11 +18,11 @@ impl RoundPlanner {
             && !index.had_labels;
         // The policy may tie more partitions than the rules did when the sections were made.
         let keeps_ties = self.coupling().is_none_or(|coupling| index.groups.keeps_together(coupling.leading_values()));
-        if !is_inspected_in_part || !keeps_ties || index.is_guest() {
+        if !is_inspected_in_part || !keeps_ties {
             return index.all_sections();
         }
         let settled = self.settled.iter().flat_map(|settled| settled.keys());
-        index.sections_of(settled.chain(&index.held)).and(index.sections_of_other_kinds())
+        index.sections_of(settled.chain(&index.held)).and(index.sections_of_other_kinds()).and(index.sections_to_fit())
     }
 
     /// Whether a class may have partitions in several sections. These are sorted by spelling, so `month=01` is far from `month=1`.

@@ -188,9 +188,8 @@ impl State {
         let copies = self.named(&table.dataset).filter(move |other| {
             other.dataset == table.dataset && (other.policy == table.policy || has_same_target(other))
         });
-        let loads = self.named(&table.target).filter(move |other| {
-            other.dataset != table.dataset && has_same_target(other) && other.is_change() && !table.is_change()
-        });
+        let loads =
+            self.named(&table.target).filter(move |other| other.dataset != table.dataset && other.is_guest_of(table));
         copies.chain(loads).filter(|other| other.has_left_files())
     }
 }

@@ -1,6 +1,7 @@
 //! `rollback`: whole tables, or a part of one. Either is shown before it is done.
 
 use anyhow::{Result, bail};
+use skein_ledger::migration::Undo;
 use skein_model::shown::partitions;
 use skein_protocol::api::{Action, MigrationRow, RollbackPreview, RollbackRequest};
 
@@ -38,16 +39,19 @@ pub(crate) fn run(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {
 }
 
 fn targets(rows: &[MigrationRow]) -> String {
-    let (changes, tables): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row.is_change);
-    let lists = [("LEAVES THE CATALOG", tables), ("STAYS, WITHOUT THE CHANGE", changes)];
-    let render = |(head, rows): (&'static str, Vec<&MigrationRow>)| {
-        let mut table = Table::new(&[head, ">ROWS", "?SOURCE"]);
-        for row in rows {
+    let mut text = String::new();
+    for undo in [Undo::Withdraw, Undo::Reverse] {
+        let mut listed = rows.iter().filter(|row| Undo::of(row.is_change) == undo).peekable();
+        if listed.peek().is_none() {
+            continue;
+        }
+        let mut table = Table::new(&[undo.heading(), ">ROWS", "?SOURCE"]);
+        for row in listed {
             table.row(&[&row.target, &row.rows_cell(), &row.dataset]);
         }
-        table.render()
-    };
-    lists.into_iter().filter(|(_, rows)| !rows.is_empty()).map(render).collect()
+        text += &table.render();
+    }
+    text
 }
 
 fn partly(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {

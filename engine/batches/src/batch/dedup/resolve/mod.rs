@@ -161,7 +161,7 @@ impl Range<'_> {
                 return Ok(());
             }
             // The batch's plan lists the files of a small target only.
-            let file = match plan.change.as_ref().and_then(|change| change.files.get(position)) {
+            let file = match plan.found_files().get(position) {
                 Some(file) => file.location.clone(),
                 None => format!("the data file at change.files[{position}] in the plan"),
             };

@@ -7,10 +7,9 @@ use std::sync::Arc;
 
 use skein_decisions::machine::outcome;
 use skein_decisions::packing;
-use skein_ledger::migration::RunKind;
+
+use skein_ledger::Entry;
 use skein_ledger::outage::BlockedJob;
-use skein_ledger::tasks::Task;
-use skein_ledger::{Entry, Migration};
 use skein_model::data_plane::{BatchRequest, BatchResult, Class, Failure};
 use skein_model::ids::BatchId;
 use skein_model::plan::pack::PackMode;
@@ -21,7 +20,7 @@ use super::super::job::{End, JobError, sort};
 use super::{WorkError, Worker};
 use crate::core::DocumentError;
 use crate::core::protection::values::{ValuesOf, WitnessBounds};
-use crate::lifecycle::inputs::check_folders;
+use crate::lifecycle::inputs::{FolderCheck, check_folders};
 
 impl Worker {
     pub(super) async fn batch(&self, batch: BatchId) -> Result<End, JobError> {
@@ -73,14 +72,6 @@ impl Worker {
         Ok(End::Later(problem))
     }
 
-    /// Whether this is the first run of a verification of a table that existed before. Its batches can read the table's files as
-    /// their input, and then fail on a damaged one. The second run reads those files first, so that the damage becomes the verdict.
-    fn may_meet_damage(&self) -> bool {
-        let is_verification = matches!(self.context.kind, RunKind::Task(Task::Verify { .. }));
-        let is_first_run = |migration: &Migration| migration.earlier.is_none();
-        is_verification && self.context.is_change && self.core.migration_is(self.context.id, is_first_run)
-    }
-
     async fn run_batch(&self, batch: BatchId) -> Result<Entry, BatchError> {
         if let Some(checking) = &self.context.checking {
             return Box::pin(self.run_check(checking, batch)).await;
@@ -97,6 +88,7 @@ impl Worker {
                 WorkError::Deferred(_) => {
                     BatchError::Failed(Failure::permanent(crate::lifecycle::inputs::unexpected_deferral()))
                 }
+                WorkError::Halted(_) => BatchError::Failed(super::defect("a reservation was halted like a run")),
                 WorkError::Outdated(problem) => BatchError::Outdated(problem),
                 WorkError::Later(problem) => BatchError::Later(problem),
                 WorkError::Superseded => BatchError::Returned("its run is over".to_owned()),
@@ -129,7 +121,12 @@ impl Worker {
         if plan.kind().is_round() {
             return Ok(());
         }
-        let check = || async { check_folders(&self.core, plan).await?.map(drop).map_err(Failure::permanent) };
+        let check = || async {
+            match check_folders(&self.core, plan).await? {
+                FolderCheck::Free(_) => Ok(()),
+                FolderCheck::Occupied(problem) => Err(Failure::permanent(problem)),
+            }
+        };
         Box::pin(self.run_cells.folders_checked.get_or_try_init(check)).await?;
         Ok(())
     }

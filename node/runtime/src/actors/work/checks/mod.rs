@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use skein_decisions::checking::CheckFindings;
 use skein_decisions::lifecycle::RoundOutcome;
-use skein_ledger::Entry;
+
 use skein_ledger::migration::RunKind;
 use skein_ledger::tasks::Task;
 use skein_model::data_plane::{Aggregates, CheckAnswer, CheckPart, CheckRequest, FileReading, FileReadings, TableView};
@@ -16,7 +16,7 @@ use skein_model::lifecycle::TargetHead;
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 
-use super::{WorkError, Worker};
+use super::{Halt, WorkError, Worker};
 use crate::core::protection::values::ValuesOf;
 use crate::lifecycle::published::read_files;
 pub(super) use spread::DoneChecks;
@@ -58,13 +58,13 @@ impl Worker {
         self.core.remember(&name, &live);
     }
 
-    /// The entry for a round whose checks cannot read the table because a published file is damaged. `None` if none is.
+    /// The halt of a round whose checks cannot read the table because a published file is damaged. `None` if none is.
     pub(super) async fn damage(
         &self,
         outcome: &RoundOutcome,
         base: &TargetHead,
         findings: &CheckFindings,
-    ) -> Result<Option<Entry>, WorkError> {
+    ) -> Result<Option<Halt>, WorkError> {
         let added: BTreeSet<&String> = outcome.target.added.iter().map(|file| &file.location).collect();
         let mut files: Vec<_> =
             outcome.index.copied_files().filter(|file| !added.contains(&file.location)).cloned().collect();
@@ -80,15 +80,15 @@ impl Worker {
         damaged.map(|why| self.damaged("a data file that the policy's checks must read", why)).transpose()
     }
 
-    /// The entry that stops the run because `what` is damaged.
-    pub(super) fn damaged(&self, what: &str, why: String) -> Result<Entry, WorkError> {
+    /// Stops the run because `what` is damaged.
+    pub(super) fn damaged(&self, what: &str, why: String) -> Result<Halt, WorkError> {
         let next = "`skein verify --repair` copies its rows again";
         let problem = Problem::new(Code::Difference, what, why, next);
         Ok(match self.context.kind {
-            RunKind::Task(Task::Restore(_)) => self.task_refused(problem),
+            RunKind::Task(Task::Restore(_)) => Halt::TaskRefused(problem),
             // A verification that waits for this round reports the damage in full.
-            RunKind::Sync if self.migration()?.task().is_some() => self.given_up(),
-            _ => self.paused(problem),
+            RunKind::Sync if self.migration()?.task().is_some() => Halt::GivenUp,
+            _ => Halt::Paused(problem),
         })
     }
 }

@@ -1,29 +1,32 @@
 //! Gathers the facts by which [`arrival`] confirms a commit.
 
 use skein_decisions::lifecycle::commit::arrival;
-use skein_ledger::Entry;
+
 use skein_model::data_plane::{Failure, StagedRound};
 use skein_model::lifecycle::{Output, TargetHead};
 use skein_model::problem::Problem;
 
-use crate::actors::work::{WorkError, Worker, defect};
+use crate::actors::work::{Halt, WorkError, Worker, defect};
 
 impl Worker {
-    /// Confirms the commit whose marker `head` has, or returns the entry that pauses the migration.
+    /// Confirms the commit whose marker `head` has, or pauses the migration.
     pub(super) async fn confirm(
         &self,
         output: Output,
         staged: Option<&StagedRound>,
         head: &TargetHead,
-    ) -> Result<Result<(), Entry>, WorkError> {
+    ) -> Result<(), WorkError> {
         if staged.is_some_and(|staged| arrival::is_current(staged, head)) {
-            return Ok(Ok(()));
+            return Ok(());
         }
-        let arrived = Box::pin(self.find_files(output, head)).await?;
-        Ok(arrived.map_err(|problem| self.paused(problem)))
+        match Box::pin(self.missing_files(output, head)).await? {
+            Some(problem) => Err(Halt::Paused(problem).into()),
+            None => Ok(()),
+        }
     }
 
-    async fn find_files(&self, output: Output, head: &TargetHead) -> Result<Result<(), Problem>, WorkError> {
+    /// The problem of a table that has neither the intended files nor their rows.
+    async fn missing_files(&self, output: Output, head: &TargetHead) -> Result<Option<Problem>, WorkError> {
         let plan = self.load_plan().await?;
         let table = plan.table(output).ok_or_else(|| defect("its plan has no table of rejects"))?;
         let outcome = self.outcome(&plan).await?;
@@ -32,10 +35,10 @@ impl Worker {
         let request = arrival::survey(self.context.id, table, &delta, head);
         let survey = self.core.act(|plane| plane.survey(request)).await?;
         if arrival::lists_change(&delta, &survey) || is_target && self.has_intended_rows(head).await? {
-            return Ok(Ok(()));
+            return Ok(None);
         }
-        let guest = (is_target && self.context.is_change).then_some(self.context.id);
-        Ok(Err(arrival::unconfirmed(&table.name, guest)))
+        let guest = if is_target { self.context.guest } else { None };
+        Ok(Some(arrival::unconfirmed(&table.name, guest)))
     }
 
     async fn has_intended_rows(&self, head: &TargetHead) -> Result<bool, WorkError> {
@@ -61,7 +64,7 @@ impl Worker {
             return Ok(());
         }
         match self.intended_table().await? {
-            Some(head) if self.find_files(Output::Target, &head).await?.is_ok() => Ok(()),
+            Some(head) if self.missing_files(Output::Target, &head).await?.is_none() => Ok(()),
             _ => Err(Failure::permanent(refusal.clone()).into()),
         }
     }

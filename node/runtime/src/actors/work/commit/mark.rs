@@ -53,8 +53,7 @@ impl Goal for Marked<'_> {
             ))
             .into());
         };
-        let guest = worker.context.is_change.then_some(worker.context.id);
-        let mut marking = marking(&head, guest, worker.context.fence.run, self.mark);
+        let mut marking = marking(&head, worker.context.guest, worker.context.fence.run, self.mark);
         let mut returns_to = None;
         match self.reverting {
             Some(Reverting { undone: Some((_, proved)), .. }) if head.version == proved => {}

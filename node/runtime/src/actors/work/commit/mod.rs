@@ -11,6 +11,7 @@ mod purge;
 mod rebase;
 mod rejects;
 mod reserve;
+mod target;
 mod undo;
 mod withdraw;
 

@@ -17,90 +17,89 @@ use skein_model::defects::{self, Defect};
 use skein_model::ids::TableName;
 use skein_model::lifecycle::{LocationKey, Output, TargetHead};
 use skein_model::plan::Plan;
+use skein_model::plan::change::PlannedChange;
 use skein_model::problem::Code;
+use tokio::sync::OnceCell;
 
 use super::rejects::IntendedRejects;
 use super::{Effect, Goal, Sent, Verdict};
 use crate::actors::job::{End, JobError};
-use crate::actors::work::{WorkError, Worker, defect};
+use crate::actors::work::{Halt, WorkError, Worker, defect};
+use crate::core::DocumentError;
 
-/// How a publication ends: the table has the commit, or this entry says why not.
-type Published = Result<(), Entry>;
+/// An intent with its record. That is read on demand, so a new table that is in the catalog is found published without any blob.
+pub(super) struct IntendedCommit<'a> {
+    pub(super) intent: &'a Intent,
+    record: OnceCell<RoundRecord>,
+}
+
+impl IntendedCommit<'_> {
+    pub(super) async fn record(&self, worker: &Worker) -> Result<&RoundRecord, DocumentError> {
+        let (core, blob) = (&worker.core, self.intent.evidence);
+        let load = || async {
+            match worker.context.kind {
+                RunKind::First => {
+                    core.document::<FirstRecord>("the table's evidence", blob).await.map(RoundRecord::from)
+                }
+                _ => core.document("the round's record", blob).await,
+            }
+        };
+        self.record.get_or_try_init(load).await
+    }
+}
 
 impl Worker {
     pub(in crate::actors::work) async fn publish(&self) -> Result<End, JobError> {
-        #[cfg(debug_assertions)]
-        if let Some(intent) =
-            self.context.intent.as_ref().filter(|_| self.context.is_plain && defects::is(Defect::PublishByRebase))
-        {
-            return self.publish_by_rebase(intent).await;
-        }
         self.finish(Work::Publish, self.fulfil().await).await
     }
 
     async fn fulfil(&self) -> Result<Entry, WorkError> {
         let intent = self.context.intent.as_ref().ok_or_else(|| defect("it has no intent"))?;
-        let mut record: Option<RoundRecord> = None;
-        let (rejects, staged) = match self.context.kind {
-            RunKind::Comparison => return Err(defect("a comparison publishes nothing").into()),
-            RunKind::First if self.context.is_plain => (None, None),
-            RunKind::First => {
-                let first: FirstRecord = self.core.document("the table's evidence", intent.evidence).await?;
-                (IntendedRejects::of(&first.evidence, None), first.staged)
-            }
-            RunKind::Sync | RunKind::Task(_) => {
-                let round = record.insert(self.core.document("the round's record", intent.evidence).await?);
-                (IntendedRejects::of(&round.evidence, round.staged_rejects.clone()), round.staged.clone())
-            }
-        };
-        let published = match staged {
-            _ if self.context.is_change => {
-                let plan = self.load_plan().await?;
-                let outcome = self.outcome(&plan).await?;
-                let target = GuestSnapshot {
-                    plan,
-                    harmless: outcome.own_files(),
-                    delta: outcome.target,
-                    rows: outcome.loaded,
-                    staged,
-                };
-                self.commit(AfterRejects { rejects, target }).await?
-            }
-            Some(staged) => {
-                self.commit(AfterRejects { rejects, target: OwnSnapshot { staged, is_repeated: false } }).await?
-            }
-            None if record.is_none() => self.commit(AfterRejects { rejects, target: NewTable(intent) }).await?,
-            None => return Err(defect("its round has no snapshot to commit").into()),
-        };
-        match (published, record) {
-            (Err(entry), _) => Ok(entry),
-            (Ok(()), Some(record)) => self.recorded(intent.evidence, &record).await,
-            (Ok(()), None) => {
-                let metadata_location = intent.table.metadata_location.clone();
-                Ok(match self.unshared_target(intent.table.uuid, &metadata_location).await? {
-                    Some(problem) => self.paused(problem),
-                    None => Entry::Committed { fence: self.context.fence, metadata_location },
-                })
-            }
+        if self.context.kind == RunKind::Comparison {
+            return Err(defect("a comparison publishes nothing").into());
         }
+        let intended = IntendedCommit { intent, record: OnceCell::new() };
+        self.commit_target(&intended).await?;
+        if self.context.kind != RunKind::First {
+            return self.recorded(intent.evidence, intended.record(self).await?).await;
+        }
+        let metadata_location = intent.table.metadata_location.clone();
+        Ok(match self.unshared_target(intent.table.uuid, &metadata_location).await? {
+            Some(problem) => self.paused(problem),
+            None => Entry::Committed { fence: self.context.fence, metadata_location },
+        })
     }
 
-    /// The entry for a round that must not be sent to `head`, although it could be.
-    fn held_up(&self, head: Option<&TargetHead>) -> Result<Option<Entry>, WorkError> {
+    /// Brings `target` about, after the intended commit to the table of rejects.
+    pub(super) async fn commit_outputs(
+        &self,
+        intended: &IntendedCommit<'_>,
+        target: impl Goal<End = ()> + Send,
+    ) -> Result<(), WorkError> {
+        self.commit(AfterRejects { intended, has_committed_rejects: false, target }).await
+    }
+
+    /// Halts a round that must not be sent to `head`, although it could be.
+    fn require_open_round(&self, head: Option<&TargetHead>) -> Result<(), WorkError> {
         if self.context.kind == RunKind::First {
-            return Ok(None);
+            return Ok(());
         }
         let migration = self.migration()?;
         if migration.difference.is_some() {
-            return Ok(Some(self.given_up()));
+            return Err(Halt::GivenUp.into());
         }
         // A backup may hold a round that was planned before the hand-over.
         let published = Self::published(&migration)?;
-        Ok(head.and_then(|head| published.forgotten_handover(&self.core, head)).map(|problem| self.paused(problem)))
+        match head.and_then(|head| published.forgotten_handover(&self.core, head)) {
+            Some(problem) => Err(Halt::Paused(problem).into()),
+            None => Ok(()),
+        }
     }
 
-    pub(in crate::actors::work) fn given_up(&self) -> Entry {
-        Entry::RoundClosed { fence: self.context.fence, recorded: None, behind: None }
+    /// Gives up a round that has lost one of its files.
+    fn give_up(&self, failure: &Failure) -> WorkError {
+        tracing::warn!(dataset = %self.context.dataset, why = failure.problem.why, "a round is given up");
+        Halt::GivenUp.into()
     }
 
     /// The commit of a round to a table that Skein created.
@@ -155,55 +154,56 @@ impl Worker {
 }
 
 /// A commit to the target that is sent only once the table of rejects has its own.
-struct AfterRejects<G> {
-    rejects: Option<IntendedRejects>,
+struct AfterRejects<'a, G> {
+    intended: &'a IntendedCommit<'a>,
+    has_committed_rejects: bool,
     target: G,
 }
 
-impl<G: Goal<End = Published> + Send> Goal for AfterRejects<G> {
-    type End = Published;
+impl<G: Goal<End = ()> + Send> Goal for AfterRejects<'_, G> {
+    type End = ();
     const READINGS: u32 = G::READINGS;
 
-    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Published>, WorkError> {
+    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<()>, WorkError> {
         let verdict = self.target.judge(worker, sent).await?;
-        if let Verdict::Send(_) = verdict
-            && let Some(entry) = Box::pin(worker.refused_intent()).await?
-        {
-            return Ok(Verdict::End(Err(entry)));
-        }
-        if let Verdict::Send(_) = verdict
-            && let Some(rejects) = self.rejects.take()
-            && let Err(entry) = worker.commit(rejects).await?
-        {
-            return Ok(Verdict::End(Err(entry)));
+        if let Verdict::Send(_) = verdict {
+            let record = self.intended.record(worker).await?;
+            Box::pin(worker.guard_intent(record)).await?;
+            if !std::mem::replace(&mut self.has_committed_rejects, true)
+                && let Some(rejects) = IntendedRejects::of(record)
+            {
+                worker.commit(rejects).await?;
+            }
         }
         Ok(verdict)
     }
 }
 
 /// The condition is that the name is free, or has the run's reservation.
-struct NewTable<'a>(&'a Intent);
+pub(super) struct NewTable<'a>(pub(super) &'a Intent);
 
 impl Goal for NewTable<'_> {
-    type End = Published;
+    type End = ();
 
-    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Published>, WorkError> {
+    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<()>, WorkError> {
         match &sent.unanswered {
             Some(failure) if defects::is(Defect::UnknownAsFailure) => {
                 return Err(Failure::permanent(failure.problem.clone()).into());
             }
-            Some(_) if defects::is(Defect::UnknownAsSuccess) => return Ok(Verdict::End(Ok(()))),
+            Some(_) if defects::is(Defect::UnknownAsSuccess) => return Ok(Verdict::End(())),
             _ => {}
         }
         let (table, context) = (&self.0.table, &worker.context);
         let found = worker.load_target().await?;
         let earlier = worker.earlier_tombstone(found.as_ref());
         Ok(match publish_verdict(table, earlier.as_ref(), &context.target, found.as_ref()) {
-            PublishVerdict::Committed => Verdict::End(Ok(())),
+            PublishVerdict::Committed => Verdict::End(()),
             PublishVerdict::Taken(problem) => {
                 let is_own = found.is_some_and(|found| found.uuid == table.uuid && !found.is_misreported);
-                let is_confirmed = is_own && Box::pin(worker.confirm_new_table()).await?;
-                Verdict::End(if is_confirmed { Ok(()) } else { Err(worker.paused(problem)) })
+                if !is_own || !Box::pin(worker.confirm_new_table()).await? {
+                    return Err(Halt::Paused(problem).into());
+                }
+                Verdict::End(())
             }
             PublishVerdict::Register { replacing } => Verdict::Send(Effect::Register(RegisterRequest {
                 connection: context.target_connection.clone(),
@@ -216,16 +216,16 @@ impl Goal for NewTable<'_> {
 }
 
 /// The condition is that the table is at the version that the round was planned on.
-struct OwnSnapshot {
-    staged: StagedRound,
+pub(super) struct OwnSnapshot {
+    pub(super) staged: StagedRound,
     /// Only a known-bad variant repeats a commit.
-    is_repeated: bool,
+    pub(super) is_repeated: bool,
 }
 
 impl Goal for OwnSnapshot {
-    type End = Published;
+    type End = ();
 
-    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Published>, WorkError> {
+    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<()>, WorkError> {
         let context = &worker.context;
         let head = worker
             .core
@@ -237,83 +237,71 @@ impl Goal for OwnSnapshot {
                 (self.staged.base, self.is_repeated) = (head.clone(), true)
             }
             (CommitVerdict::Committed, Some(head)) => {
-                return Ok(Verdict::End(worker.confirm(Output::Target, Some(&self.staged), head).await?));
+                return worker.confirm(Output::Target, Some(&self.staged), head).await.map(Verdict::End);
             }
             (CommitVerdict::Overtaken, _) | (_, None) => {
-                return Ok(Verdict::End(Err(worker.replanned("another writer committed to the table"))));
+                return Err(Halt::replanned("another writer committed to the table").into());
             }
             (CommitVerdict::Send, _) => {}
         }
         if let Some(failure) = &sent.unsendable {
-            tracing::warn!(dataset = %context.dataset, why = failure.problem.why, "a round is given up");
-            return Ok(Verdict::End(Err(worker.given_up())));
+            return Err(worker.give_up(failure));
         }
-        if let Some(entry) = worker.held_up(head.as_ref())? {
-            return Ok(Verdict::End(Err(entry)));
-        }
+        worker.require_open_round(head.as_ref())?;
         Ok(Verdict::Send(worker.own_snapshot(Output::Target, context.target.clone(), self.staged.clone()).await?))
     }
 }
 
 /// Others commit to the table at any time, so the change is staged and read back again on each state that it fits.
-struct GuestSnapshot {
-    plan: Arc<Plan>,
-    delta: FileDelta,
-    rows: LoadedRows,
-    staged: Option<StagedRound>,
-    harmless: BTreeSet<LocationKey>,
+pub(super) struct GuestSnapshot<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) change: &'a PlannedChange,
+    pub(super) delta: FileDelta,
+    pub(super) rows: LoadedRows,
+    pub(super) staged: Option<StagedRound>,
+    pub(super) harmless: BTreeSet<LocationKey>,
 }
 
-impl Goal for GuestSnapshot {
-    type End = Published;
+impl Goal for GuestSnapshot<'_> {
+    type End = ();
     const READINGS: u32 = 12;
 
-    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Published>, WorkError> {
-        let Self { plan, delta, .. } = &*self;
+    async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<()>, WorkError> {
+        let Self { plan, change, ref delta, .. } = *self;
         let is_round = plan.kind().is_round();
         let table = worker.existing_table(guest::needs_files(plan, delta)).await?;
         let head = table.as_ref().map(|table| &table.head);
         match head.map(|head| (worker.guest_marker(plan).state(head), head)) {
-            Some((GuestState::Applied, _)) if defects::is(Defect::GuestMarkerIgnored) => {
-                return Ok(Verdict::End(Ok(())));
-            }
+            Some((GuestState::Applied, _)) if defects::is(Defect::GuestMarkerIgnored) => return Ok(Verdict::End(())),
             Some((GuestState::Applied, head)) => {
-                return Ok(Verdict::End(worker.confirm(Output::Target, self.staged.as_ref(), head).await?));
+                return worker.confirm(Output::Target, self.staged.as_ref(), head).await.map(Verdict::End);
             }
             Some((GuestState::Closed, _)) if is_round => {
-                return Ok(Verdict::End(Err(worker.overtaken("the table has the mark of a later run")?)));
+                return Err(worker.overtaken("the table has the mark of a later run")?.into());
             }
             Some((GuestState::Closed, _)) => {
                 return Err(defect("the table's marker says that its run is over").into());
             }
             Some((GuestState::Open, _)) | None => {}
         }
-        if let Some(entry) = worker.held_up(head)? {
-            return Ok(Verdict::End(Err(entry)));
-        }
-        let base = match worker.fitting_base(&self.plan, &self.delta, &self.rows, table, &mut self.harmless).await? {
-            Ok(base) => base,
-            Err(entry) => return Ok(Verdict::End(Err(entry))),
-        };
-        let staged = match self
-            .staged
-            .take()
-            .filter(|staged| sent.unsendable.is_none() && base.accepts_commit_on(&staged.base))
-        {
-            Some(staged) => staged,
-            None => {
-                // The validation has compared the data files.
-                let mut plan = (*self.plan).clone();
-                plan.checks.final_checksum = false;
-                match worker.stage_proved(worker.guest_draft(Arc::new(plan), &self.delta, &self.rows, base)).await {
-                    Err(failure) if is_round && failure.code() == Code::StagedFileChanged => {
-                        tracing::warn!(dataset = %worker.context.dataset, why = failure.problem.why, "a round is given up");
-                        return Ok(Verdict::End(Err(worker.given_up())));
+        worker.require_open_round(head)?;
+        let base = worker.fitting_base(plan, change, delta, &self.rows, table, &mut self.harmless).await?;
+        let staged =
+            match self.staged.take().filter(|staged| sent.unsendable.is_none() && base.accepts_commit_on(&staged.base))
+            {
+                Some(staged) => staged,
+                None => {
+                    // The validation has compared the data files.
+                    let mut plan = plan.clone();
+                    plan.checks.final_checksum = false;
+                    match worker.stage_proved(worker.guest_draft(Arc::new(plan), &self.delta, &self.rows, base)).await {
+                        Err(failure) if is_round && failure.code() == Code::StagedFileChanged => {
+                            return Err(worker.give_up(&failure));
+                        }
+                        staged => staged?,
                     }
-                    staged => staged?,
                 }
-            }
-        };
+            };
         Ok(Verdict::Send(worker.guest_snapshot(&self.delta, self.staged.insert(staged).clone())))
     }
 }

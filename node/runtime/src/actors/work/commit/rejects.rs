@@ -1,17 +1,17 @@
 //! Commits to the table of rejects, and frees its name when the target is rolled back.
 
 use skein_decisions::guard::DroppedTable;
-use skein_decisions::lifecycle::TableIndex;
 use skein_decisions::lifecycle::commit::{CommitVerdict, RejectsVerdict, commit_verdict, rejects_verdict};
-use skein_ledger::Entry;
+use skein_decisions::lifecycle::{RoundRecord, TableIndex};
+
 use skein_model::data_plane::{RegisterRequest, ReplaceRequest, StagedRound};
-use skein_model::evidence::TableEvidence;
+
 use skein_model::ids::{TableName, TableUuid};
 use skein_model::lifecycle::Output;
 use skein_model::plan::rejects::PlannedRejects;
 
 use super::{Effect, Goal, Sent, Verdict};
-use crate::actors::work::{WorkError, Worker};
+use crate::actors::work::{Halt, WorkError, Worker};
 use crate::lifecycle::others::RejectsTable;
 use crate::lifecycle::published::Published;
 
@@ -24,14 +24,15 @@ pub(super) struct IntendedRejects {
 }
 
 impl IntendedRejects {
-    pub(super) fn of(evidence: &TableEvidence, snapshot: Option<StagedRound>) -> Option<Self> {
-        let rejects = evidence.rejects.as_ref().filter(|rejects| !rejects.metadata_location.is_empty())?;
+    pub(super) fn of(record: &RoundRecord) -> Option<Self> {
+        let snapshot = record.staged_rejects.clone();
+        let rejects = record.evidence.rejects.as_ref().filter(|rejects| !rejects.metadata_location.is_empty())?;
         Some(Self { name: rejects.table.clone(), location: rejects.metadata_location.clone(), snapshot })
     }
 }
 
 impl Goal for IntendedRejects {
-    type End = Result<(), Entry>;
+    type End = ();
 
     async fn judge(&mut self, worker: &Worker, sent: &Sent) -> Result<Verdict<Self::End>, WorkError> {
         let (core, connection, name) = (&worker.core, worker.context.target_connection.clone(), self.name.clone());
@@ -39,14 +40,14 @@ impl Goal for IntendedRejects {
         if let Some(staged) = &self.snapshot {
             // The target's commit may be under way, so it goes on without a table that is gone. The next round pauses for that.
             let Some(head) = head().await?.filter(|head| head.uuid == staged.base.uuid) else {
-                return Ok(Verdict::End(Ok(())));
+                return Ok(Verdict::End(()));
             };
             return Ok(match commit_verdict(staged, Some(&head)) {
                 CommitVerdict::Committed => Verdict::End(worker.confirm(Output::Rejects, Some(staged), &head).await?),
-                CommitVerdict::Send if sent.unsendable.is_some() => Verdict::End(Err(worker.given_up())),
+                CommitVerdict::Send if sent.unsendable.is_some() => return Err(Halt::GivenUp.into()),
                 CommitVerdict::Send => Verdict::Send(worker.own_snapshot(Output::Rejects, name, staged.clone()).await?),
                 CommitVerdict::Overtaken => {
-                    Verdict::End(Err(worker.replanned("another writer committed to the table of rejects")))
+                    return Err(Halt::replanned("another writer committed to the table of rejects").into());
                 }
             });
         }
@@ -63,8 +64,8 @@ impl Goal for IntendedRejects {
         let has_commits = is_earlier && !is_untouched && head().await?.is_some_and(|head| head.ownership.has_commits);
         let metadata_location = self.location.clone();
         Ok(match rejects_verdict(migration, &name, &self.location, found.as_ref(), has_commits) {
-            RejectsVerdict::Published => Verdict::End(Ok(())),
-            RejectsVerdict::Taken(problem) => Verdict::End(Err(worker.paused(problem))),
+            RejectsVerdict::Published => Verdict::End(()),
+            RejectsVerdict::Taken(problem) => return Err(Halt::Paused(problem).into()),
             RejectsVerdict::Register(replacing) => {
                 Verdict::Send(Effect::Register(RegisterRequest { connection, name, metadata_location, replacing }))
             }
@@ -82,10 +83,12 @@ impl Worker {
     /// Frees the name of the table of rejects, unless others have changed that table. Its files stay. Returns the table
     /// if this call has dropped it.
     pub(super) async fn remove_rejects(&self) -> Result<Option<TableUuid>, WorkError> {
-        if self.context.is_plain {
+        let migration = self.migration()?;
+        // The index is costly to build, and only a round can add a table of rejects.
+        if migration.first_publication().is_none() && self.load_plan().await?.rejects.is_none() {
             return Ok(None);
         }
-        let Some(published) = Published::of(&self.migration()?) else { return Ok(None) };
+        let Some(published) = Published::of(&migration) else { return Ok(None) };
         let index = published.index(&self.core).await?;
         self.commit(NoRejects { published, index, dropped: None }).await
     }
@@ -116,7 +119,7 @@ impl Goal for NoRejects {
             return Ok(Verdict::End(None));
         };
         let dropped = DroppedTable { output: Output::Rejects, head: &head, index: &index };
-        if let Err(problem) = worker.guard_drop(dropped, None).await? {
+        if let Some(problem) = worker.guard_drop(dropped, None).await? {
             // The target is rolled back already, so the rollback can no longer be refused.
             tracing::error!(table = %table.name, %problem, "the table of rejects stays");
             return Ok(Verdict::End(None));

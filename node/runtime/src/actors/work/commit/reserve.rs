@@ -15,8 +15,7 @@ impl Worker {
         let reserve = || async {
             let fence = self.context.fence;
             let first_run = self.migration()?.earlier.map_or(fence.run, |earlier| earlier.first_run);
-            let is_new = !plan.kind().is_round() && plan.change.is_none();
-            let plans = [is_new.then(|| plan.clone()), plan.of_rejects().map(Arc::new)];
+            let plans = [plan.base().is_none().then(|| plan.clone()), plan.of_rejects().map(Arc::new)];
             for plan in plans {
                 let Some(plan) = plan.filter(|plan| is_placed(&plan.target.location)) else { continue };
                 let reservation =

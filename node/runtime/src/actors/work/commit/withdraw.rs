@@ -21,7 +21,6 @@ use skein_model::lifecycle::Output;
 use skein_model::plan::Plan;
 use skein_model::problem::Problem;
 
-use super::undo::Undone;
 use super::{Effect, Goal, Sent, Verdict};
 use crate::actors::job::{End, JobError};
 use crate::actors::work::{WorkError, Worker};
@@ -29,32 +28,33 @@ use crate::core::{DocumentError, Recorded};
 
 impl Worker {
     pub(in crate::actors::work) async fn withdraw(&self) -> Result<End, JobError> {
-        self.finish(Work::Withdraw, self.roll_back().await).await
+        self.finish(Work::Withdraw, self.undo_target().await).await
     }
 
-    async fn roll_back(&self) -> Result<Entry, WorkError> {
+    /// Takes a table that Skein created out of the catalog.
+    pub(super) async fn bury_target(&self) -> Result<Entry, WorkError> {
         // A table that has left its name before the rollback may have been renamed, and then still uses its folder.
-        let is_first_try = !self.context.is_change && self.context.tombstone.is_none();
+        let is_first_try = self.context.tombstone.is_none();
         let has_left = is_first_try && self.context.committed_at.is_some() && self.load_target().await?.is_none();
-        let Withdrawal { entry, dropped } = if self.context.is_change {
-            Withdrawal { entry: self.commit(Undone).await?, dropped: None }
-        } else {
-            let tombstone = self.tombstone().await?;
-            if is_placed(&tombstone.location) {
-                self.release_tables(&*self.load_plan().await?).await?;
-            }
-            self.commit(Buried { tombstone, dropped: None }).await?
-        };
-        if let Entry::WithdrawRefused { problem, .. } = &entry {
-            Box::pin(self.require_publication(problem)).await?;
+        let tombstone = self.tombstone().await?;
+        if is_placed(&tombstone.location) {
+            self.release_tables(&*self.load_plan().await?).await?;
         }
-        if let Entry::Withdrawn { tombstone, .. } = entry {
-            let dropped_rejects = self.remove_rejects().await?;
-            if tombstone && !self.context.is_change {
-                self.cover_folders(has_left, dropped, dropped_rejects).await?;
-            }
+        let Withdrawal { entry, dropped } = self.commit(Buried { tombstone, dropped: None }).await?;
+        let dropped_rejects = self.conclude_rollback(&entry).await?;
+        if let Entry::Withdrawn { tombstone: true, .. } = entry {
+            self.cover_folders(has_left, dropped, dropped_rejects).await?;
         }
         Ok(entry)
+    }
+
+    /// Makes the target's `entry` true before it is recorded. Returns the table of rejects if this has dropped it.
+    pub(super) async fn conclude_rollback(&self, entry: &Entry) -> Result<Option<TableUuid>, WorkError> {
+        if let Entry::WithdrawRefused { problem, .. } = entry {
+            Box::pin(self.require_publication(problem)).await?;
+            return Ok(None);
+        }
+        self.remove_rejects().await
     }
 
     /// Hides the rolled-back rows from readers that open a folder without the catalog.
@@ -164,8 +164,8 @@ impl Worker {
         }
         let table = DroppedTable { output: Output::Target, head: &head, index: &index };
         Ok(match self.guard_drop(table, published.version).await? {
-            Ok(()) => WithdrawVerdict::Replace { expected: head.metadata_location },
-            Err(problem) => WithdrawVerdict::Modified(problem),
+            None => WithdrawVerdict::Replace { expected: head.metadata_location },
+            Some(problem) => WithdrawVerdict::Modified(problem),
         })
     }
 }

@@ -7,6 +7,7 @@ use skein_model::lifecycle::{PartitionScope, PlannedRound};
 use skein_model::plan::Planned;
 use skein_model::problem::Problem;
 
+use super::others::RoundStart;
 use crate::actors::work::{WorkError, Worker};
 use crate::lifecycle::published::Published;
 
@@ -18,8 +19,8 @@ impl Worker {
         names: &[String],
     ) -> Result<Entry, WorkError> {
         let mut planner = match self.planner(migration, published).await? {
-            Ok(planner) => planner,
-            Err(problem) => return Ok(self.task_refused(problem)),
+            RoundStart::Ready(planner) => *planner,
+            RoundStart::TableGone(problem) => return Ok(self.task_refused(problem)),
         };
         // The index may learn of compactions, but not of the writers' rows: they must stay recognisable as theirs.
         let mut compacted = planner.clone();

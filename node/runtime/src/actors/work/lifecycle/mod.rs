@@ -27,6 +27,7 @@ use super::{WorkError, Worker, defect};
 use crate::core::DocumentError;
 use crate::lifecycle::discovery;
 use crate::lifecycle::published::pages::store_index;
+pub(super) use restore::files_are_gone;
 
 impl Worker {
     pub(super) async fn prepare_round(&self, migration: &Migration, task: Option<&Task>) -> Result<Entry, WorkError> {

@@ -10,7 +10,7 @@ use skein_ledger::Migration;
 use skein_ledger::tasks::Depth;
 use skein_model::data_plane::{Failure, Survey};
 use skein_model::lifecycle::{GroupChange, Output};
-use skein_model::plan::change::ChangeMode;
+
 use skein_model::problem::Problem;
 
 use crate::actors::work::{WorkError, Worker, defect};
@@ -48,13 +48,15 @@ impl Others {
     }
 }
 
+pub(super) enum RoundStart {
+    Ready(Box<RoundPlanner>),
+    /// The table was dropped, or another one has its name.
+    TableGone(Problem),
+}
+
 impl Worker {
-    /// The planner of the open round, or why its table is gone.
-    pub(super) async fn planner(
-        &self,
-        migration: &Migration,
-        published: &Published,
-    ) -> Result<Result<RoundPlanner, Problem>, WorkError> {
+    /// The planner of the open round.
+    pub(super) async fn planner(&self, migration: &Migration, published: &Published) -> Result<RoundStart, WorkError> {
         let core = &self.core;
         let version = core.ledger.read(|state| {
             let present = state.migration(migration.id)?;
@@ -66,21 +68,14 @@ impl Worker {
             return Err(defect("its policy or its round is not there").into());
         };
         let index = published.outlined_index(core).await?;
-        let (existing, base) = match index.rules.change_mode() {
-            None => (None, published.head(core).await?),
-            Some(mode) => {
-                let table = self.existing_table(mode != ChangeMode::Append).await?;
-                let head = table.as_ref().map(|table| table.head.clone());
-                (table, head)
-            }
-        };
+        let (base, existing) = self.read_target(&index.rules, published).await?;
         let base = match base {
             Some(base) if base.uuid == published.uuid => base,
             Some(other) => {
                 let why = format!("another table has its name, with metadata {}", other.metadata_location);
-                return Ok(Err(target_modified(&published.name, &why)));
+                return Ok(RoundStart::TableGone(target_modified(&published.name, &why)));
             }
-            None => return Ok(Err(table_dropped(&published.name))),
+            None => return Ok(RoundStart::TableGone(table_dropped(&published.name))),
         };
         let settled = match round.settled {
             Some(blob) => {
@@ -113,7 +108,7 @@ impl Worker {
             }
         }
         planner.index = with_sections(core, planner.index, |_| wanted).await?;
-        Ok(Ok(planner))
+        Ok(RoundStart::Ready(Box::new(planner)))
     }
 
     /// Judges both outputs. A verification, which has a `depth`, does not trust a table for having its recorded version.

@@ -16,6 +16,7 @@ use skein_model::plan::Planned;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::InspectionPurpose;
 
+use super::others::RoundStart;
 use crate::actors::work::{WorkError, Worker, defect};
 use crate::core::DocumentError;
 use crate::lifecycle::inputs::Reach;
@@ -32,8 +33,8 @@ impl Worker {
     pub(super) async fn plan_round(&self, migration: &Migration, published: &Published) -> Result<Entry, WorkError> {
         let task = migration.open_task();
         let mut planner = match self.planner(migration, published).await? {
-            Ok(planner) => planner,
-            Err(problem) => return Ok(self.paused(problem)),
+            RoundStart::Ready(planner) => *planner,
+            RoundStart::TableGone(problem) => return Ok(self.paused(problem)),
         };
         if let Some(problem) = published.forgotten_handover(&self.core, &planner.base) {
             return Ok(if task.is_some() { self.task_refused(problem) } else { self.paused(problem) });

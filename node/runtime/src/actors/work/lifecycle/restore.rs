@@ -7,9 +7,9 @@ use skein_model::lifecycle::{Output, PlannedRound};
 use skein_model::plan::Planned;
 use skein_model::problem::{Code, Problem};
 
-use crate::actors::work::WorkError;
-use crate::actors::work::Worker;
-use crate::lifecycle::published::{Published, read_files};
+use super::others::RoundStart;
+use crate::actors::work::{Halt, WorkError, Worker};
+use crate::lifecycle::published::{Published, RollbackPlanning, read_files};
 
 impl Worker {
     pub(super) async fn plan_rollback(
@@ -20,8 +20,8 @@ impl Worker {
     ) -> Result<Entry, WorkError> {
         let core = &self.core;
         let mut planner = match self.planner(migration, published).await? {
-            Ok(planner) => planner,
-            Err(problem) => return Ok(self.task_refused(problem)),
+            RoundStart::Ready(planner) => *planner,
+            RoundStart::TableGone(problem) => return Ok(self.task_refused(problem)),
         };
         if let Some(problem) = published.forgotten_handover(core, &planner.base) {
             return Ok(self.task_refused(problem));
@@ -32,8 +32,8 @@ impl Worker {
             return Ok(self.task_refused(problem));
         }
         let rollback = match published.rollback(core, recorded, planner.regrouped.clone(), wanted).await? {
-            Ok(rollback) => rollback,
-            Err(why) => {
+            RollbackPlanning::Ready(rollback) => *rollback,
+            RollbackPlanning::Impossible(why) => {
                 return Ok(self.task_refused(Problem::new(
                     Code::WrongPhase,
                     "the rollback",
@@ -48,7 +48,7 @@ impl Worker {
             let Some((table, head)) = rules.table(output).zip(head) else { continue };
             let readings = read_files(core, table, head, rollback.returning_files(output), FileReadings::new()).await?;
             if let Some(why) = rollback.obstacle(output, &readings) {
-                return Ok(self.files_are_gone(&why));
+                return Err(files_are_gone(&why).into());
             }
         }
         if let Some(why) = Box::pin(self.doubled_key(rules, rollback.files_afterwards())).await? {
@@ -60,10 +60,10 @@ impl Worker {
         let (plan, approval) = rollback.plan(round, self.context.fence.run, &sums);
         self.planned(migration, Planned::Ready(plan), Some(approval)).await
     }
+}
 
-    /// The entry for a rollback whose earlier files are not as they were.
-    pub(in crate::actors::work) fn files_are_gone(&self, why: &str) -> Entry {
-        let next = "the table stays as it is. Owners who remove orphan files take the earlier ones; --remove needs them only where a compaction has mixed partitions";
-        self.task_refused(Problem::new(Code::StagedFileChanged, "the rollback", why, next))
-    }
+/// Stops a rollback whose earlier files are not as they were.
+pub(in crate::actors::work) fn files_are_gone(why: &str) -> Halt {
+    let next = "the table stays as it is. Owners who remove orphan files take the earlier ones; --remove needs them only where a compaction has mixed partitions";
+    Halt::TaskRefused(Problem::new(Code::StagedFileChanged, "the rollback", why, next))
 }

@@ -19,11 +19,12 @@ pub(super) fn lines(plan: &Plan) -> Vec<DiffLine> {
     lines.extend(plan.change_mode().and_then(of_existing_table));
     lines.extend(strategy(plan));
     lines.extend(plan.strategy.spark_role().map(spark));
-    // An existing table keeps its layout.
-    if plan.change.is_none() && plan.comparison.is_none() {
+    if let Some(table) = plan.own_target()
+        && plan.comparison.is_none()
+    {
         lines.extend(partitioning(plan));
-        if !plan.target.sort.is_empty() {
-            lines.push(of_table("sortBy", order(&plan.target.sort)));
+        if !table.sort.is_empty() {
+            lines.push(of_table("sortBy", order(&table.sort)));
         }
     }
     for (checks, subject) in [(&plan.checks.rows, "each row"), (&plan.checks.sql, "the table")] {

@@ -108,8 +108,8 @@ impl TableIndex {
     /// The sections on which the outcome of a round is computed and guarded. They follow from its stored plan alone.
     #[must_use]
     pub fn sections_to_validate(&self, plan: &Plan) -> WantedSections {
-        // Checks combine the aggregates of all groups, and a commit to an existing table is compared with all of its files.
-        if self.groups.is_whole() || !plan.checks.sql.is_empty() || plan.change.is_some() {
+        // Checks combine the aggregates of all groups.
+        if self.groups.is_whole() || !plan.checks.sql.is_empty() {
             return self.all_sections();
         }
         let (round, read) = match plan.kind() {
@@ -120,7 +120,8 @@ impl TableIndex {
             }
             _ => return self.all_sections(),
         };
-        read.and(self.sections_with_groups(&round.replaced))
+        read.and(self.sections_to_fit())
+            .and(self.sections_with_groups(&round.replaced))
             .and(self.sections_changed_by(&round.regrouped))
             .and(self.sections_of_other_kinds())
     }

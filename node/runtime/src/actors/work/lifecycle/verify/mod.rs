@@ -20,6 +20,7 @@ use skein_model::lifecycle::{Output, PartitionScope, TargetVersion};
 use skein_model::problem::{Code, Problem};
 
 use self::source::unreadable_source;
+use super::others::RoundStart;
 use crate::actors::work::{WorkError, Worker};
 use crate::core::DocumentError;
 use crate::lifecycle::list_all;
@@ -36,13 +37,13 @@ impl Worker {
         depth: Depth,
     ) -> Result<Entry, WorkError> {
         let core = &self.core;
-        let Ok(mut planner) = self.planner(migration, published).await? else {
+        let RoundStart::Ready(mut planner) = self.planner(migration, published).await? else {
             let mut findings = Findings::new(published.index(core).await?, TargetVersion::default());
             findings.add(Comparison::Differs, "the table was dropped");
             return self.verified(migration, findings, depth).await;
         };
         let others = self.accept_others(published, &mut planner, Some(depth)).await?;
-        let planner = Arc::new(planner);
+        let planner = Arc::new(*planner);
         if self.occasion(migration) == Some(Occasion::Cutover)
             && depth == Depth::Full
             && published.forgotten_handover(core, &planner.base).is_none()
@@ -97,8 +98,8 @@ impl Worker {
             Err(failure) => findings.add(Comparison::Unknown, unreadable_source(self, migration, failure).await?),
             Ok(listing) if depth == Depth::Full => {
                 match self.plan_verification(migration, &planner, &sources, listing, &others.target).await? {
-                    Ok(entry) => return Ok(entry),
-                    Err(why) => findings.add(Comparison::Unknown, why),
+                    rows::RowReading::Begins(entry) => return Ok(*entry),
+                    rows::RowReading::Impossible(why) => findings.add(Comparison::Unknown, why),
                 }
             }
             Ok(listing) => {

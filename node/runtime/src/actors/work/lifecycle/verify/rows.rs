@@ -18,11 +18,18 @@ use skein_model::source::InspectionPurpose;
 
 use super::source::{has_attempts_left, unreadable_source};
 use crate::actors::work::witness::{Heard, evidence_of_source};
-use crate::actors::work::{WorkError, Worker, defect};
+use crate::actors::work::{Halt, WorkError, Worker, defect};
 use crate::lifecycle::inputs::{FEW_FILES, Reach};
 use crate::lifecycle::list_all;
 use crate::lifecycle::others::{Judgement, RejectsTable};
 use crate::lifecycle::published::read_files;
+
+/// Whether a verification can read the rows of both sides.
+pub(super) enum RowReading {
+    /// The entry has the plan, or postpones it.
+    Begins(Box<Entry>),
+    Impossible(String),
+}
 
 impl Worker {
     /// Whether the source must judge files that the index lacks. A repair and a cut-over need a correct index, so for them
@@ -33,15 +40,14 @@ impl Worker {
             && has_forgotten_rounds(index, survey)
     }
 
-    /// The entry with the plan, or why there is none.
-    pub(in crate::actors::work::lifecycle) async fn plan_verification(
+    pub(super) async fn plan_verification(
         &self,
         migration: &Migration,
         planner: &Arc<RoundPlanner>,
         sources: &SourceTables,
         listing: SourceListing,
         others: &Judgement,
-    ) -> Result<Result<Entry, String>, WorkError> {
+    ) -> Result<RowReading, WorkError> {
         // Files that are still being written cannot be read, and would make the verification begin again and again.
         let skips_changes = planner.policy.spec.follow.is_some()
             && !self.judges_forgotten_rounds(migration, &planner.index, &others.survey);
@@ -58,7 +64,9 @@ impl Worker {
             })
             .await?;
         let inspection = match Box::pin(self.inspect_to_verify(planner, sources, &listing, scope, !is_moving)).await {
-            Err(WorkError::Failed(failure)) => return Ok(Err(unreadable_source(self, migration, failure).await?)),
+            Err(WorkError::Failed(failure)) => {
+                return Ok(RowReading::Impossible(unreadable_source(self, migration, failure).await?));
+            }
             outcome => outcome?,
         };
         if let Some(problem) = inspection.problems.first()
@@ -75,14 +83,15 @@ impl Worker {
                 planner.verification(&listing, inspection, &survey, outdated.as_ref(), has_other_rows)
             })
             .await?;
-        match planned {
-            Ok(Some((plan, approval))) => self.planned(migration, Planned::Ready(plan), Some(approval)).await.map(Ok),
+        let entry = match planned {
+            Ok(Some((plan, approval))) => self.planned(migration, Planned::Ready(plan), Some(approval)).await?,
             Ok(None) => {
-                let (until, why) = (self.core.now() + 1_000, "the source changed while it was inspected".to_owned());
-                Ok(Ok(Entry::Postponed { fence: self.context.fence, until, why }))
+                let why = "the source changed while it was inspected".to_owned();
+                Entry::Postponed { fence: self.context.fence, until: self.core.now() + 1_000, why }
             }
-            Err(why) => Ok(Err(why)),
-        }
+            Err(why) => return Ok(RowReading::Impossible(why)),
+        };
+        Ok(RowReading::Begins(Box::new(entry)))
     }
 
     /// Inspects a few files if they can stand for the listed ones, and otherwise all in the `scope`.
@@ -174,7 +183,7 @@ impl Worker {
         findings.compare_with_source(planned, &survey, &batches);
         let resolving = (0..).zip(&plan.stages).find(|(_, stage)| stage.kind == StageKind::Resolve);
         if let Some((stage, _)) = resolving
-            && plan.change_mode() == Some(ChangeMode::Upsert)
+            && plan.write_mode() == ChangeMode::Upsert
         {
             findings.compare_keys(planned, &self.load_results(StageNo(stage)).await?, &results);
         }
@@ -187,7 +196,7 @@ impl Worker {
             Some(heard) => {
                 testimony = self.testimony(&plan, heard, &evidence_of_source(&plan, &results))?;
                 if self.is_witness_outdated(&plan, testimony.as_ref()).await? {
-                    return Ok(self.replanned("the source changed before the legacy engine answered"));
+                    return Err(Halt::replanned("the source changed before the legacy engine answered").into());
                 }
             }
         }

@@ -1,4 +1,6 @@
-//! The records of commits: everything that is kept of a round, and of a first copy.
+//! The record of a commit: everything that is kept of a round.
+
+mod first;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,13 +16,14 @@ use skein_model::omission::Omissions;
 use super::removal::RowRemoval;
 use super::{TableIndex, TableRules};
 use crate::anomaly::history;
+pub use first::FirstRecord;
 
 /// The index is written again when so many records are not in it, or one of them adds more groups.
 const UNFOLDED_RECORDS: u32 = 32;
 const UNFOLDED_GROUPS: usize = 256;
 
 /// Everything that is kept of a round.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RoundRecord {
     /// Its number.
@@ -123,15 +126,4 @@ impl RoundRecord {
             || unfolded + 1 >= UNFOLDED_RECORDS
             || self.changes.iter().any(|change| change.added.len() > UNFOLDED_GROUPS)
     }
-}
-
-/// The document of a first copy's intent. Without `staged`, it is the evidence alone.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct FirstRecord {
-    /// The evidence of the files that it wrote.
-    #[serde(flatten)]
-    pub evidence: TableEvidence,
-    /// The snapshot that was read back, if the table exists. Releases before format 8 did not keep it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub staged: Option<StagedRound>,
 }

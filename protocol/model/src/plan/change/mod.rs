@@ -1,5 +1,7 @@
 //! A change of a table that exists: what the plan knows of the table, and what the data plane tells of it now.
 
+mod target;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -10,6 +12,7 @@ use crate::named_enum;
 use crate::partitioning::PartitionField;
 use crate::source::SourceFormat;
 use crate::types::DataType;
+pub use target::Target;
 
 named_enum! {
     /// How rows get into a table that exists.
@@ -145,17 +148,11 @@ impl Plan {
         batch.inputs.first().is_some_and(|input| input.file as usize >= self.source.files.len())
     }
 
-    /// Whether it copies files of its own target, as [`Self::of_target`] does.
-    #[must_use]
-    pub fn is_rewrite(&self) -> bool {
-        self.target.existing.is_some() && self.change.is_none()
-    }
-
     /// The plan whose batch `id` copies `inputs` of an upsert's target. It reads all columns, or those that `wanted` accepts. Files
     /// and rules keep their positions, by which earlier stages name the rows that lose.
     #[must_use]
     pub fn of_target(&self, id: BatchId, inputs: Vec<BatchInput>, wanted: impl Fn(&str) -> bool) -> Option<Self> {
-        let mut source = self.change.as_ref()?.table.clone()?;
+        let mut source = self.upsert()?.table.clone()?;
         source.reading.is_strict = self.is_strict();
         let SourceFormat::Iceberg(format) = &mut source.format else { return None };
         let columns = std::mem::take(&mut source.columns).into_iter().zip(std::mem::take(&mut format.fields));

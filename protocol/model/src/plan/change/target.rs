@@ -1,0 +1,133 @@
+//! The kind of table that a plan writes to, and the facts that follow from it.
+//!
+//! Most callers need only the facts. To them, a new table is one that the migration found without a head and without files, and
+//! to which it appends.
+
+use super::{ChangeMode, PlannedChange};
+use crate::data_plane::is_placed;
+use crate::lifecycle::{TargetFile, TargetHead};
+use crate::plan::{Plan, PlanTarget};
+
+/// The kind of a migration's target. The first plan chooses it, and every round keeps it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Target<'a> {
+    /// Skein writes the table's first metadata file, and registers it under a free name.
+    New,
+    /// The catalog chooses the location. It creates an empty table before the first batch, and the first commit fills it.
+    Placed,
+    /// The table existed before, and others may commit to it at any time.
+    Existing(&'a PlannedChange),
+}
+
+impl Target<'_> {
+    /// The harm that wrong rules could do to rows that are not the migration's.
+    #[must_use]
+    pub fn risk(self) -> Option<&'static str> {
+        match self {
+            Self::New | Self::Placed => None,
+            Self::Existing(_) => Some("The rows go into a table that exists, where they may replace others."),
+        }
+    }
+}
+
+impl Plan {
+    /// The kind of its target.
+    #[must_use]
+    pub fn target_kind(&self) -> Target<'_> {
+        match &self.change {
+            Some(change) => Target::Existing(change),
+            None if is_placed(&self.target.location) => Target::Placed,
+            None => Target::New,
+        }
+    }
+
+    /// The `ifExists` that it follows. A plan has none if its migration has created the table.
+    #[must_use]
+    pub fn change_mode(&self) -> Option<ChangeMode> {
+        self.change.as_ref().map(|change| change.mode)
+    }
+
+    /// How its rows enter the table.
+    #[must_use]
+    pub fn write_mode(&self) -> ChangeMode {
+        self.change_mode().unwrap_or(ChangeMode::Append)
+    }
+
+    /// Its change, if that is an upsert.
+    #[must_use]
+    pub fn upsert(&self) -> Option<&PlannedChange> {
+        self.change.as_deref().filter(|change| change.mode == ChangeMode::Upsert)
+    }
+
+    /// The state in which it found a table of other writers.
+    #[must_use]
+    pub fn found_head(&self) -> Option<&TargetHead> {
+        self.change.as_ref().map(|change| &change.base)
+    }
+
+    /// The [data files](PlannedChange::files) that it found there.
+    #[must_use]
+    pub fn found_files(&self) -> &[TargetFile] {
+        self.change.as_ref().map_or(&[], |change| &change.files)
+    }
+
+    /// The state that its commit builds on. The first copy into a new table has none.
+    #[must_use]
+    pub fn base(&self) -> Option<&TargetHead> {
+        self.round().map(|round| &round.base).or(self.found_head())
+    }
+
+    /// The target, if the policy decides its layout. An existing table keeps its own.
+    #[must_use]
+    pub fn own_target(&self) -> Option<&PlanTarget> {
+        self.change.is_none().then_some(&self.target)
+    }
+
+    /// The [written tables](Self::written_tables) that its migration creates.
+    pub fn own_tables(&self) -> impl Iterator<Item = &PlanTarget> {
+        self.written_tables().filter(|table| self.change.is_none() || table.name != self.target.name)
+    }
+
+    /// Its change without anything that follows from the files that the table had.
+    #[must_use]
+    pub fn bare_change(&self) -> Option<Box<PlannedChange>> {
+        let PlannedChange { mode, base, .. } = self.change.as_deref()?;
+        Some(Box::new(PlannedChange {
+            mode: *mode,
+            base: TargetHead::of_table(base.uuid),
+            files: Vec::new(),
+            table: None,
+        }))
+    }
+
+    /// The part of it that nodes before format 8 can publish, but cannot keep in step.
+    #[must_use]
+    pub fn beyond_plain_rounds(&self) -> Option<&'static str> {
+        let parts = [
+            (self.change.is_some(), "a change of an existing table"),
+            (self.sole_source().is_none(), "a merge"),
+            (self.rejects.is_some(), "a table of rejects"),
+        ];
+        parts.into_iter().find_map(|(is_used, part)| is_used.then_some(part))
+    }
+
+    /// Makes a round's change build on `base`.
+    pub fn rebase(&mut self, base: &TargetHead) {
+        if let Some(change) = &mut self.change {
+            change.base = base.clone();
+        }
+    }
+
+    /// Takes the kind of target from the migration's `first` plan, unless it has a change of its own.
+    pub fn inherit_target(&mut self, first: &Self) {
+        if self.change.is_none() {
+            self.change.clone_from(&first.change);
+        }
+    }
+
+    /// Whether it copies files of its own target, as [`Self::of_target`] does.
+    #[must_use]
+    pub fn is_rewrite(&self) -> bool {
+        self.target.existing.is_some() && self.change.is_none()
+    }
+}
