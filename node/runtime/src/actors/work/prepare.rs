@@ -1,17 +1,20 @@
-//! Preparation: inspect the dataset, plan it, store the plan.
+//! The preparation of every run: have it planned, and store the plan. A first copy inspects the whole source, and a later round
+//! (`lifecycle`) only the partitions that differ from the index.
+
+use std::sync::Arc;
 
 use skein_decisions::machine::outcome;
 use skein_decisions::schedule::waits_for;
 use skein_ledger::entry::{RulesApproval, Work};
 use skein_ledger::migration::RunKind;
 use skein_ledger::{Entry, Migration};
+use skein_model::ids::Generation;
 use skein_model::inspection::Inspection;
 use skein_model::plan::Planned;
 use skein_planner::{carry, inference};
 use skein_policy::Policy;
 
-use super::WorkError;
-use super::{Worker, defect};
+use super::{WorkError, Worker, defect};
 use crate::actors::job::{End, JobError};
 use crate::lifecycle::first::{self, FirstPlan};
 use crate::lifecycle::inputs::Subject;
@@ -21,8 +24,7 @@ impl Worker {
         let Ok(migration) = self.migration() else { return Ok(End::Superseded) };
         let outcome = match &self.context.kind {
             RunKind::First | RunKind::Comparison => self.plan_first(&migration).await,
-            RunKind::Sync => self.prepare_round(&migration, None).await,
-            RunKind::Task(task) => self.prepare_round(&migration, Some(task)).await,
+            RunKind::Sync | RunKind::Task(_) => self.prepare_round(&migration).await,
         };
         let outcome = match outcome {
             Err(WorkError::Deferred(table)) => Box::pin(self.plan_inference(&migration, table)).await,
@@ -50,13 +52,17 @@ impl Worker {
         Ok(outcome::prepared(self.context.fence, (&Planned::Ready(plan), document), Some(rules), Vec::new()))
     }
 
-    async fn plan_first(&self, migration: &Migration) -> Result<Entry, WorkError> {
+    /// The version of the policy that a plan is made under now.
+    pub(super) fn policy_to_plan(&self) -> Result<(Arc<Policy>, Generation), WorkError> {
         let known = self.core.ledger.read(|state| {
-            let migration = state.migration(migration.id)?;
+            let migration = state.migration(self.context.id)?;
             Some((self.core.policy_of(migration, state)?, state.generation_for(migration)))
         });
-        let unknown = || defect("its policy is not there, or does not read back");
-        let (policy, generation) = known.ok_or_else(unknown)?;
+        Ok(known.ok_or_else(|| defect("its policy is not there, or does not read back"))?)
+    }
+
+    async fn plan_first(&self, migration: &Migration) -> Result<Entry, WorkError> {
+        let (policy, generation) = self.policy_to_plan()?;
         let mut subject = Subject::of(migration);
         // No batch runs while the policy waits for another one, but its plans must be ready for review.
         let must_wait = self.core.ledger.read(|state| waits_for(state, migration).is_some());

@@ -7,9 +7,10 @@ mod inspect;
 mod late;
 mod mask;
 mod others;
-mod prepare;
+
 mod restore;
 mod retire;
+mod round;
 mod samples;
 mod verify;
 
@@ -30,7 +31,8 @@ use crate::lifecycle::published::pages::store_index;
 pub(super) use restore::files_are_gone;
 
 impl Worker {
-    pub(super) async fn prepare_round(&self, migration: &Migration, task: Option<&Task>) -> Result<Entry, WorkError> {
+    pub(super) async fn prepare_round(&self, migration: &Migration) -> Result<Entry, WorkError> {
+        let task = migration.open_task();
         let is_sync = task.is_none() && migration.round().is_some_and(|round| round.trigger() == RoundTrigger::Request);
         let mut joined = None;
         if is_sync && let Some((entry, _)) = Box::pin(discovery::missing_from_merge(&self.core, migration)).await? {

@@ -58,15 +58,9 @@ impl Worker {
     /// The planner of the open round.
     pub(super) async fn planner(&self, migration: &Migration, published: &Published) -> Result<RoundStart, WorkError> {
         let core = &self.core;
-        let version = core.ledger.read(|state| {
-            let present = state.migration(migration.id)?;
-            Some((core.policy_of(present, state)?, state.generation_for(present)))
-        });
-        let (Some((policy, generation)), Some(following), Some(round)) =
-            (version, migration.following.as_deref(), migration.round())
-        else {
-            return Err(defect("its policy or its round is not there").into());
-        };
+        let (policy, generation) = self.policy_to_plan()?;
+        let open = migration.following.as_deref().zip(migration.round());
+        let (following, round) = open.ok_or_else(|| defect("it has no round"))?;
         let index = published.outlined_index(core).await?;
         let (base, existing) = self.read_target(&index.rules, published).await?;
         let base = match base {
