@@ -119,10 +119,11 @@ mod tests {
     #[test]
     fn a_plan_warns_only_of_the_limits_of_its_own_catalog() {
         let services = [Some(HostedCatalog::S3Tables), Some(HostedCatalog::Databricks), None];
-        let mut target = crate::samples::ready("").target;
-        target.columns.truncate(1);
-        assert!(services.iter().all(|hosted| limits(&target, *hosted).is_empty()));
+        let mut plan = crate::samples::ready("");
+        plan.target.columns.truncate(1);
+        assert!(services.iter().all(|hosted| limits(&plan, *hosted).is_empty()));
 
+        let target = &mut plan.target;
         target.columns[0].name = "userId".to_owned();
         target.properties.insert(RETENTION_PROPERTIES[1].to_owned(), "5".to_owned());
         target.partitioning[0].transform = Transform::Bucket(4);
@@ -130,6 +131,6 @@ mod tests {
         let retention = Warning::RetentionInS3Tables { properties: vec![RETENTION_PROPERTIES[1].to_owned()] };
         let fields = vec![format!("bucket[4] of {}", target.partitioning[0].column)];
         let expected = [vec![capitals, retention], vec![Warning::TransformsInDatabricks { fields }], Vec::new()];
-        assert_eq!(services.map(|hosted| limits(&target, hosted)), expected);
+        assert_eq!(services.map(|hosted| limits(&plan, hosted)), expected);
     }
 }

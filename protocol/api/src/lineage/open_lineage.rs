@@ -7,7 +7,7 @@ use skein_model::connection::{Connection, Connections, in_store, is_hdfs};
 use skein_model::evidence::TableEvidence;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::note::{NoteKind, TrialNote};
-use skein_model::plan::change::ChangeMode;
+
 use skein_model::plan::{Conversion, Origin, Plan, PlanSource, Rule, TargetColumn};
 use skein_model::shown;
 use skein_model::types::DataType;
@@ -288,13 +288,12 @@ impl LineageRun<'_> {
     }
 
     fn lifecycle(&self) -> Option<&'static str> {
-        match (&self.milestone.kind, self.plan.change_mode()) {
-            (MilestoneKind::Published, None) => Some("CREATE"),
-            (MilestoneKind::RolledBack, None) => Some("DROP"),
-            (MilestoneKind::Published, Some(ChangeMode::Append)) | (MilestoneKind::Stopped(_), _) => None,
-            (MilestoneKind::Published | MilestoneKind::RolledBack, Some(_)) => Some("OVERWRITE"),
-            (MilestoneKind::Round, _) => self.round.filter(|round| round.changes_schema).map(|_| "ALTER"),
-            (MilestoneKind::HandedOver | MilestoneKind::Reverted, _) => self.milestone.is_renamed.then_some("RENAME"),
+        match self.milestone.kind {
+            MilestoneKind::Published => self.plan.target_kind().effect_of_commit(),
+            MilestoneKind::RolledBack => Some(self.plan.target_kind().effect_of_undo()),
+            MilestoneKind::Stopped(_) => None,
+            MilestoneKind::Round => self.round.filter(|round| round.changes_schema).map(|_| "ALTER"),
+            MilestoneKind::HandedOver | MilestoneKind::Reverted => self.milestone.is_renamed.then_some("RENAME"),
         }
     }
 

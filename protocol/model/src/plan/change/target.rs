@@ -28,6 +28,24 @@ impl Target<'_> {
             Self::Existing(_) => Some("The rows go into a table that exists, where they may replace others."),
         }
     }
+
+    /// The effect of the first commit on the table, as OpenLineage names it. Added rows have no name there.
+    #[must_use]
+    pub fn effect_of_commit(self) -> Option<&'static str> {
+        match self {
+            Self::New | Self::Placed => Some("CREATE"),
+            Self::Existing(change) => (change.mode != ChangeMode::Append).then_some("OVERWRITE"),
+        }
+    }
+
+    /// The same of the rollback.
+    #[must_use]
+    pub fn effect_of_undo(self) -> &'static str {
+        match self {
+            Self::New | Self::Placed => "DROP",
+            Self::Existing(_) => "OVERWRITE",
+        }
+    }
 }
 
 impl Plan {
