@@ -158,7 +158,7 @@ pub struct PlanSummary {
     pub notes: u32,
     /// Present if an approval is of the plan's rules, whatever files the source has.
     pub rules: Option<Box<RulesApproval>>,
-    /// Why its table can have no rounds, if it cannot.
+    /// Why its table had no rounds before format 8. Only the replay of such entries reads it.
     pub without_rounds: Option<Box<str>>,
     /// Whether it changes a table that exists.
     pub is_change: bool,

@@ -43,9 +43,7 @@ pub fn summary(plan: &Plan, hash: Hash256) -> PlanSummary {
         files: plan.source.files.len() as u64,
         notes: number(plan.notes.len()),
         rules: None,
-        without_rounds: plan
-            .beyond_plain_rounds()
-            .map(|part| format!("it has {part}, and the fleet has nodes that keep no such table in sync").into()),
+        without_rounds: None,
         is_change: plan.change.is_some(),
         is_inference: plan.inference.is_some(),
         spark: plan.strategy.spark_role(),

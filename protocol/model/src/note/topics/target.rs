@@ -102,7 +102,6 @@ sentences! {
         Changed { field: String } => ("a rule changes the values of {field:?}, so that two rows may get the same"),
         Merged => ("the tables of a merge may have the same values in them"),
         ExistingTable => ("the table exists, and keeps its own schema"),
-        OlderNodes => ("the fleet has nodes of an earlier release; to keep them, upgrade those nodes and plan again"),
         PublishedWithout => ("the table is already published without any"),
     }
 }

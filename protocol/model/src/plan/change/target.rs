@@ -118,17 +118,6 @@ impl Plan {
         }))
     }
 
-    /// The part of it that nodes before format 8 can publish, but cannot keep in step.
-    #[must_use]
-    pub fn beyond_plain_rounds(&self) -> Option<&'static str> {
-        let parts = [
-            (self.change.is_some(), "a change of an existing table"),
-            (self.sole_source().is_none(), "a merge"),
-            (self.rejects.is_some(), "a table of rejects"),
-        ];
-        parts.into_iter().find_map(|(is_used, part)| is_used.then_some(part))
-    }
-
     /// Makes a round's change build on `base`.
     pub fn rebase(&mut self, base: &TargetHead) {
         if let Some(change) = &mut self.change {
