@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use skein_decisions::lifecycle::{SourceTables, loads, staging};
+use skein_decisions::lifecycle::{SourceTables, staging};
 use skein_decisions::machine::misreported::Misreported;
 use skein_ledger::Migration;
 use skein_model::data_plane::{BESIDE, BatchResult, Class, Failure, FolderContents, InspectRequest, is_placed};
@@ -24,6 +24,7 @@ use skein_planner::uses::{self, EarlierColumns};
 use skein_planner::{abilities, inference, merge, trial};
 use skein_policy::{Policy, Strategy};
 
+use super::others::{WriteStep, refusal_to_write};
 use super::{FollowError, MERGED_AT_ONCE};
 use crate::core::Core;
 
@@ -483,15 +484,9 @@ pub(super) async fn tried(
     deletes: Vec<(Option<String>, String)>,
 ) -> Result<Planned, FollowError> {
     let Planned::Ready(plan) = planned else { return Ok(planned) };
-    let mut problem = match core.ledger.read(|state| loads::admit(state, &policy, &plan)) {
-        Ok(()) => Box::pin(super::masks::missing_in_load(core, &policy, &plan)).await?,
-        Err(problem) => Some(problem),
-    };
-    if let (None, Some(head)) = (&problem, plan.found_head()) {
-        problem = Box::pin(super::others::repeated_load(core, &plan, head, &loads::LoadedRows::default())).await?;
-    }
+    let mut problem = Box::pin(refusal_to_write(core, &plan, WriteStep::Plan(&policy))).await?;
     if problem.is_none() {
-        problem = Box::pin(super::others::repeated_source(core, &plan)).await?;
+        problem = Box::pin(super::masks::missing_in_load(core, &policy, &plan)).await?;
     }
     let mut warnings = Vec::new();
     if problem.is_none() {

@@ -7,14 +7,15 @@ use skein_decisions::lifecycle::{TableIndex, loads};
 use skein_model::connection::Connection;
 use skein_model::data_plane::{Class, Failure, FileReadings, FindRowsRequest, Survey};
 use skein_model::ids::MigrationId;
-use skein_model::lifecycle::{Output, TargetHead};
+use skein_model::lifecycle::{Output, Ownership, TargetHead};
 use skein_model::plan::Plan;
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::problem::Problem;
+use skein_policy::Policy;
 
-use super::MERGED_AT_ONCE;
 use super::published::{Published, read_files};
-use crate::core::{Core, DocumentError};
+use super::{FollowError, MERGED_AT_ONCE};
+use crate::core::Core;
 
 /// How an output differs from the index, and the verdict on that.
 #[derive(Debug, Default)]
@@ -162,14 +163,32 @@ async fn survey(core: &Core, table: JudgedTable<'_>, head: &TargetHead, checks_f
     }
 }
 
-/// The problem of a plan that may repeat a load of the table at `head`. `rows` are the digests of its batches, if they have run.
-pub(crate) async fn repeated_load(
+/// The moments at which a run asks whether it may write its table.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum WriteStep<'a> {
+    /// The plan has just been made under this policy.
+    Plan(&'a Policy),
+    /// The batches have run, and have these digests. `head` is the state that the commit builds on, or `None` for a new table.
+    Commit { head: Option<&'a TargetHead>, rows: &'a LoadedRows },
+}
+
+/// Why `plan` must not write its table: another policy protects the table, another ledger has used the plan's marker, or the
+/// table would get some rows twice. First copies and rounds both ask here.
+pub(crate) async fn refusal_to_write(
     core: &Core,
     plan: &Plan,
-    head: &TargetHead,
-    rows: &LoadedRows,
-) -> Result<Option<Problem>, DocumentError> {
-    let earlier = match core.ledger.read(|state| loads::earlier_loads(state, plan, &head.ownership)) {
+    step: WriteStep<'_>,
+) -> Result<Option<Problem>, FollowError> {
+    let no_rows = LoadedRows::default();
+    let (proposed, head, rows) = match step {
+        // A round is compared with the table's other loads only at its commit.
+        WriteStep::Plan(policy) if plan.kind().is_round() => (Some(policy), None, &no_rows),
+        WriteStep::Plan(policy) => (Some(policy), plan.found_head(), &no_rows),
+        WriteStep::Commit { head, rows } => (None, head, rows),
+    };
+    let new_table = Ownership::default();
+    let table = head.map_or(&new_table, |head| &head.ownership);
+    let earlier = match core.ledger.read(|state| loads::admit(state, proposed, plan, table)) {
         Ok(earlier) => earlier,
         Err(problem) => return Ok(Some(problem)),
     };
@@ -181,7 +200,7 @@ pub(crate) async fn repeated_load(
                 .cloned()
         });
         let mut index = None;
-        if let Some(other) = known
+        if let Some((other, head)) = known.zip(head)
             && load.may_share_location(plan)
         {
             let Some(mut published) = Published::of(&other) else { continue };
@@ -191,11 +210,14 @@ pub(crate) async fn repeated_load(
             return Ok(Some(problem));
         }
     }
-    Ok(loads::check_repeats(plan, rows, &head.ownership).err())
+    match step {
+        WriteStep::Plan(_) => Ok(repeated_source(core, plan).await?),
+        WriteStep::Commit { .. } => Ok(loads::check_repeats(plan, rows, table).err()),
+    }
 }
 
 /// The problem of a merge of Iceberg tables that may have the same rows.
-pub(crate) async fn repeated_source(core: &Core, plan: &Plan) -> Result<Option<Problem>, Failure> {
+async fn repeated_source(core: &Core, plan: &Plan) -> Result<Option<Problem>, Failure> {
     let is_iceberg = matches!(core.config.connections.get(&plan.source.connection), Some(Connection::Iceberg(_)));
     if !is_iceberg || plan.sources().len() < 2 || plan.source.files.is_empty() {
         return Ok(None);

@@ -66,9 +66,7 @@ impl Worker {
         let core = &self.core;
         let migration = self.migration()?;
         let kind = &self.context.kind;
-        if let Err(problem) = self.check_new_name(plan) {
-            return Ok(GuardVerdict::Refused(problem));
-        }
+        self.check_new_name(plan).await?;
         let mut records = Vec::new();
         let mut recorded = None;
         if matches!(kind, RunKind::Task(Task::Restore(restore)) if !restore.remove) {

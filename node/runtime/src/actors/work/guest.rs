@@ -6,7 +6,7 @@ use std::sync::Arc;
 use skein_decisions::lifecycle::commit::GuestMarker;
 use skein_decisions::lifecycle::guest::doubled_keys::{self, FilesAfterRollback, KeyComparison};
 use skein_decisions::lifecycle::guest::{self, ChangeFit, MAX_REPLANS};
-use skein_decisions::lifecycle::loads::{self, LoadedRows};
+use skein_decisions::lifecycle::loads::LoadedRows;
 
 use skein_ledger::migration::RunKind;
 use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
@@ -22,7 +22,7 @@ use skein_planner::existing;
 use super::stage::SnapshotDraft;
 use super::{Halt, WorkError, Worker, defect};
 use crate::lifecycle::inputs::inspect_files;
-use crate::lifecycle::others::repeated_load;
+use crate::lifecycle::others::{WriteStep, refusal_to_write};
 
 impl Worker {
     pub(super) async fn existing_table(&self, lists_files: bool) -> Result<Option<ExistingTable>, Failure> {
@@ -81,9 +81,7 @@ impl Worker {
             }
             (ChangeFit::Fits(mut new), Some(table)) => {
                 // Commits are conditional on this state, so only one of two ledgers that append a source at once gets through.
-                let checked = self.core.ledger.read(|state| loads::check(state, plan, &table.head.ownership));
-                checked.map_err(|problem| self.load_refused(problem))?;
-                Box::pin(self.refuse_repeated_load(plan, &table.head, rows)).await?;
+                self.check_write(plan, Some(&table.head), rows).await?;
                 new.retain(|file| !harmless.contains(&file.key()));
                 if new.is_empty() || !self.may_match(plan, change, &new).await? {
                     harmless.extend(new.iter().map(TargetFile::key));
@@ -95,23 +93,18 @@ impl Worker {
         Err(self.overtaken(&why)?.into())
     }
 
-    pub(super) async fn refuse_repeated_load(
+    /// Halts a run that must not commit on `head`. A rollback that has no intent yet is refused, and the table goes on.
+    pub(super) async fn check_write(
         &self,
         plan: &Plan,
-        head: &TargetHead,
+        head: Option<&TargetHead>,
         rows: &LoadedRows,
     ) -> Result<(), WorkError> {
-        match repeated_load(&self.core, plan, head, rows).await? {
-            Some(problem) => Err(self.load_refused(problem).into()),
-            None => Ok(()),
-        }
-    }
-
-    /// Halts a run that would repeat another load. A rollback that has no intent yet is refused, and the table goes on.
-    pub(super) fn load_refused(&self, problem: Problem) -> Halt {
+        let refusal = Box::pin(refusal_to_write(&self.core, plan, WriteStep::Commit { head, rows })).await?;
+        let Some(problem) = refusal else { return Ok(()) };
         match self.context.kind {
-            RunKind::Task(Task::Restore(_)) if self.context.intent.is_none() => Halt::TaskRefused(problem),
-            _ => Halt::Paused(problem),
+            RunKind::Task(Task::Restore(_)) if self.context.intent.is_none() => Err(Halt::TaskRefused(problem).into()),
+            _ => Err(Halt::Paused(problem).into()),
         }
     }
 

@@ -42,7 +42,11 @@ pub struct EarlierLoad<'a> {
 ///
 /// # Errors
 /// `TARGET_COLLISION` if nothing is known about one of them.
-pub fn earlier_loads<'a>(state: &State, plan: &Plan, table: &'a Ownership) -> Result<Vec<EarlierLoad<'a>>, Problem> {
+pub(super) fn earlier_loads<'a>(
+    state: &State,
+    plan: &Plan,
+    table: &'a Ownership,
+) -> Result<Vec<EarlierLoad<'a>>, Problem> {
     let mut loads = Vec::new();
     for id in loads_beside(plan, table) {
         let is_known = state.migration(id).is_some_and(Migration::is_settled);

@@ -31,7 +31,7 @@ use skein_model::plan::{Plan, PlanKind, loaded_from};
 use skein_model::problem::{Code, Problem};
 
 use super::commit::ROLLED_BACK;
-pub use earlier::{EarlierLoad, earlier_loads, rival};
+pub use earlier::{EarlierLoad, rival};
 pub use merged::MergedOrigins;
 pub use repeats::check_repeats;
 pub use rows::LoadedRows;
@@ -70,28 +70,30 @@ fn creator(table: &Ownership) -> Option<MigrationId> {
     table.properties.get("skein.migration")?.parse().ok()
 }
 
-/// Checks a first plan: it has the approval of each table that it writes, and its marker is free.
+/// Checks that a first plan has the approval of each table that it writes, and that its marker is free. Returns the loads of
+/// `table` that the plan must still be [compared with](EarlierLoad::check).
+///
+/// `proposed` is the policy of a plan that is being made. Without it, the policy is the one that the ledger has now.
 ///
 /// # Errors
 /// `FORBIDDEN` or `TARGET_COLLISION`.
-pub fn admit(state: &State, policy: &skein_policy::Policy, plan: &Plan) -> Result<(), Problem> {
-    let new_table = Ownership::default();
-    let table = plan.found_head().map_or(&new_table, |head| &head.ownership);
-    check_approval(state, WritingPolicy::of(policy), plan, table)?;
-    check_marker(plan, table)
-}
-
-/// The same before a commit, with the table and the policy as they are then.
-///
-/// # Errors
-/// As for [`admit`].
-pub fn check(state: &State, plan: &Plan, table: &Ownership) -> Result<(), Problem> {
-    if !plan.kind().is_round()
-        && let Some(record) = state.policies().get(&plan.policy)
-    {
-        check_approval(state, WritingPolicy::of_record(record)?, plan, table)?;
+pub fn admit<'a>(
+    state: &State,
+    proposed: Option<&skein_policy::Policy>,
+    plan: &Plan,
+    table: &'a Ownership,
+) -> Result<Vec<EarlierLoad<'a>>, Problem> {
+    if !plan.kind().is_round() {
+        let writer = match proposed {
+            Some(policy) => Some(WritingPolicy::of(policy)),
+            None => state.policies().get(&plan.policy).map(WritingPolicy::of_record).transpose()?,
+        };
+        if let Some(writer) = writer {
+            check_approval(state, writer, plan, table)?;
+        }
+        check_marker(plan, table)?;
     }
-    check_marker(plan, table)
+    earlier::earlier_loads(state, plan, table)
 }
 
 fn check_approval(state: &State, writer: WritingPolicy<'_>, plan: &Plan, table: &Ownership) -> Result<(), Problem> {
@@ -119,7 +121,7 @@ fn collision(plan: &Plan, why: String, next: String) -> Problem {
 }
 
 fn check_marker(plan: &Plan, table: &Ownership) -> Result<(), Problem> {
-    if plan.kind().is_round() || !guests(table, &[]).contains(&plan.migration) {
+    if !guests(table, &[]).contains(&plan.migration) {
         return Ok(());
     }
     let why = format!(

@@ -30,8 +30,7 @@ fn table(properties: &[(String, &str)]) -> Ownership {
 }
 
 fn verdict(plan: &Plan, table: &Ownership, index: Option<&TableIndex>, rows: &LoadedRows) -> Result<(), Problem> {
-    check(&State::default(), plan, table)?;
-    earlier_loads(&State::default(), plan, table)?.iter().try_for_each(|load| load.check(plan, index, rows))
+    admit(&State::default(), None, plan, table)?.iter().try_for_each(|load| load.check(plan, index, rows))
 }
 
 fn with_rows(plan: &Plan, table: &Ownership, rows: &LoadedRows) -> Result<(), Problem> {

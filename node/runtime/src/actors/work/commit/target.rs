@@ -10,7 +10,8 @@ use std::mem::take;
 use std::sync::Arc;
 
 use skein_decisions::checking::Prepared;
-use skein_decisions::lifecycle::{RoundOutcome, guest, loads};
+use skein_decisions::lifecycle::loads::LoadedRows;
+use skein_decisions::lifecycle::{RoundOutcome, guest};
 use skein_ledger::migration::{RunKind, Undo};
 use skein_ledger::tasks::Task;
 use skein_ledger::{Entry, Migration};
@@ -20,7 +21,6 @@ use skein_model::ids::TableUuid;
 use skein_model::lifecycle::{Ownership, TargetHead};
 use skein_model::plan::Plan;
 use skein_model::plan::change::{ChangeMode, ExistingTable, Target};
-use skein_model::problem::Problem;
 
 use super::publish::{GuestSnapshot, IntendedCommit, NewTable, OwnSnapshot};
 use super::undo::Undone;
@@ -50,10 +50,10 @@ impl Worker {
         is_verification && self.context.guest.is_some() && self.core.migration_is(self.context.id, is_first_run)
     }
 
-    /// The name of a new table may have become protected since its plan. A guest is checked with the table that it finds.
-    pub(in crate::actors::work) fn check_new_name(&self, plan: &Plan) -> Result<(), Problem> {
+    /// The name of a new table may have become protected since its validation. A guest is checked with the table that it finds.
+    pub(in crate::actors::work) async fn check_new_name(&self, plan: &Plan) -> Result<(), WorkError> {
         match plan.base() {
-            None => self.core.ledger.read(|state| loads::check(state, plan, &Ownership::default())),
+            None => self.check_write(plan, None, &LoadedRows::default()).await,
             Some(_) => Ok(()),
         }
     }
@@ -71,8 +71,7 @@ impl Worker {
                 self.fitting_base(plan, change, delta, loaded, table, &mut outcome.own_files()).await.map(Some)
             }
             (Target::New | Target::Placed, None) => {
-                loads::check_repeats(plan, loaded, &Ownership::default())
-                    .map_err(|problem| self.load_refused(problem))?;
+                self.check_write(plan, None, loaded).await?;
                 Ok(None)
             }
             (Target::New | Target::Placed, Some(round)) => {
@@ -80,7 +79,7 @@ impl Worker {
                 let head = self.core.act(|plane| plane.target_head(connection, self.context.target.clone())).await?;
                 let head = head.filter(|head| head.accepts_commit_on(&round.base));
                 let head = head.ok_or_else(|| Halt::replanned("another writer committed to the table"))?;
-                Box::pin(self.refuse_repeated_load(plan, &head, loaded)).await?;
+                self.check_write(plan, Some(&head), loaded).await?;
                 Ok(Some(head))
             }
         }

@@ -21,7 +21,7 @@ use crate::actors::work::{WorkError, Worker, defect};
 use crate::core::DocumentError;
 use crate::lifecycle::inputs::Reach;
 use crate::lifecycle::masks;
-use crate::lifecycle::others::repeated_source;
+use crate::lifecycle::others::{WriteStep, refusal_to_write};
 use crate::lifecycle::published::Published;
 use crate::lifecycle::published::pages::with_sections;
 use crate::lifecycle::second_node::SecondView;
@@ -196,7 +196,8 @@ impl Worker {
                     {
                         return Ok(RoundPlanning::Refused(refusal));
                     }
-                    if let Some(problem) = Box::pin(repeated_source(&self.core, &plan)).await? {
+                    let step = WriteStep::Plan(&planner.policy);
+                    if let Some(problem) = Box::pin(refusal_to_write(&self.core, &plan, step)).await? {
                         return Ok(RoundPlanning::Paused(problem));
                     }
                     return match self.confirm_rewrite(&planner, sources, &listing, &plan).await? {
