@@ -1,9 +1,9 @@
 //! What to do next, on standard error: a sentence, and below it a command that can be pasted.
 
-use std::borrow::Cow;
 use std::path::Path;
 use std::sync::OnceLock;
 
+use skein_model::shell;
 use skein_protocol::api::Page;
 use skein_terminal::is_control;
 
@@ -54,20 +54,19 @@ pub(crate) fn suggest_first() {
 }
 
 /// A word as a shell reads it.
-pub(crate) fn quoted(word: &str) -> Cow<'_, str> {
-    let plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-+@:,".contains(c));
+pub(crate) fn quoted(word: &str) -> String {
     if word.contains(is_control) {
         // A terminal would obey them; bash and zsh read them as escapes.
         let escaped =
             |byte: u8| if byte.is_ascii_alphanumeric() { char::from(byte).into() } else { format!("\\x{byte:02x}") };
-        return format!("$'{}'", word.bytes().map(escaped).collect::<String>()).into();
+        return format!("$'{}'", word.bytes().map(escaped).collect::<String>());
     }
-    if plain { word.into() } else { format!("'{}'", word.replace('\'', "'\\''")).into() }
+    shell::word(word)
 }
 
 /// A path as one word of a shell.
 pub(crate) fn quoted_path(path: &Path) -> String {
-    quoted(&path.to_string_lossy()).into_owned()
+    quoted(&path.to_string_lossy())
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ use skein_engine_storage::blocking::blocking_on;
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::io_runtime::IoRuntime;
+use skein_model::backoff::Backoff;
 use skein_model::connection::{HiveServer2, LegacyEngine};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{Failure, WitnessRequest};
@@ -71,7 +72,7 @@ impl LegacyServer {
     /// policy gives.
     pub async fn ask(self: Arc<Self>, request: WitnessRequest) -> Result<Answer, Failure> {
         let limit = Duration::from_secs(request.seconds);
-        let mut pause = FIRST_PAUSE;
+        let mut backoff = Backoff::new(FIRST_PAUSE, LONGEST_PAUSE);
         loop {
             let turn = self.turns.take(request.at_once).await;
             if let Some(error) = self.given_up(limit) {
@@ -96,8 +97,7 @@ impl LegacyServer {
             if let Some(error) = self.given_up(limit) {
                 return Err(error.into_failure());
             }
-            tokio::time::sleep(pause.min(limit)).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            tokio::time::sleep(backoff.next_delay().min(limit)).await;
         }
     }
 

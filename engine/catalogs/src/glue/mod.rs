@@ -15,6 +15,7 @@ use skein_engine_storage::failure::sentence;
 use skein_engine_storage::files::AwsSigner;
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::outgoing;
+use skein_model::backoff::Backoff;
 use skein_model::connection::{GlueCatalog, StorageOptions};
 use skein_model::data_plane::{Failure, Service};
 use skein_model::problem::{Code, Problem};
@@ -145,7 +146,8 @@ impl Glue {
         if let Some(id) = &self.config.catalog_id {
             body["CatalogId"] = id.as_str().into();
         }
-        let (began, mut backoff) = (Instant::now(), FIRST_BACKOFF);
+        let began = Instant::now();
+        let mut retries = 0;
         loop {
             let sent = self.runtime.wait(self.send(operation, &body));
             let (cause, why) = match sent.unwrap_or_else(|error| Err((GlueCause::NotSent, error.to_string()))) {
@@ -160,9 +162,10 @@ impl Glue {
                 };
                 return Err(GlueError { operation, cause, why });
             }
-            // Jitter keeps the nodes of a fleet from returning together.
-            std::thread::sleep(backoff / 2 + backoff * u32::from(uuid::Uuid::new_v4().as_bytes()[0]) / 512);
-            backoff = (backoff * 2).min(MAX_BACKOFF);
+            let (random, _) = uuid::Uuid::new_v4().as_u64_pair();
+            let millis = Backoff::new(FIRST_BACKOFF, MAX_BACKOFF).jittered_millis(retries, random);
+            std::thread::sleep(Duration::from_millis(millis));
+            retries += 1;
         }
     }
 

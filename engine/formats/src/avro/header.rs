@@ -5,6 +5,7 @@
 use std::io::{self, BufReader, Read};
 
 use skein_engine_storage::files::Opened;
+use skein_model::varint;
 
 use super::codec::Codec;
 use crate::schema::calendar::WriterCalendar;
@@ -87,7 +88,7 @@ impl Header {
 
 /// Writes a number that is not negative.
 pub(super) fn put_long(bytes: &mut Vec<u8>, number: u64) {
-    skein_model::varint::put(bytes, number << 1);
+    varint::put(bytes, number << 1);
 }
 
 /// A stream that counts what was read.
@@ -139,13 +140,5 @@ impl<R: Read> Counted<R> {
 /// Decodes a zigzag number from the bytes that `next` gives.
 #[inline]
 pub(super) fn read_long(mut next: impl FnMut() -> Result<[u8; 1], DecodeFailure>) -> Result<i64, DecodeFailure> {
-    let mut value = 0_u64;
-    for shift in (0..64).step_by(7) {
-        let [byte] = next()?;
-        value |= u64::from(byte & 0x7f) << shift;
-        if byte & 0x80 == 0 {
-            return Ok((value >> 1).cast_signed() ^ -((value & 1).cast_signed()));
-        }
-    }
-    Err(damaged("a number is truncated"))
+    varint::read(|| next().map(|[byte]| byte), || damaged("a number is truncated")).map(varint::signed)
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use serde_json::{Value, json};
+use skein_model::backoff::Backoff;
 use skein_model::secret::Secret;
 use skein_model::shown::shortened;
 use skein_protocol::api::ModelExchange;
@@ -261,13 +262,14 @@ impl Model {
         exchanges: &mut Vec<ModelExchange>,
     ) -> Result<String, String> {
         let mut tries = 0;
+        let mut delays = Backoff::new(FIRST_BACKOFF, MAX_RETRY_AFTER);
         loop {
             let max_tokens = self.max_tokens();
             let request = self.request(conversation, max_tokens);
             // No tokenizer makes more than about one token of three bytes of such JSON.
             let reserved = (endpoint.now(), request.body.len() as u64 / 3 + max_tokens);
             self.reserve(reserved.0, reserved.1)?;
-            let backoff = FIRST_BACKOFF * 2_u32.pow(tries);
+            let backoff = delays.next_delay();
             let (reply, tokens, pause) = match endpoint.post(&self.settings, request.clone()).await {
                 Err(why) => (Err(format!("it did not answer: {why}")), None, Some(backoff)),
                 Ok(answer) if answer.status == 200 => {

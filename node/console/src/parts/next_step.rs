@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
+use skein_model::shell;
 use skein_protocol::api::{NextKind, NextStep};
 
 use super::back;
@@ -125,7 +126,7 @@ impl NextPanel<'_> {
 
     /// A step that needs a terminal, for example because the node cannot read the team's repositories.
     fn command(&self, is_primary: bool) -> Option<Markup> {
-        let words: Vec<String> = self.step.command.iter().map(|word| shell_word(word)).collect();
+        let words: Vec<String> = self.step.command.iter().map(|word| shell::word(word)).collect();
         (!words.is_empty()).then(|| {
             html! { div.row.secret {
                 code #next-command { "skein " (words.join(" ")) }
@@ -143,21 +144,5 @@ fn inspection_address(step: &NextStep, table: String) -> String {
         ["rounds", ..] => format!("{table}/rounds"),
         ["explain", code] => format!("/console/errors/{code}"),
         _ => table,
-    }
-}
-
-/// Table names come from the source, so they must not become shell syntax when the command is pasted.
-fn shell_word(word: &str) -> String {
-    let is_plain = !word.is_empty() && word.chars().all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c));
-    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_name_stays_one_word_in_a_shell() {
-        assert_eq!(["db.a", "", "a b", "it's $x"].map(shell_word), ["db.a", "''", "'a b'", r"'it'\''s $x'"]);
     }
 }

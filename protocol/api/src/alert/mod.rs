@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use skein_ledger::outage::Resource;
 use skein_ledger::{Migration, Phase, State};
+use skein_model::backoff::Backoff;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, NodeId, PolicyName, Run, TableName};
 use skein_model::named_enum;
@@ -295,7 +296,5 @@ pub fn signed_text(seconds: u64, body: &[u8]) -> Vec<u8> {
 /// half and the whole of it by `random`, so that fleets that share a receiver do not come back to it at once.
 #[must_use]
 pub fn retry_after(failures: u32, random: u64) -> u64 {
-    let doublings = failures.saturating_sub(1).min(16);
-    let whole = (FIRST_RETRY_MILLIS << doublings).min(LONGEST_RETRY_MILLIS);
-    whole / 2 + random % (whole / 2 + 1)
+    Backoff::from_millis(FIRST_RETRY_MILLIS, LONGEST_RETRY_MILLIS).jittered_millis(failures.saturating_sub(1), random)
 }

@@ -1,6 +1,7 @@
 //! Which entry the outcome of an effect becomes.
 
 use skein_ledger::entry::{Entry, Fence, PlanSummary, Request, RulesApproval, Work};
+use skein_model::backoff::Backoff;
 use skein_model::data_plane::{BatchResult, Class, Failure, StagedTable};
 use skein_model::defects::{self, Defect};
 use skein_model::evidence::{BatchEvidence, TableEvidence};
@@ -24,8 +25,7 @@ pub(crate) const ESTIMATED_BYTES_PER_SECOND: u64 = 40 << 20;
 /// Source: M. Brooker, "Exponential Backoff And Jitter", AWS Architecture Blog, 2015.
 #[must_use]
 pub fn backoff_millis(failures: u32, random: u64) -> u64 {
-    let bound = FIRST_BACKOFF_MILLIS.saturating_mul(1_u64.checked_shl(failures).unwrap_or(u64::MAX));
-    random % bound.clamp(1, MAX_BACKOFF_MILLIS)
+    random % Backoff::from_millis(FIRST_BACKOFF_MILLIS, MAX_BACKOFF_MILLIS).millis(failures)
 }
 
 /// The ledger's part of a plan.

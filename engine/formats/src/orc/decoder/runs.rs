@@ -22,7 +22,7 @@ pub(in crate::orc) enum Sign {
 impl Sign {
     fn decode(self, stored: u64) -> i64 {
         match self {
-            Self::Signed => ((stored >> 1) ^ (stored & 1).wrapping_neg()).cast_signed(),
+            Self::Signed => varint::signed(stored),
             Self::Unsigned => stored.cast_signed(),
         }
     }

@@ -6,6 +6,7 @@ use std::iter::repeat_n;
 use arrow::buffer::{BooleanBuffer, Buffer, NullBuffer};
 use arrow::error::ArrowError;
 use orc_rust::compression::Decompressor;
+use skein_model::varint;
 
 use super::runs::{MAX_RUN_BYTES, Sign, decode_run};
 
@@ -50,25 +51,14 @@ impl ByteStream {
         for chunk in values.chunks_mut(MAX_RUN_BYTES / MAX_VARINT_BYTES) {
             self.parse(|bytes| {
                 for value in chunk {
-                    *value = varint(bytes)?;
+                    let stored: u128 = varint::read(|| bytes.split_off_first().copied().ok_or(()), || ()).ok()?;
+                    *value = ((stored >> 1) ^ (stored & 1).wrapping_neg()).cast_signed();
                 }
                 Some(())
             })?;
         }
         Ok(values)
     }
-}
-
-fn varint(bytes: &mut &[u8]) -> Option<i128> {
-    let mut stored = 0_u128;
-    for index in 0..MAX_VARINT_BYTES {
-        let byte = *bytes.split_off_first()?;
-        stored |= u128::from(byte & 0x7f) << (7 * index);
-        if byte < 0x80 {
-            return Some(((stored >> 1) ^ (stored & 1).wrapping_neg()).cast_signed());
-        }
-    }
-    None
 }
 
 pub(super) struct IntegerStream {

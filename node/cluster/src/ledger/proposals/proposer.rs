@@ -11,6 +11,7 @@ use std::time::Duration;
 use openraft::{BasicNode, Raft, RaftMetrics};
 use parking_lot::Mutex;
 use skein_ledger::fold::{ANSWERS_PER_SESSION, Fold, Folding, JobTraffic, Proposal, ProposalPiece};
+use skein_model::backoff::Backoff;
 use skein_model::ids::NodeId;
 use skein_wire::{Format, Kind, RawBytes};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
@@ -208,20 +209,20 @@ impl<F: Fold> Task<F> {
     ) -> Result<Vec<Folding<F::Answer>>, LedgerError> {
         self.metrics.batch();
         let give_up = Instant::now() + PROPOSE_DEADLINE;
-        let mut pause = FIRST_PAUSE;
+        let mut backoff = Backoff::new(FIRST_PAUSE, LAST_PAUSE);
         loop {
             let why = match self.way.take(batch, bytes).await {
                 Try::Done(foldings) => return self.way.follow(foldings, give_up).await,
                 Try::Over(error) => return Err(error),
                 Try::Again(why) => why,
             };
+            let pause = backoff.next_delay();
             if Instant::now() + pause >= give_up {
                 return Err(LedgerError::Unknown { why });
             }
             tracing::debug!(%why, proposals = batch.proposals.len(), "batch is proposed again");
             self.metrics.retried();
             rest(self.way.raft.metrics(), pause).await;
-            pause = (pause * 2).min(LAST_PAUSE);
         }
     }
 

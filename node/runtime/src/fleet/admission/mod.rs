@@ -15,6 +15,7 @@ use ipnet::IpNet;
 use serde::Serialize;
 use skein_ledger::members::pool::PoolLimits;
 use skein_ledger::{Answer, Entry, Standing};
+use skein_model::backoff::Backoff;
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
 use skein_model::problem::{Code, Problem};
@@ -248,14 +249,13 @@ async fn with_authority(
 
 /// Renews this node's certificate in time, for as long as the node runs.
 pub(super) async fn keep_certificate(core: Arc<Core>) {
-    let mut retry = FIRST_RETRY;
+    let mut backoff = Backoff::new(FIRST_RETRY, RENEWAL_INTERVAL);
     loop {
         match renew_if_due(&core).await {
             Ok(()) => sleep(RENEWAL_INTERVAL).await,
             Err(problem) => {
                 tracing::warn!(code = %problem.code, why = %problem.why, next = %problem.next, "the certificate is not renewed");
-                sleep(retry).await;
-                retry = (retry * 2).min(RENEWAL_INTERVAL);
+                sleep(backoff.next_delay()).await;
             }
         }
     }

@@ -12,6 +12,7 @@ use skein_decisions::lifecycle::{
 use skein_ledger::entry::Fence;
 use skein_ledger::following::Lag;
 use skein_ledger::{Entry, Migration, State};
+use skein_model::backoff::Backoff;
 use skein_model::ids::{Generation, MigrationId, TableName, TableUuid};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::partitions;
@@ -120,7 +121,7 @@ impl Poll {
                     let problem = error.into_problem().of(&self.dataset);
                     tracing::warn!(migration = %id, code = %problem.code, why = %problem.why, "a poll failed");
                     memory.failures += 1;
-                    again_at = Some(core.now() + (1_000 << memory.failures.min(8)));
+                    again_at = Some(core.now() + Backoff::from_millis(1_000, 256_000).millis(memory.failures));
                     // One failure is no news, and its words may differ each time.
                     if memory.failures > 1 && lag.problem.as_ref().is_none_or(|told| told.code != problem.code) {
                         lag.problem = Some(Box::new(problem));

@@ -5,8 +5,9 @@
 
 use skein_model::connection::{is_hdfs, is_object};
 use skein_model::lifecycle::{SourceEntry, SourceFolder, backup_name, set_aside_folder};
+use skein_model::shell;
 
-use super::statements::{self, StorageTool, quoted_path, quoted_table};
+use super::statements::{self, StorageTool, quoted_table};
 use super::{EntryNaming, HandoverFacts, RemovalStatements, Surroundings};
 
 /// The removal of one source.
@@ -131,10 +132,10 @@ fn folder_move(location: &str) -> Option<RemovalStatements> {
     let (tool, path) = StorageTool::for_location(location)?;
     let hidden_folder = set_aside_folder(&path)?;
     let (parent, name) = path.trim_end_matches('/').rsplit_once('/')?;
-    let original = quoted_path(&path);
-    let parent = quoted_path(&format!("{parent}/"));
-    let hidden = quoted_path(&hidden_folder);
-    let moved = quoted_path(&format!("{hidden_folder}/{name}"));
+    let original = shell::quoted(&path);
+    let parent = shell::quoted(&format!("{parent}/"));
+    let hidden = shell::quoted(&hidden_folder);
+    let moved = shell::quoted(&format!("{hidden_folder}/{name}"));
     let (set_aside, bring_back) = match tool {
         StorageTool::Shell => {
             (format!("mkdir {hidden} && mv {original} {hidden}"), format!("mv -n {moved} {parent} && rmdir {hidden}"))

@@ -7,6 +7,7 @@ use skein_model::ids::TableName;
 use skein_model::lifecycle::{FileId, SourceEntry, SourceFolder, set_aside_folder};
 use skein_model::note::{Notes, RetirementNote};
 use skein_model::plan::PlanSource;
+use skein_model::shell;
 use skein_model::source::{DescribedBy, SourceFormat};
 
 use super::{EntryNaming, HandoverFacts, bounded, listed};
@@ -14,10 +15,6 @@ use crate::lifecycle::staging;
 
 pub(super) fn quoted_table(name: &TableName) -> String {
     [&name.database, &name.table].map(|part| quote_identifier(part)).join(".")
-}
-
-pub(super) fn quoted_path(path: &str) -> String {
-    format!("'{}'", path.replace('\'', r"'\''"))
 }
 
 pub(super) fn drop_table(facts: &HandoverFacts) -> Option<String> {
@@ -128,10 +125,10 @@ fn may_have_unread_fields(source: &PlanSource) -> bool {
 pub(super) fn removal(folder: &str) -> Option<String> {
     let (tool, path) = StorageTool::for_location(folder)?;
     Some(match tool {
-        StorageTool::Shell => format!("rm -r {}", quoted_path(&path)),
-        StorageTool::Aws => format!("aws s3 rm --recursive {}", quoted_path(&format!("{path}/"))),
-        StorageTool::Gcloud => format!("gcloud storage rm --recursive {}", quoted_path(&path)),
-        StorageTool::Hadoop => format!("hadoop fs -rm -r {}", quoted_path(&path)),
+        StorageTool::Shell => format!("rm -r {}", shell::quoted(&path)),
+        StorageTool::Aws => format!("aws s3 rm --recursive {}", shell::quoted(&format!("{path}/"))),
+        StorageTool::Gcloud => format!("gcloud storage rm --recursive {}", shell::quoted(&path)),
+        StorageTool::Hadoop => format!("hadoop fs -rm -r {}", shell::quoted(&path)),
     })
 }
 
@@ -143,7 +140,7 @@ fn file_removal(file: &str) -> Option<String> {
         StorageTool::Gcloud => "gcloud storage rm",
         StorageTool::Hadoop => "hadoop fs -rm",
     };
-    Some(format!("{program} {}", quoted_path(&path)))
+    Some(format!("{program} {}", shell::quoted(&path)))
 }
 
 /// The program that changes the files of a store.
