@@ -13,9 +13,8 @@ from pathlib import Path
 from keys import TYPE_NAMES, Schema
 
 SOURCES = (
-    "node/runtime/src/config/**/*.rs", "protocol/model/src/connection/*.rs", "protocol/ledger/src/access/tables.rs",
+    "node/config/src/**/*.rs", "protocol/model/src/connection/*.rs", "protocol/ledger/src/access/tables.rs",
     "protocol/api/src/messages/mod.rs", "node/cluster/src/host/outbound.rs", "node/agent/src/model/client.rs",
-    "node/runtime/src/checks.rs",
 )
 # The node first reads these fields as plain YAML, because they have several forms.
 DECODED_LATER = {"connections": "ConnectionRules", "tls": "TlsSection"}

@@ -18,7 +18,7 @@ use skein_node_cluster::fabric::Fabrics;
 use skein_node_cluster::fabric::quic::QuicFabrics;
 use skein_node_cluster::host::{LogLines, Network, Provider};
 use skein_node_cluster::ledger::{LEDGER_NAME, Notice};
-use skein_node_runtime::config::{Config, FleetConfig};
+use skein_node_config::{Config, FleetConfig};
 use skein_testing::memory::{MemoryHost, MemoryLog};
 use skein_testing::scripted::{ScriptedPlane, World, connections};
 use tokio::runtime::{Builder, RngSeed, Runtime};
@@ -104,15 +104,14 @@ impl Machine {
             host.fabric = fabric.clone();
         }
         // By the seed itself: a draw would change every plan that is pinned.
-        let agent = skein_node_runtime::config::AgentConfig { background: seed % 4 == 3, model: None };
-        let data_catalogs =
-            Vec::from_iter(matches!(seed % 16, 13 | 14).then(|| skein_node_runtime::config::DataCatalog {
-                name: "lineage".to_owned(),
-                url: skein_model::secret::Secret::new("https://lineage.example"),
-                token: None,
-                authorities: None,
-                kind: skein_node_runtime::config::DataCatalogKind::OpenLineage(Default::default()),
-            }));
+        let agent = skein_node_config::AgentConfig { background: seed % 4 == 3, model: None };
+        let data_catalogs = Vec::from_iter(matches!(seed % 16, 13 | 14).then(|| skein_node_config::DataCatalog {
+            name: "lineage".to_owned(),
+            url: skein_model::secret::Secret::new("https://lineage.example"),
+            token: None,
+            authorities: None,
+            kind: skein_node_config::DataCatalogKind::OpenLineage(Default::default()),
+        }));
         let fleet = FleetConfig {
             listen: at,
             voters,

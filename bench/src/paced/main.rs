@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 use anyhow::{Result, bail};
 use skein_model::connection::Connection;
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 
 use crate::plane::PacedPlane;
 

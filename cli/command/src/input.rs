@@ -49,7 +49,7 @@ pub(crate) fn read_policy(file: &Path) -> Result<String> {
 /// An empty policy is usually the output of a command that failed. Taking it for "no rules" would publish columns unmasked.
 fn is_empty(document: &str) -> bool {
     // The policy's parser reports errors of syntax, with their positions.
-    skein_policy::read_yaml::<serde_yaml_ng::Value>(document).is_ok_and(|value| value.is_null())
+    skein_policy::read_yaml::<serde_json::Value>(document).is_ok_and(|value| value.is_null())
 }
 
 /// A document's file in a suggested command: standard input cannot be read twice.

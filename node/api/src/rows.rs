@@ -8,7 +8,7 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Batches, Migration, Phase, State};
 use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::problem::Code;
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use skein_protocol::api::{
     Action, BatchRow, FollowStatus, MigrationDetail, MigrationRow, MissingRows, PolicyRow, table_rejection,
 };

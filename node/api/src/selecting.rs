@@ -11,7 +11,7 @@ use skein_model::connection::{Connection, IcebergTarget};
 use skein_model::data_plane::SelectRequest;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::problem::{Code, Problem};
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::lifecycle::discovery::selection::without_outputs;
 use skein_policy::{Policy, Strategy};

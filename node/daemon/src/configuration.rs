@@ -8,7 +8,7 @@ use anyhow::{Context, Result, anyhow};
 use skein_engine_storage::files::{CredentialsFault, check_credentials};
 use skein_model::connection::Connection;
 use skein_model::pages::Granularity;
-use skein_node_runtime::config::{Config, Reference, parse};
+use skein_node_config::{Config, Reference, parse};
 use skein_terminal::{one_line, tell};
 
 use crate::output;

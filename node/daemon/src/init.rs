@@ -13,7 +13,7 @@ use skein_node::founding::{Founded, found, found_around};
 use skein_node_cluster::env::system::SystemEnv;
 use skein_node_cluster::fabric::Address;
 use skein_node_cluster::pki::AUTHORITY;
-use skein_node_runtime::config::parse;
+use skein_node_config::parse;
 
 use crate::configuration;
 

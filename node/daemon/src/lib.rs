@@ -29,7 +29,7 @@ use skein_engine::engine::Engine;
 use skein_engine::settings::EngineSettings;
 use skein_model::data_plane::DataPlane;
 use skein_model::glob::DatabaseScope;
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use skein_terminal::Stream;
 
 pub use worker::worker_program;

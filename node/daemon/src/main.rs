@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use skein_engine::engine::Engine;
 use skein_engine::settings::EngineSettings;
-use skein_node_runtime::config::{Config, Isolation};
+use skein_node_config::{Config, Isolation};
 use skein_noded::worker_program;
 
 fn main() -> ExitCode {

@@ -13,7 +13,7 @@ use skein_node_cluster::fabric::Address;
 use skein_node_cluster::host::Provider;
 use skein_node_cluster::ledger::LedgerError;
 use skein_node_cluster::pki::JoinToken;
-use skein_node_runtime::config::{Config, FleetConfig};
+use skein_node_config::{Config, FleetConfig};
 use tokio::signal::unix::{SignalKind, signal};
 use tracing_subscriber::Layer;
 use tracing_subscriber::filter::Targets;

@@ -17,35 +17,21 @@ use skein_ledger::{Answer, Entry, State};
 use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
 use skein_node_cluster::ledger::Witness;
+use skein_node_config::Checks;
 
 /// Entries between two looks at the whole state: such a look costs as much as a snapshot, and comes as often.
 const WHOLE_EVERY: u64 = 4096;
 /// Broken invariants that are kept in full; the log has all.
 const KEPT: usize = 100;
 
-/// Which invariants a node checks.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, serde::Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Checks {
-    /// Nothing is checked.
-    Off,
-    /// What each ledger entry has changed.
-    #[default]
-    Entries,
-    /// Also the whole state every 4,096 entries, while the ledger waits.
-    Full,
-}
-
-impl Checks {
-    /// Who checks, if anybody does.
-    pub fn witness(self, broken: &Arc<Broken>) -> Option<Box<dyn Witness<State>>> {
-        let whole = match self {
-            Self::Off => return None,
-            Self::Entries => false,
-            Self::Full => true,
-        };
-        Some(Box::new(Checker { watch: Watch::default(), whole, broken: broken.clone() }))
-    }
+/// The checker of the ledger, unless `checks` is off.
+pub fn witness(checks: Checks, broken: &Arc<Broken>) -> Option<Box<dyn Witness<State>>> {
+    let whole = match checks {
+        Checks::Off => return None,
+        Checks::Entries => false,
+        Checks::Full => true,
+    };
+    Some(Box::new(Checker { watch: Watch::default(), whole, broken: broken.clone() }))
 }
 
 /// What was found broken.
@@ -139,13 +125,13 @@ mod tests {
 
     #[test]
     fn nobody_looks_unless_configured() {
-        assert!(Checks::Off.witness(&Arc::default()).is_none());
+        assert!(witness(Checks::Off, &Arc::default()).is_none());
     }
 
     #[test]
     fn a_broken_invariant_is_kept_and_counted_and_a_sound_log_breaks_none() {
         let (broken, mut state) = (Arc::new(Broken::default()), State::default());
-        let mut witness = Checks::Full.witness(&broken).unwrap();
+        let mut witness = witness(Checks::Full, &broken).unwrap();
         let proposal = opened(1, 1);
         let answer = state.apply(1, &proposal);
         witness.applied(1, &proposal, &answer, &state);

@@ -1,6 +1,6 @@
 //! The work that a running node does by itself: it keeps its place in the fleet, runs migrations as actors, keeps published tables
 //! in sync, and sends alerts, messages and lineage events. All of these share one [`core::Core`], which is made from a
-//! [`config::Config`].
+//! [`skein_node_config::Config`].
 //!
 //! The decisions are pure functions in `protocol/`. This crate gathers the facts for them, records their results in the ledger, and
 //! then acts through the data plane. It serves no HTTP requests.
@@ -9,7 +9,6 @@ pub mod actors;
 pub mod agent;
 pub mod alert;
 pub mod checks;
-pub mod config;
 pub mod core;
 pub mod courier;
 pub mod data_catalogs;

@@ -12,7 +12,7 @@ use skein_node_cluster::fabric::quic::{self, JoinError};
 use skein_node_cluster::host::FileMode;
 use skein_node_cluster::ledger::{Boot, LedgerError};
 use skein_node_cluster::pki::{self, Authority, JoinToken, PkiError};
-use skein_node_runtime::config::FleetConfig;
+use skein_node_config::FleetConfig;
 use skein_node_runtime::fleet::{JOIN_TOKEN_FILE, PEERS_FILE};
 
 /// A fleet that was not founded, or not joined.

@@ -7,7 +7,7 @@ use skein_ledger::Phase;
 use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
 use skein_model::secret::Secret;
-use skein_node_runtime::config::AlertConfig;
+use skein_node_config::AlertConfig;
 use skein_testing::memory::MemoryOutbound;
 use skein_testing::scripted::{Call, Effect, Fault};
 use tokio::time::sleep;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use skein_ledger::Phase;
-use skein_node_runtime::config::{Config, parse};
+use skein_node_config::{Config, parse};
 use skein_testing::memory::MemoryOutbound;
 use skein_testing::scripted::{Call, ForeignCommit};
 use tokio::time::sleep;

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use skein_ledger::{Phase, Standing};
 use skein_model::data_plane::Failure;
 use skein_model::problem::Code;
-use skein_node_runtime::config::{Config, parse};
+use skein_node_config::{Config, parse};
 use skein_testing::memory::MemoryOutbound;
 use skein_testing::scripted::{Call, Change, Effect, Fault, World};
 use tokio::time::sleep;

@@ -11,7 +11,7 @@ use skein_ledger::{Answer, Entry, Phase, State};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_node::recovery::recover;
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use skein_testing::scripted::{Call, Change, LEGACY, connections};
 use tokio::time::sleep;
 

@@ -44,7 +44,8 @@ pub use follow::finish::{CutoverRules, ReadinessKey, StopWriters, Verify};
 pub use follow::{Follow, NewColumns, Recreated};
 pub use quantity::{
     DataSize, FileSize, MAX_DATA_BYTES, MAX_FILE_BYTES, MAX_MEMORY_BYTES, MAX_WAIT_SECONDS, MIN_DATA_BYTES,
-    MIN_FILE_BYTES, MIN_MEMORY_BYTES, MemorySize, Percent, RangeSize, TimeLimit, bytes_of, seconds_of, size_text,
+    MIN_FILE_BYTES, MIN_MEMORY_BYTES, MemorySize, Percent, RangeSize, TimeLimit, bytes_of, duration_of, seconds_of,
+    size_text,
 };
 pub use revision::Revision;
 pub use rules::*;

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -126,20 +127,25 @@ size! {
     RangeSize, "amount of data", MIN_RANGE_BYTES, MAX_DATA_BYTES, "4GiB"
 }
 
-/// Units of time, the greatest first.
+/// The units of time in the canonical form of a policy, the greatest first.
 const TIMES: [(&str, u64); 3] = [("h", 3_600), ("min", 60), ("s", 1)];
 
-/// Units that are read and never written, so that the canonical form of a policy stays that of earlier releases.
-const OTHER_TIMES: [(&str, u64); 2] = [("d", 24 * 3_600), ("m", 60)];
+/// Parses a duration of a policy, a configuration or a flag: `90s`, `30min`, `1h 30m`, `2d`.
+#[must_use]
+pub fn duration_of(text: &str) -> Option<Duration> {
+    // The library panics on a sum of exactly 2^64 seconds, which so few digits cannot spell.
+    const MAX_DIGITS: usize = 11;
+    // `5M` would be five months, and is more likely meant as minutes.
+    if text.contains('M') || text.bytes().filter(u8::is_ascii_digit).count() > MAX_DIGITS {
+        return None;
+    }
+    humantime::parse_duration(text).ok()
+}
 
-/// Parses a whole number with a unit of time. A time that is too long to count is `u64::MAX`.
+/// Parses a duration of whole seconds.
 #[must_use]
 pub fn seconds_of(text: &str) -> Option<u64> {
-    let mut units = TIMES.iter().chain(&OTHER_TIMES);
-    let (digits, unit) = units.find_map(|(unit, seconds)| Some((text.strip_suffix(unit)?, seconds)))?;
-    let digits = digits.trim_end();
-    let whole = !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
-    whole.then(|| digits.parse::<u64>().unwrap_or(u64::MAX).saturating_mul(*unit))
+    duration_of(text).filter(|duration| duration.subsec_nanos() == 0).map(|duration| duration.as_secs())
 }
 
 /// How long something may take, written with a unit: `90s`, `30min`, `2h`.
@@ -176,8 +182,10 @@ impl FromStr for TimeLimit {
             Some(_) => {
                 Err(BadText::new(format!("`{text}` is out of range: 1s to {}d", MAX_WAIT_SECONDS / (24 * 3_600))))
             }
-            None => Err(BadText::new(format!("`{text}` is not a duration: a whole number with s, m, min, h or d"))
-                .hint("for example 30min")),
+            None => {
+                Err(BadText::new(format!("`{text}` is not a duration: whole seconds, written with s, m, min, h or d"))
+                    .hint("for example 30min"))
+            }
         }
     }
 }
@@ -192,8 +200,8 @@ impl fmt::Display for TimeLimit {
 
 as_text!(TimeLimit, {
     "type": "string",
-    "pattern": "^[0-9]+ ?(s|m|min|h|d)$",
-    "description": "A time: a whole number with s, m or min, h or d.",
+    "pattern": "^ *[0-9][0-9a-z. ]*[a-z] *$",
+    "description": "A duration with the units s, m or min, h or d, such as 1h 30m.",
     "examples": ["30min"]
 });
 
@@ -325,12 +333,39 @@ mod tests {
             ("60min", 3_600, "1h"),
             ("5m", 300, "5min"),
             ("1d", 86_400, "24h"),
+            ("1h 30m", 5_400, "90min"),
         ] {
             let limit: TimeLimit = text.parse().unwrap();
             assert_eq!((limit.seconds(), limit.to_string().as_str()), (seconds, shown));
         }
-        for text in ["90", "0s", "-1s", "+1s", "1.5h", "1w", "367d", "s", "99999999999999999999h"] {
+        for text in [
+            "90",
+            "0s",
+            "-1s",
+            "+1s",
+            "1.5s",
+            "5M",
+            "18446744073709551615s 1000ms",
+            "367d",
+            "s",
+            "99999999999999999999h",
+        ] {
             assert!(text.parse::<TimeLimit>().is_err(), "{text}");
+        }
+    }
+
+    proptest::proptest! {
+        #![proptest_config(proptest::test_runner::Config {
+            rng_seed: proptest::test_runner::RngSeed::Fixed(1),
+            ..Default::default()
+        })]
+
+        #[test]
+        fn a_number_with_a_unit_is_that_many_units(count: u32, zeros in "0?", space in " ?") {
+            for (unit, seconds) in [("s", 1), ("m", 60), ("min", 60), ("h", 3_600), ("d", 86_400)] {
+                let text = format!("{zeros}{count}{space}{unit}");
+                proptest::prop_assert_eq!(seconds_of(&text), Some(u64::from(count) * seconds));
+            }
         }
     }
 

@@ -13,7 +13,7 @@ use skein_ledger::access::tables::{ConnectionRules, CutoverRights};
 use skein_ledger::{Migration, Phase};
 use skein_node::{Node, NodeHandle};
 use skein_node_cluster::env::Env;
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use skein_testing::memory::{MemoryHost, MemoryStorage};
 use skein_testing::scripted::{Call, Faulty, Hold, LEGACY, ScriptedPlane, VirtualClock, World, connections};
 use tokio::time::{sleep, timeout};

@@ -8,7 +8,7 @@ use skein_ledger::Phase;
 use skein_model::ids::{NodeId, PolicyName};
 use skein_model::problem::ProblemKind;
 use skein_node::NodeHandle;
-use skein_node_runtime::config::{FleetConfig, ProviderConfig, ScalingConfig};
+use skein_node_config::{FleetConfig, ProviderConfig, ScalingConfig};
 use skein_testing::scripted::{Recipe, World};
 
 use super::cloud::Cloud;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, PolicyName, Run, TableName, TableUuid};
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use skein_testing::memory::Weather as LinkWeather;
 use skein_testing::scripted::{Change, ForeignCommit, Storm, World};
 use skein_wire::Format;

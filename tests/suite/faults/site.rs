@@ -15,7 +15,7 @@ use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem};
 use skein_node::{Node, NodeHandle};
 use skein_node_cluster::env::system::SystemEnv;
-use skein_node_runtime::config::parse;
+use skein_node_config::parse;
 use skein_testing::scripted::{Call, Effect, Fault, Faulty};
 use skein_tests::{Cli, Options, World, configuration, contents, free_address};
 use tokio::runtime::{Builder, Runtime};

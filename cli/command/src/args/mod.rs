@@ -475,7 +475,7 @@ pub(crate) struct DemoArgs {
 
 /// Seconds out of a text like 90s, 15m, 1h or 2d.
 fn duration(text: &str) -> Result<u64, String> {
-    let seconds = skein_policy::seconds_of(text).filter(|seconds| (1..u64::MAX).contains(seconds));
+    let seconds = skein_policy::seconds_of(text).filter(|seconds| *seconds > 0);
     seconds.ok_or_else(|| format!("{text:?} is not a duration: write 90s, 15m, 1h or 2d"))
 }
 
@@ -544,7 +544,7 @@ mod tests {
             [90, 900, 3600, 172_800].map(Ok)
         );
         assert_eq!(duration("30min"), Ok(1800), "as policies write it");
-        for wrong in ["", "h", "1", "1w", "-1h", "0s", "99999999999999999999d", "1é"] {
+        for wrong in ["", "h", "1", "1M", "-1h", "0s", "99999999999999999999d", "1é"] {
             assert!(duration(wrong).is_err(), "{wrong}");
         }
     }

@@ -15,7 +15,7 @@ use skein_model::connection::{CheckOptions, CheckStep, Connection, IcebergCatalo
 use skein_model::data_plane::SelectRequest;
 use skein_model::ids::{ConnectionName, PolicyName, TableName};
 use skein_model::problem::Problem;
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use skein_node_runtime::fleet::observe;
 use skein_planner::check_target_name;
 use skein_policy::Looked;

@@ -11,7 +11,7 @@ use skein_ledger::members::JoinToken as LedgerToken;
 use skein_ledger::{Phase, Standing};
 use skein_model::hash::Hash256;
 use skein_model::ids::NodeId;
-use skein_node_runtime::config::check_networks;
+use skein_node_config::check_networks;
 use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{
     DEFAULT_TOKEN_SECONDS, Digest, DrainRequest, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken,

@@ -7,7 +7,7 @@ use axum::{Extension, Json};
 use skein_ledger::Entry;
 use skein_ledger::access::{AccessToken, MAX_TEAMS, Rights};
 use skein_model::hash::Hash256;
-use skein_node_runtime::config::is_reserved_name;
+use skein_node_config::is_reserved_name;
 use skein_node_runtime::core::recording;
 use skein_protocol::api::{
     AccessTokenRequest, AccessTokenRow, AccessTokenState, IssuedAccessToken, MAX_ACCESS_TOKEN_SECONDS, PortalRow,

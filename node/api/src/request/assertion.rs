@@ -4,7 +4,7 @@ use ring::hmac;
 use serde::Deserialize;
 use skein_ledger::access::groups::Grants;
 use skein_model::problem::{Code, Problem};
-use skein_node_runtime::config::Portal;
+use skein_node_config::Portal;
 
 use crate::jwt::{JwtKind, UnverifiedJwt};
 

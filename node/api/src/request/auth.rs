@@ -14,7 +14,7 @@ use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::env::Env;
 use skein_node_cluster::host::FileMode;
-use skein_node_runtime::config::{Config, NODE_TOKEN_NAME, NamedToken, is_system_actor};
+use skein_node_config::{Config, NODE_TOKEN_NAME, NamedToken, is_system_actor};
 use skein_node_runtime::core::Core;
 
 use super::assertion::{self, Person};

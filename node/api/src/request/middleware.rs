@@ -14,7 +14,7 @@ use skein_ledger::Entry;
 use skein_ledger::access::Permission;
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
-use skein_node_runtime::config::NODE_TOKEN_NAME;
+use skein_node_config::NODE_TOKEN_NAME;
 use skein_node_runtime::core::recording;
 use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{AGE_HEADER, APPLIED_INDEX_HEADER, CURRENT_PARAMETER};

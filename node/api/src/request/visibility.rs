@@ -9,7 +9,7 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{ConnectionName, MigrationId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use skein_protocol::api::RefusedAction;
 
 use super::auth::Caller;

@@ -6,10 +6,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use skein_model::backoff::Backoff;
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::fabric::Address;
 use skein_node_cluster::pki::{self, ApiCredentials, ApiNames, Authority, PkiError};
-use skein_node_runtime::config::ApiCertificate;
+use skein_node_config::ApiCertificate;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::fleet;
 use skein_node_runtime::task::Task;
@@ -21,11 +22,9 @@ use super::entrance::Acceptor;
 
 /// The age of an own certificate is looked at this often.
 const LOOK: Duration = Duration::from_secs(60);
-/// A certificate that cannot be had is asked for again after this time, which doubles each time up to [`LONGEST_PAUSE`]: a fresh
+/// A certificate that cannot be had is asked for again soon at first: a fresh
 /// member finds a node that signs within a second.
-const FIRST_PAUSE: Duration = Duration::from_millis(250);
-/// See [`FIRST_PAUSE`].
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::from_millis(250, 60_000);
 /// Trouble that is over sooner is not worth a line in the log.
 const QUIET: Duration = Duration::from_secs(4);
 /// Files of others are looked at this often: who has replaced them wants to see it.
@@ -154,7 +153,7 @@ async fn from_others(core: &Arc<Core>, names: &ApiNames) -> Result<ApiCredential
 /// `outdated` is a stored certificate that has expired or lacks a name. It is presented if no signer is found, because callers
 /// then see the reason instead of a timeout, and its other names still work.
 async fn keep_own(core: Arc<Core>, names: ApiNames, mut outdated: Option<ApiCredentials>, presenting: Presenting) {
-    let mut pause = FIRST_PAUSE;
+    let mut backoff = BACKOFF;
     loop {
         let present = presenting.borrow().clone();
         if present.as_ref().is_some_and(|present| !present.needs_renewal(&names, core.env.clock.wall_millis())) {
@@ -170,9 +169,10 @@ async fn keep_own(core: Arc<Core>, names: ApiNames, mut outdated: Option<ApiCred
             Ok(renewed) => {
                 tracing::info!(until = renewed.not_after_millis, "the API has a new certificate");
                 publish(&core, &presenting, renewed, CertificateKind::Api);
-                pause = FIRST_PAUSE;
+                backoff = BACKOFF;
             }
             Err(problem) => {
+                let pause = backoff.next_delay();
                 if pause > QUIET {
                     let answers = present.is_some();
                     if !answers && let Some(outdated) = outdated.take() {
@@ -181,7 +181,6 @@ async fn keep_own(core: Arc<Core>, names: ApiNames, mut outdated: Option<ApiCred
                     tracing::warn!(code = %problem.code, why = %problem.why, answers, "the API gets no certificate: check that a node with ca.key runs and can be reached over UDP, or name a certificate in node.tls");
                 }
                 sleep(pause).await;
-                pause = (pause * 2).min(LONGEST_PAUSE);
             }
         }
     }

@@ -4,7 +4,7 @@ use anyhow::{Context, Result, bail, ensure};
 use async_trait::async_trait;
 use skein_decisions::scaling::Order;
 use skein_node_cluster::host::{Invitation, ProgramCall, Provider};
-use skein_node_runtime::config::is_machine_name;
+use skein_node_config::is_machine_name;
 
 /// A program's path and arguments.
 #[derive(Debug)]

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use skein_decisions::scaling::Order;
 use skein_node_cluster::env::system::http_client;
 use skein_node_cluster::host::{Invitation, Provider};
-use skein_node_runtime::config::KubernetesConfig;
+use skein_node_config::KubernetesConfig;
 use skein_trust::Authorities;
 
 const IN_CLUSTER: &str = "https://kubernetes.default.svc";

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use skein_node_cluster::host::Provider;
-use skein_node_runtime::config::{Config, ProviderConfig};
+use skein_node_config::{Config, ProviderConfig};
 
 use crate::RunArguments;
 

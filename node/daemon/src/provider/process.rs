@@ -15,7 +15,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use skein_decisions::scaling::Order;
 use skein_node_cluster::fabric::Address;
 use skein_node_cluster::host::{Invitation, Provider};
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use tokio::process::Command;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep};

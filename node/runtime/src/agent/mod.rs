@@ -18,7 +18,7 @@ use crate::core::Core;
 use crate::task::Task;
 
 /// The agent's name in histories and in the audit log.
-pub(crate) const ACTOR: &str = crate::config::AGENT_ACTOR;
+pub(crate) const ACTOR: &str = skein_node_config::AGENT_ACTOR;
 const MAX_SUMMARY_CHARS: usize = 400;
 
 /// Starts the work on stuck tables. The model has a task of its own, so that nothing waits for it.

@@ -8,8 +8,8 @@ use skein_model::hash::Hash256;
 use skein_node_cluster::host::{Outbound, OutboundCall, OutboundMethod};
 use skein_protocol::alert::{Event, Incident, message, signed_text};
 
-use crate::config::AlertConfig;
 use crate::courier::{Undelivered, refusal};
+use skein_node_config::AlertConfig;
 
 /// `t=SECONDS,v1=HEX`: HMAC-SHA256 with the shared secret over `SECONDS.BODY`.
 pub const SIGNATURE_HEADER: &str = "Skein-Signature";

@@ -16,7 +16,7 @@ use skein_node_cluster::host::{Mail, MailError, MailServer, Outbound, OutboundAn
 use skein_protocol::alert::{Event, Incident, IncidentKind, Message, signed_text};
 
 use super::delivery::Delivery;
-use crate::config::AlertConfig;
+use skein_node_config::AlertConfig;
 
 const SECRET: &str = "a secret of a test";
 

@@ -48,11 +48,11 @@ use skein_policy::Policy;
 use tokio::time::{sleep, timeout};
 
 use crate::checks::Broken;
-use crate::config::Config;
 use crate::journal::Journal;
 use crate::metrics::Metrics;
 use membership::Fleet;
 use parking_lot::Mutex;
+use skein_node_config::Config;
 use supervisor::SupervisorHandle;
 use waiting::Waiting;
 
@@ -63,7 +63,7 @@ const SESSION_LOOK: Duration = Duration::from_millis(50);
 /// A document up to this size is parsed sooner than another thread wakes.
 const PARSED_IN_PLACE_BYTES: usize = 16 << 10;
 /// Who proposes what a node does by itself.
-pub const ACTOR: &str = crate::config::NODE_ACTOR;
+pub const ACTOR: &str = skein_node_config::NODE_ACTOR;
 
 /// A policy with the hash of its document.
 type ParsedVersion = (Hash256, Arc<Policy>);

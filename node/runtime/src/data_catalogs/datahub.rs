@@ -11,9 +11,9 @@ use skein_node_cluster::host::OutboundMethod;
 use skein_protocol::lineage::datahub::{self, DataHubSettings, HubDataset, LabelNames};
 
 use super::{Told, plan_at, post};
-use crate::config::{DataCatalog, DataCatalogKind};
 use crate::core::Core;
 use crate::courier::Undelivered;
+use skein_node_config::{DataCatalog, DataCatalogKind};
 
 const ENTITIES_PER_CALL: usize = 100;
 /// After a failure, plans do not ask for so long: thousands of them would each wait for the time-out.

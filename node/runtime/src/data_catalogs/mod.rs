@@ -16,10 +16,10 @@ use skein_model::secret::Secret;
 use skein_node_cluster::host::{OutboundCall, OutboundMethod};
 use skein_protocol::lineage::open_lineage::{LineageRun, LineageSettings};
 
-use crate::config::{DataCatalog, DataCatalogKind};
 use crate::core::{Core, DocumentError};
 use crate::courier::{Courier, Undelivered, refusal};
 use crate::task::Task;
+use skein_node_config::{DataCatalog, DataCatalogKind};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 

@@ -9,9 +9,9 @@ use skein_node_cluster::host::OutboundMethod;
 use tokio::time::sleep;
 
 use super::{Told, datahub, events, plan_at, post};
-use crate::config::{DataCatalog, DataCatalogKind};
 use crate::core::Core;
 use crate::courier::{Outbox, Parcel, Undelivered};
+use skein_node_config::{DataCatalog, DataCatalogKind};
 
 /// Milestones whose delivery one entry records.
 const PER_ENTRY: usize = 50;

@@ -23,9 +23,9 @@ use tokio::time::{sleep, timeout};
 
 use super::admission::key_sharing;
 use super::history;
-use crate::config::ProviderConfig;
 use crate::core::Core;
 use crate::task::Task;
+use skein_node_config::ProviderConfig;
 
 /// The leader looks this often.
 const LOOK: Duration = Duration::from_millis(250);

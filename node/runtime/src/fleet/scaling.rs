@@ -15,9 +15,9 @@ use skein_node_cluster::pki::JoinToken;
 use tokio::time::{sleep, timeout};
 
 use super::{copies, has_quorum, issue_token};
-use crate::config::ScalingConfig;
 use crate::core::recording::record;
 use crate::core::{ACTOR, Core};
+use skein_node_config::ScalingConfig;
 
 const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// An unchanged order is repeated after so many decisions, so that the provider replaces machines that it lost.

@@ -8,9 +8,9 @@ use skein_node_cluster::host::{Mail, MailError, OutboundCall, OutboundMethod};
 use skein_protocol::messages::render;
 
 use crate::alert::DELIVERY_HEADER;
-use crate::config::MessagesConfig;
 use crate::core::Core;
 use crate::courier::{Undelivered, refusal};
+use skein_node_config::MessagesConfig;
 
 /// A receiver that has not answered after this time did not get the message.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);

@@ -12,11 +12,11 @@ use skein_ledger::State;
 use skein_protocol::messages;
 use tokio::time::sleep;
 
-use crate::config::MessagesConfig;
 use crate::core::Core;
 use crate::courier::Courier;
 use crate::task::Task;
 pub use delivery::send;
+use skein_node_config::MessagesConfig;
 
 /// How often the leader looks for incidents. A look reads every migration that waits or is done.
 const LOOK: Duration = Duration::from_secs(3);

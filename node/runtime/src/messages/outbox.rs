@@ -12,10 +12,10 @@ use skein_protocol::alert::QuorumWatch;
 use skein_protocol::messages::{self, Event};
 
 use super::delivery::{TIMEOUT, send};
-use crate::config::MessagesConfig;
 use crate::core::Core;
 use crate::courier::{LONGEST_PAUSE, Outbox, Parcel, Undelivered};
 use crate::fleet::view::source;
+use skein_node_config::MessagesConfig;
 
 pub(super) struct MessageOutbox {
     config: Arc<MessagesConfig>,

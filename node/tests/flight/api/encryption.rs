@@ -12,7 +12,7 @@ use rustls::{ClientConfig, RootCertStore};
 use skein_node_cluster::env::Env;
 use skein_node_cluster::host::Clock;
 use skein_node_cluster::pki::{AUTHORITY, ApiNames, Authority, api_request};
-use skein_node_runtime::config::{ApiCertificate, Listening, TlsConfig};
+use skein_node_config::{ApiCertificate, Listening, TlsConfig};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;

@@ -26,7 +26,7 @@ use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::plan::Planned;
 use skein_model::problem::Code;
-use skein_node_runtime::config::NamedToken;
+use skein_node_config::NamedToken;
 use skein_protocol::api::ProblemDocument;
 use skein_testing::scripted::{Call, Effect, Fault};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

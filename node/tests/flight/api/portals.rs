@@ -27,7 +27,7 @@ async fn site() -> Site {
          {{ group: '{{team}}-leads', roles: [approver] }}, {{ group: 'team-{{team}}', roles: [operator] }}] }}]"
     );
     let mut ground = Ground::new(1);
-    ground.config.portals = skein_node_runtime::config::parse(&config, 1, &|_| Err(String::new())).unwrap().portals;
+    ground.config.portals = skein_node_config::parse(&config, 1, &|_| Err(String::new())).unwrap().portals;
     add_tables(&ground.world, &["red", "blue", "free"], 1, 1);
     let site = ground.start(DAWN).await.unwrap();
     for team in ["red", "blue"] {

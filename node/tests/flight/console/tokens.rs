@@ -5,7 +5,7 @@ use serde_json::json;
 use skein_ledger::access::{Rights, Role};
 use skein_model::hash::Hash256;
 use skein_node_cluster::host::FileMode;
-use skein_node_runtime::config::NamedToken;
+use skein_node_config::NamedToken;
 
 use crate::support::browser::{Answer, Browser, HOST, token};
 use crate::support::markup::Markup;

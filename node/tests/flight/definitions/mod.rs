@@ -7,7 +7,7 @@ use skein_ledger::access::tables::RequiredApproval;
 use skein_ledger::definitions::Shared;
 use skein_ledger::{Phase, State};
 use skein_model::connection::Connection;
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use skein_testing::scripted::Change;
 use tokio::time::sleep;
 

@@ -10,7 +10,7 @@ use skein_ledger::Phase;
 use skein_model::data_plane::{Failure, Service};
 use skein_model::problem::Code;
 use skein_model::secret::Secret;
-use skein_node_runtime::config::AlertConfig;
+use skein_node_config::AlertConfig;
 use skein_testing::memory::MemoryOutbound;
 use skein_testing::scripted::{Call, Change, Effect, Fault, Outage};
 use tokio::time::sleep;

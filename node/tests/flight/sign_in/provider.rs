@@ -9,7 +9,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::{Value, json};
-use skein_node_runtime::config::{Config, parse};
+use skein_node_config::{Config, parse};
 use skein_testing::memory::MemoryOutbound;
 
 use crate::support::browser::{Answer, Browser, HOST, answer};

@@ -10,7 +10,7 @@ use skein_node_cluster::env::Env;
 use skein_node_cluster::host::{Clock, FileMode};
 use skein_node_cluster::ledger::Boot;
 use skein_node_cluster::pki::{self, JoinToken};
-use skein_node_runtime::config::{Config, FleetConfig};
+use skein_node_config::{Config, FleetConfig};
 use skein_node_runtime::fleet::PEERS_FILE;
 use skein_rpc::peer::{JoinRequest, Joined, Signed};
 use skein_testing::memory::{MemoryFabric, MemoryHost, MemoryLog};

@@ -13,7 +13,7 @@ use skein_model::ids::{MigrationId, TableName};
 use skein_node::{Node, NodeError, NodeHandle};
 use skein_node_cluster::env::Env;
 use skein_node_cluster::host::Clock;
-use skein_node_runtime::config::Config;
+use skein_node_config::Config;
 use skein_testing::memory::MemoryHost;
 use skein_testing::scripted::{ScriptedPlane, VirtualClock, World, connections};
 use tokio::runtime::{Builder, RngSeed, Runtime};

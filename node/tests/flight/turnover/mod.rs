@@ -10,7 +10,7 @@ use skein_ledger::following::Lag;
 use skein_ledger::{Answer, Entry, Phase, State};
 use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};
-use skein_node_runtime::config::FleetConfig;
+use skein_node_config::FleetConfig;
 use skein_testing::scripted::{Call, Effect, Fault};
 use tokio::time::{Instant, sleep, timeout};
 

@@ -1,17 +1,17 @@
-//! Hands a YAML value to serde. The YAML library's own deserializer would repeat values, and so secrets, in its errors.
+//! Hands a YAML value to serde. The deserializer of `serde_json` would repeat values, and so secrets, in its errors.
 
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{Deserializer, Error, IntoDeserializer, Unexpected, Visitor};
-use serde_yaml_ng::{Mapping, Value};
+use serde_json::{Map, Value};
 
 use super::mismatch::Mismatch;
 
 /// Decodes a value of a [`YamlDocument`](crate::YamlDocument). A key without a value is an empty list or mapping, where
 /// one of those is expected.
-#[derive(Debug, Clone, Copy)]
-pub struct YamlDeserializer<'a>(pub &'a Value);
+#[derive(Debug)]
+pub struct YamlDeserializer(pub Value);
 
-impl IntoDeserializer<'_, Mismatch> for YamlDeserializer<'_> {
+impl IntoDeserializer<'_, Mismatch> for YamlDeserializer {
     type Deserializer = Self;
 
     fn into_deserializer(self) -> Self {
@@ -19,25 +19,24 @@ impl IntoDeserializer<'_, Mismatch> for YamlDeserializer<'_> {
     }
 }
 
-impl<'de> Deserializer<'de> for YamlDeserializer<'_> {
+impl<'de> Deserializer<'de> for YamlDeserializer {
     type Error = Mismatch;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
         match self.0 {
             Value::Null => visitor.visit_unit(),
-            Value::Bool(value) => visitor.visit_bool(*value),
+            Value::Bool(value) => visitor.visit_bool(value),
             Value::Number(number) => match (number.as_u64(), number.as_i64()) {
                 (Some(unsigned), _) => visitor.visit_u64(unsigned),
                 (_, Some(negative)) => visitor.visit_i64(negative),
                 _ => visitor.visit_f64(number.as_f64().expect("every number is also a float")),
             },
-            Value::String(text) => visitor.visit_str(text),
-            Value::Sequence(items) => SeqDeserializer::new(items.iter().map(Self)).deserialize_any(visitor),
-            Value::Mapping(entries) => {
-                let entries = entries.iter().map(|(key, value)| (Self(key), Self(value)));
+            Value::String(text) => visitor.visit_string(text),
+            Value::Array(items) => SeqDeserializer::new(items.into_iter().map(Self)).deserialize_any(visitor),
+            Value::Object(entries) => {
+                let entries = entries.into_iter().map(|(key, value)| (Self(key.into()), Self(value)));
                 MapDeserializer::new(entries).deserialize_any(visitor)
             }
-            Value::Tagged(tagged) => Self(&tagged.value).deserialize_any(visitor),
         }
     }
 
@@ -47,16 +46,16 @@ impl<'de> Deserializer<'de> for YamlDeserializer<'_> {
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
         match self.0 {
-            Value::Null => YamlDeserializer(&Value::Sequence(Vec::new())).deserialize_any(visitor),
+            Value::Null => Self(Value::Array(Vec::new())).deserialize_any(visitor),
             _ => self.deserialize_any(visitor),
         }
     }
 
     fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Mismatch> {
         match self.0 {
-            Value::Null => YamlDeserializer(&Mapping::new().into()).deserialize_any(visitor),
+            Value::Null => Self(Map::new().into()).deserialize_any(visitor),
             // Serde would take the items for the fields of a struct, in their order.
-            Value::Sequence(_) => Err(Mismatch::invalid_type(Unexpected::Seq, &visitor)),
+            Value::Array(_) => Err(Mismatch::invalid_type(Unexpected::Seq, &visitor)),
             _ => self.deserialize_any(visitor),
         }
     }
@@ -71,7 +70,7 @@ impl<'de> Deserializer<'de> for YamlDeserializer<'_> {
 
     fn deserialize_enum<V: Visitor<'de>>(self, _: &str, variants: &[&str], visitor: V) -> Result<V::Value, Mismatch> {
         match self.0 {
-            Value::String(variant) => visitor.visit_enum(variant.as_str().into_deserializer()),
+            Value::String(variant) => visitor.visit_enum(variant.into_deserializer()),
             _ => self.deserialize_any(visitor).map_err(|mismatch| mismatch.with_choices(variants)),
         }
     }

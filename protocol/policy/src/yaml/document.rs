@@ -1,20 +1,19 @@
 //! Reads YAML files other than policies, such as a node's configuration.
 
 use serde::de::DeserializeOwned;
-use serde_yaml_ng::Value;
+use serde_json::Value;
 
-use super::bounded;
 use super::deserializer::YamlDeserializer;
-use super::tree::{self, Node, Position};
-use crate::error::{Path, PolicyCode, PolicyError};
+use super::lenient;
+use super::scalar::Meaning;
+use super::tree::{self, Dialect, Node, Position};
+use crate::error::{Path, PolicyError};
 
 /// A YAML document with the lines of its keys.
 #[derive(Debug)]
 pub struct YamlDocument {
-    /// Its content; null if it is empty.
-    pub value: Value,
-    /// Only the parser of policies knows lines. It is stricter, and so cannot read every document.
-    tree: Option<Node>,
+    /// None if the document is empty.
+    root: Option<Node>,
 }
 
 impl YamlDocument {
@@ -23,24 +22,39 @@ impl YamlDocument {
     /// # Errors
     /// The first fault of its syntax, or its first repeated key.
     pub fn read(text: &str) -> Result<Self, PolicyError> {
+        let text = lenient::repaired(text.strip_prefix('\u{feff}').unwrap_or(text));
         let mut repeated = Vec::new();
-        let tree = tree::read(text, &mut repeated);
-        let error = match bounded::parse(text) {
-            Ok(value) => return Ok(Self { value, tree: tree.ok() }),
-            Err(error) => error,
-        };
-        // The parser of policies names causes such as a tab.
-        Err(repeated.into_iter().chain(tree.err()).next().unwrap_or_else(|| {
-            let line = error.location().and_then(|at| u32::try_from(at.line()).ok()).unwrap_or(1);
-            tree::fault(PolicyCode::PolicySyntax, Position { line, column: 1 }, error.to_string(), None)
-        }))
+        let root = tree::parse(&text, Dialect::Configuration, &mut repeated);
+        match repeated.into_iter().next() {
+            Some(error) => Err(error),
+            None => Ok(Self { root: root? }),
+        }
+    }
+
+    /// Its content; null if it is empty.
+    #[must_use]
+    pub fn value(&self) -> Value {
+        self.root.as_ref().map_or(Value::Null, value_of)
     }
 
     /// The line of a key such as `tokens[0].name`, or of the last one on the way to it that the document has.
     #[must_use]
     pub fn line(&self, path: &str) -> Option<u32> {
-        let (_, key_at) = self.tree.as_ref()?.locate(&Path::of(path));
+        let (_, key_at) = self.root.as_ref()?.locate(&Path::of(path));
         Some(key_at?.line)
+    }
+}
+
+fn value_of(node: &Node) -> Value {
+    match &node.value {
+        tree::Value::List(items) => items.iter().map(value_of).collect(),
+        tree::Value::Map(entries) => entries.iter().map(|entry| (&entry.key, value_of(&entry.value))).collect(),
+        tree::Value::Scalar(scalar) => match scalar.meaning() {
+            Meaning::Null => Value::Null,
+            Meaning::Boolean(value) => value.into(),
+            _ if scalar.is_string => scalar.text().into(),
+            _ => lenient::number(scalar.text()).map_or_else(|| scalar.text().into(), Value::Number),
+        },
     }
 }
 
@@ -49,7 +63,7 @@ impl YamlDocument {
 /// # Errors
 /// When the document is too large, is not YAML, or does not fit `T`.
 pub fn read_yaml<T: DeserializeOwned>(text: &str) -> Result<T, PolicyError> {
-    T::deserialize(YamlDeserializer(&YamlDocument::read(text)?.value))
+    T::deserialize(YamlDeserializer(YamlDocument::read(text)?.value()))
         .map_err(|mismatch| tree::fault(mismatch.code, Position::START, mismatch.message, mismatch.hint.as_deref()))
 }
 
@@ -60,22 +74,64 @@ mod tests {
 
     use super::*;
 
-    #[test]
-    fn documents_mean_what_they_mean_to_the_yaml_library() {
-        for text in [
-            "",
-            "# nothing\n",
-            "\u{feff}a: 1",
-            "a: &a [x, true, -1, 1, 1.5, ~, 012345678901, 0x1F, '1', !!str 2, { b: c }]\nb: *a\n",
-            "a:\n  b: [\n    \"c\",\n    \"d\"\n  ]\n  e: f\n",
-            "a:\tb",
-            "a:\r\n  b: [c,\r\n  d]\r\n",
-            "a:\n  b:\n    c:\n      - {\n\"d\": \"e\"\n}\n      - f\n",
-        ] {
-            assert_eq!(read_yaml::<Value>(text).unwrap(), serde_yaml_ng::from_str::<Value>(text).unwrap(), "{text}");
+    /// The document as libyaml reads it, without tags. `None` if it is refused, or has a key that is no string.
+    fn by_libyaml(text: &str) -> Option<Value> {
+        fn untagged(value: serde_yaml_ng::Value) -> Option<Value> {
+            match value {
+                serde_yaml_ng::Value::Tagged(tagged) => untagged(tagged.value),
+                serde_yaml_ng::Value::Sequence(items) => items.into_iter().map(untagged).collect(),
+                serde_yaml_ng::Value::Mapping(entries) => {
+                    entries.into_iter().map(|(key, value)| Some((key.as_str()?.to_owned(), untagged(value)?))).collect()
+                }
+                scalar => serde_json::to_value(scalar).ok(),
+            }
         }
-        for text in ["a: [", "a: [b\nc: d\ne: f", "a: 1\na: 2"] {
+        untagged(serde_yaml_ng::from_str(text).ok()?)
+    }
+
+    const DOCUMENTS: [&str; 24] = [
+        "",
+        "# nothing\n",
+        "\u{feff}a: 1",
+        "a: 1 # \u{feff}\nb: c\u{2028}\nd: e\u{85}f: g\rh: i",
+        "a: &a [x, true, -1, 1, 1.5, ~, 012345678901, 0x1F, '1', !!str 2, { b: c }]\nb: *a\n",
+        "a: [0b11, -0x1F, +7, 1e3, 1e999, 0o17, 18446744073709551615, 1_000, 01.5, yes]",
+        "a: !!map { b: !!int '5', c: !!bool \"true\", d: !own 7, e: !own '7', f: !!seq [], g: !!timestamp 1 }",
+        "a: &a { b: c }\nd:\n  <<: *a\n",
+        "a:\n  b: [\n    \"c\",\n    \"d\"\n  ]\n  e: f\n",
+        "a:\n  b: [\nc,\n d\n]\n  e: f\n",
+        "a:\n  b: {\n\t\"c\":\t1,\n\t\"d\": [\"é\"]\n\t}\n",
+        "{\n\t\"a\": {\n\t\t\"b\":\t[1,2]\n\t}\n}",
+        "a:\tb",
+        "command: [/bin/cat, -, --, -]",
+        "a: |\n",
+        "é: \"b\"# c\nd: [e]# f\n",
+        "a:\r\n  b: [c,\r\n  d]\r\n",
+        "a:\n  b:\n    c:\n      - {\n\"d\": \"e\"\n}\n      - f\n",
+        "a:\n  b: \"c\n    d\ne\n\n\tf\"\n  g: 'h\ni'\nj: k\n",
+        "a:\n  secret: |\n    b\n    c",
+        "a:\n  secret: >+\n    b\n    c\n\n  d: |-\n    e\n",
+        "a: |\r\n  b\r\n",
+        "%YAML 1.1\n---\na: http://b:1/c?d=e#f\n...\n",
+        "a:\n- b: ${env:C}\n  d: { e: s3://f/g, h: [i, 'j'] }\n- k\n",
+    ];
+
+    #[test]
+    fn documents_mean_what_they_mean_to_libyaml() {
+        for text in DOCUMENTS {
+            assert_eq!(read_yaml::<Value>(text), Ok(by_libyaml(text).expect(text)), "{text}");
+        }
+        for text in ["a: [", "a: [b\nc: d\ne: f", "a: 1\na: 2", "a:\n\tb: c", "a: 'b\nc: d\n", "a: 1\n---\nb: 2"] {
             assert!(read_yaml::<Value>(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_small_document_that_expands_beyond_the_limit_is_refused() {
+        let long = "x".repeat(100_000);
+        for anchored in [long.clone(), format!("!tag {long}"), format!("[{}]", "1,".repeat(5_000))] {
+            let text = format!("a: &a {anchored}\nb: [{}]", "*a,".repeat(1_000));
+            assert_eq!(read_yaml::<Value>(&text).unwrap_err().code, crate::PolicyCode::PolicyTooLarge);
         }
     }
 
@@ -94,6 +150,28 @@ mod tests {
 
     proptest! {
         #![proptest_config(ProptestConfig { cases: 2_000, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn white_space_and_comments_mean_what_they_mean_to_libyaml(
+            text in prop::sample::select(&DOCUMENTS[4..]),
+            place: prop::sample::Index,
+            inserted in prop::sample::select(&[" ", "\t", "\n", "\n  ", "\n\t", "#", " # x\n"][..]),
+        ) {
+            let places: Vec<usize> = text.char_indices().map(|(at, _)| at).collect();
+            let (before, after) = text.split_at(*place.get(&places));
+            let text = format!("{before}{inserted}{after}");
+            // A marker of a block or a document that begins a line in the wrong column is refused.
+            prop_assume!(!after.trim_start().starts_with(['|', '>']) && !after.trim_start().starts_with("..."));
+            let read = read_yaml::<Value>(&text);
+            if let Some(expected) = by_libyaml(&text) {
+                prop_assert_eq!(read, Ok(expected), "{}", text);
+            }
+        }
+
+        #[test]
+        fn numbers_are_those_of_libyaml(text in "[+-]?(0[xob])?[0-9a-f._e+-]{0,5}[0-9]") {
+            prop_assert_eq!(read_yaml::<Value>(&text).ok(), by_libyaml(&text), "{}", text);
+        }
 
         /// `skein init` and `skein copy` write configurations with the library.
         #[test]

@@ -6,26 +6,6 @@ use saphyr_parser::{ScalarStyle, Span};
 
 use super::tree::Position;
 
-/// How a value is written.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Style {
-    Plain,
-    SingleQuoted,
-    DoubleQuoted,
-    Block,
-}
-
-impl Style {
-    pub(crate) fn of(style: ScalarStyle) -> Self {
-        match style {
-            ScalarStyle::Plain => Self::Plain,
-            ScalarStyle::SingleQuoted => Self::SingleQuoted,
-            ScalarStyle::DoubleQuoted => Self::DoubleQuoted,
-            ScalarStyle::Literal | ScalarStyle::Folded => Self::Block,
-        }
-    }
-}
-
 /// What a value is taken for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Meaning {
@@ -54,15 +34,15 @@ impl Meaning {
 #[derive(Debug, Clone)]
 pub(crate) struct Scalar {
     text: String,
-    style: Style,
-    meaning: Meaning,
+    style: ScalarStyle,
+    /// Quotes or a tag make it a string, whatever it looks like.
+    pub(super) is_string: bool,
     span: Span,
 }
 
 impl Scalar {
-    pub(crate) fn new(text: String, style: Style, as_text: bool, span: Span) -> Self {
-        let meaning = if style == Style::Plain && !as_text { meaning(&text) } else { Meaning::Text };
-        Self { text, style, meaning, span }
+    pub(crate) fn new(text: String, style: ScalarStyle, is_string: bool, span: Span) -> Self {
+        Self { text, style, is_string, span }
     }
 
     pub(crate) fn text(&self) -> &str {
@@ -74,7 +54,7 @@ impl Scalar {
     }
 
     pub(crate) fn meaning(&self) -> Meaning {
-        self.meaning
+        if self.is_string { Meaning::Text } else { meaning(&self.text) }
     }
 
     /// Where the character at `line` and `column` (both from 1) of the value stands in `document`: exact for all
@@ -105,12 +85,12 @@ impl Scalar {
 
     /// The index in the raw text of the value's character number `wanted`.
     fn raw_offset(&self, raw: &[char], wanted: usize) -> usize {
-        let quoted = matches!(self.style, Style::SingleQuoted | Style::DoubleQuoted);
+        let quoted = matches!(self.style, ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted);
         let mut index = usize::from(quoted);
         let mut value = self.text.chars().enumerate().peekable();
         while let Some((number, c)) = value.peek().copied() {
             let Some(found) = raw.get(index).copied() else { break };
-            if self.style == Style::DoubleQuoted && found == '\\' {
+            if self.style == ScalarStyle::DoubleQuoted && found == '\\' {
                 if number >= wanted {
                     break;
                 }
@@ -129,7 +109,7 @@ impl Scalar {
                 }
                 index += 1;
                 value.next();
-            } else if found.is_whitespace() || (found == '\'' && self.style == Style::SingleQuoted) {
+            } else if found.is_whitespace() || (found == '\'' && self.style == ScalarStyle::SingleQuoted) {
                 // Indentation, folded line ends, the second of two quotes.
                 index += 1;
             } else if c.is_whitespace() {

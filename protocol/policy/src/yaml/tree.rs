@@ -5,9 +5,9 @@
 
 use std::collections::HashMap;
 
-use saphyr_parser::{Event, Marker, Parser, ScanError, Span, Tag};
+use saphyr_parser::{Event, Marker, Parser, ScalarStyle, ScanError, Span, Tag};
 
-use super::scalar::{Scalar, Style};
+use super::scalar::Scalar;
 use crate::MAX_ERRORS;
 use crate::error::{Path, PathSegment, PolicyCode, PolicyError};
 
@@ -17,6 +17,32 @@ pub const MAX_DOCUMENT_BYTES: usize = 256 * 1024;
 pub const MAX_DOCUMENT_DEPTH: usize = 16;
 /// Most keys and values of a document, counted after aliases are replaced by what they stand for.
 pub const MAX_DOCUMENT_VALUES: usize = 20_000;
+
+/// The rules by which a document is read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Dialect {
+    /// Anyone may send a policy, so it is small, and has no tags.
+    Policy,
+    /// A configuration or another local file. It means what it means to libyaml (`lenient`).
+    Configuration,
+}
+
+struct Limits {
+    bytes: usize,
+    depth: usize,
+    values: usize,
+}
+
+impl Dialect {
+    fn limits(self) -> Limits {
+        match self {
+            Self::Policy => {
+                Limits { bytes: MAX_DOCUMENT_BYTES, depth: MAX_DOCUMENT_DEPTH, values: MAX_DOCUMENT_VALUES }
+            }
+            Self::Configuration => Limits { bytes: 32 << 20, depth: 128, values: 1 << 19 },
+        }
+    }
+}
 
 /// A place in a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -107,19 +133,34 @@ impl Node {
 
 /// Reads a policy into a tree. Duplicate keys go to `errors` (the first one counts); whatever else is wrong ends the reading.
 pub(crate) fn read(text: &str, errors: &mut Vec<PolicyError>) -> Result<Node, PolicyError> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    if text.len() > MAX_DOCUMENT_BYTES {
-        let message = format!("the document has {} bytes; {MAX_DOCUMENT_BYTES} are allowed", text.len());
+    let root = parse(text.strip_prefix('\u{feff}').unwrap_or(text), Dialect::Policy, errors)?;
+    root.ok_or_else(|| fault(PolicyCode::PolicySyntax, Position::START, "the document is empty", None))
+}
+
+/// Like [`read`], for a text without a byte order mark. An empty document has no tree.
+pub(super) fn parse(text: &str, dialect: Dialect, errors: &mut Vec<PolicyError>) -> Result<Option<Node>, PolicyError> {
+    let limits = dialect.limits();
+    if text.len() > limits.bytes {
+        let message = format!("the document has {} bytes; {} are allowed", text.len(), limits.bytes);
         return Err(fault(PolicyCode::PolicyTooLarge, Position::START, message, None));
     }
-    refuse_control_characters(text)?;
-    let mut builder =
-        Builder { open: Vec::new(), anchors: HashMap::new(), values: 0, bytes: 0, root: None, documents: 0, errors };
+    refuse_control_characters(text, dialect)?;
+    let mut builder = Builder {
+        dialect,
+        limits,
+        open: Vec::new(),
+        anchors: HashMap::new(),
+        values: 0,
+        bytes: 0,
+        root: None,
+        documents: 0,
+        errors,
+    };
     for event in Parser::new_from_str(text) {
-        let (event, span) = event.map_err(|error| syntax(text, &error))?;
+        let (event, span) = event.map_err(|error| syntax(text, &error, &builder.limits))?;
         builder.event(event, span)?;
     }
-    builder.root.ok_or_else(|| fault(PolicyCode::PolicySyntax, Position::START, "the document is empty", None))
+    Ok(builder.root)
 }
 
 pub(super) fn fault(code: PolicyCode, at: Position, message: impl Into<String>, hint: Option<&str>) -> PolicyError {
@@ -134,14 +175,20 @@ pub(super) fn fault(code: PolicyCode, at: Position, message: impl Into<String>, 
 }
 
 /// YAML forbids them, and the parser takes a NUL for the end.
-fn refuse_control_characters(text: &str) -> Result<(), PolicyError> {
+fn refuse_control_characters(text: &str, dialect: Dialect) -> Result<(), PolicyError> {
     let mut at = Position::START;
     for c in text.chars() {
         if c == '\n' {
             at = Position { line: at.line + 1, column: 1 };
             continue;
         }
-        if c.is_control() && !matches!(c, '\t' | '\r' | '\u{85}') || matches!(c, '\u{feff}' | '\u{fffe}' | '\u{ffff}') {
+        let is_refused = match c {
+            '\t' | '\r' | '\u{85}' => false,
+            '\u{feff}' => dialect == Dialect::Policy,
+            '\u{fffe}' | '\u{ffff}' => true,
+            _ => c.is_control(),
+        };
+        if is_refused {
             let message = format!("the character U+{:04X} is not allowed", u32::from(c));
             return Err(fault(PolicyCode::PolicySyntax, at, message, None));
         }
@@ -150,11 +197,11 @@ fn refuse_control_characters(text: &str) -> Result<(), PolicyError> {
     Ok(())
 }
 
-fn syntax(text: &str, error: &ScanError) -> PolicyError {
+fn syntax(text: &str, error: &ScanError, limits: &Limits) -> PolicyError {
     let info = error.info();
     let at = within(text, Position::of(error.marker()));
     if info.contains("recursion limit") {
-        return too_deep(at);
+        return too_deep(at, limits);
     }
     let hint = if info.contains("tab") {
         Some("indent with spaces")
@@ -186,6 +233,8 @@ enum Open {
 }
 
 struct Builder<'e> {
+    dialect: Dialect,
+    limits: Limits,
     open: Vec<Open>,
     anchors: HashMap<usize, Node>,
     values: usize,
@@ -203,23 +252,33 @@ impl Builder<'_> {
             Event::DocumentStart(_) => {
                 self.documents += 1;
                 if self.documents > 1 {
-                    let hint = Some("put each policy in a file of its own");
+                    let hint = (self.dialect == Dialect::Policy).then_some("put each policy in a file of its own");
                     return Err(fault(PolicyCode::PolicySyntax, at, "a second document begins", hint));
                 }
                 Ok(())
             }
             Event::Scalar(text, style, anchor, tag) => {
-                let as_text = text_tag(tag.as_deref(), at)?;
+                let is_string = match self.core_tag(tag.as_deref(), at)? {
+                    Some(name) => !matches!(name, "null" | "bool" | "int" | "float"),
+                    None => style != ScalarStyle::Plain,
+                };
                 self.add_bytes(text.len(), at)?;
-                let scalar = Scalar::new(text.into_owned(), Style::of(style), as_text, span);
+                let mut text = text.into_owned();
+                // Where the file ends within a line of a block, or before its first, the parser adds a line end. libyaml does not.
+                let is_block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
+                let is_unfinished = span.end.col() >= span.start.col().max(1) && text.ends_with('\n') || text == "\n";
+                if is_block && is_unfinished && self.dialect == Dialect::Configuration {
+                    text.pop();
+                }
+                let scalar = Scalar::new(text, style, is_string, span);
                 self.close(Node { at, value: Value::Scalar(scalar) }, anchor, 1)
             }
             Event::SequenceStart(anchor, tag) => {
-                text_tag(tag.as_deref(), at)?;
+                self.core_tag(tag.as_deref(), at)?;
                 self.open(Open::List { anchor, at, items: Vec::new() }, at)
             }
             Event::MappingStart(anchor, tag) => {
-                text_tag(tag.as_deref(), at)?;
+                self.core_tag(tag.as_deref(), at)?;
                 self.open(Open::Map { anchor, at, entries: Vec::new(), key: None }, at)
             }
             Event::SequenceEnd | Event::MappingEnd => match self.open.pop() {
@@ -238,8 +297,8 @@ impl Builder<'_> {
                         None,
                     ));
                 };
-                if self.open.len() + node.depth() > MAX_DOCUMENT_DEPTH {
-                    return Err(too_deep(at));
+                if self.open.len() + node.depth() > self.limits.depth {
+                    return Err(too_deep(at, &self.limits));
                 }
                 self.add_bytes(node.bytes(), at)?;
                 let count = node.count();
@@ -248,19 +307,30 @@ impl Builder<'_> {
         }
     }
 
+    /// The name of a tag such as `!!str`. A policy may have no other tag, and a configuration's own tags mean nothing.
+    fn core_tag<'t>(&self, tag: Option<&'t Tag>, at: Position) -> Result<Option<&'t str>, PolicyError> {
+        let name = tag.filter(|tag| tag.is_yaml_core_schema()).map(|tag| tag.suffix.as_str());
+        if self.dialect == Dialect::Policy && tag.is_some() && name != Some("str") {
+            // The tag is not shown, because it may be a password that lacks its quotes.
+            let hint = Some("a string that begins with `!` needs quotes");
+            return Err(fault(PolicyCode::PolicySyntax, at, "tags are not allowed", hint));
+        }
+        Ok(name)
+    }
+
     fn add_bytes(&mut self, bytes: usize, at: Position) -> Result<(), PolicyError> {
         self.bytes += bytes;
-        if self.bytes > MAX_DOCUMENT_BYTES {
+        if self.bytes > self.limits.bytes {
             let message =
-                format!("the document has more than {MAX_DOCUMENT_BYTES} bytes after its aliases are expanded");
+                format!("the document has more than {} bytes after its aliases are expanded", self.limits.bytes);
             return Err(fault(PolicyCode::PolicyTooLarge, at, message, None));
         }
         Ok(())
     }
 
     fn open(&mut self, open: Open, at: Position) -> Result<(), PolicyError> {
-        if self.open.len() == MAX_DOCUMENT_DEPTH {
-            return Err(too_deep(at));
+        if self.open.len() == self.limits.depth {
+            return Err(too_deep(at, &self.limits));
         }
         self.open.push(open);
         Ok(())
@@ -269,8 +339,8 @@ impl Builder<'_> {
     /// Puts a complete value where it belongs.
     fn close(&mut self, node: Node, anchor: usize, count: usize) -> Result<(), PolicyError> {
         self.values += count;
-        if self.values > MAX_DOCUMENT_VALUES {
-            let message = format!("the document has more than {MAX_DOCUMENT_VALUES} keys and values");
+        if self.values > self.limits.values {
+            let message = format!("the document has more than {} keys and values", self.limits.values);
             return Err(fault(PolicyCode::PolicyTooLarge, node.at, message, None));
         }
         if anchor != 0 {
@@ -319,21 +389,6 @@ fn path_of(open: &[Open], key: &str) -> String {
     path.to_string()
 }
 
-fn too_deep(at: Position) -> PolicyError {
-    fault(PolicyCode::PolicyTooLarge, at, format!("the document is nested more than {MAX_DOCUMENT_DEPTH} deep"), None)
-}
-
-/// `!!str` is the only tag with a use here; true when it is there.
-fn text_tag(tag: Option<&Tag>, at: Position) -> Result<bool, PolicyError> {
-    match tag {
-        None => Ok(false),
-        Some(tag) if tag.is_yaml_core_schema() && tag.suffix == "str" => Ok(true),
-        // The tag is not shown, because it may be a password that lacks its quotes.
-        Some(_) => Err(fault(
-            PolicyCode::PolicySyntax,
-            at,
-            "tags are not allowed",
-            Some("a string that begins with `!` needs quotes"),
-        )),
-    }
+fn too_deep(at: Position, limits: &Limits) -> PolicyError {
+    fault(PolicyCode::PolicyTooLarge, at, format!("the document is nested more than {} deep", limits.depth), None)
 }

@@ -27,8 +27,8 @@ pub(super) struct Comparison<'a> {
     losses: Vec<String>,
 }
 
-/// A released pattern, and a later one that matches all of its strings.
-const WIDENED: [&str; 2] = ["^[0-9]+ ?(s|min|h)$", "^[0-9]+ ?(s|m|min|h|d)$"];
+/// Patterns of which each matches all strings of the ones before it.
+const WIDENED: [&str; 3] = ["^[0-9]+ ?(s|min|h)$", "^[0-9]+ ?(s|m|min|h|d)$", "^ *[0-9][0-9a-z. ]*[a-z] *$"];
 
 /// Bounds of values, and which side of them is allowed.
 const BOUNDS: [(&str, bool); 6] = [
@@ -140,7 +140,9 @@ impl<'a> Comparison<'a> {
             }
         }
         let patterns = [old, new].map(|schema| schema.get("pattern").and_then(Value::as_str));
-        if patterns[1].is_some() && patterns[0] != patterns[1] && patterns != WIDENED.map(Some) {
+        let ranks = patterns.map(|pattern| WIDENED.iter().position(|known| Some(*known) == pattern));
+        let is_widened = matches!(ranks, [Some(old), Some(new)] if old < new);
+        if patterns[1].is_some() && patterns[0] != patterns[1] && !is_widened {
             self.lose(at, "wants strings of another form");
         }
     }

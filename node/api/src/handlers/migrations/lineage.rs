@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::{Path, State};
 use serde_json::Value;
-use skein_node_runtime::config::{DataCatalog, DataCatalogKind};
+use skein_node_config::{DataCatalog, DataCatalogKind};
 use skein_node_runtime::core::Core;
 use skein_protocol::lineage::DataCatalogRow;
 

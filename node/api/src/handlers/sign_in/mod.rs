@@ -18,7 +18,7 @@ use skein_ledger::access::identity::{self, Claims, Logout};
 use skein_ledger::access::{PersonSession, SessionKind};
 use skein_model::hash::Hash256;
 use skein_model::problem::Problem;
-use skein_node_runtime::config::{PROVIDER_ACTOR, SignInConfig};
+use skein_node_config::{PROVIDER_ACTOR, SignInConfig};
 use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::{RevokeQuery, SignedOut};
 

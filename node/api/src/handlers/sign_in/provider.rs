@@ -14,7 +14,7 @@ use skein_model::problem::{Code, Problem};
 use skein_model::secret::Secrets;
 use skein_model::shown;
 use skein_node_cluster::host::{OutboundAnswer, OutboundCall, OutboundMethod};
-use skein_node_runtime::config::{SignInConfig, service_host};
+use skein_node_config::{SignInConfig, service_host};
 use skein_protocol::api::encoded;
 
 use super::signature::SignedToken;

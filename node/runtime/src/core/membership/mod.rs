@@ -20,13 +20,13 @@ use skein_node_cluster::ledger::Peers;
 use tokio::sync::watch;
 
 use super::Core;
-use crate::config::FleetConfig;
 use gossip::Gossip;
 use guests::BorrowedBatches;
 use health::HostHealth;
 use heard::LastHeard;
 use history::History;
 use session::Session;
+use skein_node_config::FleetConfig;
 
 /// A node's part in the fleet.
 pub struct Fleet {

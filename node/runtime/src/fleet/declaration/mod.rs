@@ -12,10 +12,10 @@ use skein_model::ids::ConnectionName;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use crate::config::Config;
 use crate::core::{Core, Recorded};
 use crate::lifecycle::second_node::depends_on_host;
 use crate::task::Task;
+use skein_node_config::Config;
 
 const IDENTIFY_INTERVAL: Duration = Duration::from_secs(10);
 /// A connection that does not answer within this time counts as unreachable until it does.

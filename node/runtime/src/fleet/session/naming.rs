@@ -8,8 +8,8 @@ use skein_model::ids::NodeId;
 use skein_node_cluster::fabric::Address;
 use tokio::time::sleep;
 
-use crate::config::is_machine_name;
 use crate::core::Core;
+use skein_node_config::is_machine_name;
 
 /// Pause after the name could not be recorded.
 const PAUSE: Duration = Duration::from_secs(5);

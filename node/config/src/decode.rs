@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use serde_yaml_ng::{Mapping, Value};
+use serde_json::{Map, Value};
 use skein_decisions::machine::publishing::{TOMBSTONE_MILLIS, tombstone_millis};
 use skein_model::connection::{Connection, Connections};
 use skein_model::ids::ConnectionName;
@@ -27,10 +27,9 @@ use super::scaling::{ScalingSection, scaling};
 use super::section::section;
 use super::tokens::{TokenSection, tokens};
 use super::{
-    Config, ConfigError, ConfigErrors, DEFAULT_BATCH_MEMORY_BYTES, DEFAULT_LISTEN, Isolation, MAX_SLOTS,
+    Checks, Config, ConfigError, ConfigErrors, DEFAULT_BATCH_MEMORY_BYTES, DEFAULT_LISTEN, Isolation, MAX_SLOTS,
     MAX_TOMBSTONE_SECONDS, MIN_BATCH_MEMORY_BYTES, PROGRAM_VERSION,
 };
-use crate::checks::Checks;
 
 /// The doc comments of all keys become `docs/reference/configuration.md`. An item of a list is an `Option` so that a wrong
 /// one can be left out, and the others checked.
@@ -160,7 +159,7 @@ pub fn parse(
     match YamlDocument::read(text) {
         Err(fault) => errors.found.push(ConfigError::of_syntax(fault)),
         Ok(document) => {
-            let config = decode(document.value.clone(), slots, lookup, &mut errors);
+            let config = decode(document.value(), slots, lookup, &mut errors);
             if let Some(config) = config.filter(|_| errors.found.is_empty()) {
                 return Ok(config);
             }
@@ -175,7 +174,7 @@ fn decode(mut value: Value, slots: usize, lookup: Lookup<'_>, errors: &mut Confi
     resolve(&mut value, "", lookup, errors);
     // An empty section is a fleet with the defaults. Without the section the node is alone.
     if let Some(fleet @ Value::Null) = value.get_mut("fleet") {
-        *fleet = Mapping::new().into();
+        *fleet = Map::new().into();
     }
     let given: Sections = section(value, "", errors)?;
     let node = given.node;

@@ -7,7 +7,7 @@ use skein_agent::{ModelApi, ModelSettings};
 use skein_model::secret::Secret;
 
 use super::{Lookup, authorities, service_host};
-use crate::config::ConfigErrors;
+use crate::ConfigErrors;
 
 /// How the agent works.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -20,7 +20,7 @@ pub struct AgentConfig {
 
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(in crate::config) struct AgentSection {
+pub(crate) struct AgentSection {
     /// Whether the agent proposes fixes for stuck tables without being asked; by default true.
     background: Option<bool>,
     /// A language model that supports structured output. Without one, the agent makes no outside call.
@@ -60,7 +60,7 @@ struct ModelSection {
     sample_rows: bool,
 }
 
-pub(in crate::config) fn agent(given: AgentSection, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> AgentConfig {
+pub(crate) fn agent(given: AgentSection, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> AgentConfig {
     let model = given.model.map(|model| settings(model, lookup, errors));
     AgentConfig { background: given.background.unwrap_or(true), model }
 }

@@ -7,11 +7,12 @@ mod tests;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use serde_yaml_ng::{Mapping, Value};
+use serde_json::{Map, Value, json};
 use skein_model::connection::{Connections, Hadoop, Qop, is_hdfs};
 
+use super::ConfigErrors;
 use super::reference::{Lookup, Reference};
-use super::{ConfigError, ConfigErrors};
+use super::section::section;
 use site::Properties;
 
 /// Beginnings of the properties that a client of HDFS uses. The others are dropped: some are passwords.
@@ -30,44 +31,42 @@ const CLIENT_PROPERTIES: [&str; 12] = [
     "ipc.client.rpc-timeout.ms",
 ];
 
-/// Completes a connection that has the section `hadoop` or a place on HDFS; leaves any other alone.
-pub(super) fn complete(at: &str, connection: &mut Value, lookup: Lookup<'_>) -> Result<(), ConfigError> {
-    let Some(connection) = connection.as_mapping_mut().filter(|keys| uses_hadoop(keys)) else { return Ok(()) };
-    let refused =
-        |why: String| ConfigError::new(format!("{at}.hadoop"), why, "`skein docs hadoop` describes the section");
-    let mut hadoop = decode(connection.remove("hadoop")).map_err(refused)?;
-    hadoop.properties = all_properties(&mut hadoop, lookup).map_err(refused)?;
+/// Completes a connection that has the section `hadoop` or a place on HDFS; leaves any other alone. `None` after an error.
+pub(super) fn complete(at: &str, connection: &mut Value, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> Option<()> {
+    let Some(connection) = connection.as_object_mut().filter(|keys| uses_hadoop(keys)) else { return Some(()) };
+    let at = format!("{at}.hadoop");
+    let mut given = connection.shift_remove("hadoop").unwrap_or_default();
+    for (_, value) in given.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten() {
+        if value.is_boolean() || value.is_number() {
+            *value = value.to_string().into();
+        }
+    }
+    let hadoop = section(given, &at, errors)?;
+    fill(connection, hadoop, lookup)
+        .map_err(|why| errors.add(at, why, "`skein docs hadoop` describes the section"))
+        .ok()
+}
+
+fn fill(connection: &mut Map<String, Value>, mut hadoop: Hadoop, lookup: Lookup<'_>) -> Result<(), String> {
+    hadoop.properties = all_properties(&mut hadoop, lookup)?;
     match connection.get("kind").and_then(Value::as_str) {
-        Some("hive-metastore") => complete_metastore(connection, &hadoop).map_err(refused)?,
+        Some("hive-metastore") => complete_metastore(connection, &hadoop)?,
         Some("hiveserver2") => complete_server(connection, &hadoop),
         _ => {
-            if let Some(catalog) = connection.get_mut("hive").and_then(Value::as_mapping_mut) {
-                complete_metastore(catalog, &hadoop).map_err(refused)?;
+            if let Some(catalog) = connection.get_mut("hive").and_then(Value::as_object_mut) {
+                complete_metastore(catalog, &hadoop)?;
             }
         }
     }
     hadoop.properties.retain(|name, _| CLIENT_PROPERTIES.iter().any(|used| name.starts_with(used)));
-    let hadoop = serde_yaml_ng::to_value(hadoop).map_err(|error| refused(error.to_string()))?;
-    connection.insert("hadoop".into(), hadoop);
+    connection.insert("hadoop".into(), json!(hadoop));
     Ok(())
 }
 
-fn uses_hadoop(connection: &Mapping) -> bool {
-    let roots = connection.get("allowedRoots").and_then(Value::as_sequence).into_iter().flatten();
+fn uses_hadoop(connection: &Map<String, Value>) -> bool {
+    let roots = connection.get("allowedRoots").and_then(Value::as_array).into_iter().flatten();
     let places = roots.chain(connection.get("warehouse")).chain(connection.get("description"));
     connection.contains_key("hadoop") || places.filter_map(Value::as_str).any(is_hdfs)
-}
-
-fn decode(section: Option<Value>) -> Result<Hadoop, String> {
-    let Some(mut section) = section.filter(|section| !section.is_null()) else { return Ok(Hadoop::default()) };
-    for (_, value) in section.get_mut("properties").and_then(Value::as_mapping_mut).into_iter().flatten() {
-        match value {
-            Value::Bool(flag) => *value = flag.to_string().into(),
-            Value::Number(number) => *value = number.to_string().into(),
-            _ => {}
-        }
-    }
-    serde_yaml_ng::from_value(section).map_err(|error| error.to_string())
 }
 
 /// The properties of the files and of the section. Sets the folders and the `krb5.conf` that were found.
@@ -97,7 +96,7 @@ fn all_properties(hadoop: &mut Hadoop, lookup: Lookup<'_>) -> Result<Properties,
     Ok(properties.iter().map(|(name, value)| (name.clone(), site::expand(value, &properties, lookup))).collect())
 }
 
-fn complete_metastore(keys: &mut Mapping, hadoop: &Hadoop) -> Result<(), String> {
+fn complete_metastore(keys: &mut Map<String, Value>, hadoop: &Hadoop) -> Result<(), String> {
     // Since Hive 3 the metastore's properties also have names without `hive.`.
     let property = |name: &str| {
         hadoop.property(&format!("metastore.{name}")).or_else(|| hadoop.property(&format!("hive.metastore.{name}")))
@@ -130,7 +129,7 @@ fn complete_metastore(keys: &mut Mapping, hadoop: &Hadoop) -> Result<(), String>
     Ok(())
 }
 
-fn complete_server(keys: &mut Mapping, hadoop: &Hadoop) {
+fn complete_server(keys: &mut Map<String, Value>, hadoop: &Hadoop) {
     let property = |name: &str| hadoop.property(&format!("hive.server2.{name}"));
     default(keys, "tls", property("use.SSL").map(is_true));
     default(keys, "transport", property("transport.mode").map(str::to_lowercase).filter(|mode| mode == "http"));
@@ -148,7 +147,7 @@ fn complete_server(keys: &mut Mapping, hadoop: &Hadoop) {
     );
 }
 
-fn complete_kerberos(keys: &mut Mapping, principal: Option<&str>, protections: Option<&str>) {
+fn complete_kerberos(keys: &mut Map<String, Value>, principal: Option<&str>, protections: Option<&str>) {
     if keys.get("authentication").is_none_or(|way| way != "kerberos") {
         return;
     }
@@ -161,9 +160,9 @@ fn complete_kerberos(keys: &mut Mapping, principal: Option<&str>, protections: O
     default(keys, "qop", protections.and_then(|list| list.split(',').map(qop).min()).map(|least| least.to_string()));
 }
 
-fn default(keys: &mut Mapping, key: &str, value: Option<impl Into<Value>>) {
+fn default(keys: &mut Map<String, Value>, key: &str, value: Option<impl Into<Value>>) {
     if let Some(value) = value {
-        keys.entry(key.into()).or_insert(value.into());
+        keys.entry(key).or_insert(value.into());
     }
 }
 

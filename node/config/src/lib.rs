@@ -1,8 +1,7 @@
 //! The node's configuration: one YAML file, read completely or refused with everything that is wrong with it.
 //!
-//! In: the text, and what a reference (`${env:NAME}`, `${file:PATH}`) stands for. Out: [`Config`], or
-//! [`ConfigError`]s. Holds: the checks that need no disk. Not here: reading the file and resolving references (the
-//! binary does both), opening connections (the data plane).
+//! [`parse`] does the checks that need no disk. Its caller reads the file, and tells what a reference such as `${env:NAME}` or
+//! `${file:PATH}` stands for.
 
 mod connections;
 mod decode;
@@ -37,7 +36,6 @@ use skein_model::secret::Secrets;
 use skein_node_cluster::ledger::LedgerConfig;
 use skein_wire::Format;
 
-use crate::checks::Checks;
 pub use decode::parse;
 pub use errors::ConfigError;
 use errors::ConfigErrors;
@@ -151,6 +149,19 @@ pub struct NamedToken {
     pub sha256: Hash256,
     /// What it allows.
     pub rights: Rights,
+}
+
+/// Which invariants a node checks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Checks {
+    /// Nothing is checked.
+    Off,
+    /// What each ledger entry has changed.
+    #[default]
+    Entries,
+    /// Also the whole state every 4,096 entries, while the ledger waits.
+    Full,
 }
 
 /// Where foreign files are decoded.

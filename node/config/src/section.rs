@@ -1,8 +1,8 @@
 //! Decodes a part of the configuration, with an error for each key that is wrong.
 
 use serde::de::DeserializeOwned;
+use serde_json::Value;
 use serde_path_to_error::Segment;
-use serde_yaml_ng::Value;
 use skein_policy::{PolicyCode, YamlDeserializer, read_yaml};
 
 use super::errors::{ConfigErrors, WHOLE_FILE, key_below};
@@ -12,7 +12,7 @@ const SEE_DOCS: &str = "`skein docs configuration` describes every key";
 /// Decodes the part at `at`. A key that is wrong is reported and left out, so that the others are checked.
 pub(super) fn section<T: DeserializeOwned>(mut value: Value, at: &str, errors: &mut ConfigErrors) -> Option<T> {
     loop {
-        let error = match serde_path_to_error::deserialize(YamlDeserializer(&value)) {
+        let error = match serde_path_to_error::deserialize(YamlDeserializer(value.clone())) {
             Ok(section) => return Some(section),
             Err(error) => error,
         };
@@ -49,8 +49,8 @@ pub(super) fn section<T: DeserializeOwned>(mut value: Value, at: &str, errors: &
 /// list cannot have empty items, and must be left out as a whole.
 fn leave_out(parent: &mut Value, step: &Segment) -> bool {
     match (parent, step) {
-        (Value::Mapping(keys), Segment::Map { key }) => keys.shift_remove(key).is_some(),
-        (Value::Sequence(items), Segment::Seq { index }) => !std::mem::take(&mut items[*index]).is_null(),
+        (Value::Object(keys), Segment::Map { key }) => keys.shift_remove(key).is_some(),
+        (Value::Array(items), Segment::Seq { index }) => !std::mem::take(&mut items[*index]).is_null(),
         _ => false,
     }
 }

@@ -13,9 +13,9 @@ use skein_protocol::messages::render::Chat;
 use skein_protocol::messages::{DEFAULT_GATHER_MILLIS, Event, Rule};
 
 use super::{Lookup, authorities, needs_public_url, service_host};
-use crate::config::ConfigErrors;
-use crate::config::section::items;
-use crate::config::tokens::check_teams;
+use crate::ConfigErrors;
+use crate::section::items;
+use crate::tokens::check_teams;
 
 const MAX_GATHER_SECONDS: u64 = 3600;
 
@@ -38,7 +38,7 @@ pub struct MessagesConfig {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(in crate::config) struct MessagesSection {
+pub(crate) struct MessagesSection {
     /// The mail server, for receivers with `email`.
     smtp: Option<SmtpSection>,
     /// The receivers. Each has exactly one of `slack`, `msTeams`, `googleChat` and `email`.
@@ -98,7 +98,7 @@ struct SmtpSection {
     from: String,
 }
 
-pub(in crate::config) fn messages(
+pub(crate) fn messages(
     given: MessagesSection,
     public_url: Option<&str>,
     lookup: Lookup<'_>,

@@ -333,6 +333,14 @@ fn a_secret_that_yaml_takes_for_something_else_is_not_shown() {
 }
 
 #[test]
+fn a_wrong_value_of_the_section_hadoop_is_named_and_not_shown() {
+    let connection = "{ kind: hive-files, warehouse: /w, hadoop: { properties: 'password=98765' } }";
+    let found = errors(&format!("node: {{ dataDir: /d }}\nconnections: {{ a: {connection} }}"));
+    assert!(found[0].starts_with("connections.a.hadoop.properties: "), "{found:?}");
+    assert!(!found.concat().contains("98765"), "{found:?}");
+}
+
+#[test]
 fn a_read_rate_is_divided_among_the_batches_that_the_fleet_may_run() {
     let shares = |limits: &str| {
         let config = parse(&format!("{WHOLE}limits: {{ {limits} }}"), 2, &lookup).unwrap();

@@ -2,7 +2,7 @@
 //!
 //! Holds: their form. What they stand for is asked of the caller; it never reaches logs, ledger or errors.
 
-use serde_yaml_ng::Value;
+use serde_json::Value;
 
 use super::errors::{ConfigErrors, key_below};
 
@@ -33,14 +33,14 @@ pub(super) fn resolve(value: &mut Value, at: &str, lookup: Lookup<'_>, errors: &
                 errors.left_out.insert(at.to_owned());
             }
         },
-        Value::Sequence(items) => {
+        Value::Array(items) => {
             for (index, item) in items.iter_mut().enumerate() {
                 resolve(item, &format!("{at}[{index}]"), lookup, errors);
             }
         }
-        Value::Mapping(fields) => {
+        Value::Object(fields) => {
             for (key, item) in fields.iter_mut() {
-                resolve(item, &key_below(at, key.as_str().unwrap_or_default()), lookup, errors);
+                resolve(item, &key_below(at, key), lookup, errors);
             }
         }
         _ => {}

@@ -5,8 +5,8 @@ use skein_ledger::access::identity::Trust;
 use skein_model::secret::Secret;
 
 use super::{Lookup, authorities, needs_public_url, service_host};
-use crate::config::ConfigErrors;
-use crate::config::groups::{GroupSection, rules};
+use crate::ConfigErrors;
+use crate::groups::{GroupSection, rules};
 
 /// A working day.
 const DEFAULT_SESSION_MINUTES: u64 = 12 * 60;
@@ -36,7 +36,7 @@ pub struct SignInConfig {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(in crate::config) struct SignInSection {
+pub(crate) struct SignInSection {
     /// The provider's name on the sign-in button; by default "your company account".
     label: Option<String>,
     /// The provider's issuer URL.
@@ -71,7 +71,7 @@ struct DeviceSection {
     client_secret: Option<String>,
 }
 
-pub(in crate::config) fn sign_in(
+pub(crate) fn sign_in(
     given: SignInSection,
     public_url: Option<&str>,
     lookup: Lookup<'_>,

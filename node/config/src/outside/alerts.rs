@@ -6,7 +6,7 @@ use serde::Deserialize;
 use skein_model::secret::Secret;
 
 use super::{Lookup, authorities, service_host};
-use crate::config::ConfigErrors;
+use crate::ConfigErrors;
 
 /// Shorter secrets can be found by trying.
 const MIN_SECRET_BYTES: usize = 16;
@@ -26,7 +26,7 @@ pub struct AlertConfig {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(in crate::config) struct AlertSection {
+pub(crate) struct AlertSection {
     /// The webhook's URL: `https`, or `http` on loopback. Redirects are not followed.
     url: String,
     /// The key that signs each message, at least 16 bytes.
@@ -39,11 +39,7 @@ pub(in crate::config) struct AlertSection {
 }
 
 /// Checks the section. Errors never show the address or the secret.
-pub(in crate::config) fn alerts(
-    given: AlertSection,
-    lookup: Lookup<'_>,
-    errors: &mut ConfigErrors,
-) -> Option<AlertConfig> {
+pub(crate) fn alerts(given: AlertSection, lookup: Lookup<'_>, errors: &mut ConfigErrors) -> Option<AlertConfig> {
     let AlertSection { url, secret, allow_hosts, ca_file } = given;
     let authorities = authorities(ca_file, "alerts.caFile", lookup, errors);
     errors.check_secret("alerts.secret", &secret, MIN_SECRET_BYTES);
@@ -65,7 +61,7 @@ pub(in crate::config) fn alerts(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::ConfigError;
+    use crate::ConfigError;
 
     fn read(yaml: &str) -> Result<AlertConfig, Vec<ConfigError>> {
         let mut errors = ConfigErrors::default();

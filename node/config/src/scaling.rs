@@ -182,7 +182,7 @@ fn check_provider(provider: &ProviderConfig, errors: &mut ConfigErrors) {
 
 fn millis(key: &str, text: Option<String>, most_days: u64, errors: &mut ConfigErrors) -> Option<u64> {
     let text = text?;
-    let parsed = humantime::parse_duration(&text).ok().and_then(|time| u64::try_from(time.as_millis()).ok());
+    let parsed = skein_policy::duration_of(&text).and_then(|time| u64::try_from(time.as_millis()).ok());
     let valid = parsed.filter(|millis| (1000..=most_days * DAY_MILLIS).contains(millis));
     if valid.is_none() {
         let why = format!("{text:?} is not a duration from 1s to {most_days}d");
@@ -198,7 +198,7 @@ fn thousandths(key: &str, amount: Option<f64>, errors: &mut ConfigErrors) -> Opt
 
 #[cfg(test)]
 mod tests {
-    use crate::config::parse;
+    use crate::parse;
 
     #[test]
     fn settings_that_cannot_be_meant_are_refused_by_their_place() {

@@ -4,7 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
 use serde::Deserialize;
-use serde_yaml_ng::Value;
+use serde_json::Value;
 use skein_node_cluster::pki;
 
 use super::ConfigErrors;
@@ -88,7 +88,7 @@ pub(super) fn listening(
 
 fn encryption(value: Value, errors: &mut ConfigErrors) -> Option<TlsConfig> {
     let next = "write `off`, or `{certificate: /path, key: /path}`, or leave it out: then the node makes its own";
-    if !value.is_mapping() {
+    if !value.is_object() {
         errors.add("node.tls", "it is not a TLS setting", next);
         return None;
     }
@@ -125,7 +125,7 @@ mod tests {
     fn read(node: &str) -> Result<Listening, Vec<String>> {
         let text = format!("node: {{ dataDir: /d, {node} }}");
         let config = super::super::parse(&text, 1, &|_| Err("there are no references in it".to_owned()));
-        config.map(|config| config.api).map_err(crate::config::tests::without_lines)
+        config.map(|config| config.api).map_err(crate::tests::without_lines)
     }
 
     #[test]

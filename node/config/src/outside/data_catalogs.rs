@@ -11,8 +11,8 @@ use skein_protocol::lineage::glue::AwsEnvironment;
 use skein_protocol::lineage::open_lineage::LineageSettings;
 
 use super::{Lookup, authorities, service_host};
-use crate::config::section::items;
-use crate::config::{ConfigErrors, Reference};
+use crate::section::items;
+use crate::{ConfigErrors, Reference};
 
 /// DataHub's route for OpenLineage. It would replace the schemas that it has ingested with those of the events.
 const DATAHUB_EVENTS: &str = "/openapi/openlineage/";
@@ -52,7 +52,7 @@ enum KindKey {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(in crate::config) struct CatalogSection {
+pub(crate) struct CatalogSection {
     /// The data catalog's unique name.
     name: String,
     /// The protocol.
@@ -77,7 +77,7 @@ pub(in crate::config) struct CatalogSection {
     personal: Option<Vec<String>>,
 }
 
-pub(in crate::config) fn data_catalogs(
+pub(crate) fn data_catalogs(
     list: Vec<Option<CatalogSection>>,
     connections: &Connections,
     lookup: Lookup<'_>,

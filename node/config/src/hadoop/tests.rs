@@ -1,6 +1,6 @@
 use skein_model::connection::{Connection, Qop};
 
-use crate::config::{Config, Reference, parse};
+use crate::{Config, Reference, parse};
 
 fn site(properties: &[(&str, &str)], more: &str) -> String {
     let property = |(name, value): &(&str, &str)| {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_yaml_ng::{Mapping, Value};
+use serde_json::{Map, Value, json};
 use skein_ledger::access::tables::{ConnectionRules, EVERY_TEAM};
 use skein_ledger::definitions::SharedSettings;
 use skein_model::connection::{Connection, Connections, HdfsPlace, MovedLocation, StorageOptions, in_store};
@@ -17,7 +17,8 @@ use super::{ConfigErrors, hadoop, services};
 
 impl Config {
     /// The settings of a connection on which the nodes must agree.
-    pub(crate) fn shared_settings(&self, name: &ConnectionName) -> Option<SharedSettings> {
+    #[must_use]
+    pub fn shared_settings(&self, name: &ConnectionName) -> Option<SharedSettings> {
         Some(SharedSettings::of_connection(self.connections.get(name)?, self.rules_of(name)))
     }
 }
@@ -31,8 +32,7 @@ pub(super) fn connections(
     for (name, mut value) in named {
         let at = format!("connections.{name}");
         errors.check_name(&at, &name, false);
-        if let Err(error) = hadoop::complete(&at, &mut value, lookup) {
-            errors.found.push(error);
+        if hadoop::complete(&at, &mut value, lookup, errors).is_none() {
             continue;
         }
         all_rules.extend(rules(&mut value, &at, errors).map(|rules| (ConnectionName(name.clone()), rules)));
@@ -51,7 +51,7 @@ pub(super) fn connections(
 
 /// Decodes a connection by its kind. Serde would do that, too, but forget which key is wrong.
 fn of_kind(mut value: Value, at: &str, errors: &mut ConfigErrors) -> Option<Connection> {
-    let kind = value.as_mapping_mut().and_then(|keys| keys.remove("kind"));
+    let kind = value.as_object_mut().and_then(|keys| keys.shift_remove("kind"));
     match kind.as_ref().and_then(Value::as_str) {
         Some("hive-files") => section(value, at, errors).map(Connection::HiveFiles),
         Some("hive-metastore") => section(value, at, errors).map(Connection::HiveMetastore),
@@ -59,7 +59,7 @@ fn of_kind(mut value: Value, at: &str, errors: &mut ConfigErrors) -> Option<Conn
         Some("iceberg") => section(value, at, errors).map(Connection::Iceberg),
         Some("hiveserver2") => section(value, at, errors).map(Connection::HiveServer2),
         // Serde refuses every other kind, and suggests the nearest one.
-        Some(_) => section(Mapping::from_iter([("kind".into(), kind?)]).into(), at, errors),
+        Some(_) => section(json!({ "kind": kind }), at, errors),
         None => {
             errors.add(at, "it has no kind", "write kind: hive-files, hive-metastore, glue, iceberg or hiveserver2");
             None
@@ -69,8 +69,9 @@ fn of_kind(mut value: Value, at: &str, errors: &mut ConfigErrors) -> Option<Conn
 
 /// Takes `access`, `approval` and `cutover` out of a connection: they are the node's matter, and the engine does not know them.
 fn rules(connection: &mut Value, at: &str, errors: &mut ConfigErrors) -> Option<ConnectionRules> {
-    let keys = connection.as_mapping_mut()?;
-    let own: Mapping = ["access", "approval", "cutover"].into_iter().filter_map(|key| keys.remove_entry(key)).collect();
+    let keys = connection.as_object_mut()?;
+    let own: Map<String, Value> =
+        ["access", "approval", "cutover"].into_iter().filter_map(|key| keys.shift_remove_entry(key)).collect();
     if own.is_empty() {
         return None;
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 use roxmltree::{Document, Node, ParsingOptions};
 
 use super::Lookup;
-use crate::config::reference::Reference;
+use crate::reference::Reference;
 
 /// Deepest nesting of includes; more is a circle.
 const MAX_INCLUDES: usize = 8;
