@@ -8,4 +8,4 @@ pub mod hiveserver2;
 pub mod metrics;
 pub mod spark;
 
-pub use hiveserver2::SqlSession;
+pub use hiveserver2::{SqlSession, StatementOutcome};

@@ -60,9 +60,9 @@ pub fn format_of_iceberg_file(file: &Opened) -> io::Result<SelfDescribing> {
     })
 }
 
-/// How the text file at `path`, called `name`, is packed.
-pub fn packing_of(places: &Places, path: &Path, name: &str) -> io::Result<Result<Option<Packing>, &'static str>> {
-    Ok(packing(name, &first_bytes(&places.open(path)?)?))
+/// The format or codec of the file at `path`, called `name`, if that prevents reading it as text.
+pub fn unreadable_as_text(places: &Places, path: &Path, name: &str) -> io::Result<Option<&'static str>> {
+    Ok(packing(name, &first_bytes(&places.open(path)?)?).err())
 }
 
 /// The first bytes of `file`.

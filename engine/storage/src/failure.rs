@@ -94,16 +94,14 @@ pub fn internal(doing: &str, why: impl ToString) -> Failure {
 /// The I/O error among the causes of `error`, if any.
 #[must_use]
 pub fn io_error_in<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a io::Error> {
-    let mut current = Some(error);
-    for _ in 0..MAX_CHAIN {
-        let error = current?;
-        if let Some(io) = error.downcast_ref::<io::Error>() {
-            // A library may have wrapped one I/O error in another; the inner one tells more.
-            return io.get_ref().and_then(|inner| io_error_in(inner)).or(Some(io));
-        }
-        current = error.source();
-    }
-    None
+    let io = chain(error).find_map(|error| error.downcast_ref::<io::Error>())?;
+    // A library may have wrapped one I/O error in another; the inner one tells more.
+    io.get_ref().and_then(|inner| io_error_in(inner)).or(Some(io))
+}
+
+/// `error` and its causes.
+pub fn chain<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {
+    std::iter::successors(Some(error), |&error| error.source()).take(MAX_CHAIN)
 }
 
 /// The advice for a file that cannot be decoded in the memory of a worker. `skein copy` has no `batchMemory`.
@@ -121,15 +119,12 @@ fn io_code(error: &io::Error) -> Code {
 /// The messages of `error` and its causes, without those that only repeat the one before.
 pub fn sentence(error: &(dyn Error + 'static)) -> String {
     let mut text = error.to_string();
-    let mut current = error.source();
-    for _ in 0..MAX_CHAIN {
-        let Some(cause) = current else { break };
+    for cause in chain(error).skip(1) {
         let message = cause.to_string();
         if !text.contains(&message) {
             text.push_str(": ");
             text.push_str(&message);
         }
-        current = cause.source();
     }
     text
 }

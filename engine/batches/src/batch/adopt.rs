@@ -95,8 +95,8 @@ fn check(checked: &str, found: String) -> RuleCheck {
 /// Adopts the batch's files. If readers would misread one of them, the whole batch is copied, and its evidence says why.
 pub(super) fn adopt_or_copy(work: &Work<'_>) -> Result<BatchResult, Failure> {
     match adopt(work)? {
-        Ok(adopted) => Ok(adopted),
-        Err(why_copied) => {
+        Adoption::Done(adopted) => Ok(*adopted),
+        Adoption::Refused(why_copied) => {
             let mut copied = write(work)?;
             copied.evidence.rules.push(why_copied);
             Ok(copied)
@@ -104,8 +104,13 @@ pub(super) fn adopt_or_copy(work: &Work<'_>) -> Result<BatchResult, Failure> {
     }
 }
 
-/// The batch's result; or, if its files must be copied after all, the check that says why.
-fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
+enum Adoption {
+    Done(Box<BatchResult>),
+    /// The files must be copied after all. The check says why.
+    Refused(RuleCheck),
+}
+
+fn adopt(work: &Work<'_>) -> Result<Adoption, Failure> {
     let plan = work.plan();
     let summed = proof::is_summed(work);
     let mut expecting = Expecting::new(work, &Layout::of(plan), summed)?;
@@ -137,8 +142,8 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
         };
         match passed.audits.get(&file.position) {
             Some(Ok(stored)) => files.push(file.staged(plan, partitioner.as_ref(), &leaves, stored)?),
-            Some(Err(why)) => return Ok(Err(copied(why))),
-            None => return Ok(Err(copied("it is not read as plain Parquet"))),
+            Some(Err(why)) => return Ok(Adoption::Refused(copied(why))),
+            None => return Ok(Adoption::Refused(copied("it is not read as plain Parquet"))),
         }
     }
     let share = |(file, staged): (&ReadFile, &StagedFile)| FileShare {
@@ -155,7 +160,7 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
     evidence.rules.push(check(
         "each value of the adopted files is the same as Hive shows it and as Iceberg's readers do, and their statistics hold", String::new(),
     ));
-    Ok(Ok(BatchResult {
+    Ok(Adoption::Done(Box::new(BatchResult {
         files,
         evidence,
         follow,
@@ -164,5 +169,5 @@ fn adopt(work: &Work<'_>) -> Result<Result<BatchResult, RuleCheck>, Failure> {
         file_sums,
         profiles: profiler.map(Profiler::finish),
         ..BatchResult::default()
-    }))
+    })))
 }

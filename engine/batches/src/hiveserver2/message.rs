@@ -20,8 +20,15 @@ pub(super) fn request(call: &str, sequence: i32, argument: &Value) -> thrift::Re
     tree::message(call, TMessageType::Call, sequence, &[(1, argument.clone())])
 }
 
-/// Reads the answer to a call: the result's struct, or an exception of the protocol itself.
-pub(super) fn answer(from: impl Read, call: &str, sequence: i32) -> thrift::Result<Result<Tree, String>> {
+pub(super) enum Reply {
+    /// The result's struct.
+    Result(Tree),
+    /// The message of an exception of the protocol itself.
+    Exception(String),
+}
+
+/// Reads the answer to a call.
+pub(super) fn answer(from: impl Read, call: &str, sequence: i32) -> thrift::Result<Reply> {
     let limits = TConfiguration::builder()
         .max_message_size(usize::try_from(MAX_ANSWER_BYTES).ok())
         .max_frame_size(usize::try_from(MAX_ANSWER_BYTES).ok())
@@ -32,12 +39,12 @@ pub(super) fn answer(from: impl Read, call: &str, sequence: i32) -> thrift::Resu
     let mut input =
         TBinaryInputProtocol::with_config(TBufferedReadTransport::with_capacity(READ_BYTES, limited), true, limits);
     if let Some(error) = tree::begin_reply(&mut input, call, sequence)? {
-        return Ok(Err(error.message));
+        return Ok(Reply::Exception(error.message));
     }
     let result = Tree::read(&mut input)?;
     input.read_message_end()?;
     match result.inner(0) {
-        Some(found) => Ok(Ok(found.clone())),
+        Some(found) => Ok(Reply::Result(found.clone())),
         None => Err(new_protocol_error(ProtocolErrorKind::InvalidData, "it has no result")),
     }
 }
@@ -68,7 +75,8 @@ mod tests {
     fn whatever_bytes_come_reading_ends() {
         let result = structure([(1, text("guid")), (2, Value::Bool(true)), (3, list(TType::I64, [Value::Long(-1)]))]);
         let bytes = reply("F", 7, &result);
-        assert_eq!(answer(&bytes[..], "F", 7).unwrap().map(Value::Struct), Ok(result.clone()));
+        let Reply::Result(read) = answer(&bytes[..], "F", 7).unwrap() else { panic!("it is no exception") };
+        assert_eq!(Value::Struct(read), result);
         assert!(answer(&request("F", 7, &result).unwrap()[..], "F", 7).is_err(), "a call is no answer");
         for end in 0..bytes.len() {
             assert!(answer(&bytes[..end], "F", 7).is_err(), "{end} bytes");

@@ -33,7 +33,7 @@ use skein_model::witness::{Answer, Facts, Scope};
 
 pub(crate) use error::ServerError;
 pub(crate) use session::{QueryDeadline, Rows, Session};
-pub use statements::SqlSession;
+pub use statements::{SqlSession, StatementOutcome};
 use turns::Turns;
 use witness_query::{Query, queries, strict_queries};
 

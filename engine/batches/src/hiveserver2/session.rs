@@ -177,8 +177,8 @@ impl Session {
             Err(error) => return Err(broken(&self.address, name, &error)),
         };
         let answer = match answer {
-            Ok(Ok(answer)) => answer,
-            Ok(Err(why)) => return Err(self.refused(name, &why)),
+            Ok(message::Reply::Result(answer)) => answer,
+            Ok(message::Reply::Exception(why)) => return Err(self.refused(name, &why)),
             Err(thrift::Error::Transport(error)) => {
                 return Err(ServerError::Silent {
                     address: self.address.clone(),

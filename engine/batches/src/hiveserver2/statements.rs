@@ -12,6 +12,17 @@ use super::session::{QueryDeadline, Rows, Session};
 /// An open session with a HiveServer2 or Spark's Thrift server.
 pub struct SqlSession(Session);
 
+/// The server's answer to a statement.
+#[derive(Debug, serde::Serialize)]
+pub enum StatementOutcome {
+    /// Its rows of strings, if they are wanted.
+    #[serde(rename = "Ok")]
+    Done(Rows),
+    /// Why it was refused or cancelled.
+    #[serde(rename = "Err")]
+    Refused(String),
+}
+
 impl SqlSession {
     /// Opens it, and tells which engine answers.
     ///
@@ -23,16 +34,18 @@ impl SqlSession {
         Ok((Self(session), config.engine.unwrap_or(engine)))
     }
 
-    /// Runs a statement. The inner result has its rows of strings if they are wanted, or why it is refused or cancelled.
+    /// Runs a statement.
     ///
     /// # Errors
     /// When the server does not answer.
-    pub fn run(&mut self, sql: &str, wants_rows: bool, limit: Duration) -> Result<Result<Rows, String>, String> {
+    pub fn run(&mut self, sql: &str, wants_rows: bool, limit: Duration) -> Result<StatementOutcome, String> {
         let (cancel, until) = (Cancel::default(), Instant::now() + limit);
         match self.0.execute(sql, wants_rows, QueryDeadline { until, seconds: limit.as_secs(), cancel: &cancel }) {
-            Ok(rows) => Ok(Ok(rows)),
-            Err(ServerError::Refused { why, .. } | ServerError::Failed { why, .. }) => Ok(Err(why)),
-            Err(late @ ServerError::Late { .. }) => Ok(Err(late.to_string())),
+            Ok(rows) => Ok(StatementOutcome::Done(rows)),
+            Err(ServerError::Refused { why, .. } | ServerError::Failed { why, .. }) => {
+                Ok(StatementOutcome::Refused(why))
+            }
+            Err(late @ ServerError::Late { .. }) => Ok(StatementOutcome::Refused(late.to_string())),
             Err(error) => Err(error.to_string()),
         }
     }

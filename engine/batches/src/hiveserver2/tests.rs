@@ -221,7 +221,8 @@ fn a_query_that_takes_too_long_is_cancelled() {
 fn a_statement_that_takes_too_long_fails_alone_and_leaves_its_session_open() {
     let (address, calls) = serve(true, Query::Lasts);
     let (mut session, _) = crate::SqlSession::open(&config(address, true)).unwrap();
-    let why = session.run("SELECT 1", true, std::time::Duration::from_secs(1)).unwrap().unwrap_err();
+    let outcome = session.run("SELECT 1", true, std::time::Duration::from_secs(1)).unwrap();
+    let crate::StatementOutcome::Refused(why) = outcome else { panic!("{outcome:?}") };
     assert!(why.contains("did not answer within 1 s"), "{why}");
     drop(session);
     assert!(names(&calls).ends_with(&["CancelOperation", "CloseOperation", "CloseSession"].map(str::to_owned)));

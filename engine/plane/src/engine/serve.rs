@@ -160,7 +160,7 @@ impl Worker {
             | Order::Try(BatchOrder { limit_bytes, .. }, _) => {
                 let before = self.engine.as_ref().map(Engine::metrics).unwrap_or_default();
                 let outcome = match limits::set_memory(limit_bytes) {
-                    Ok(()) => self.answer_observed(order).await?,
+                    Ok(()) => self.answer_observed(order).await,
                     Err(error) => Err(of_io("limiting a worker's memory", "its own process", &error)),
                 };
                 if let Some(meter) = self.meter.take()
@@ -176,17 +176,18 @@ impl Worker {
     }
 
     /// Answers an order, and reports each change of activity meanwhile.
-    async fn answer_observed(&self, order: Order<'static>) -> io::Result<Result<Answer, Failure>> {
+    async fn answer_observed(&self, order: Order<'static>) -> Result<Answer, Failure> {
         let gauge = ActivityGauge::metered(self.meter.clone());
         let mut answer = pin!(self.answer(order));
         let mut reported = Activity::Cpu;
         loop {
             if let Ok(outcome) = tokio::time::timeout(ACTIVITY_INTERVAL, gauge.observe(answer.as_mut())).await {
-                return Ok(outcome);
+                return outcome;
             }
             let activity = gauge.read().unwrap_or(Activity::Cpu);
             if activity != reported {
-                self.reports.say(&Report::Activity(activity))?;
+                let reporting = self.reports.say(&Report::Activity(activity));
+                reporting.map_err(|error| of_io("reporting to the node", "its pipe", &error))?;
                 reported = activity;
             }
         }

@@ -66,11 +66,11 @@ impl Inspector<'_> {
         };
         let places = self.roots.places();
         for files in listing.files.chunks(FILES_AT_ONCE) {
-            let read = |found: &Found| magic::packing_of(places, &found.path, &found.relative);
+            let read = |found: &Found| magic::unreadable_as_text(places, &found.path, &found.relative);
             for (found, packing) in files.iter().zip(side_by_side(&files[0].path.to_string_lossy(), &files, read)) {
                 match packing {
-                    Ok(Ok(_)) => {}
-                    Ok(Err(other)) => refuse_packing(found, other, findings),
+                    Ok(None) => {}
+                    Ok(Some(other)) => refuse_packing(found, other, findings),
                     Err(error) => findings.add(unreadable(&found.path, &error)),
                 }
             }

@@ -151,7 +151,7 @@ impl<F: Fold> Ledger<F> {
     /// When this node does not lead, or another change is under way.
     pub async fn add_learner(&self, node: NodeId, address: &str) -> Result<(), LedgerError> {
         let adding = self.0.raft.add_learner(node.0, BasicNode::new(address), false);
-        changed(timeout(CHANGE_DEADLINE, adding).await.map(|outcome| outcome.map(|_| ())))
+        changed(adding).await
     }
 
     /// Copies the state's documents to the nodes that are going to vote. This can take minutes, and holds up nothing else.
@@ -180,7 +180,7 @@ impl<F: Fold> Ledger<F> {
         let _closed = closing.await.map_err(too_slow)??;
         let ids: BTreeSet<u64> = prepared.voters.into_iter().map(|node| node.0).collect();
         let changing = self.0.raft.change_membership(ids, true);
-        changed(timeout(CHANGE_DEADLINE, changing).await.map(|outcome| outcome.map(|_| ())))
+        changed(changing).await
     }
 
     /// Copies the documents that were recorded since the preparation.
@@ -241,7 +241,7 @@ impl<F: Fold> Ledger<F> {
     pub async fn remove_learners(&self, nodes: BTreeSet<NodeId>) -> Result<(), LedgerError> {
         let ids: BTreeSet<u64> = nodes.into_iter().map(|node| node.0).collect();
         let changing = self.0.raft.change_membership(ChangeMembers::RemoveNodes(ids), true);
-        changed(timeout(CHANGE_DEADLINE, changing).await.map(|outcome| outcome.map(|_| ())))
+        changed(changing).await
     }
 
     /// The other nodes.
@@ -259,11 +259,11 @@ impl<F: Fold> Ledger<F> {
     }
 }
 
-type Changing<T> = Result<Result<T, RaftError<u64, ClientWriteError<u64, BasicNode>>>, tokio::time::error::Elapsed>;
-
-fn changed(outcome: Changing<()>) -> Result<(), LedgerError> {
-    match outcome {
-        Ok(Ok(())) => Ok(()),
+async fn changed<T>(
+    change: impl Future<Output = Result<T, RaftError<u64, ClientWriteError<u64, BasicNode>>>>,
+) -> Result<(), LedgerError> {
+    match timeout(CHANGE_DEADLINE, change).await {
+        Ok(Ok(_)) => Ok(()),
         Ok(Err(error)) => Err(LedgerError::unavailable(error)),
         Err(_) => Err(LedgerError::Unknown { why: "the change takes longer".to_owned() }),
     }

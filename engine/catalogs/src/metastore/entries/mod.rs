@@ -24,6 +24,15 @@ const RENAME_TIME_PER_PARTITION: Duration = Duration::from_millis(50);
 /// The fields of a table with its owner, and the kind of that principal.
 const OWNER_FIELDS: [i16; 2] = [3, 18];
 
+#[derive(Debug, thiserror::Error)]
+enum EntryError {
+    /// Why the entries do not allow the change.
+    #[error("{0}")]
+    Refused(String),
+    #[error(transparent)]
+    Metastore(#[from] MetastoreError),
+}
+
 /// Carries out a request.
 ///
 /// # Errors
@@ -64,7 +73,7 @@ pub fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -
             Some(_) => SourceEntry::OwnsFiles,
         };
         let renames = match &request.change {
-            EntryChange::Read => Ok(Vec::new()),
+            EntryChange::Read => Vec::new(),
             EntryChange::Drop(identity) => {
                 let created_at = source.and_then(|table| table.created_at).map(|at| at.to_string()).unwrap_or_default();
                 // The identity of a Delta table goes on with the id in its log.
@@ -72,20 +81,21 @@ pub fn change_entry(metastore: Option<&HiveMetastore>, request: &EntryRequest) -
                     let database = in_catalog(catalog, &request.dataset.database);
                     session.drop_table(&TableName::new(database, request.dataset.table.clone()))?;
                 }
-                Ok(Vec::new())
+                Vec::new()
             }
             _ => {
                 let backup = session.table_of(catalog, &backup_name(&request.dataset))?;
-                renames(request, [source, backup, session.table_of(catalog, &request.target)?])
+                let target = session.table_of(catalog, &request.target)?;
+                renames(request, [source, backup, target]).map_err(EntryError::Refused)?
             }
         };
-        let outcome = match renames {
-            Ok(renames) => session.swap(request, &renames, WithoutLocks::Proceed(metastore.service()))?,
-            Err(why) => Err(why),
-        };
-        Ok(outcome.map(|()| entry))
+        session.swap(request, &renames, WithoutLocks::Proceed(metastore.service()))?;
+        Ok(entry)
     };
-    apply().map_err(MetastoreError::into_failure)?.map_err(refused)
+    apply().map_err(|error| match error {
+        EntryError::Refused(why) => refused(why),
+        EntryError::Metastore(error) => error.into_failure(),
+    })
 }
 
 fn is_set(table: &Table, property: &str) -> bool {
@@ -161,7 +171,7 @@ impl Session {
         request: &EntryRequest,
         renames: &[(TableName, TableName)],
         without: WithoutLocks<'_>,
-    ) -> Result<Result<(), String>, MetastoreError> {
+    ) -> Result<(), EntryError> {
         let dataset = &request.dataset;
         let read_managed =
             |session: &mut Self| session.table_of(None, dataset).map(|table| table.filter(|table| !is_external(table)));
@@ -170,20 +180,18 @@ impl Session {
         {
             self.set_kind(dataset, &managed::made_external(table))?;
             if read_managed(self)?.is_some() {
-                return Ok(Err("its metastore does not make it external, so Hive would move its files".to_owned()));
+                let why = "its metastore does not make it external, so Hive would move its files";
+                return Err(EntryError::Refused(why.to_owned()));
             }
         }
         self.rename_all(request, renames, without)?;
         if request.change == EntryChange::SwapBack
             && let Some(table) = self.table_of(None, dataset)?
+            && let Some(table) = managed::restored(table).map_err(EntryError::Refused)?
         {
-            match managed::restored(table) {
-                Ok(Some(table)) => self.set_kind(dataset, &table)?,
-                Ok(None) => {}
-                Err(why) => return Ok(Err(why)),
-            }
+            self.set_kind(dataset, &table)?;
         }
-        Ok(Ok(()))
+        Ok(())
     }
 
     /// In a swap, the Iceberg table gets the old table's grants before any name is free, and its owner with the name.

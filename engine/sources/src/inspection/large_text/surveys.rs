@@ -132,14 +132,15 @@ impl SurveyBatch<'_> {
         let mut run = FileRun::default();
         let mut numbers = BTreeMap::new();
         for file in files {
-            let Some(Ok(mut survey)) = self.read(&file, |text| unless_unreadable(text.survey()))? else { break };
+            let verdict = self.read(&file, |text| unless_unreadable(text.survey()))?;
+            let Some(SurveyVerdict::Valid(mut survey)) = verdict else { break };
             run.values.merge(survey.fields.clone());
             survey.fields.reduce_to_outline(&self.settings.partition_keys);
             let rows = std::mem::take(&mut survey.rows);
             let pieces = std::mem::take(&mut survey.pieces);
             let number = *numbers.entry(to_json(&survey)).or_insert(run.outlines.len());
             if number == run.outlines.len() {
-                run.outlines.push(survey);
+                run.outlines.push(*survey);
             }
             run.files.push_back(RunFile(number, rows, pieces));
         }
@@ -175,13 +176,18 @@ impl SurveyBatch<'_> {
     }
 }
 
+/// The verdict on a file's content.
+pub(crate) enum SurveyVerdict {
+    Valid(Box<FileSurvey>),
+    Invalid(SurveyError),
+}
+
 /// Separates a failure to read a file from a verdict on its content.
-pub(crate) fn unless_unreadable(
-    outcome: Result<FileSurvey, SurveyError>,
-) -> Result<Result<FileSurvey, SurveyError>, DecodeFailure> {
+pub(crate) fn unless_unreadable(outcome: Result<FileSurvey, SurveyError>) -> Result<SurveyVerdict, DecodeFailure> {
     match outcome {
+        Ok(survey) => Ok(SurveyVerdict::Valid(Box::new(survey))),
         Err(SurveyError::Text(error @ TextError::Io(_))) => Err(error.into()),
-        outcome => Ok(outcome),
+        Err(error) => Ok(SurveyVerdict::Invalid(error)),
     }
 }
 

@@ -23,7 +23,7 @@ use skein_model::source::{
 };
 use skein_model::types::{StructField, without_suffix};
 
-use super::large_text::surveys::{KnownSurvey, KnownSurveys, SurveySettings, unless_unreadable};
+use super::large_text::surveys::{KnownSurvey, KnownSurveys, SurveySettings, SurveyVerdict, unless_unreadable};
 use super::text_table::Columns;
 use super::{Inspector, Seen};
 use crate::findings::Findings;
@@ -237,7 +237,7 @@ impl Inspector<'_> {
         settings: &SurveySettings,
         most_rows: u64,
         findings: &Findings,
-    ) -> Vec<Result<Result<FileSurvey, SurveyError>, DecodeFailure>> {
+    ) -> Vec<Result<SurveyVerdict, DecodeFailure>> {
         let unknown = files.iter().zip(known).filter(|(_, known)| !matches!(known, KnownSurvey::Outline(..)));
         let (files, known): (Vec<&Found>, Vec<&KnownSurvey>) = unknown.unzip();
         let paths: Vec<&Path> = files.iter().map(|found| found.path.as_path()).collect();
@@ -296,12 +296,14 @@ impl Inspector<'_> {
                 let (mut survey, values) = if let KnownSurvey::Outline(survey, values) = known {
                     (survey, values)
                 } else {
-                    let survey = read
+                    let verdict = read
                         .next()
                         .expect("each file without an outline was read")
-                        .map_err(|failure| decode_failure(failure, places, &found.path, &file, self.dataset).problem)?
-                        .map_err(|error| refusal(&found.relative, &error))?;
-                    (survey, SeenFields::default())
+                        .map_err(|failure| decode_failure(failure, places, &found.path, &file, self.dataset).problem)?;
+                    match verdict {
+                        SurveyVerdict::Valid(survey) => (*survey, SeenFields::default()),
+                        SurveyVerdict::Invalid(error) => return Err(refusal(&found.relative, &error)),
+                    }
                 };
                 if survey.is_garbled_utf8 {
                     return Err(refusal(&file.path, &SurveyError::IsUtf8(survey.format.encoding)));

@@ -147,8 +147,7 @@ fn http_error(error: reqwest::Error) -> HttpError {
     } else if error.is_decode() {
         HttpErrorKind::Decode
     } else {
-        let mut causes = std::iter::successors(error.source(), |&cause| cause.source());
-        causes.find_map(kind_of_cause).unwrap_or(HttpErrorKind::Unknown)
+        crate::failure::chain(&error).skip(1).find_map(kind_of_cause).unwrap_or(HttpErrorKind::Unknown)
     };
     HttpError::new(kind, error.without_url())
 }

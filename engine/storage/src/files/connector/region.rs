@@ -178,8 +178,7 @@ fn region_in(response: &HttpResponse) -> Option<String> {
 
 /// The SHA-256 of the body, which the library has computed. `None` for an unsigned body.
 fn payload_digest(request: &HttpRequest) -> Option<Vec<u8>> {
-    let hex = request.headers().get("x-amz-content-sha256")?.to_str().ok()?;
-    (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok()).collect()
+    hex::decode(request.headers().get("x-amz-content-sha256")?).ok()
 }
 
 #[cfg(test)]

@@ -54,7 +54,7 @@ pub async fn finish(api: &Api, secret: &str, code: &str) -> Result<Session, ApiE
         ("code_verifier", &derived("verifier", secret)),
     ];
     let answer = provider.post::<Tokens>(&provider.endpoints.token_endpoint, &fields).await?;
-    let tokens = answer.map_err(|refusal| provider.refused(refusal))?;
+    let tokens = provider.granted(answer)?;
     let claims = provider.claims(&tokens, Some(&derived("nonce", secret))).await?;
     Ok(open_session(api, provider.config, &claims, secret, SessionKind::Console).await?)
 }

@@ -13,7 +13,7 @@ use skein_model::hash::Hash256;
 use skein_protocol::api::{DeviceAnswer, DevicePoll, DeviceStart, DeviceState};
 
 use super::open_session;
-use super::provider::{Provider, Tokens};
+use super::provider::{FormAnswer, Provider, Tokens};
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
 use crate::request::attempts::address;
@@ -52,15 +52,16 @@ pub(crate) async fn start(State(api): State<Arc<Api>>, peer: Option<Extension<Pe
     let (scope, mut prefix) = (("scope", provider.config.scopes.as_str()), String::new());
     let mut answer = provider.post::<Begun>(url, &[scope]).await?;
     // PKCE is no part of this flow's standard, so it is sent only to a provider that demands it, as Keycloak can.
-    let said = answer.as_ref().err().and_then(|refusal| refusal.error_description.as_deref());
-    if said.is_some_and(|said| said.contains("code_challenge")) {
+    if let FormAnswer::Refused(refusal) = &answer
+        && refusal.error_description.as_ref().is_some_and(|said| said.contains("code_challenge"))
+    {
         let verifier = Hash256::of(auth::random(&api.core.env).as_bytes()).to_string();
         let challenge = URL_SAFE_NO_PAD.encode(Hash256::of(verifier.as_bytes()).0);
         answer =
             provider.post(url, &[scope, ("code_challenge", &challenge), ("code_challenge_method", "S256")]).await?;
         prefix = format!("{WITH_VERIFIER}{verifier}.");
     }
-    let begun = answer.map_err(|refusal| provider.refused(refusal))?;
+    let begun = provider.granted(answer)?;
     Ok(Json(DeviceStart {
         device_code: prefix + &begun.device_code,
         user_code: begun.user_code,
@@ -86,10 +87,12 @@ pub(crate) async fn poll(
         None => vec![("grant_type", GRANT), ("device_code", &device_code)],
     };
     let tokens = match provider.post::<Tokens>(&provider.endpoints.token_endpoint, &fields).await? {
-        Ok(tokens) => tokens,
-        Err(refusal) if refusal.error == "authorization_pending" => return waiting(DeviceState::Pending),
-        Err(refusal) if refusal.error == "slow_down" => return waiting(DeviceState::SlowDown),
-        Err(refusal) => {
+        FormAnswer::Granted(tokens) => tokens,
+        FormAnswer::Refused(refusal) if refusal.error == "authorization_pending" => {
+            return waiting(DeviceState::Pending);
+        }
+        FormAnswer::Refused(refusal) if refusal.error == "slow_down" => return waiting(DeviceState::SlowDown),
+        FormAnswer::Refused(refusal) => {
             api.provider_attempts.count(address(peer), api.core.now());
             return Err(provider.refused(refusal).into());
         }

@@ -50,6 +50,12 @@ pub(super) struct Refusal {
     pub(super) error_description: Option<String>,
 }
 
+/// The provider's answer to a form.
+pub(super) enum FormAnswer<T> {
+    Granted(T),
+    Refused(Refusal),
+}
+
 #[derive(Deserialize)]
 pub(super) struct Tokens {
     id_token: String,
@@ -95,7 +101,7 @@ impl<'a> Provider<'a> {
         &self,
         url: &str,
         fields: &[(&str, &str)],
-    ) -> Result<Result<T, Refusal>, Problem> {
+    ) -> Result<FormAnswer<T>, Problem> {
         let client = self.config.trust.client_id.as_str();
         let mut fields = [fields, &[("client_id", client)]].concat();
         let mut headers = vec![("content-type".to_owned(), "application/x-www-form-urlencoded".to_owned())];
@@ -112,8 +118,15 @@ impl<'a> Provider<'a> {
         }
         let answer = call(self.api, self.config, url, headers, Some(form(&fields))).await?;
         match serde_json::from_slice::<Refusal>(&answer.body) {
-            Ok(refusal) if answer.status < 500 => Ok(Err(refusal)),
-            _ => document(url, &answer).map(Ok),
+            Ok(refusal) if answer.status < 500 => Ok(FormAnswer::Refused(refusal)),
+            _ => document(url, &answer).map(FormAnswer::Granted),
+        }
+    }
+
+    pub(super) fn granted<T>(&self, answer: FormAnswer<T>) -> Result<T, Problem> {
+        match answer {
+            FormAnswer::Granted(granted) => Ok(granted),
+            FormAnswer::Refused(refusal) => Err(self.refused(refusal)),
         }
     }
 

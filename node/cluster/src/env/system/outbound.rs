@@ -11,7 +11,7 @@ use rustls::RootCertStore;
 use skein_model::outgoing::is_meant;
 use skein_trust::Authorities;
 
-use super::smtp;
+use super::smtp::{self, SmtpReply};
 use crate::host::{
     MAX_OUTBOUND_ANSWER_BYTES, Mail, MailError, MailServer, Outbound, OutboundAnswer, OutboundCall, OutboundError,
     OutboundMethod, Proxy,
@@ -38,7 +38,10 @@ impl Outbound for SystemOutbound {
     }
 
     async fn mail(&self, server: &MailServer, mail: Mail) -> Result<(), MailError> {
-        within(mail.timeout, smtp::send(server, mail)).await?
+        match within(mail.timeout, smtp::send(server, mail)).await? {
+            SmtpReply::Accepted => Ok(()),
+            SmtpReply::Refused(why) => Err(MailError::Refused(why)),
+        }
     }
 }
 

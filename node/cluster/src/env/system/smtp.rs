@@ -11,10 +11,15 @@ use lettre::transport::smtp::extension::ClientId;
 use lettre::{AsyncSmtpTransport, AsyncTransport, Tokio1Executor};
 use skein_trust::Authorities;
 
-use crate::host::{Mail, MailError, MailServer, MailTls};
+use crate::host::{Mail, MailServer, MailTls};
 
-/// The inner error is the server's refusal.
-pub(super) async fn send(server: &MailServer, mail: Mail) -> Result<Result<(), MailError>> {
+pub(super) enum SmtpReply {
+    Accepted,
+    /// A code 5xx, with the server's reason.
+    Refused(String),
+}
+
+pub(super) async fn send(server: &MailServer, mail: Mail) -> Result<SmtpReply> {
     let from: Mailbox = server.from.parse()?;
     let domain = from.email.domain().to_owned();
     // RFC 3834: mailboxes send no out-of-office reply to it.
@@ -36,8 +41,8 @@ pub(super) async fn send(server: &MailServer, mail: Mail) -> Result<Result<(), M
         transport = transport.credentials(Credentials::new(user.clone(), password.clone()));
     }
     match transport.build::<Tokio1Executor>().send(message).await {
-        Ok(_) => Ok(Ok(())),
-        Err(error) if error.is_permanent() => Ok(Err(MailError::Refused(format!("{:#}", anyhow::Error::new(error))))),
+        Ok(_) => Ok(SmtpReply::Accepted),
+        Err(error) if error.is_permanent() => Ok(SmtpReply::Refused(format!("{:#}", anyhow::Error::new(error)))),
         Err(error) => Err(error.into()),
     }
 }

@@ -457,11 +457,9 @@ fn extend(url: &mut Url, parts: &[&str]) {
 /// named already.
 fn sentence(error: &reqwest::Error) -> String {
     let mut text = String::from("the request failed");
-    let mut cause = std::error::Error::source(error);
-    while let Some(error) = cause {
+    for cause in skein_engine_storage::failure::chain(error).skip(1) {
         text.push_str(": ");
-        text.push_str(&error.to_string());
-        cause = error.source();
+        text.push_str(&cause.to_string());
     }
     if error.is_timeout() {
         text.push_str(" (no answer in time)");
