@@ -3,7 +3,6 @@
 //! It knows no policy, ledger or API, so a change of those does not rebuild the engine.
 
 pub mod anomaly;
-pub mod backoff;
 pub mod connection;
 pub mod data_plane;
 pub mod defects;
@@ -24,7 +23,6 @@ pub mod plan;
 pub mod problem;
 pub mod random;
 pub mod secret;
-pub mod shell;
 pub mod shown;
 pub mod source;
 pub mod sums;

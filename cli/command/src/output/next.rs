@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::OnceLock;
 
-use skein_model::shell;
+use skein_model::text::shell;
 use skein_protocol::api::Page;
 use skein_terminal::is_control;
 

@@ -23,12 +23,12 @@ use skein_engine_storage::blocking::blocking_on;
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::io_runtime::IoRuntime;
-use skein_model::backoff::Backoff;
 use skein_model::connection::{HiveServer2, LegacyEngine};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{Failure, WitnessRequest};
 use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
+use skein_model::time::backoff::Backoff;
 use skein_model::witness::{Answer, Facts, Scope};
 
 pub(crate) use error::ServerError;

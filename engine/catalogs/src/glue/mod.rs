@@ -15,11 +15,11 @@ use skein_engine_storage::failure::sentence;
 use skein_engine_storage::files::AwsSigner;
 use skein_engine_storage::io_runtime::IoRuntime;
 use skein_engine_storage::outgoing;
-use skein_model::backoff::Backoff;
 use skein_model::connection::{GlueCatalog, StorageOptions};
 use skein_model::data_plane::{Failure, Service};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::shortened;
+use skein_model::time::backoff::Backoff;
 
 pub use entries::GlueEntries;
 pub(crate) use objects::GlueTable;

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use serde_json::{Value, json};
-use skein_model::backoff::Backoff;
 use skein_model::secret::Secret;
 use skein_model::shown::shortened;
+use skein_model::time::backoff::Backoff;
 use skein_protocol::api::ModelExchange;
 
 /// Both vendors' clients try a call three times, half a second apart at first, and obey a `Retry-After` of up to a minute.

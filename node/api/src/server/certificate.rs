@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use skein_model::backoff::Backoff;
 use skein_model::problem::{Code, Problem};
+use skein_model::time::backoff::Backoff;
 use skein_node_cluster::fabric::Address;
 use skein_node_cluster::pki::{self, ApiCredentials, ApiNames, Authority, PkiError};
 use skein_node_config::ApiCertificate;

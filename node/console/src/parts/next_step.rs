@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
-use skein_model::shell;
+use skein_model::text::shell;
 use skein_protocol::api::{NextKind, NextStep};
 
 use super::back;

@@ -13,11 +13,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use skein_ledger::outage::Resource;
 use skein_ledger::{Migration, Phase, State};
-use skein_model::backoff::Backoff;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, NodeId, PolicyName, Run, TableName};
 use skein_model::named_enum;
 use skein_model::problem::Problem;
+use skein_model::time::backoff::Backoff;
 
 pub use quorum::{QUORUM_GRACE_MILLIS, QuorumWatch};
 

@@ -1,7 +1,6 @@
 //! Which entry the outcome of an effect becomes.
 
 use skein_ledger::entry::{Entry, Fence, PlanSummary, Request, RulesApproval, Work};
-use skein_model::backoff::Backoff;
 use skein_model::data_plane::{BatchResult, Class, Failure, StagedTable};
 use skein_model::defects::{self, Defect};
 use skein_model::evidence::{BatchEvidence, TableEvidence};
@@ -10,6 +9,7 @@ use skein_model::ids::{Attempt, BatchId};
 use skein_model::plan::{BatchTotals, KeptBatch, Plan, PlanKind, Planned, source_changes};
 use skein_model::problem::{Code, Problem};
 use skein_model::source::SourceFiles;
+use skein_model::time::backoff::Backoff;
 use skein_policy::IfUnavailable;
 
 use crate::judge;

@@ -1,5 +1,6 @@
 //! Calendars and time zones.
 
+pub mod backoff;
 pub mod civil;
 pub mod pattern;
 pub mod zone;

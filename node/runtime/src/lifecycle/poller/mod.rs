@@ -12,10 +12,10 @@ use skein_decisions::lifecycle::{
 use skein_ledger::entry::Fence;
 use skein_ledger::following::Lag;
 use skein_ledger::{Entry, Migration, State};
-use skein_model::backoff::Backoff;
 use skein_model::ids::{Generation, MigrationId, TableName, TableUuid};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::partitions;
+use skein_model::time::backoff::Backoff;
 use skein_policy::{Follow, Policy, Revision};
 use skein_rpc::calls::PollTime;
 

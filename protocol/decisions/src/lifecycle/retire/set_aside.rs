@@ -5,7 +5,7 @@
 
 use skein_model::connection::{is_hdfs, is_object};
 use skein_model::lifecycle::{SourceEntry, SourceFolder, backup_name, set_aside_folder};
-use skein_model::shell;
+use skein_model::text::shell;
 
 use super::statements::{self, StorageTool, quoted_table};
 use super::{EntryNaming, HandoverFacts, RemovalStatements, Surroundings};

@@ -7,8 +7,8 @@ use skein_model::ids::TableName;
 use skein_model::lifecycle::{FileId, SourceEntry, SourceFolder, set_aside_folder};
 use skein_model::note::{Notes, RetirementNote};
 use skein_model::plan::PlanSource;
-use skein_model::shell;
 use skein_model::source::{DescribedBy, SourceFormat};
+use skein_model::text::shell;
 
 use super::{EntryNaming, HandoverFacts, bounded, listed};
 use crate::lifecycle::staging;

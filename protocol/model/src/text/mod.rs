@@ -1,5 +1,7 @@
 //! Text files as people save them: UTF-8 with or without a mark, and UTF-16 with one, as Windows writes it.
 
+pub mod shell;
+
 const UTF_8_MARK: &[u8] = &[0xef, 0xbb, 0xbf];
 
 /// Bytes in an encoding that nothing names.
