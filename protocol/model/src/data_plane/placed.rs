@@ -7,22 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::LoadedTable;
 use crate::hash::Hash256;
-use crate::ids::{ConnectionName, MigrationId, Run, TableName};
+use crate::ids::{MigrationId, Run};
 use crate::plan::{Plan, PlanTarget};
-
-const SCHEME: &str = "catalog://";
-
-/// The location that plans give such a table. The data plane asks the catalog for the real one whenever it writes.
-#[must_use]
-pub fn placed_location(connection: &ConnectionName, name: &TableName) -> String {
-    format!("{SCHEME}{connection}/{name}")
-}
-
-/// Whether `location` is a [`placed_location`].
-#[must_use]
-pub fn is_placed(location: &str) -> bool {
-    location.starts_with(SCHEME)
-}
 
 /// The mark of an empty table that waits for the rows of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -102,12 +102,6 @@ impl Plan {
         if self.merged.is_empty() { std::slice::from_ref(&self.source) } else { &self.merged }
     }
 
-    /// The only table whose rows the target has. `None` for a merge, and for a target that existed before.
-    #[must_use]
-    pub fn sole_source(&self) -> Option<&PlanSource> {
-        (self.merged.is_empty() && self.change.is_none()).then_some(&self.source)
-    }
-
     /// Whether each partition of the source is a folder that is listed and inspected by itself. A partition of a union, or of
     /// an Iceberg or Delta table, is only known from the whole source, and can have files on both sides of a window's border.
     #[must_use]

@@ -20,8 +20,8 @@ use skein_policy::{Follow, Policy, Revision};
 use skein_rpc::calls::PollTime;
 
 use super::FollowError;
-use super::published::Published;
 use super::published::pages::{page_size, store_index, with_sections};
+use super::published::{JoinedSources, Published};
 use crate::core::{Core, DocumentError};
 pub(super) use queue::poll_all;
 
@@ -171,9 +171,10 @@ impl Poll {
                 let migration = core.ledger.read(|state| state.migration(self.fence.migration).cloned());
                 let sources = match migration.filter(|_| !known.joining().is_empty()) {
                     // The partitions of a joining table must settle too. The round that this poll opens reports a refusal.
-                    Some(merge) => {
-                        self.published.all_sources(core, &merge, &self.policy, &index).await?.unwrap_or(known)
-                    }
+                    Some(merge) => match self.published.all_sources(core, &merge, &self.policy, &index).await? {
+                        JoinedSources::All(sources) => *sources,
+                        JoinedSources::Refused(_) => known,
+                    },
                     None => memory.learned.insert((self.state, known)).1.clone(),
                 };
                 // Otherwise the next round would read the first copy's plan and results, or one large document.

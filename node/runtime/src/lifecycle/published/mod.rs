@@ -24,6 +24,7 @@ use index::IndexBlobs;
 pub use reading::documents;
 pub(crate) use reading::{condensed_results, read_files};
 pub use rounds::RollbackPlanning;
+pub(crate) use sources::JoinedSources;
 
 /// The ledger's facts about a published table.
 #[derive(Debug, Clone)]

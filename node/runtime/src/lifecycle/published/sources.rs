@@ -14,6 +14,13 @@ use crate::core::Core;
 use crate::lifecycle::inputs::{Known, Reach, Subject};
 use crate::lifecycle::{FollowError, list_all};
 
+/// The source tables of a round.
+pub(crate) enum JoinedSources {
+    All(Box<SourceTables>),
+    /// A table that has just joined the merge does not fit it.
+    Refused(Box<Refusal>),
+}
+
 impl Published {
     /// The source tables, as far as the index and the ledger describe them.
     pub(crate) fn sources(&self, index: &TableIndex) -> SourceTables {
@@ -22,26 +29,26 @@ impl Published {
 
     /// The source tables, read as `policy` says.
     ///
-    /// The index does not describe a table that has just joined a merge, so such a table is inspected. If it cannot be merged, the
-    /// answer is the refusal.
+    /// The index does not describe a table that has just joined a merge, so such a table is inspected.
     pub(crate) async fn all_sources(
         &self,
         core: &Core,
         migration: &Migration,
         policy: &Arc<Policy>,
         index: &TableIndex,
-    ) -> Result<Result<SourceTables, Refusal>, FollowError> {
+    ) -> Result<JoinedSources, FollowError> {
         let sources = self.sources(index).under(policy);
         if sources.joining().is_empty() {
-            return Ok(Ok(sources));
+            return Ok(JoinedSources::All(Box::new(sources)));
         }
         let known = Known::Published(&index.rules, InspectionPurpose::Round);
         let union = Subject::of(migration).inspect_sources(core, policy, Reach::Sample, known).await?;
         if union.problems.is_empty() {
-            return Ok(Ok(sources.as_inspected(&union)));
+            return Ok(JoinedSources::All(Box::new(sources.as_inspected(&union))));
         }
         let problems = union.problems.into_iter().map(|problem| problem.of(&migration.dataset)).collect();
-        Ok(Err(Refusal { dataset: union.dataset, target: Some(self.name.clone()), problems, notes: union.notes }))
+        let refusal = Refusal { dataset: union.dataset, target: Some(self.name.clone()), problems, notes: union.notes };
+        Ok(JoinedSources::Refused(Box::new(refusal)))
     }
 
     /// Lists the whole source for `team`, and counts the partitions that differ from the table.

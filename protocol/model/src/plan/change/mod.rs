@@ -12,7 +12,7 @@ use crate::named_enum;
 use crate::partitioning::PartitionField;
 use crate::source::SourceFormat;
 use crate::types::DataType;
-pub use target::Target;
+pub use target::{Target, is_placed, placed_location};
 
 named_enum! {
     /// How rows get into a table that exists.

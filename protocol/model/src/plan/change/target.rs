@@ -4,9 +4,23 @@
 //! to which it appends.
 
 use super::{ChangeMode, PlannedChange};
-use crate::data_plane::is_placed;
+use crate::ids::{ConnectionName, TableName};
 use crate::lifecycle::{TargetFile, TargetHead};
-use crate::plan::{Plan, PlanTarget};
+use crate::plan::{Plan, PlanSource, PlanTarget};
+
+const PLACED_SCHEME: &str = "catalog://";
+
+/// The location that plans give a table whose catalog places it. The data plane asks the catalog for the real one whenever it writes.
+#[must_use]
+pub fn placed_location(connection: &ConnectionName, name: &TableName) -> String {
+    format!("{PLACED_SCHEME}{connection}/{name}")
+}
+
+/// Whether `location` is a [`placed_location`].
+#[must_use]
+pub fn is_placed(location: &str) -> bool {
+    location.starts_with(PLACED_SCHEME)
+}
 
 /// The kind of a migration's target. The first plan chooses it, and every round keeps it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,6 +113,12 @@ impl Plan {
     #[must_use]
     pub fn own_target(&self) -> Option<&PlanTarget> {
         self.change.is_none().then_some(&self.target)
+    }
+
+    /// The only table whose rows the target has. `None` for a merge, and for a target that existed before.
+    #[must_use]
+    pub fn sole_source(&self) -> Option<&PlanSource> {
+        (self.merged.is_empty() && self.change.is_none()).then_some(&self.source)
     }
 
     /// The [written tables](Self::written_tables) that its migration creates.

@@ -22,8 +22,8 @@ use crate::core::DocumentError;
 use crate::lifecycle::inputs::Reach;
 use crate::lifecycle::masks;
 use crate::lifecycle::others::{WriteStep, refusal_to_write};
-use crate::lifecycle::published::Published;
 use crate::lifecycle::published::pages::with_sections;
+use crate::lifecycle::published::{JoinedSources, Published};
 use crate::lifecycle::second_node::SecondView;
 
 /// A table that is not followed has no poll that would notice the end of a write.
@@ -142,8 +142,8 @@ impl Worker {
         planner: RoundPlanner,
     ) -> Result<RoundPlanning, WorkError> {
         let sources = &match published.all_sources(&self.core, migration, &planner.policy, &planner.index).await? {
-            Ok(sources) => sources,
-            Err(refusal) => return Ok(RoundPlanning::Refused(refusal)),
+            JoinedSources::All(sources) => *sources,
+            JoinedSources::Refused(refusal) => return Ok(RoundPlanning::Refused(*refusal)),
         };
         // A sync promises that nothing is missing. In a cut-over, the final proof does.
         let is_sync = planner.settled.is_none() && !self.is_cutting_over(migration);
