@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 # The value of SKEIN_LOG with which a node logs the end of each job.
-LOG_FILTER = "warn,skein_node_runtime::actors::work=debug"
+LOG_FILTER = "warn,skein_node_jobs::work=debug"
 JOB_ENDED = re.compile(r"^(\S+) .*job ended run=(\d+) job=(\w+)(?:\D+(\d+))?.* micros=(\d+)$", re.MULTILINE)
 WIDTH = 60
 

@@ -5,34 +5,7 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 
-use super::{Program, run, until, without_clouds};
-
-/// What one call gave.
-#[derive(Debug)]
-pub struct Answer {
-    /// The exit code; -1 after a signal.
-    pub code: i32,
-    /// What it printed.
-    pub stdout: String,
-    /// What it complained of.
-    pub stderr: String,
-}
-
-impl Answer {
-    /// The same, if the call ended with `code`.
-    #[track_caller]
-    pub fn ended_with(self, code: i32) -> Self {
-        assert_eq!(self.code, code, "stdout: {}\nstderr: {}", self.stdout, self.stderr);
-        self
-    }
-
-    /// Standard output as JSON.
-    #[track_caller]
-    pub fn json(&self) -> Value {
-        serde_json::from_str(&self.stdout)
-            .unwrap_or_else(|error| panic!("{error}\nstdout: {}\nstderr: {}", self.stdout, self.stderr))
-    }
-}
+use super::{Answer, Program, run, until, without_clouds};
 
 /// The command line with a node's address and token.
 #[derive(Debug, Clone)]

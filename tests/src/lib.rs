@@ -16,11 +16,11 @@ mod world;
 
 use std::time::{Duration, Instant};
 
-pub use cli::{Answer, Cli};
+pub use cli::Cli;
 pub use clouds::{NO_CLOUDS, without_clouds};
 pub use node::{Node, Options, configuration, free_address};
 pub use playbook::Playbook;
-pub use programs::{Program, run};
+pub use programs::{Answer, Program, run};
 pub use readers::{Readers, install_story_readers, python, spark};
 pub use services::Service;
 pub use store::Store;

@@ -24,14 +24,14 @@ use skein_model::evidence::RuleCheck;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, TableName, TableUuid};
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::{
-    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
-    SourceViews, TableFootprint, TagRequest, TargetHead,
-};
 use skein_model::plan::change::{ExistingRequest, ExistingTable};
 use skein_model::plan::trial::{Trial, TrialResult};
 use skein_model::plan::{Plan, PlanTarget, SqlCheck};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{
+    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
+    SourceViews, TableFootprint, TagRequest, TargetHead,
+};
 use skein_model::source::{DescribedBy, Documentation, SourceColumn, SourceFiles, SourceFormat};
 use skein_model::types::DataType;
 use skein_model::witness::Answer;

@@ -7,12 +7,12 @@ use crate::args::{Arguments, Choice, Command, Connection};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
 use crate::commands::migrations::act::Then;
-use crate::commands::migrations::lifecycle::{cutover, inbox, retire, rollback, tasks, verify};
+use crate::commands::migrations::tasks::{following, retire, rollback, verify};
 use crate::commands::migrations::{
-    act, anomalies, approvals, decide, lineage, list, logs, quarantine, rounds, show, view,
+    act, anomalies, approvals, cutover, decide, lineage, list, logs, quarantine, rounds, show, view,
 };
 use crate::commands::{
-    audit, bundle, connections, consumers, events, fleet, login, manual, plan, policy, preview, report, reports,
+    audit, bundle, connections, consumers, events, fleet, inbox, login, manual, plan, policy, preview, report, reports,
     status, token, wait,
 };
 use crate::exit::Exit;
@@ -151,11 +151,11 @@ fn execute(command: Command, connection: &Connection, connect: fn(&Connection) -
         Command::Cutover(arguments) => return cutover::run(&client()?, &arguments),
         Command::Cutovers { number: Some(number), wait } => return cutover::show(&client()?, number, wait),
         Command::Cutovers { number: None, .. } => cutover::list(&client()?),
-        Command::Detach { choice, reason } => return tasks::detach(&client()?, &choice, &reason),
+        Command::Detach { choice, reason } => return following::detach(&client()?, &choice, &reason),
         Command::Retire(arguments) => return retire::run(&client()?, &arguments),
-        Command::Unfollow { choice, undo, reason } => return tasks::unfollow(&client()?, &choice, undo, &reason),
+        Command::Unfollow { choice, undo, reason } => return following::unfollow(&client()?, &choice, undo, &reason),
         Command::Sync { choice, late: true, partition, .. } => {
-            return tasks::copy_late(&client()?, &choice, &partition);
+            return following::copy_late(&client()?, &choice, &partition);
         }
         Command::Sync { choice, wait, .. } => return rounds::sync(&client()?, &choice, wait),
         Command::Rounds { migration, limit } => rounds::list(&client()?, &migration, limit),

@@ -7,8 +7,8 @@ use skein_model::data_plane::Failure;
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::plan::Plan;
+use skein_model::round::{ListRequest, PartitionScope, SourceListing};
 use skein_model::source::{Documentation, SourceFiles};
 
 use super::hive::{HiveSource, Origin};

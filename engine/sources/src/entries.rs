@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{EntryFacts, SourceViews};
+use skein_model::round::{EntryFacts, SourceViews};
 
 use super::any::Source;
 use super::description::views;

@@ -16,9 +16,9 @@ use skein_engine_storage::threads::lock;
 use skein_model::connection::{CsvSettings, GlueSource, HiveFiles, HiveMetastore, HiveVersion};
 use skein_model::data_plane::Failure;
 use skein_model::ids::{ConnectionName, TableName};
-use skein_model::lifecycle::{PartitionScope, original_name};
 use skein_model::omission::Omission;
 use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::round::{PartitionScope, original_name};
 use skein_model::source::{DescribedBy, InspectionPurpose, ReadOptions};
 use skein_model::time::zone::Zone;
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::problem::Problem;
+use skein_model::round::{ListRequest, PartitionScope, SourceListing};
 use skein_model::source::{AcidSnapshot, DescribedBy};
 
 use super::delta::DeltaTable;

@@ -15,9 +15,8 @@ const READ_BYTES: usize = 4 << 10;
 impl HiveSource {
     /// A table's folder, and a file with bytes in it if one is found quickly.
     pub fn find_a_file(&self, dataset: &TableName) -> Result<(PathBuf, Option<PathBuf>), Problem> {
-        let (description, _) = self
-            .told(dataset, false, &skein_model::lifecycle::PartitionScope::All)
-            .map_err(|failure| failure.problem)?;
+        let (description, _) =
+            self.told(dataset, false, &skein_model::round::PartitionScope::All).map_err(|failure| failure.problem)?;
         let described = description.as_ref().and_then(|description| description.tables.get(dataset));
         let table = self.locate(dataset, described, &self.roots())?;
         if self.free_layout().is_some() && self.places.single_file(&table.path).is_some() {

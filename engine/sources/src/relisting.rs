@@ -4,9 +4,9 @@ use std::path::Path;
 
 use skein_engine_storage::places::is_below_its_table;
 use skein_model::data_plane::Failure;
-use skein_model::lifecycle::PartitionScope;
 use skein_model::plan::{Plan, source_changes};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::PartitionScope;
 use skein_model::source::{AvroFormat, DescribedBy, SourceFiles, SourceFormat};
 
 use super::delta::DeltaTable;

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::source::FilePositions;
-use skein_model::source::{DescribedBy, Documentation, OtherFormat, SourceColumn, SourceFiles, SourceFormat};
+use skein_model::source::{
+    DescribedBy, Documentation, FilePositions, OtherFormat, SourceColumn, SourceFiles, SourceFormat,
+};
 
 /// What an inspection saw, apart from problems and notes.
 #[derive(Default)]
@@ -17,7 +18,7 @@ pub(super) struct Seen {
     pub(super) documentation: Documentation,
     pub(super) absent_columns: BTreeMap<String, FilePositions>,
     pub(super) deferred: Option<String>,
-    pub(super) misread: BTreeMap<String, Vec<skein_model::lifecycle::Partition>>,
+    pub(super) misread: BTreeMap<String, Vec<skein_model::round::Partition>>,
 }
 
 impl Seen {

@@ -6,8 +6,8 @@ use skein_engine_storage::files::Files;
 use skein_model::connection::is_object;
 use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::TableName;
-use skein_model::lifecycle::PartitionScope;
 use skein_model::problem::{Code, Problem};
+use skein_model::round::PartitionScope;
 
 use super::any::Source;
 use super::description::TableDescription;
@@ -129,7 +129,7 @@ mod tests {
 
     use skein_model::connection::HiveFiles;
     use skein_model::inspection::TargetState;
-    use skein_model::lifecycle::ListRequest;
+    use skein_model::round::ListRequest;
 
     use super::*;
 

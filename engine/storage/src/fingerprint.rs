@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
-use skein_model::lifecycle::Partition;
+use skein_model::round::Partition;
 use skein_model::source::SourceFile;
 
 use crate::files::Stat;

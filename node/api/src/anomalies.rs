@@ -1,12 +1,12 @@
 //! Reads a table's anomalies from the evidence of its validations and rounds.
 
-use skein_decisions::lifecycle::RoundRecord;
+use skein_decisions::index::RoundRecord;
 use skein_ledger::{Migration, Phase};
 use skein_model::evidence::TableEvidence;
 use skein_model::plan::Plan;
 use skein_model::problem::Code;
 use skein_node_runtime::core::{Core, DocumentError};
-use skein_node_runtime::lifecycle::published::documents;
+use skein_node_runtime::published::documents;
 use skein_protocol::api::{Anomalies, ScoredRun};
 
 /// The evidence of the validation that anomalies hold.

@@ -3,21 +3,21 @@
 //! In: a migration. Out: [`Report`]. Not here: its sentences (`skein_protocol::report`).
 
 use futures::stream::{self, StreamExt, TryStreamExt};
-use skein_decisions::lifecycle::omissions;
-use skein_decisions::lifecycle::verify::{Verification, VerificationReport};
+use skein_decisions::index::omissions;
 use skein_decisions::packing;
+use skein_decisions::verify::{Verification, VerificationReport};
 use skein_ledger::{BatchState, Migration, Phase};
 use skein_model::data_plane::{BatchResult, Failure};
 use skein_model::evidence::{BatchEvidence, Difference, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::ids::{BatchId, TableName};
-use skein_model::lifecycle::TargetHead;
 use skein_model::plan::{Batch, Plan, StageKind};
 use skein_model::problem::Code;
+use skein_model::round::TargetHead;
 use skein_model::witness::Scope;
 use skein_node_runtime::core::{Core, DocumentError};
-use skein_node_runtime::lifecycle::drift;
-use skein_node_runtime::lifecycle::published::documents;
+use skein_node_runtime::planning::drift;
+use skein_node_runtime::published::documents;
 use skein_planner::script::printable::printable_script;
 use skein_protocol::api::{EvidenceRows, ReaderHint, Report, TrafficReport};
 

@@ -13,7 +13,7 @@ use skein_model::ids::{ConnectionName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_node_config::Config;
 use skein_node_runtime::core::Core;
-use skein_node_runtime::lifecycle::discovery::selection::without_outputs;
+use skein_node_runtime::round::discovery::selection::without_outputs;
 use skein_policy::{Policy, Strategy};
 
 /// Kinds of connections that datasets come from.
@@ -75,7 +75,7 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
         ));
     }
     let (included, selected) =
-        (selected.len(), skein_node_runtime::lifecycle::matching::matching(core, policy, selected).await?);
+        (selected.len(), skein_node_runtime::planning::matching::matching(core, policy, selected).await?);
     if selected.is_empty() {
         let why = format!("its patterns select {included} tables, and source.match holds for none of them");
         let next = "compare it with the tables' owners and properties, and with their names in DataHub";

@@ -54,7 +54,7 @@ impl Broken {
     }
 
     /// Whether nothing more is to be begun for a migration.
-    pub(crate) fn holds_up(&self, migration: MigrationId) -> bool {
+    pub fn holds_up(&self, migration: MigrationId) -> bool {
         self.count() > 0 && self.found.lock().held.contains(&migration)
     }
 

@@ -6,7 +6,7 @@ use skein_model::problem::Problem;
 use skein_protocol::api::{ApplyAnswer, PlanDiff, version_summary};
 
 use crate::core::Core;
-use crate::lifecycle::drift;
+use crate::planning::drift;
 
 /// Proposes an entry `PolicyApplied`, and says what it changed.
 pub async fn record(core: &Core, name: PolicyName, entry: Entry, actor: &str) -> Result<ApplyAnswer, Problem> {

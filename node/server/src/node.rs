@@ -20,7 +20,7 @@ use skein_node_cluster::fabric::{FabricSetup, resolve_all};
 use skein_node_cluster::ledger::{Boot, Ledger, LedgerConfig, LedgerError, Peers, Subscription};
 use skein_node_cluster::pki::{self, Authority, Identity};
 use skein_node_config::{ApiCertificate, Config};
-use skein_node_runtime::actors::{Tree, TreeError};
+use skein_node_jobs::actors::{Tree, TreeError};
 use skein_node_runtime::checks::{self, Broken};
 use skein_node_runtime::core::membership::Fleet;
 use skein_node_runtime::core::membership::gossip::inbox;
@@ -199,7 +199,7 @@ impl Node {
         let mut tasks: Vec<Task> = fleet::start(&core)
             .into_iter()
             .chain(certificate)
-            .chain(skein_node_runtime::lifecycle::start(&core))
+            .chain(skein_node_runtime::background::start(&core))
             .chain(skein_node_runtime::agent::start(&core))
             .chain(subscribing)
             .collect();

@@ -1,11 +1,11 @@
 //! Compares a first plan with the abilities of its target's catalog.
 
 use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, HostedCatalog};
-use skein_model::lifecycle::HANDOVER_SNAPSHOT_PROPERTY;
 use skein_model::note::{TargetNote, Warning};
 use skein_model::partitioning::Transform;
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::HANDOVER_SNAPSHOT_PROPERTY;
 use skein_policy::Policy;
 
 /// With either of these table properties, the snapshot management of S3 Tables fails.

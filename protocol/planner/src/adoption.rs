@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_model::data_plane::is_placed;
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::{Partition, partition_name};
 use skein_model::note::WorkNote;
 use skein_model::partitioning::Transform;
+use skein_model::plan::change::is_placed;
 use skein_model::plan::{Origin, Plan, Stage, StageKind, Strategy, StrategyKind, TargetColumn};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{Partition, partition_name};
 use skein_model::shown;
 use skein_model::source::{SourceColumn, SourceFile, SourceFiles, SourceFormat};
 

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::{FileId, Partition};
 use skein_model::note::WorkNote;
 use skein_model::pages::Granularity;
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{
     Batch, BatchInput, BatchTotals, KeptBatch, Plan, PlanKind, PlanSource, PlanTarget, PlannedChecks, StrategyKind,
 };
+use skein_model::round::{FileId, Partition};
 use skein_model::source::{SourceFiles, SourceFormat};
 
 use super::{coupling, layout, script, stages};

@@ -5,14 +5,14 @@ use std::collections::BTreeMap;
 use skein_model::expr::quote_identifier;
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::TargetFile;
-use skein_model::note::{IdentifierLoss, TargetNote};
+use skein_model::note::TargetNote;
 use skein_model::plan::change::{ChangeMode, DefinedColumn, ExistingTable, PlannedChange, TableLayout, Target};
 use skein_model::plan::{Conversion, Origin, Plan, PlanSource, SqlCheck, TargetColumn};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::TargetFile;
 use skein_model::source::{IcebergField, SourceColumn, SourceFormat};
 use skein_model::types::DataType;
-use skein_policy::{Partitioning, Policy, Strategy};
+use skein_policy::{Partitioning, Policy};
 
 use super::columns::{Columns, same_name};
 use super::conversion;
@@ -185,17 +185,6 @@ pub(super) fn occupied(policy: &Policy, target: &TableName, inspection: &Inspect
         format!("a table of that name already exists, with metadata {metadata}"),
         "choose another name for the target in the policy (spec.target.name), or set spec.target.ifExists; the existing table stays as it is",
     ))
-}
-
-/// Why the target can have no identifier fields, whichever the source has.
-pub(super) fn identifier_loss(policy: &Policy, inspection: &Inspection) -> Option<IdentifierLoss> {
-    if inspection.inputs.existing.is_some() {
-        Some(IdentifierLoss::ExistingTable)
-    } else if policy.spec.strategy == Strategy::Merge {
-        Some(IdentifierLoss::Merged)
-    } else {
-        inspection.inputs.identifier_loss.clone()
-    }
 }
 
 /// Replaces the parts of a drafted plan that only a new table gets.

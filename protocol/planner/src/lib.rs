@@ -70,7 +70,7 @@ pub fn selected(policy: &Policy, all: &[TableName]) -> Vec<TableName> {
     let mut chosen: Vec<TableName> = all
         .iter()
         .filter(|dataset| {
-            policy.spec.source.selects(dataset) && !dataset.table.ends_with(skein_model::lifecycle::BACKUP_SUFFIX)
+            policy.spec.source.selects(dataset) && !dataset.table.ends_with(skein_model::round::BACKUP_SUFFIX)
         })
         .cloned()
         .collect();

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use skein_decisions::lifecycle::SourceTables;
+use skein_decisions::index::SourceTables;
 use skein_model::connection::{CheckOptions, CheckStep, StorageIdentity};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName, TableUuid};
-use skein_model::lifecycle::{Fingerprint, Partition, PartitionFiles, SourceListing};
+use skein_model::round::{Fingerprint, Partition, PartitionFiles, SourceListing};
 
 /// The answer is a `Result` with the data plane's `Failure`.
 #[derive(Debug, Clone, Serialize, Deserialize)]

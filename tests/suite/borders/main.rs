@@ -2,6 +2,7 @@
 
 mod build;
 mod crates;
+mod cycles;
 mod files;
 mod libraries;
 mod metadata;

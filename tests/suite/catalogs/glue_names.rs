@@ -10,8 +10,8 @@ use skein_engine::settings::EngineSettings;
 use skein_model::connection::Connection;
 use skein_model::data_plane::{Class, Failure, ReplaceRequest, Replaced, SourceReader, TargetCatalog};
 use skein_model::ids::{TableName, TableUuid};
-use skein_model::lifecycle::EntryChange::{Swap, SwapBack};
-use skein_model::lifecycle::{EntryChange, EntryRequest, backup_name};
+use skein_model::round::EntryChange::{Swap, SwapBack};
+use skein_model::round::{EntryChange, EntryRequest, backup_name};
 use skein_tests::{Node, Options, Service, contents, policy, sized, until};
 use tokio::runtime::Runtime;
 

@@ -7,6 +7,7 @@ pub(crate) mod connections;
 pub(crate) mod consumers;
 pub(crate) mod events;
 pub(crate) mod fleet;
+pub(crate) mod inbox;
 pub(crate) mod login;
 pub(crate) mod manual;
 pub(crate) mod migrations;

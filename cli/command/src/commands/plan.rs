@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Result, bail};
-use skein_decisions::lifecycle::drift::PublishedTable;
+use skein_decisions::round::drift::PublishedTable;
 use skein_model::ids::TableName;
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::Problem;

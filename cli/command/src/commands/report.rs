@@ -63,7 +63,7 @@ pub(crate) fn render(report: &Report, batches: bool) -> String {
         text += &format!("\n{}", sums("~SIDE", &comparison.sums, is_detailed));
         text.push_str(&checks(&comparison.checks, is_detailed));
         text.extend(comparison.witness.iter().map(|witness| testimony(witness, is_detailed)));
-        text.push_str(&super::migrations::lifecycle::verify::findings(&row.dataset, comparison));
+        text.push_str(&super::migrations::tasks::verify::findings(&row.dataset, comparison));
     }
     if let Some(table) = &report.table {
         // Counts alone may not show what differs.

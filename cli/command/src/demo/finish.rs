@@ -10,9 +10,9 @@ use skein_protocol::consumers::SeenCommits;
 
 use super::in_phase;
 use crate::client::Client;
-use crate::commands::migrations::lifecycle::cutover::await_rest;
-use crate::commands::migrations::lifecycle::retire::read_advice;
-use crate::commands::migrations::lifecycle::{handover, run_tasks};
+use crate::commands::migrations::cutover::await_rest;
+use crate::commands::migrations::tasks::retire::read_advice;
+use crate::commands::migrations::tasks::{handover, run_tasks};
 use crate::commands::status;
 use crate::output::{self, Tone, counted, counted_as};
 

@@ -26,7 +26,7 @@ use super::tables::{act, selected};
 use super::understood::{self, LISTED};
 use crate::args::{CompareArgs, SourceArgs};
 use crate::client::{Client, ids};
-use crate::commands::migrations::lifecycle::verify::findings;
+use crate::commands::migrations::tasks::verify::findings;
 use crate::commands::{report, wait};
 use crate::exit::Exit;
 use crate::input::on_interrupt;

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use skein_model::connection::{CatalogTable, SourceLookup, is_hdfs, is_metadata_file, is_object};
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::BACKUP_SUFFIX;
+use skein_model::round::BACKUP_SUFFIX;
 
 use super::address::CatalogAddress;
 use super::connections::{absolute, with_storage};

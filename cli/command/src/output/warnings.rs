@@ -1,6 +1,6 @@
 //! The warnings that precede a command's result: dropped masks, and published tables under a changed policy.
 
-use skein_decisions::lifecycle::drift::{PublishedTable, RulesEffect};
+use skein_decisions::round::drift::{PublishedTable, RulesEffect};
 use skein_model::problem::Code;
 use skein_protocol::api::{MigrationRow, MissingRows, PlanDiff};
 

@@ -19,8 +19,8 @@ use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile, StagedKind};
 use skein_model::evidence::RuleCheck;
 use skein_model::inspection::{ADOPTION_RULE, AdoptedLayout};
-use skein_model::lifecycle::FileShare;
 use skein_model::plan::Plan;
+use skein_model::round::FileShare;
 use skein_model::sums::Sum128;
 
 use super::work::Work;

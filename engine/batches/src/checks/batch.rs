@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 
 use skein_engine_catalogs::iceberg::folder;
-use skein_engine_catalogs::iceberg::lifecycle::read_files;
 use skein_engine_catalogs::iceberg::names::{Handout, staged_path};
 use skein_engine_catalogs::iceberg::read::PartitionReader;
+use skein_engine_catalogs::iceberg::round::read_files;
 use skein_engine_catalogs::iceberg::table::{metadata_of, spelt};
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::failure::internal;

@@ -178,10 +178,10 @@ impl GlueTable {
 
     /// Whether it only holds partitions for a later backup. Nobody reads it, and nothing is restored from it.
     pub fn is_draft_backup(&self) -> bool {
-        self.name.ends_with(skein_model::lifecycle::BACKUP_SUFFIX) && self.parameter(DRAFT).is_some()
+        self.name.ends_with(skein_model::round::BACKUP_SUFFIX) && self.parameter(DRAFT).is_some()
     }
 
     pub(super) fn backup_mark(&self) -> Option<BackupMark> {
-        if self.name.ends_with(skein_model::lifecycle::BACKUP_SUFFIX) { self.mark(BACKUP) } else { None }
+        if self.name.ends_with(skein_model::round::BACKUP_SUFFIX) { self.mark(BACKUP) } else { None }
     }
 }

@@ -9,8 +9,9 @@
 
 use skein_engine_storage::files::{BESIDE, Files, path_of};
 use skein_model::connection::{is_hdfs, is_object};
-use skein_model::data_plane::{Failure, is_placed};
+use skein_model::data_plane::Failure;
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, MigrationId, Run, StageNo};
+use skein_model::plan::change::is_placed;
 use skein_model::problem::{Code, Problem};
 use uuid::Uuid;
 

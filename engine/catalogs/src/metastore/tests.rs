@@ -9,8 +9,8 @@ use skein_engine_testing::metastore::{
 use skein_model::connection::HiveMetastore;
 use skein_model::data_plane::Class;
 use skein_model::ids::{TableName, TableUuid};
-use skein_model::lifecycle::{EntryChange, EntryRequest};
 use skein_model::problem::Code;
+use skein_model::round::{EntryChange, EntryRequest};
 use thrift::protocol::{
     TBinaryInputProtocol, TInputProtocol, TListIdentifier, TMapIdentifier, TMessageType, TOutputProtocol, TType,
 };

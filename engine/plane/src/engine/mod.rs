@@ -25,7 +25,7 @@ use skein_engine_batches::metrics::EngineMetrics;
 use skein_engine_catalogs::glue::{Glue, GlueEntries};
 use skein_engine_catalogs::iceberg::catalog::folders::FolderKind;
 use skein_engine_catalogs::iceberg::catalog::{self, Catalog};
-use skein_engine_catalogs::iceberg::{collect, folder, head, lifecycle, read, stage, tombstone};
+use skein_engine_catalogs::iceberg::{collect, folder, head, read, round, stage, tombstone};
 use skein_engine_sources::{ConnectionStorage, HiveSource, IcebergSource, Source};
 use skein_engine_storage::blocking::{blocking, blocking_on};
 use skein_engine_storage::cancel::Cancel;
@@ -40,16 +40,16 @@ use skein_model::data_plane::{
     FindRowsRequest, FolderContents, FoundRows, InspectRequest, ProbeRequest, PurgeRequest, ReadFilesRequest,
     ReadRequest, ReadRoundRequest, SelectRequest, Service, SourceReader, StageRequest, StageRoundRequest, StagedRound,
     StagedTable, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
-    is_placed,
 };
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::{
+use skein_model::plan::Plan;
+use skein_model::plan::change::is_placed;
+use skein_model::problem::{Code, Problem};
+use skein_model::round::{
     ContentsRequest, EntryFacts, EntryRequest, ListRequest, PartitionScope, SourceContents, SourceEntry, SourceListing,
     SourceViews, TableFootprint,
 };
-use skein_model::plan::Plan;
-use skein_model::problem::{Code, Problem};
 use skein_model::source::{ReadOptions, SourceFiles};
 use skein_model::witness::Answer;
 
@@ -502,7 +502,7 @@ impl TargetStore for Engine {
     async fn stage_round(&self, mut request: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
         self.locate_target(&mut request.added.plan, FolderKind::Metadata).await?;
         let files = self.files_with_cache();
-        blocking("staging a round", move |_| lifecycle::stage_round(&files, &request)).await
+        blocking("staging a round", move |_| round::stage_round(&files, &request)).await
     }
 
     async fn read_round(&self, mut request: ReadRoundRequest) -> Result<TableReading, Failure> {
@@ -528,18 +528,18 @@ impl TargetStore for Engine {
 
     async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
         let files = self.files.clone();
-        blocking("reading a published table", move |_| lifecycle::survey(&files, &request)).await
+        blocking("reading a published table", move |_| round::survey(&files, &request)).await
     }
 
     async fn read_files(&self, mut request: ReadFilesRequest) -> Result<FileReadings, Failure> {
         self.locate_table(&mut request.target, FolderKind::Metadata).await?;
         let files = self.files.clone();
-        blocking("reading data files", move |cancel| lifecycle::read_files(&files, &request, cancel)).await
+        blocking("reading data files", move |cancel| round::read_files(&files, &request, cancel)).await
     }
 
     async fn find_rows(&self, request: FindRowsRequest) -> Result<FoundRows, Failure> {
         let files = self.files.clone();
-        blocking("searching data files", move |cancel| lifecycle::find_rows(&files, &request, cancel)).await
+        blocking("searching data files", move |cancel| round::find_rows(&files, &request, cancel)).await
     }
 
     async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
@@ -558,7 +558,7 @@ impl TargetStore for Engine {
         }
         let target = self.target(&request.connection)?;
         let files = self.files.clone();
-        let purge = move |_: &_| lifecycle::purge(&files, &*target.catalog, &request, data_place.as_deref());
+        let purge = move |_: &_| round::purge(&files, &*target.catalog, &request, data_place.as_deref());
         blocking("deleting files with clear values", purge).await
     }
 
@@ -578,7 +578,7 @@ impl TargetStore for Engine {
             if let Some((root, _)) = scratch.as_deref().and_then(|folder| folder.rsplit_once('/')) {
                 return collect::collect(&files, root, &request, &|| Ok(Some(Vec::new())));
             }
-            let live = || lifecycle::referenced_files(&files, &*target.catalog, &request);
+            let live = || round::referenced_files(&files, &*target.catalog, &request);
             collect::collect(&files, &target.warehouse, &request, &live)
         })
         .await

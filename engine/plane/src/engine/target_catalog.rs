@@ -1,19 +1,19 @@
 //! The engine's calls to the catalogs of targets.
 
 use async_trait::async_trait;
-use skein_engine_catalogs::iceberg::lifecycle;
+use skein_engine_catalogs::iceberg::round;
 use skein_engine_storage::blocking::blocking;
 use skein_engine_storage::files::MetadataSource;
 use skein_model::connection::{AbilitiesRequest, CatalogAbilities};
 use skein_model::data_plane::{
     CommitRequest, Failure, LoadedTable, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
-    TargetCatalog, placed_location,
+    TargetCatalog,
 };
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::TargetState;
-use skein_model::lifecycle::{LiveTable, TagRequest, TargetHead};
 use skein_model::plan::PlanTarget;
-use skein_model::plan::change::{ExistingRequest, ExistingTable};
+use skein_model::plan::change::{ExistingRequest, ExistingTable, placed_location};
+use skein_model::round::{LiveTable, TagRequest, TargetHead};
 
 use super::{Engine, folder_with_credentials, in_catalog, unclear};
 
@@ -60,13 +60,13 @@ impl TargetCatalog for Engine {
 
     async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
         let (target, files) = (self.target(&connection)?, self.files_with_cache());
-        in_catalog("loading a table", move |_| lifecycle::head(&files, &*target.catalog, &name)).await
+        in_catalog("loading a table", move |_| round::head(&files, &*target.catalog, &name)).await
     }
 
     async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
         let (target, files) = (self.target(&request.connection)?, self.files_with_cache());
         blocking("reading an existing table", move |_| {
-            lifecycle::existing_table(&files, &*target.catalog, &target.warehouse, &request)
+            round::existing_table(&files, &*target.catalog, &target.warehouse, &request)
         })
         .await
     }
@@ -74,7 +74,7 @@ impl TargetCatalog for Engine {
     async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
         let catalog = self.target(&target.connection)?.catalog.clone();
         let files = self.files.clone();
-        blocking("checking a table's files", move |_| lifecycle::live_table(&files, &*catalog, &name, &target)).await
+        blocking("checking a table's files", move |_| round::live_table(&files, &*catalog, &name, &target)).await
     }
 
     async fn reserve(&self, request: ReserveRequest) -> Result<(), Failure> {
@@ -98,11 +98,11 @@ impl TargetCatalog for Engine {
 
     async fn commit_round(&self, request: CommitRequest) -> Result<(), Failure> {
         let (target, files) = (self.target(&request.connection)?, self.files.clone());
-        unclear(in_catalog("committing a round", move |_| lifecycle::commit(&files, &*target.catalog, &request)).await)
+        unclear(in_catalog("committing a round", move |_| round::commit(&files, &*target.catalog, &request)).await)
     }
 
     async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
         let (target, files) = (self.target(&request.connection)?, self.files.clone());
-        unclear(in_catalog("tagging a snapshot", move |_| lifecycle::tag(&files, &*target.catalog, &request)).await)
+        unclear(in_catalog("tagging a snapshot", move |_| round::tag(&files, &*target.catalog, &request)).await)
     }
 }

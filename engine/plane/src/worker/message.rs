@@ -41,7 +41,7 @@ pub(crate) enum Order<'a> {
         connection: ConnectionName,
         dataset: TableName,
         target: TargetState,
-        part: (skein_model::lifecycle::PartitionScope, skein_model::source::ReadOptions),
+        part: (skein_model::round::PartitionScope, skein_model::source::ReadOptions),
         limit_bytes: u64,
     },
     /// Run a batch. Answered.

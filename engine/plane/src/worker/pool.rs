@@ -74,7 +74,7 @@ impl Workers {
         connection: ConnectionName,
         dataset: TableName,
         target: TargetState,
-        part: (skein_model::lifecycle::PartitionScope, skein_model::source::ReadOptions),
+        part: (skein_model::round::PartitionScope, skein_model::source::ReadOptions),
     ) -> (Result<Inspection, Failure>, EngineMetrics) {
         let order =
             Order::Inspect { connection, dataset: dataset.clone(), target, part, limit_bytes: LIMIT_OF_INSPECTION };

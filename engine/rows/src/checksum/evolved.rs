@@ -3,7 +3,7 @@
 
 use arrow::array::{Array, RecordBatch};
 use arrow::datatypes::Schema;
-use skein_model::lifecycle::FieldIds;
+use skein_model::round::FieldIds;
 use skein_model::sums::RowSum;
 use twox_hash::XxHash3_128;
 

@@ -7,7 +7,7 @@ use arrow::datatypes::{DataType as ArrowType, Field, Fields, TimeUnit};
 use parquet::arrow::PARQUET_FIELD_ID_META_KEY;
 use skein_engine_formats::schema::file_schema::FileSchema;
 use skein_engine_formats::tail::Tail;
-use skein_model::lifecycle::Partition;
+use skein_model::round::Partition;
 use skein_model::source::{ParquetFormat, SourceFiles, SourceFormat};
 use skein_model::types::{DataType, NameIndex};
 

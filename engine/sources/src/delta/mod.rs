@@ -23,13 +23,12 @@ use skein_engine_storage::places::object;
 use skein_engine_storage::progress::ReadProgress;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{Partition, PartitionScope, SourceListing};
 use skein_model::note::{ColumnNote, DeltaNote, TimestampNote};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
-use skein_model::source::FilePositions;
+use skein_model::round::{Partition, PartitionScope, SourceListing};
 use skein_model::source::{
-    DeletedRows, DeltaFormat, DescribedBy, HIVE_NULL_PARTITION, ReadOptions, SourceFiles, SourceFormat,
+    DeletedRows, DeltaFormat, DescribedBy, FilePositions, HIVE_NULL_PARTITION, ReadOptions, SourceFiles, SourceFormat,
 };
 
 use super::columns::unread::TypedColumns;

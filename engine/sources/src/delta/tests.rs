@@ -12,9 +12,9 @@ use skein_engine_formats::schema::calendar::instant_of;
 use skein_model::connection::HiveFiles;
 use skein_model::ids::TableName;
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::{ListRequest, PartitionScope};
 use skein_model::plan::BatchInput;
 use skein_model::problem::Code;
+use skein_model::round::{ListRequest, PartitionScope};
 use skein_model::source::ReadOptions;
 
 use super::footprint::{LoggedFiles, used_files};

@@ -103,9 +103,9 @@ pub(crate) struct TableDescription {
     /// When the metastore created it, seconds since 1970.
     pub(super) created_at: Option<i32>,
     /// Partitions that the metastore has and was not asked about.
-    pub(super) skipped: Vec<skein_model::lifecycle::Partition>,
+    pub(super) skipped: Vec<skein_model::round::Partition>,
     /// Further such partitions, which are outside the window.
-    pub(super) outside_window: Vec<skein_model::lifecycle::Partition>,
+    pub(super) outside_window: Vec<skein_model::round::Partition>,
     /// The reader of one of Spark's own CSV and JSON tables, or why it is not supported.
     pub(super) spark_reader: Option<Result<LineReader, String>>,
     /// Present for CSV or JSON lines that are read without Hive's rules.

@@ -12,10 +12,10 @@ use skein_engine_storage::files::{BelowFolder, NAMELESS_FOLDER, side_by_side};
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::places::{self, Places};
 use skein_model::data_plane::Failure;
-use skein_model::lifecycle::{
+use skein_model::problem::{Code, Problem};
+use skein_model::round::{
     ContentsRequest, FileId, PartitionScope, SourceContents, SourceFolder, StoredFile, set_aside_folder,
 };
-use skein_model::problem::{Code, Problem};
 use skein_model::source::SourceFile;
 
 use super::hive::{DeclaredFolder, METADATA_LOCATION, TableLocator};

@@ -4,13 +4,13 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use skein_engine_catalogs::iceberg::lifecycle::Snapshots;
+use skein_engine_catalogs::iceberg::round::Snapshots;
 use skein_engine_storage::cancel::Cancel;
 use skein_model::connection::HiveFiles;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{LocationUse, TableFootprint};
 use skein_model::problem::Problem;
+use skein_model::round::{LocationUse, TableFootprint};
 
 use super::links::is_absent;
 use super::table_formats::{self, ICEBERG_METADATA};

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use iceberg::spec::{TableMetadata, TableProperties};
 use skein_engine_catalogs::iceberg::catalog::{LOCATION_PROPERTIES, Listed};
-use skein_engine_catalogs::iceberg::lifecycle::{Snapshots, visit_locations};
+use skein_engine_catalogs::iceberg::round::{Snapshots, visit_locations};
 use skein_engine_catalogs::iceberg::table::metadata_for_reading;
 use skein_engine_storage::cancel::Cancel;
 use skein_engine_storage::threads::on_threads;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableUuid;
-use skein_model::lifecycle::{ContentsRequest, LocationUse, SourceContents, SourceFolder, TableFootprint};
+use skein_model::round::{ContentsRequest, LocationUse, SourceContents, SourceFolder, TableFootprint};
 
 use super::{ConnectionStorage, UsedPaths, links, outermost};
 use crate::{IcebergSource, location};

@@ -17,8 +17,8 @@ use skein_engine_storage::files::Files;
 use skein_model::connection::{Hadoop, HdfsPlace};
 use skein_model::data_plane::Failure;
 use skein_model::ids::{TableName, TableUuid};
-use skein_model::lifecycle::{ContentsRequest, LocationKey, LocationUse, SourceContents, TableFootprint};
 use skein_model::problem::Problem;
+use skein_model::round::{ContentsRequest, LocationKey, LocationUse, SourceContents, TableFootprint};
 
 use super::Source;
 use super::location::unreadable;

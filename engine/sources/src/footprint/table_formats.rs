@@ -7,10 +7,10 @@ use std::path::Path;
 
 use serde_json::Value;
 use skein_engine_catalogs::iceberg::folder::{is_metadata, version_of};
-use skein_engine_catalogs::iceberg::lifecycle::Snapshots;
+use skein_engine_catalogs::iceberg::round::Snapshots;
 use skein_engine_storage::places::{Entry, Places};
-use skein_model::lifecycle::LocationUse;
 use skein_model::problem::Problem;
+use skein_model::round::LocationUse;
 
 use super::{ConnectionStorage, UsedPaths};
 use crate::delta::footprint::used_files;

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::json;
 use skein_model::connection::{FolderKind, HiveFiles};
-use skein_model::lifecycle::{FileId, set_aside_folder};
+use skein_model::round::{FileId, set_aside_folder};
 
 use super::*;
 use crate::HiveSource;

@@ -18,10 +18,10 @@ use skein_engine_storage::failure::is_outage;
 use skein_engine_storage::files::table_bucket;
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::places::object;
-use skein_model::lifecycle::{Partition, PartitionScope};
 use skein_model::note::IcebergNote;
 use skein_model::partitioning::PartitionField;
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{Partition, PartitionScope};
 use skein_model::source::{DeletedRows, SourceFile, SourceFiles};
 
 use super::deletes::{COMPACT, DeleteIndex, EntryFacts};

@@ -31,10 +31,10 @@ use skein_model::glob::DatabaseScope;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::note::IcebergNote;
 use skein_model::plan::{Plan, source_changes};
 use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::round::{ListRequest, PartitionScope, SourceListing};
 use skein_model::source::{DescribedBy, IcebergFormat, ReadOptions, SourceFile, SourceFiles, SourceFormat};
 
 use super::findings::{Findings, changed, whole};

@@ -6,9 +6,9 @@ use iceberg::spec::{Literal, PrimitiveLiteral, PrimitiveType, TableMetadata, Tra
 use serde_json::Value;
 use skein_engine_catalogs::iceberg::manifest_reader::ManifestSpec;
 use skein_engine_catalogs::iceberg::schema::plan_transform;
-use skein_model::lifecycle::split_label;
 use skein_model::partitioning::PartitionField;
 use skein_model::plan::comparison::FilesOfSpec;
+use skein_model::round::split_label;
 
 use super::data_files::Promised;
 

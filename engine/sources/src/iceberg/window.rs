@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use iceberg::spec::PrimitiveLiteral;
-use skein_model::lifecycle::Partition;
 use skein_model::problem::Problem;
+use skein_model::round::Partition;
 use skein_model::source::window_problem;
 use skein_model::types::DataType;
 

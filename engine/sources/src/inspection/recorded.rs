@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::original_name;
 use skein_model::note::{DeltaNote, NoteKind, Notes};
+use skein_model::round::original_name;
 use skein_model::source::{Notations, RecordedReading, SourceFormat};
 
 use super::{Inspector, Seen};

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::PartitionScope;
 use skein_model::note::{ListingNote, NoteKind};
 use skein_model::omission::{OmissionKind, Omissions};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::PartitionScope;
 use skein_model::source::{InspectionPurpose, ReadOptions, SourceFormat};
 use skein_model::types::is_same_name;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::places::place_of;
-use skein_model::lifecycle::Partition;
+use skein_model::round::Partition;
 use skein_model::source::{SourceFile, SourceFiles};
 
 use crate::description::own_format::OwnFormat;

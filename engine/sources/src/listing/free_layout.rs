@@ -7,9 +7,9 @@ use std::path::Path;
 
 use skein_engine_formats::schema::partitions::{self, KeyValue};
 use skein_engine_storage::fingerprint::Identity;
-use skein_model::lifecycle::Partition;
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem};
+use skein_model::round::Partition;
 use skein_model::source::SourceFiles;
 
 use super::{MAX_PARTITION_COLUMNS, Partitions, Walk, path_below};

@@ -29,9 +29,9 @@ use std::sync::Arc;
 use skein_engine_formats::schema::partitions::{self, KeyValue};
 use skein_engine_storage::fingerprint::Identity;
 use skein_engine_storage::places::Entry;
-use skein_model::lifecycle::{Partition, PartitionScope, Writer};
 use skein_model::note::ListingNote;
 use skein_model::problem::{Code, Problem, ProblemKind};
+use skein_model::round::{Partition, PartitionScope, Writer};
 use skein_model::transactional::AcidState;
 use skein_model::types::DataType;
 
@@ -143,7 +143,7 @@ pub(crate) struct Listing {
     pub(super) acid: AcidFiles,
     /// Partitions that exist outside of the scope.
     pub(super) skipped: Vec<Partition>,
-    /// As in [`skein_model::lifecycle::SourceListing`].
+    /// As in [`skein_model::round::SourceListing`].
     pub(super) outside_window: BTreeSet<Partition>,
     /// The same, if signs were searched for.
     pub(super) emptied: BTreeSet<Partition>,

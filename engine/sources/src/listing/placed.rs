@@ -87,8 +87,7 @@ pub(super) fn walk(walk: &mut Walk<'_>, table: &Located, placed: &[PlacedPartiti
     let mut beside = Beside::default();
     // If a partition is stored in the table's own folder, the walk has seen all of that folder.
     let is_walked = seen.folders.contains(&table.path);
-    if table.exists && !is_walked && *walk.scope == skein_model::lifecycle::PartitionScope::All && walk.signs.is_none()
-    {
+    if table.exists && !is_walked && *walk.scope == skein_model::round::PartitionScope::All && walk.signs.is_none() {
         seen.folders.extend(seen.outside_window);
         beside.look(&walk.tree, &table.path, &seen.folders);
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use skein_engine_formats::schema::partitions;
-use skein_model::lifecycle::{Partition, Writer};
+use skein_model::round::{Partition, Writer};
 
 use super::{Listing, MAX_FILES, Walk};
 use crate::location::names::data_stem;

@@ -9,8 +9,8 @@ use skein_engine_formats::schema::partitions;
 use skein_engine_storage::places;
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::{FileId, Partition, PartitionScope, SourceListing, Writer};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{FileId, Partition, PartitionScope, SourceListing, Writer};
 use skein_model::source::{SourceFile, window_problem};
 use skein_model::types::DataType;
 
@@ -207,7 +207,7 @@ impl OpaqueTable<'_> {
         PseudoFiles { listing, stored }
     }
 
-    /// As [`skein_model::lifecycle::SourceContents::members`].
+    /// As [`skein_model::round::SourceContents::members`].
     pub(crate) fn members(&self) -> Result<BTreeMap<FileId, Vec<FileId>>, Failure> {
         let PseudoFiles { listing, stored } = self.walk_or_fail(&PartitionScope::All)?;
         let format = cause::logged(self.table);

@@ -12,12 +12,12 @@ use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::note::{ListingNote, SourceNote};
 use skein_model::omission::OmissionKind;
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{ListRequest, PartitionScope, SourceListing};
 use skein_model::source::{
     DescribedBy, OpaqueFormat, ReadOptions, SourceColumn, SourceFiles, SourceFormat, SparkReading,
 };

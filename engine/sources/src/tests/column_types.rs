@@ -9,12 +9,11 @@ use parquet::arrow::ArrowWriter;
 use serde_json::{Map, Value, json};
 use skein_model::ids::TableName;
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::PartitionScope;
 use skein_model::omission::{Omission, OmissionKind};
-use skein_model::plan::BatchInput;
-use skein_model::plan::description_entry;
+use skein_model::plan::{BatchInput, description_entry};
 use skein_model::problem::Code;
 use skein_model::random::Random;
+use skein_model::round::PartitionScope;
 use skein_model::source::{DescribedBy, ReadOptions};
 
 use super::{PARQUET, TEXT, Warehouse, codes, columns};

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use skein_engine_formats::schema::partitions::decode;
 use skein_engine_storage::files::{Files, ObjectStores};
 use skein_model::connection::Connection;
-use skein_model::lifecycle::{ContentsRequest, ListRequest, PartitionScope};
+use skein_model::round::{ContentsRequest, ListRequest, PartitionScope};
 use skein_model::secret::Secret;
 
 use super::*;

@@ -3,9 +3,9 @@
 use serde_json::json;
 use skein_model::connection::{FolderKind, HiveFiles};
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::{ListRequest, PartitionScope};
 use skein_model::loss::LossKind;
 use skein_model::problem::Code;
+use skein_model::round::{ListRequest, PartitionScope};
 use skein_model::source::ReadOptions;
 
 use super::{Warehouse, codes, columns};

@@ -8,8 +8,8 @@ use skein_engine_testing::metastore::{
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
 use skein_model::inspection::TargetState;
-use skein_model::lifecycle::ListRequest;
 use skein_model::problem::Code;
+use skein_model::round::ListRequest;
 use thrift::protocol::{TListIdentifier, TOutputProtocol, TType};
 
 use crate::HiveSource;

@@ -100,7 +100,7 @@ impl Warehouse {
 
     fn inspect_with(&self, table: &str, reading: &skein_model::source::ReadOptions) -> Inspection {
         let target = TargetState { location: String::new(), occupied_by: None };
-        let scope = skein_model::lifecycle::PartitionScope::All;
+        let scope = skein_model::round::PartitionScope::All;
         settled("", self.source().inspect_part(&TableName::new("music", table), target, (&scope, reading)).unwrap())
     }
 

@@ -11,9 +11,9 @@ use parquet::file::writer::SerializedFileWriter;
 use skein_model::connection::HiveVersion;
 use skein_model::ids::TableName;
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::{ListRequest, PartitionScope, SourceListing};
 use skein_model::omission::OmissionKind;
 use skein_model::problem::Code;
+use skein_model::round::{ListRequest, PartitionScope, SourceListing};
 use skein_model::source::{InspectionPurpose, KnownColumns, ReadOptions, SourceFormat};
 
 use super::{PARQUET, TEXT, Warehouse, codes, columns};

@@ -7,8 +7,8 @@ use arrow::array::{ArrayRef, Int32Array, NullArray, RecordBatch};
 use parquet::arrow::ArrowWriter;
 use skein_model::ids::TableName;
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::PartitionScope;
 use skein_model::omission::OmissionKind;
+use skein_model::round::PartitionScope;
 use skein_model::source::{InspectionPurpose, KnownColumns, ReadOptions, SourceColumn};
 
 use super::Warehouse;

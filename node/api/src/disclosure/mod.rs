@@ -13,7 +13,7 @@ use skein_model::plan::{Plan, PlanSource};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::{Core, DocumentError, recording};
 use skein_node_runtime::fleet::view::source;
-use skein_node_runtime::lifecycle::drift;
+use skein_node_runtime::planning::drift;
 use skein_planner::withheld::{Withheld, admits_more_rows, withheld_paths};
 use skein_policy::Policy;
 use skein_protocol::redaction::{Redact, Redaction, SuspectRows};

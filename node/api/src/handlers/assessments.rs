@@ -16,12 +16,12 @@ use skein_ledger::access::tables::EVERY_TEAM;
 use skein_ledger::access::{Permission, Rights};
 use skein_model::data_plane::Failure;
 use skein_model::ids::{ConnectionName, TableName};
-use skein_model::lifecycle::BACKUP_SUFFIX;
 use skein_model::plan::trial::{MeasuredBatch, Trial};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::BACKUP_SUFFIX;
 use skein_model::shown;
 use skein_node_runtime::core::Core;
-use skein_node_runtime::lifecycle::readiness;
+use skein_node_runtime::cutover::readiness;
 use skein_node_runtime::task::Task;
 use skein_protocol::assess::estimate::{self, Estimate, NodeCosts};
 use skein_protocol::assess::{

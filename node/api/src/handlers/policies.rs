@@ -15,7 +15,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, PolicyName};
 use skein_model::problem::{Problem, ProblemKind};
 use skein_node_runtime::core::Core;
-use skein_node_runtime::lifecycle::masks;
+use skein_node_runtime::planning::masks;
 use skein_node_runtime::policies;
 use skein_policy::{MAX_DOCUMENT_BYTES, Policy, UnusedMask};
 use skein_protocol::api::{

@@ -10,8 +10,9 @@ use skein_model::plan::trial::{Scan, Trial};
 use skein_model::plan::{Plan, Planned};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
-use skein_node_runtime::lifecycle::inputs::Subject;
-use skein_node_runtime::lifecycle::{FollowError, drift};
+use skein_node_runtime::planning::drift;
+use skein_node_runtime::planning::inputs::Subject;
+use skein_node_runtime::published::FollowError;
 use skein_policy::Policy;
 use skein_protocol::api::{PreviewQuery, RowsPreview};
 

@@ -6,13 +6,13 @@
 use std::collections::BTreeSet;
 
 use axum::BoxError;
-use skein_decisions::lifecycle::{FirstRecord, RoundRecord};
+use skein_decisions::index::{FirstRecord, RoundRecord};
 use skein_ledger::Migration;
 use skein_model::data_plane::StagedRound;
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::TargetVersion;
 use skein_model::pages::{self, PageRef};
 use skein_model::plan::Plan;
+use skein_model::round::TargetVersion;
 use skein_node_api::disclosure::Disclosure;
 use skein_node_api::handlers::reports;
 use skein_node_api::report::{present_head, report};

@@ -3,7 +3,7 @@
 use axum::extract::Path;
 use axum::response::IntoResponse;
 use maud::{Markup, html};
-use skein_decisions::lifecycle::retire::Retirement;
+use skein_decisions::retire::Retirement;
 use skein_ledger::tasks::{Depth, Task};
 use skein_model::ids::MigrationId;
 use skein_model::shown::partitions;

@@ -70,7 +70,7 @@ async fn next_turn(core: &Core) {
         let has_stuck = |state: &State| {
             state.in_phase(Phase::Quarantined).chain(state.in_phase(Phase::Paused)).any(Migration::is_stuck)
         };
-        crate::lifecycle::until(core, has_stuck).await;
+        crate::core::idle::until(core, has_stuck).await;
         sleep(PAUSE).await;
         if core.ledger.read(|state| state.policies().keys().any(|policy| core.is_steward(state, policy))) {
             return;

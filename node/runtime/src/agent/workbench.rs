@@ -17,8 +17,8 @@ use skein_node_cluster::host::{OutboundCall, OutboundMethod};
 use skein_policy::Policy;
 
 use crate::core::Core;
-use crate::lifecycle::FollowError;
-use crate::lifecycle::inputs::Subject;
+use crate::planning::inputs::Subject;
+use crate::published::FollowError;
 
 /// The tables of one policy.
 pub struct PolicyTables {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use skein_decisions::lifecycle::SourceTables;
+use skein_decisions::index::SourceTables;
 use skein_ledger::Migration;
 use skein_ledger::definitions::Shared;
 use skein_ledger::entry::Fence;
@@ -21,7 +21,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(30);
 
 impl Core {
     /// Runs a batch of this node or of another.
-    pub(crate) async fn run_batch(&self, mut request: BatchRequest) -> Result<BatchResult, Failure> {
+    pub async fn run_batch(&self, mut request: BatchRequest) -> Result<BatchResult, Failure> {
         request.plan = self.plan_for_batch(request.plan, request.batch).await.map_err(DocumentError::into_transient)?;
         let lake = request.plan.target.connection.clone();
         self.require_lake(&lake).await?;
@@ -32,7 +32,7 @@ impl Core {
     }
 
     /// Runs a check batch of this node or of another.
-    pub(crate) async fn run_check(&self, request: BatchRequest, task: CheckTask) -> Result<CheckResult, Failure> {
+    pub async fn run_check(&self, request: BatchRequest, task: CheckTask) -> Result<CheckResult, Failure> {
         let lake = request.plan.target.connection.clone();
         self.require_lake(&lake).await?;
         let result = self.act(|plane| plane.run_check(request, task)).await;
@@ -76,7 +76,7 @@ impl Core {
     }
 
     /// Removes the staging tables of a run that has ended, and of the runs before it.
-    pub(crate) async fn drop_staging(&self, fence: Fence) -> Result<(), Failure> {
+    pub async fn drop_staging(&self, fence: Fence) -> Result<(), Failure> {
         if defects::is(Defect::StagingNotCollected) {
             return Ok(());
         }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
-use skein_decisions::lifecycle::drift::PublishedTable;
+use skein_decisions::round::drift::PublishedTable;
 use skein_ledger::{Migration, Phase};
 use skein_model::hash::Hash256;
 use skein_model::ids::MigrationId;

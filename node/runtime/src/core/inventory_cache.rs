@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use skein_decisions::lifecycle::retire::Inventory;
+use skein_decisions::retire::Inventory;
 use skein_model::ids::MigrationId;
 use tokio::sync::watch;
 

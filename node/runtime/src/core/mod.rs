@@ -6,16 +6,17 @@
 mod batches;
 mod definitions;
 pub(crate) mod drifts;
+pub(crate) mod idle;
 pub mod inventory_cache;
 pub mod membership;
-pub(crate) mod outages;
+pub mod outages;
 mod pages;
 mod plans;
 mod poll_times;
 pub mod protection;
 mod readiness_cache;
 pub mod recording;
-pub(crate) mod supervisor;
+pub mod supervisor;
 mod surroundings;
 mod table_access;
 mod waiting;
@@ -93,13 +94,15 @@ pub struct Core {
     pub(crate) drifts: drifts::DriftCache,
     /// For the hash of a table's location and files, the places outside of that location.
     outside_places: Mutex<BTreeMap<Hash256, BTreeSet<String>>>,
-    pub(crate) drops: Mutex<skein_decisions::machine::drops::DropsInFlight>,
-    pub(crate) outlines: Mutex<skein_decisions::lifecycle::OutlineCache>,
+    /// The tables that this node is dropping at the moment.
+    pub drops: Mutex<skein_decisions::machine::drops::DropsInFlight>,
+    pub(crate) outlines: Mutex<skein_decisions::index::OutlineCache>,
     pub(crate) readiness: readiness_cache::ReadinessCache,
     pub(crate) inventory: inventory_cache::InventoryCache,
     /// Work that takes no slot at the moment.
-    pub(crate) waiting: Waiting,
-    pub(crate) slot_meter: membership::slot_times::SlotMeter,
+    pub waiting: Waiting,
+    /// Measures how the slots spend their time.
+    pub slot_meter: membership::slot_times::SlotMeter,
     /// What this node proves to others.
     pub identity: Arc<Identity>,
     /// The key with which this node signs, and the state of its certificates.
@@ -218,12 +221,12 @@ impl Core {
     }
 
     /// The way to the actors.
-    pub(crate) fn supervisor(&self) -> SupervisorHandle {
+    pub fn supervisor(&self) -> SupervisorHandle {
         self.supervisor.get().cloned().unwrap_or_default()
     }
 
     /// From now on there are actors.
-    pub(crate) fn set_supervisor(&self, supervisor: SupervisorHandle) {
+    pub fn set_supervisor(&self, supervisor: SupervisorHandle) {
         // The node's start does it once.
         let _ = self.supervisor.set(supervisor);
     }
@@ -308,11 +311,7 @@ impl Core {
     }
 
     /// Like [`Self::record`], with the traffic of the job that the entry ends.
-    pub(crate) async fn record_with(
-        &self,
-        entry: Entry,
-        traffic: Option<Box<JobTraffic>>,
-    ) -> Result<Recorded, LedgerError> {
+    pub async fn record_with(&self, entry: Entry, traffic: Option<Box<JobTraffic>>) -> Result<Recorded, LedgerError> {
         if let Entry::Differs { fence, problem, .. } = &entry {
             self.metrics.count(|stats| stats.differences += 1);
             tracing::warn!(migration = %fence.migration, code = %problem.code, why = %problem.why, "difference");
@@ -332,7 +331,8 @@ impl Core {
         }
     }
 
-    pub(crate) fn data_plane(&self) -> Result<&dyn DataPlane, Failure> {
+    /// The node's access to tables. A node that was started without one fails every job.
+    pub fn data_plane(&self) -> Result<&dyn DataPlane, Failure> {
         self.env.data_plane.as_deref().ok_or_else(|| {
             let next = "start it with an engine, or with a script";
             Failure::permanent(Problem::new(
@@ -351,12 +351,12 @@ impl Core {
     }
 
     /// The migration, if this node owns it.
-    pub(crate) fn owned<'a>(&self, state: &'a State, id: MigrationId) -> Option<&'a Migration> {
+    pub fn owned<'a>(&self, state: &'a State, id: MigrationId) -> Option<&'a Migration> {
         state.migration(id).filter(|migration| migration.owner == self.node)
     }
 
     /// Whether the ledger has this migration, and `holds` is true of it.
-    pub(crate) fn migration_is(&self, id: MigrationId, holds: impl FnOnce(&Migration) -> bool) -> bool {
+    pub fn migration_is(&self, id: MigrationId, holds: impl FnOnce(&Migration) -> bool) -> bool {
         self.ledger.read(|state| state.migration(id).is_some_and(holds))
     }
 
@@ -412,10 +412,7 @@ impl Core {
     }
 
     /// Stores a document as a blob, in canonical JSON; it is durable when this returns.
-    pub(crate) async fn store<T: Serialize + Send + 'static>(
-        &self,
-        document: T,
-    ) -> Result<(Hash256, T), DocumentError> {
+    pub async fn store<T: Serialize + Send + 'static>(&self, document: T) -> Result<(Hash256, T), DocumentError> {
         let work = move || canonical_json(&document).map(|json| (json, document));
         let (json, document) = self.compute(work).await?.map_err(|error| bad("a document", &error))?;
         let has_pages = !skein_model::pages::named_by(json.as_bytes()).is_empty();
@@ -478,7 +475,7 @@ impl Core {
     }
 
     /// A node that does not know the plan's policy yet keeps to the plan's level, which is right in either case.
-    pub(crate) fn compression_effort(&self, plan: &Plan) -> CompressionEffort {
+    pub fn compression_effort(&self, plan: &Plan) -> CompressionEffort {
         let policy = self.ledger.read(|state| {
             let record =
                 state.policies().get(&plan.policy).filter(|record| record.generation_in_force() >= plan.generation)?;

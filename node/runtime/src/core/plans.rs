@@ -18,7 +18,7 @@ const PAGE: &str = "a page of the plan";
 
 impl Core {
     /// Gives a plan its layout and its pages. It is refused if it is too large, or if the guard would refuse its commit for its locations.
-    pub(crate) async fn admit_plan(&self, mut planned: Planned) -> Result<Planned, DocumentError> {
+    pub async fn admit_plan(&self, mut planned: Planned) -> Result<Planned, DocumentError> {
         let surroundings = match &planned {
             Planned::Ready(plan) => Some(self.surroundings(plan)),
             Planned::Refused(_) => None,
@@ -44,7 +44,7 @@ impl Core {
     }
 
     /// Stores a whole plan, and returns its hash and its root.
-    pub(crate) async fn store_plan(&self, plan: Box<Plan>) -> Result<(Hash256, Box<Plan>), DocumentError> {
+    pub async fn store_plan(&self, plan: Box<Plan>) -> Result<(Hash256, Box<Plan>), DocumentError> {
         if !plan.is_paged() {
             return self.store(plan).await;
         }
@@ -57,12 +57,12 @@ impl Core {
     }
 
     /// Reads a plan without its pages, to work by it. Unlike [`Self::document`], it refuses what this build does not know.
-    pub(crate) async fn executable_root(&self, hash: Hash256) -> Result<Plan, DocumentError> {
+    pub async fn executable_root(&self, hash: Hash256) -> Result<Plan, DocumentError> {
         self.parsed("the plan", hash, |bytes| skein_planner::format::read(bytes).map_err(DocumentError::Bad)).await
     }
 
     /// The same with all of its pages.
-    pub(crate) async fn executable_plan(&self, hash: Hash256) -> Result<Plan, DocumentError> {
+    pub async fn executable_plan(&self, hash: Hash256) -> Result<Plan, DocumentError> {
         self.whole_plan(self.executable_root(hash).await?).await
     }
 

@@ -8,7 +8,7 @@ use parking_lot::{Mutex, MutexGuard};
 use skein_model::connection::Ability;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId};
-use skein_model::lifecycle::SourceViews;
+use skein_model::round::SourceViews;
 use skein_protocol::readiness::{ColumnTypes, StoredTimes};
 
 #[derive(Debug, Default)]

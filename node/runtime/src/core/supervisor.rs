@@ -7,27 +7,30 @@ use skein_ledger::entry::Fence;
 use tokio::sync::oneshot;
 
 /// The messages that the supervisor takes from outside the actors. A supervisor that has stopped drops them.
-pub(crate) trait SupervisorMailbox: Send + Sync {
+pub trait SupervisorMailbox: Send + Sync {
+    /// Asks for a batch that `thief` may run.
     fn steal(&self, thief: PeerLoad, reply: oneshot::Sender<StealResponse>);
+    /// Makes the dispatcher look for work again.
     fn wake(&self);
 }
 
 /// The way to the actors; without any, nothing happens.
 #[derive(Clone, Default, derive_more::Debug)]
 #[debug("SupervisorHandle")]
-pub(crate) struct SupervisorHandle(Option<Arc<dyn SupervisorMailbox>>);
+pub struct SupervisorHandle(Option<Arc<dyn SupervisorMailbox>>);
 
 /// What is given to a node that asks for work.
 #[derive(Debug, Default)]
-pub(crate) struct StealResponse {
+pub struct StealResponse {
     /// Whole migrations: the ledger must say so yet.
-    pub(crate) whole: Vec<Fence>,
+    pub whole: Vec<Fence>,
     /// Batches that are being handed over.
-    pub(crate) lent: u32,
+    pub lent: u32,
 }
 
 impl SupervisorHandle {
-    pub(crate) fn new(supervisor: impl SupervisorMailbox + 'static) -> Self {
+    /// A handle of the running supervisor.
+    pub fn new(supervisor: impl SupervisorMailbox + 'static) -> Self {
         Self(Some(Arc::new(supervisor)))
     }
 

@@ -12,7 +12,7 @@ use super::Core;
 
 impl Core {
     /// A round is judged only by its own source, so that a new connection or a wider policy stops no published table.
-    pub(crate) fn surroundings(&self, plan: &Plan) -> Surroundings {
+    pub fn surroundings(&self, plan: &Plan) -> Surroundings {
         let is_first = !plan.kind().is_round();
         let mut surroundings = Surroundings::default();
         let mut locations: Vec<(&ConnectionName, &String)> = Vec::new();

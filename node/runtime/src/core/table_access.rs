@@ -4,10 +4,10 @@
 use skein_model::data_plane::{Failure, InspectRequest};
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::original_name;
 use skein_model::note::NoteKind;
 use skein_model::omission::{Omission, OmissionKind};
 use skein_model::problem::Problem;
+use skein_model::round::original_name;
 use skein_policy::Policy;
 
 use super::Core;

@@ -6,33 +6,33 @@ use super::Core;
 
 /// How much of it there is on this node.
 #[derive(Debug, Default)]
-pub(crate) struct Waiting {
+pub struct Waiting {
     all: AtomicUsize,
     /// Those of them that hold a worker process.
     batches: AtomicUsize,
 }
 
 /// One piece of it, until this is dropped.
-pub(crate) struct OneWaits<'a> {
+pub struct OneWaits<'a> {
     core: &'a Core,
     is_batch: bool,
 }
 
 impl Waiting {
     /// Pieces of work that wait.
-    pub(crate) fn count(&self) -> usize {
+    pub fn count(&self) -> usize {
         self.all.load(Ordering::Acquire)
     }
 
     /// One more waits from now on, unless `most` do already. Whoever hands out work hears of the slot.
-    pub(crate) fn enter<'a>(&self, most: usize, core: &'a Core) -> Option<OneWaits<'a>> {
+    pub fn enter<'a>(&self, most: usize, core: &'a Core) -> Option<OneWaits<'a>> {
         count_one(&self.all, most)?;
         core.supervisor().wake();
         Some(OneWaits { core, is_batch: false })
     }
 
     /// The same for a batch. Only half of `most` may be batches, because each takes the memory of a process.
-    pub(crate) fn enter_batch<'a>(&self, most: usize, core: &'a Core) -> Option<OneWaits<'a>> {
+    pub fn enter_batch<'a>(&self, most: usize, core: &'a Core) -> Option<OneWaits<'a>> {
         count_one(&self.batches, most.div_ceil(2))?;
         let mut entered = self.enter(most, core);
         match &mut entered {

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::Value;
-use skein_decisions::lifecycle::{RoundRecord, TableIndex, TableRules};
+use skein_decisions::index::{RoundRecord, TableIndex};
+use skein_decisions::rules::TableRules;
 use skein_ledger::Migration;
 use skein_ledger::exports::{Milestone, MilestoneKind};
 use skein_model::evidence::TableEvidence;

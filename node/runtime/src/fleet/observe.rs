@@ -16,8 +16,8 @@ use skein_wire::Kind;
 use tokio::time::timeout;
 
 use crate::core::Core;
-use crate::lifecycle::second_node::observing;
-use crate::lifecycle::until;
+use crate::core::idle::until;
+use crate::verify::second_node::observing;
 
 /// With [`DECLARATION_WAIT`], this is below the API's limit for a request, so a node that hangs is named.
 const CHECK_DEADLINE: Duration = Duration::from_secs(100);

@@ -114,11 +114,13 @@ impl Metrics {
         change(&mut self.0.lock().stats);
     }
 
-    pub(crate) fn batch_took(&self, time: Duration) {
+    /// Records the duration of a batch.
+    pub fn batch_took(&self, time: Duration) {
         self.0.lock().batch.record(time);
     }
 
-    pub(crate) fn work_took(&self, time: Duration) {
+    /// Records the duration of any other job.
+    pub fn work_took(&self, time: Duration) {
         self.0.lock().work.record(time);
     }
 

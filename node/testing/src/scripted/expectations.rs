@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{HANDOVER_REVERTED, handover_property};
 use skein_model::plan::change::{ChangeMode, marker_property};
+use skein_model::round::{HANDOVER_REVERTED, handover_property};
 
 use super::data::cells::{self, Cell};
 use super::data::recipe::{Contents, Recipe};

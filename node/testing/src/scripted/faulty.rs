@@ -21,13 +21,13 @@ use skein_model::data_plane::{
 };
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::{
-    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
-    SourceViews, TableFootprint, TagRequest, TargetHead,
-};
 use skein_model::plan::change::{ExistingRequest, ExistingTable};
 use skein_model::plan::trial::{Trial, TrialResult};
 use skein_model::plan::{Plan, PlanTarget};
+use skein_model::round::{
+    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
+    SourceViews, TableFootprint, TagRequest, TargetHead,
+};
 use skein_model::source::{Documentation, SourceFiles};
 use skein_model::witness::Answer;
 use tokio::time::{Instant, sleep};

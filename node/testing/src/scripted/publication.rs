@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use skein_model::data_plane::{StagedFile, is_placed};
+use skein_model::data_plane::StagedFile;
 use skein_model::ids::{MigrationId, Run, TableName};
+use skein_model::plan::change::is_placed;
 
 use super::data::cells::Cell;
 use super::expectations::{Expectations, is_undo};

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::data_plane::StagedFile;
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName, TableUuid};
-use skein_model::lifecycle::{Partition, TargetFile, TargetVersion};
+use skein_model::round::{Partition, TargetFile, TargetVersion};
 use skein_model::sums::Sum128;
 
 use super::data::cells::{self, Cell};

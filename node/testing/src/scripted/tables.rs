@@ -5,15 +5,15 @@
 use skein_model::data_plane::{
     CollectRequest, Collected, Failure, FileReading, InspectRequest, LoadedTable, Placement, ReadRequest,
     RegisterRequest, ReserveRequest, StageRequest, StageRoundRequest, StagedFile, StagedTable, TableReading,
-    TombstoneRequest, placed_location,
+    TombstoneRequest,
 };
 use skein_model::evidence::RuleCheck;
 use skein_model::hash::Hash256;
 use skein_model::ids::{Attempt, Epoch, TableName, TableUuid};
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::plan::loaded_from;
+use skein_model::plan::change::placed_location;
 use skein_model::plan::rejects::PlannedRejects;
-use skein_model::plan::{Plan, PlanKind, source_changes};
+use skein_model::plan::{Plan, PlanKind, loaded_from, source_changes};
 use skein_model::problem::Code;
 use skein_model::source::{DescribedBy, Documentation, SourceFiles, SourceFormat};
 use skein_model::sums::Sum128;
@@ -46,7 +46,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
     let existing = inner.table(&(connection.clone(), dataset.clone()));
     let source = inner.source(&dataset);
     let inspection = Inspection {
-        location: source::folder(&inner.sources, &skein_model::lifecycle::original_name(&dataset)),
+        location: source::folder(&inner.sources, &skein_model::round::original_name(&dataset)),
         connection,
         described_by: DescribedBy::Description,
         format: Some(SourceFormat::Parquet(Default::default())),

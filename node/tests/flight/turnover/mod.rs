@@ -5,7 +5,7 @@ mod certificates;
 use std::time::Duration;
 
 use axum::http::{Method, StatusCode};
-use skein_decisions::lifecycle::Settled;
+use skein_decisions::round::Settled;
 use skein_ledger::following::Lag;
 use skein_ledger::{Answer, Entry, Phase, State};
 use skein_model::data_plane::Failure;

@@ -97,10 +97,10 @@ pub use reports::{
     CheckedTables, DatasetLine, Durations, Ends, Failures, Milestones, Moved, NulledValues, OverTime, PolicyTotals,
     Programme, Proofs, RemovedRows, ReportQuery, Summary, Totals, Volume,
 };
-pub use skein_decisions::lifecycle::drift::{PublishedTable, RulesEffect};
-pub use skein_decisions::lifecycle::restore::RestoredPartition;
-pub use skein_decisions::lifecycle::retire::{NOT_RETIRED, RemovalStatements, RemovalStep, Retirement};
-pub use skein_decisions::lifecycle::verify::{Finding, SampleRow, VerificationReport};
+pub use skein_decisions::retire::{NOT_RETIRED, RemovalStatements, RemovalStep, Retirement};
+pub use skein_decisions::rollback::RestoredPartition;
+pub use skein_decisions::round::drift::{PublishedTable, RulesEffect};
+pub use skein_decisions::verify::{Finding, SampleRow, VerificationReport};
 pub use skein_rpc::dial::DialFault;
 pub use views::{MAX_VIEW_NAME_CHARS, MAX_VIEW_QUERY_CHARS, ViewRequest, ViewRow};
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_decisions::lifecycle::cutover::blocker::difference_of;
+use skein_decisions::cutover::blocker::difference_of;
 use skein_ledger::State;
 use skein_ledger::consumers::{
     MOVE_WRITERS, NAMED_PLACES, PullState, ScannedCommit, ScannedRepository, VIEWS_REPOSITORY, writers_in_words,

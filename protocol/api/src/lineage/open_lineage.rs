@@ -1,7 +1,7 @@
 //! OpenLineage run events. Datasets are named by their location with a `TABLE` symlink, as Spark's integration names them.
 
 use serde_json::{Map, Value, json};
-use skein_decisions::lifecycle::RoundRecord;
+use skein_decisions::index::RoundRecord;
 use skein_ledger::exports::{Milestone, MilestoneKind};
 use skein_model::connection::{Connection, Connections, in_store, is_hdfs};
 use skein_model::evidence::TableEvidence;

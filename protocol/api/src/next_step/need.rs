@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use skein_decisions::lifecycle::cutover::blocker::{Blocker, BlockerKind};
+use skein_decisions::cutover::blocker::{Blocker, BlockerKind};
 use skein_ledger::entry::Request;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::proposals::{ProposalEffect, ProposalState};

@@ -1,6 +1,6 @@
 //! Turns the need of some tables into a step, with its words and its command.
 
-use skein_decisions::lifecycle::cutover::blocker::Blocker;
+use skein_decisions::cutover::blocker::Blocker;
 use skein_ledger::cause::Cause;
 use skein_ledger::consumers::{MOVE_WRITERS, writers_in_words};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_decisions::lifecycle::cutover::blocker::{Blocker, missing_source};
+use skein_decisions::cutover::blocker::{Blocker, missing_source};
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
 use skein_ledger::fitness::Fitness;
 use skein_ledger::outage::{Outage, Resource};
@@ -20,8 +20,7 @@ use super::blocking::{self, BlockedTables, Dependants};
 use super::tables_of;
 use crate::api::{Filter, MissingRows, NextStep, PendingVersion, policy_rejection};
 use crate::next_step::{self, OpenFixes};
-use crate::stage::PolicyScans;
-use crate::stage::is_counted;
+use crate::stage::{PolicyScans, is_counted};
 
 /// Characters of an example's reason. The table's page has all of it.
 const REASON_CHARS: usize = 200;

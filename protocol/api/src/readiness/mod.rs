@@ -17,9 +17,9 @@ use skein_ledger::State;
 use skein_ledger::access::tables::ConnectionRules;
 use skein_model::connection::{Ability, Connection};
 use skein_model::ids::{MigrationId, TableName};
-use skein_model::lifecycle::{EntryFacts, SourceViews};
 use skein_model::named_enum;
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{EntryFacts, SourceViews};
 use skein_policy::{Policy, ReadinessKey};
 
 use crate::stage::PolicyScans;

@@ -1,7 +1,7 @@
 //! The places at which answers and documents have values of a table.
 
-use skein_decisions::lifecycle::verify::{Verification, VerificationReport};
-use skein_decisions::lifecycle::{FirstRecord, RoundRecord};
+use skein_decisions::index::{FirstRecord, RoundRecord};
+use skein_decisions::verify::{Verification, VerificationReport};
 use skein_model::anomaly::{Signal, Statistic};
 use skein_model::data_plane::BatchResult;
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, RuleCheck, TableEvidence};

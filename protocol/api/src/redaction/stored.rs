@@ -2,8 +2,8 @@
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use skein_decisions::lifecycle::verify::Verification;
-use skein_decisions::lifecycle::{FirstRecord, RoundRecord};
+use skein_decisions::index::{FirstRecord, RoundRecord};
+use skein_decisions::verify::Verification;
 use skein_model::data_plane::BatchResult;
 use skein_model::plan::{Plan, Refusal};
 

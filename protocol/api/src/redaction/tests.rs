@@ -1,5 +1,5 @@
 use serde_json::{Value, json};
-use skein_decisions::lifecycle::verify::VerificationReport;
+use skein_decisions::verify::VerificationReport;
 use skein_model::data_plane::BatchResult;
 use skein_model::evidence::ColumnEvidence;
 use skein_planner::samples::{compared, policy, ready};
@@ -84,7 +84,7 @@ fn documents_that_cannot_be_redacted_are_withheld() {
 #[test]
 fn samples_from_before_a_mask_hide_that_column_and_their_blob_has_none() {
     let mut report: VerificationReport = serde_json::from_value(verification()).unwrap();
-    let stored = skein_decisions::lifecycle::verify::Verification {
+    let stored = skein_decisions::verify::Verification {
         staging: None,
         report: report.clone(),
         suspects: Default::default(),

@@ -9,7 +9,7 @@ use skein_ledger::tasks::Handover;
 use skein_ledger::usage::{ImportedReader, UsageImport};
 use skein_ledger::{Migration, State};
 use skein_model::ids::{ConnectionName, TableName};
-use skein_model::lifecycle::backup_name;
+use skein_model::round::backup_name;
 use skein_model::shown;
 
 use super::matching::key;

@@ -8,8 +8,8 @@ use skein_ledger::State;
 use skein_ledger::usage::{ImportedReader, MAX_PAIRS, UsageImport};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, TableName};
-use skein_model::lifecycle::{SourceViews, backup_name};
 use skein_model::problem::Problem;
+use skein_model::round::{SourceViews, backup_name};
 use skein_model::shown;
 
 use super::file::{self, UsageRow, invalid};

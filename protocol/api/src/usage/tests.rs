@@ -5,8 +5,8 @@ use skein_ledger::tasks::Handover;
 use skein_ledger::usage::{MAX_PAIRS, UsageReport};
 use skein_ledger::{Answer, Entry, State};
 use skein_model::ids::TableName;
-use skein_model::lifecycle::SourceViews;
 use skein_model::problem::Problem;
+use skein_model::round::SourceViews;
 use skein_model::source::ViewDefinition;
 
 use super::*;

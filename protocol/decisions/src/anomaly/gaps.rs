@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::anomaly::{Anomaly, MIN_HISTORY, PartitionProfile, Period, Statistic};
-use skein_model::lifecycle::{Partition, partition_name};
+use skein_model::round::{Partition, partition_name};
 use skein_model::source::SourceColumn;
 use skein_model::time::civil::{date_parts, days_of};
 

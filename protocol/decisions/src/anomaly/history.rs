@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use skein_model::anomaly::PartitionProfile;
-use skein_model::lifecycle::Partition;
+use skein_model::round::Partition;
 use skein_model::source::SourceColumn;
 
 use super::by_series;

@@ -16,9 +16,9 @@ use skein_model::anomaly::{
     Anomaly, ColumnProfile, MIN_HISTORY, PartitionProfile, Pattern, Period, Scoring, Signal, Statistic,
 };
 use skein_model::data_plane::BatchResult;
-use skein_model::lifecycle::{Partition, partition_name};
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{Partition, partition_name};
 use skein_model::source::SourceColumn;
 
 use gaps::Gaps;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use skein_model::anomaly::{ColumnProfile, MIN_HISTORY, PartitionProfile, Period, Signal, Statistic, ValueKind};
-use skein_model::lifecycle::{Partition, partition_name};
 use skein_model::random::mix;
+use skein_model::round::{Partition, partition_name};
 use skein_model::source::SourceColumn;
 
 use super::model::Dated;

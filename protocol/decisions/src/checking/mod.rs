@@ -25,7 +25,7 @@ pub use tasks::CheckTasks;
 #[derive(Debug, Serialize, Deserialize)]
 pub struct CheckPlan {
     /// The hand-out that made it, so that no two validations share a document. The key marks the document as
-    /// [transient](crate::lifecycle::is_transient_document).
+    /// [transient](crate::index::is_transient_document).
     #[serde(rename = "follow")]
     pub made_by: (Run, Attempt),
     /// The run's plan without its files.
@@ -59,7 +59,7 @@ impl Prepared {
 /// The document of a finished check batch.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct CheckRecord {
-    /// The key marks the document as [transient](crate::lifecycle::is_transient_document).
+    /// The key marks the document as [transient](crate::index::is_transient_document).
     #[serde(rename = "follow")]
     pub result: CheckResult,
 }

@@ -1,9 +1,9 @@
 //! Cuts the files that a validation must read into the tasks of batches.
 
 use skein_model::data_plane::{CheckFile, CheckPart, CheckPiece, CheckTask, StagedFile, TableView, smallest_partition};
-use skein_model::lifecycle::{Output, TargetFile};
 use skein_model::pages::Granularity;
 use skein_model::plan::{Plan, SqlCheck};
+use skein_model::round::{Output, TargetFile};
 
 use super::{KnownFiles, distinct_counts};
 

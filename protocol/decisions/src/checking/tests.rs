@@ -1,8 +1,8 @@
 use skein_model::data_plane::{
     BatchResult, CheckFile, CheckPart, CheckTask, FileReading, HashFile, RangeCount, StagedFile, TableView,
 };
-use skein_model::lifecycle::{Output, TargetFile};
 use skein_model::pages::Granularity;
+use skein_model::round::{Output, TargetFile};
 use skein_model::sums::{RowSum, Sum128};
 
 use super::*;

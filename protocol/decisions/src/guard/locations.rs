@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::data_plane::StagedFile;
 use skein_model::ids::{MigrationId, TableName, TableUuid};
-use skein_model::lifecycle::{LocationKey, TargetHead};
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::plan::{Plan, PlanKind, PlanSource};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{LocationKey, TargetHead};
 use skein_model::source::{DescribedBy, SourceFormat};
 
 /// Facts about locations that a plan does not have.

@@ -14,11 +14,12 @@ use skein_ledger::migration::RunKind;
 use skein_ledger::tasks::Task;
 use skein_model::data_plane::FileDelta;
 use skein_model::defects::{self, Defect};
-use skein_model::lifecycle::FileGroup;
 use skein_model::plan::{Plan, Planned, Refusal};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::FileGroup;
 
-use crate::lifecycle::{RoundOutcome, RoundRecord, TableIndex};
+use crate::index::{RoundRecord, TableIndex};
+use crate::round::RoundOutcome;
 pub use locations::{OtherTarget, Surroundings, TargetLookup, check_placement};
 pub use moves::{JudgedPartitions, borders_on_held, check_restored, check_round};
 pub use whole_rollback::{DroppedTable, RollbackOrder};

@@ -6,13 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_model::lifecycle::{FileGroup, FileId, GroupId, Partition, SourceListing};
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::problem::Problem;
+use skein_model::round::{FileGroup, FileId, GroupId, Partition, SourceListing};
 use skein_model::source::{SourceFiles, SourceFormat};
 
 use super::{FinishedChange, refuse_for};
-use crate::lifecycle::{RoundRecord, TableIndex};
+use crate::index::{RoundRecord, TableIndex};
 
 /// The partitions in which a difference between the table and a listing counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

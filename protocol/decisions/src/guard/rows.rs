@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::defects::{self, Defect};
-use skein_model::lifecycle::{FileGroup, FileId, GroupId, GroupKind, Partition};
 use skein_model::plan::Rule;
 use skein_model::plan::change::ChangeMode;
 use skein_model::problem::Problem;
+use skein_model::round::{FileGroup, FileId, GroupId, GroupKind, Partition};
 
 use super::{CommitOrder, FinishedChange, OrderScope, refuse_for};
 

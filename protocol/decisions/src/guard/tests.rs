@@ -3,12 +3,12 @@ mod whole_rollback;
 
 use skein_model::hash::Hash256;
 use skein_model::ids::{Run, TableName, TableUuid};
-use skein_model::lifecycle::{GroupId, GroupKind, GroupSource, PlanFollow, PlannedRound, TargetFile, TargetHead};
 use skein_model::plan::change::{ChangeMode, PlannedChange};
 use skein_model::plan::comparison::PlannedComparison;
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::plan::{PlanSource, PlanTarget, PlannedRule, Rule};
 use skein_model::problem::Code;
+use skein_model::round::{GroupId, GroupKind, GroupSource, PlanFollow, PlannedRound, TargetFile, TargetHead};
 use skein_model::source::{DescribedBy, IcebergFormat, SourceFormat};
 
 use super::*;

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use skein_model::data_plane::{FileDelta, LoadedTable, Survey, SurveyRequest};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::TableUuid;
-use skein_model::lifecycle::{GroupKind, HANDOVER_TAG, LocationKey, Output, TargetFile, TargetHead};
 use skein_model::plan::change::ExistingTable;
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::problem::Problem;
+use skein_model::round::{GroupKind, HANDOVER_TAG, LocationKey, Output, TargetFile, TargetHead};
 
 use super::refuse_for;
-use crate::lifecycle::TableIndex;
+use crate::index::TableIndex;
 
 /// The ledger's facts about the migration that is rolled back.
 #[derive(Debug, Clone)]

@@ -10,12 +10,12 @@ pub mod testimony;
 use skein_model::data_plane::TableReading;
 use skein_model::defects::{self, Defect};
 use skein_model::evidence::{
-    BatchEvidence, ColumnEvidence, Difference, DifferenceKind, Removed, RuleCheck, SourceEvidence, TableEvidence,
+    BatchEvidence, ColumnEvidence, Difference, DifferenceKind, Removed, RuleCheck, TableEvidence,
 };
 use skein_model::ids::BatchId;
 use skein_model::plan::{Plan, PlannedChecks, Rule, SparkRole, StageKind};
 use skein_model::problem::{Code, Problem, ProblemKind, Tolerance};
-use skein_model::sums::{REJECTS, RowCounts, RowSum};
+use skein_model::sums::{REJECTS, RowCounts, RowSum, SourceEvidence};
 use skein_model::types::NameIndex;
 use skein_model::witness;
 

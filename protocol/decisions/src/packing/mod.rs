@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use skein_model::data_plane::BatchResult;
 use skein_model::evidence::BatchEvidence;
-use skein_model::lifecycle::Partition;
 use skein_model::plan::pack::{Pack, PackMode};
 use skein_model::plan::{Batch, Plan};
+use skein_model::round::Partition;
 use skein_model::sums::RowCounts;
 use skein_model::witness::Scope;
 

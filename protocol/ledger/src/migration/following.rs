@@ -8,9 +8,9 @@ use std::borrow::Cow;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::Run;
-use skein_model::lifecycle::TargetVersion;
 use skein_model::plan::BatchTotals;
 use skein_model::problem::Problem;
+use skein_model::round::TargetVersion;
 
 use super::tasks::{Handover, MaskingRound, RevertOrder, Task, Verified};
 use super::{Batches, Intent, Migration, Phase};

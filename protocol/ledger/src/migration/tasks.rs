@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Run, TableName};
-use skein_model::lifecycle::TargetVersion;
 use skein_model::problem::Problem;
+use skein_model::round::TargetVersion;
 
 use super::Migration;
 use super::history::{HistoryEvent, TaskName};

@@ -11,8 +11,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::expr::{Expression, Kind};
-use crate::lifecycle::Partition;
 use crate::plan::{Origin, Plan, TargetColumn};
+use crate::round::Partition;
 pub use content::{ColumnContent, CommonValues};
 pub use period::Period;
 pub use profile::{ColumnProfile, DistinctSketch, MAX_PROFILED_COLUMNS, PartitionProfile, SAMPLE_ROWS, ValueKind};

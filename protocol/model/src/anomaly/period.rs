@@ -1,6 +1,6 @@
 //! Places a partition in time, by its keys.
 
-use crate::lifecycle::Partition;
+use crate::round::Partition;
 use crate::source::SourceColumn;
 use crate::time::civil::{date_parts, days_of, is_date};
 

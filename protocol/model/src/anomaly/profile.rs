@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ColumnContent;
 use crate::hash::Hash256;
-use crate::lifecycle::Partition;
+use crate::round::Partition;
 
 /// Rows of one partition in one batch from which all figures but counts of rows and nulls are taken.
 pub const SAMPLE_ROWS: usize = 4096;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{CheckFile, FileReading, FileReadings, PartialChecks, StagedFile, TableView};
-use crate::lifecycle::{Output, TargetFile};
+use crate::round::{Output, TargetFile};
 use crate::sums::RowSum;
 
 /// The work of one check batch.

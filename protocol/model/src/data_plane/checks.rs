@@ -5,8 +5,8 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::RuleCheck;
-use crate::lifecycle::TargetFile;
 use crate::plan::Plan;
+use crate::round::TargetFile;
 
 /// The state of each aggregate of a plan's checks over some files, in the engine's own form.
 pub type Aggregates = Vec<String>;

@@ -1,7 +1,7 @@
 //! The data files that a commit adds and removes, and their conversion to and from the entries of an index.
 
 use super::{StagedFile, StagedKind};
-use crate::lifecycle::TargetFile;
+use crate::round::TargetFile;
 
 /// The data files that a commit adds and removes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use crate::ids::{ConnectionName, MigrationId, Run, TableName};
-use crate::lifecycle::TargetHead;
+use crate::round::TargetHead;
 
 /// Asks to delete a migration's files with clear values from one table's folder, as far as no snapshot refers to them. It can be
 /// repeated: the files are found by listing the folder.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::lifecycle::TargetFile;
 use crate::plan::PlanTarget;
+use crate::round::TargetFile;
 use crate::sums::RowSum;
 
 /// Readings by the file's location, as the index spells it.
@@ -19,7 +19,7 @@ pub enum FileReading {
     Read {
         /// Its modification time and version in the store, from before it was read.
         stamp: String,
-        /// Its rows, as [`super::FileShare::sum`] has them. Absent if only its bytes were compared.
+        /// Its rows, as [`crate::round::FileShare::sum`] has them. Absent if only its bytes were compared.
         rows: Option<RowSum>,
     },
     /// It is missing, has other bytes, or cannot be decoded.

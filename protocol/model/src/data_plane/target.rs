@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{ReadRequest, StageRequest, StagedTable};
 use crate::ids::{ConnectionName, MigrationId, TableName};
-use crate::lifecycle::{TargetFile, TargetHead, TargetVersion};
 use crate::plan::PlanTarget;
+use crate::round::{TargetFile, TargetHead, TargetVersion};
 
 /// Asks how a published table differs from the files that the index has.
 #[derive(Debug, Clone)]

@@ -18,13 +18,13 @@ use crate::data_plane::{
 use crate::evidence::testimonies::testimony::Answer;
 use crate::ids::{ConnectionName, MigrationId, TableName};
 use crate::inspection::{Inspection, TargetState};
-use crate::lifecycle::{
-    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
-    SourceViews, TableFootprint, TagRequest, TargetHead,
-};
 use crate::plan::change::{ExistingRequest, ExistingTable};
 use crate::plan::trial::{Trial, TrialResult};
 use crate::plan::{Plan, PlanTarget};
+use crate::round::{
+    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
+    SourceViews, TableFootprint, TagRequest, TargetHead,
+};
 use crate::source::{Documentation, SourceFiles};
 
 /// Moves bytes. Implemented by the engine; scripted in tests and simulations.

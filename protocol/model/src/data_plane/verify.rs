@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{FileReading, FileReadings, RowSketch};
 use crate::evidence::RuleCheck;
-use crate::lifecycle::{Partition, TargetFile};
+use crate::round::{Partition, TargetFile};
 use crate::sums::{RowSum, SignedSum, Sum128};
 
 /// The result of a verification's batch.
@@ -19,7 +19,7 @@ pub struct VerifiedBatch {
     pub readings: FileReadings,
     /// The damaged ones among them, as nodes of format 7 expect them.
     pub damaged: Vec<DamagedFile>,
-    /// The answer to a [`Probe`](crate::lifecycle::Probe), by Iceberg partition.
+    /// The answer to a [`Probe`](crate::round::Probe), by Iceberg partition.
     pub details: BTreeMap<String, RowDetails>,
     /// In a comparison, the results of the policy's checks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -46,7 +46,7 @@ pub struct PartitionSum {
     pub source: Option<Partition>,
     /// The Iceberg partition.
     pub target: String,
-    /// Their count and sum, as [`super::FileShare::sum`].
+    /// Their count and sum, as [`crate::round::FileShare::sum`].
     pub sum: RowSum,
     /// In a comparison, the number of their file in the plan, unless the batch has too many sums.
     #[serde(default, skip_serializing_if = "Option::is_none")]

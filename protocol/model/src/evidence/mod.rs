@@ -23,9 +23,7 @@ pub(crate) mod testimonies;
 pub use changed_keys::ChangedKey;
 pub use reading::ColumnReading;
 
-use crate::sums::RowCounts;
-use crate::sums::RowSum;
-use crate::sums::SignedSum;
+use crate::sums::{RowCounts, RowSum, SignedSum, SourceEvidence};
 
 /// Count and sum of a set of rows by `spark64`, which outsiders can compute in Spark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -152,29 +150,6 @@ pub struct BatchEvidence {
     /// Each table's share, in a merge.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sources: Vec<SourceEvidence>,
-}
-
-/// The share of one table in a merge. Sums are over the columns of the union.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct SourceEvidence {
-    /// The table.
-    pub dataset: TableName,
-    /// Its rows as read.
-    pub read: RowSum,
-    /// Rows that no rule removed.
-    pub kept: RowSum,
-}
-
-impl SourceEvidence {
-    /// The entry of `dataset` in `all`, which is sorted by table.
-    pub fn of<'a>(all: &'a mut Vec<Self>, dataset: &TableName) -> &'a mut Self {
-        let position = all.binary_search_by(|one| one.dataset.cmp(dataset)).unwrap_or_else(|position| {
-            all.insert(position, Self { dataset: dataset.clone(), read: RowSum::default(), kept: RowSum::default() });
-            position
-        });
-        &mut all[position]
-    }
 }
 
 /// A table of rejects that is staged and was read back.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::lifecycle::Partition;
+use crate::round::Partition;
 
 /// The rule of a batch's check about adoption. It has found something only if the batch was copied after all.
 pub const ADOPTION_RULE: &str = "adopt";

@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{Conversion, Origin, Plan, PlanSource, PlanTarget, TargetColumn};
-use crate::lifecycle::Probe;
 use crate::partitioning::PartitionField;
+use crate::round::Probe;
 use crate::source::FilePositions;
 use crate::types::DataType;
 

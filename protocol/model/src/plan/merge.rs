@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::{Plan, PlanSource};
-use crate::evidence::SourceEvidence;
 use crate::ids::TableName;
-use crate::lifecycle::{Partition, PartitionFiles};
+use crate::round::{Partition, PartitionFiles};
 use crate::source::{SourceColumn, SourceFile, SourceFiles};
+use crate::sums::SourceEvidence;
 
 /// How the files and partitions of one table appear in the source of a plan.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::RowSum;
+use crate::ids::TableName;
+
 /// The name under which evidence counts rejected rows, beside those of the rules.
 pub const REJECTS: &str = "rejects";
 
@@ -58,5 +61,28 @@ impl RowCounts {
         for (column, (invalid, values)) in &other.invalid_strings {
             self.add_strings(column, *invalid, *values);
         }
+    }
+}
+
+/// The share of one table in a merge. Sums are over the columns of the union.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SourceEvidence {
+    /// The table.
+    pub dataset: TableName,
+    /// Its rows as read.
+    pub read: RowSum,
+    /// Rows that no rule removed.
+    pub kept: RowSum,
+}
+
+impl SourceEvidence {
+    /// The entry of `dataset` in `all`, which is sorted by table.
+    pub fn of<'a>(all: &'a mut Vec<Self>, dataset: &TableName) -> &'a mut Self {
+        let position = all.binary_search_by(|one| one.dataset.cmp(dataset)).unwrap_or_else(|position| {
+            all.insert(position, Self { dataset: dataset.clone(), read: RowSum::default(), kept: RowSum::default() });
+            position
+        });
+        &mut all[position]
     }
 }

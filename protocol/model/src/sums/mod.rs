@@ -2,6 +2,8 @@
 
 mod counts;
 
+pub use counts::SourceEvidence;
+
 use std::str::FromStr;
 
 use schemars::JsonSchema;

@@ -213,6 +213,7 @@ fn assert_grew(name: &str, older: &Container, newest: &Container) {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "the layout is a file")]
 fn the_newest_format_has_every_frame_field_and_variant_of_the_older_ones() {
     let path = format!("{}/../formats/{}.json", env!("CARGO_MANIFEST_DIR"), Format::NEWEST.0);
     let newest = Layout::parse(&std::fs::read_to_string(path).unwrap());

@@ -6,8 +6,8 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use skein_model::lifecycle::Partition;
 use skein_model::plan::{PlannedRule, Rule};
+use skein_model::round::Partition;
 use skein_model::source::SourceColumn;
 
 use spelling::Spelling;

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::{PartitionChanges, partition_name};
 use skein_model::partitioning::PartitionField;
 use skein_model::plan::{Conversion, OrderBy, Origin, Plan, Rule, TargetColumn};
+use skein_model::round::{PartitionChanges, partition_name};
 use skein_model::types::NameIndex;
 use skein_policy::diff::{self, ChangeTag};
 

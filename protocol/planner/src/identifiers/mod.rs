@@ -25,14 +25,13 @@ pub(super) fn kept(
         return Vec::new();
     }
     let is_unread = |field: &str| inspection.inputs.reading.dropped.iter().any(|name| is_part_of(field, name));
-    let found: Result<Vec<IdentifierField>, IdentifierLoss> =
-        if let Some(why) = crate::existing::identifier_loss(policy, inspection) {
-            Err(why)
-        } else if let Some(field) = paths.iter().map(|path| path.join(".")).find(|field| is_unread(field)) {
-            Err(IdentifierLoss::Dropped { field })
-        } else {
-            paths.iter().map(|path| in_target(path, columns)).collect()
-        };
+    let found: Result<Vec<IdentifierField>, IdentifierLoss> = if let Some(why) = identifier_loss(policy, inspection) {
+        Err(why)
+    } else if let Some(field) = paths.iter().map(|path| path.join(".")).find(|field| is_unread(field)) {
+        Err(IdentifierLoss::Dropped { field })
+    } else {
+        paths.iter().map(|path| in_target(path, columns)).collect()
+    };
     match found {
         Ok(kept) => {
             let fields = kept.iter().map(|field| field.path.join(".")).collect();
@@ -89,5 +88,16 @@ fn keeps_values_apart(from: &DataType, to: &DataType) -> bool {
         | (T::Date | T::Timestamp | T::TimestampTz, T::Timestamp | T::TimestampTz)
         | (_, T::String | T::Binary) => true,
         _ => from == to,
+    }
+}
+
+/// Why the target can have no identifier fields, whichever the source has.
+pub(super) fn identifier_loss(policy: &Policy, inspection: &Inspection) -> Option<IdentifierLoss> {
+    if inspection.inputs.existing.is_some() {
+        Some(IdentifierLoss::ExistingTable)
+    } else if policy.spec.strategy == Strategy::Merge {
+        Some(IdentifierLoss::Merged)
+    } else {
+        inspection.inputs.identifier_loss.clone()
     }
 }

@@ -4,9 +4,8 @@
 //! limits for large tables, and become 16.
 
 use skein_model::connection::is_object;
-use skein_model::data_plane::is_placed;
 use skein_model::pages::Granularity;
-use skein_model::plan::change::ChangeMode;
+use skein_model::plan::change::{ChangeMode, is_placed};
 use skein_model::plan::{Batch, BatchInput, Plan, Rule, StageKind};
 use skein_model::source::{SourceFile, SourceFiles};
 

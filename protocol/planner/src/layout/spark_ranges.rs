@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::lifecycle::Partition;
 use skein_model::plan::{Batch, Plan, PlanSource, SparkRole};
+use skein_model::round::Partition;
 
 use super::united;
 use crate::coupling::Coupling;

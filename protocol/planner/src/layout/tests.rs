@@ -1,7 +1,7 @@
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::PlanFollow;
 use skein_model::partitioning::Transform;
 use skein_model::plan::{BatchInput, BatchTotals, OrderBy, Rule};
+use skein_model::round::PlanFollow;
 use skein_model::source::SourceFile;
 
 use super::*;

@@ -7,10 +7,10 @@ use std::collections::BTreeSet;
 
 use skein_model::data_plane::{BatchRequest, SparkRequest, StagingId};
 use skein_model::ids::BatchId;
-use skein_model::lifecycle::{PartitionScope, SourceListing};
 use skein_model::note::{Warning, WorkNote};
 use skein_model::plan::{Plan, PlanSource, PlannedSpark, Rule, SparkRole, StrategyKind};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{PartitionScope, SourceListing};
 use skein_model::source::SourceFiles;
 use skein_model::types::DataType;
 use skein_policy::{Policy, Strategy};

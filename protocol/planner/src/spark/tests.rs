@@ -147,7 +147,7 @@ fn no_policy_turns_off_the_proof_of_sparks_files() {
 #[test]
 fn after_a_swap_of_names_spark_reads_the_old_table() {
     let insert = request_of(&plan_of("", &opaque()), 0, true).unwrap().tables.remove(0).insert;
-    assert!(insert.contains(&format!("`music`.`plays{}`", skein_model::lifecycle::BACKUP_SUFFIX)), "{insert}");
+    assert!(insert.contains(&format!("`music`.`plays{}`", skein_model::round::BACKUP_SUFFIX)), "{insert}");
 }
 
 #[test]

@@ -5,9 +5,9 @@
 
 pub(crate) mod text;
 
-use skein_model::lifecycle::overlap_key;
 use skein_model::note::WorkNote;
 use skein_model::plan::{Batch, BatchInput, PlannedRule, Rule, Stage, StageKind};
+use skein_model::round::overlap_key;
 use skein_model::source::{SourceColumn, SourceFile, SourceFiles};
 
 use crate::coupling::Coupling;

@@ -1,8 +1,8 @@
 //! Tests the padding of `char(n)` within nested types, in comparisons, and in loads into existing tables.
 
 use skein_model::ids::TableUuid;
-use skein_model::lifecycle::{TargetFile, TargetHead};
 use skein_model::plan::change::{ExistingTable, TableDefinition, TableLayout};
+use skein_model::round::{TargetFile, TargetHead};
 
 use super::*;
 

@@ -10,10 +10,10 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::{PartitionScope, original_name};
 use skein_model::note::{ColumnNote, NoteKind, Notes, StringReason, TextNote};
 use skein_model::plan::Plan;
 use skein_model::problem::Problem;
+use skein_model::round::{PartitionScope, original_name};
 use skein_model::source::{ColumnFacts, DescribedBy, InspectionPurpose, KnownColumns, SourceColumn, SourceFacts};
 use skein_model::types::{DataType, StructField};
 use skein_policy::{CleanRule, Policy};

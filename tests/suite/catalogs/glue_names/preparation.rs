@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use skein_model::lifecycle::EntryChange::PrepareSwap;
+use skein_model::round::EntryChange::PrepareSwap;
 
 use super::*;
 

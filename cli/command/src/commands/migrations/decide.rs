@@ -12,9 +12,8 @@ use skein_protocol::api::{
 };
 
 use super::act::{Then, finish, tell_effect};
-use super::approvals;
-use super::lifecycle::cutover;
 use super::selection::{Selection, filter_of, is_published};
+use super::{approvals, cutover};
 use crate::args::Choice;
 use crate::client::Client;
 use crate::commands::{attention, status, wait};

@@ -3,8 +3,8 @@
 pub(crate) mod act;
 pub(crate) mod anomalies;
 pub(crate) mod approvals;
+pub(crate) mod cutover;
 pub(crate) mod decide;
-pub(crate) mod lifecycle;
 pub(crate) mod lineage;
 pub(crate) mod list;
 pub(crate) mod logs;
@@ -14,4 +14,5 @@ pub(crate) mod quarantine;
 pub(crate) mod rounds;
 pub(crate) mod selection;
 pub(crate) mod show;
+pub(crate) mod tasks;
 pub(crate) mod view;

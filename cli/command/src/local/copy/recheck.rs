@@ -12,8 +12,8 @@ use skein_model::note::{Note, Notes};
 use skein_protocol::api::{MigrationRow, RoundRow, VerifyRequest};
 
 use crate::client::Client;
-use crate::commands::migrations::lifecycle::run_tasks;
 use crate::commands::migrations::rounds;
+use crate::commands::migrations::tasks::run_tasks;
 use crate::output;
 
 /// How much of a table this command has found to be equal.

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use serde_json::json;
-use skein_decisions::lifecycle::verify::VerificationReport;
+use skein_decisions::verify::VerificationReport;
 use skein_ledger::Phase;
 use skein_model::plan::PlanSource;
 use skein_model::plan::trial::Scan;

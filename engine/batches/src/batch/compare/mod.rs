@@ -14,9 +14,9 @@ use skein_engine_rows::transform::TransformError;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{BatchRequest, BatchResult, Failure, VerifiedBatch};
 use skein_model::evidence::{BatchEvidence, RuleCheck};
-use skein_model::lifecycle::Partition;
 use skein_model::plan::comparison::{CHANGED_IN_READING, PlannedComparison};
 use skein_model::plan::{BatchInput, ComparedSide, PlanKind};
+use skein_model::round::Partition;
 
 use crate::batch::input::{Readings, Sources};
 use crate::batch::work::Work;

@@ -3,13 +3,13 @@
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 use arrow::array::RecordBatch;
-use skein_engine_catalogs::iceberg::lifecycle::{DataFileReader, reading_data_files};
 use skein_engine_catalogs::iceberg::read::Scan;
+use skein_engine_catalogs::iceberg::round::{DataFileReader, reading_data_files};
 use skein_engine_catalogs::iceberg::table::{metadata_at, spelt};
 use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::Opened;
 use skein_model::data_plane::{Failure, FileReading, VerifiedBatch};
-use skein_model::lifecycle::{PlannedRound, PlannedVerification, TargetFile};
+use skein_model::round::{PlannedRound, PlannedVerification, TargetFile};
 use skein_model::sums::RowSum;
 
 use super::sums::SideSums;

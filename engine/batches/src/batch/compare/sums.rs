@@ -16,8 +16,8 @@ use skein_engine_rows::dictionaries::{self, unpack_batch};
 use skein_engine_rows::transform::conform::uuid_text;
 use skein_engine_storage::failure::internal;
 use skein_model::data_plane::{Failure, PartitionSum, RowDetails, TimeSums, VerifiedBatch};
-use skein_model::lifecycle::{FieldIds, Partition, Probe};
 use skein_model::plan::comparison::{FURTHER_PARTITIONS, PlannedComparison, WHOLE_TABLE};
+use skein_model::round::{FieldIds, Partition, Probe};
 use skein_model::shown;
 use skein_model::sums::{RowSum, Sum128};
 

@@ -1,16 +1,16 @@
 //! A batch of a compaction: rewrites each bin of published files into one, and reads it back.
 
 use arrow::array::RecordBatch;
-use skein_engine_catalogs::iceberg::lifecycle::{DataFileReader, reading_data_files};
 use skein_engine_catalogs::iceberg::read::Scan;
+use skein_engine_catalogs::iceberg::round::{DataFileReader, reading_data_files};
 use skein_engine_catalogs::iceberg::table::{metadata_at, spelt};
 use skein_engine_rows::checksum::RowHasher;
 use skein_engine_storage::failure::{OrFailure, internal};
 use skein_engine_storage::files::{Unpublished, table_bucket};
 use skein_model::data_plane::{BatchResult, Failure, FileReading};
 use skein_model::evidence::BatchEvidence;
-use skein_model::lifecycle::{FileBin, FileShare};
 use skein_model::plan::PlanKind;
+use skein_model::round::{FileBin, FileShare};
 use skein_model::sums::RowSum;
 
 use super::merge::merge_all;

@@ -9,8 +9,8 @@ mod sequence;
 
 use skein_engine_storage::failure::{OrFailure, internal};
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
-use skein_model::lifecycle::FileShare;
 use skein_model::plan::pack::{Pack, PackMode};
+use skein_model::round::FileShare;
 
 use super::work::{Counters, Work};
 use super::write::evidence_of_files;

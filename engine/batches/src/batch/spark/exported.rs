@@ -10,11 +10,11 @@ use skein_engine_rows::checksum::SparkHasher;
 use skein_engine_rows::types::source_schema;
 use skein_model::data_plane::Failure;
 use skein_model::evidence::{ColumnReading, SparkSum};
-use skein_model::lifecycle::partition_name;
 use skein_model::loss::LossKind;
 use skein_model::omission::{Omission, Omissions};
 use skein_model::plan::PlanSource;
 use skein_model::problem::{Code, Problem};
+use skein_model::round::partition_name;
 
 use super::gaps::count_after_gaps;
 use super::{folder, open, unreadable};

@@ -17,9 +17,9 @@ use skein_engine_rows::dictionaries::unpack_batch;
 use skein_engine_storage::failure::{OrFailure, OrInternal, of_io};
 use skein_engine_storage::files::Unsynced;
 use skein_model::data_plane::{Failure, StagedFile, StagedKind, StagingId};
-use skein_model::lifecycle::Partition;
 use skein_model::plan::PlanTarget;
 use skein_model::problem::{Code, Problem};
+use skein_model::round::Partition;
 
 use super::{folder, open, unreadable};
 use crate::batch::failures::changed;

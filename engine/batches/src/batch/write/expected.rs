@@ -7,8 +7,8 @@ use skein_engine_rows::extremes::Columns;
 use skein_engine_rows::types::source_schema;
 use skein_engine_storage::failure::OrInternal;
 use skein_model::data_plane::Failure;
-use skein_model::lifecycle::FileId;
 use skein_model::plan::{Origin, Plan};
+use skein_model::round::FileId;
 use skein_model::sums::RowSum;
 
 use super::layout::Layout;

@@ -21,9 +21,9 @@ use skein_engine_storage::failure::{OrInternal, of_io};
 use skein_engine_storage::files::Unsynced;
 use skein_engine_storage::threads::pipeline;
 use skein_model::data_plane::{BatchResult, Failure, StagedFile};
-use skein_model::lifecycle::{FileShare, Partition};
 use skein_model::plan::SparkRole;
 use skein_model::plan::pack::PackMode;
+use skein_model::round::{FileShare, Partition};
 
 use super::runs::RunWriter;
 use super::spark::SparkFiles;

@@ -9,8 +9,8 @@ use arrow::datatypes::{DataType as ArrowType, Date32Type, Float64Type, Int64Type
 use arrow::error::ArrowError;
 use skein_engine_rows::dictionaries;
 use skein_model::anomaly::{ColumnContent, ColumnProfile, PartitionProfile, Period, SAMPLE_ROWS, ValueKind};
-use skein_model::lifecycle::Partition;
 use skein_model::plan::Plan;
+use skein_model::round::Partition;
 use skein_model::types::DataType;
 use twox_hash::XxHash3_64;
 

@@ -11,8 +11,8 @@ use skein_engine_rows::types::arrow_type;
 use skein_engine_storage::failure::{OrFailure, OrInternal};
 use skein_model::data_plane::{Failure, StagedFile};
 use skein_model::evidence::RuleCheck;
-use skein_model::lifecycle::{FileShare, Partition};
 use skein_model::plan::PlanTarget;
+use skein_model::round::{FileShare, Partition};
 use skein_model::sums::{REJECTS, RowSum};
 use skein_model::types::NameIndex;
 

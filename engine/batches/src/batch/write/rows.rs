@@ -18,12 +18,12 @@ use skein_engine_sources::BadLine;
 use skein_engine_storage::failure::{OrInternal, internal};
 use skein_engine_storage::threads::pipeline;
 use skein_model::data_plane::Failure;
-use skein_model::evidence::{ChangedKey, Removed, RuleCheck, SourceEvidence, SparkSum};
-use skein_model::lifecycle::{Partition, overlap_key};
+use skein_model::evidence::{ChangedKey, Removed, RuleCheck, SparkSum};
 use skein_model::omission::Omissions;
 use skein_model::plan::Rule;
+use skein_model::round::{Partition, overlap_key};
 use skein_model::shown;
-use skein_model::sums::{REJECTS, RowCounts, RowSum};
+use skein_model::sums::{REJECTS, RowCounts, RowSum, SourceEvidence};
 use skein_model::types::DataType;
 
 use super::changed_keys::ChangedKeys;

@@ -18,8 +18,8 @@ use serde_json::{Value, json};
 use skein_engine_storage::cancel::Cancel;
 use skein_model::data_plane::{Class, Failure};
 use skein_model::ids::{TableName, TableUuid};
-use skein_model::lifecycle::{BACKUP_SUFFIX, EntryChange, EntryRequest, SourceEntry, backup_name};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{BACKUP_SUFFIX, EntryChange, EntryRequest, SourceEntry, backup_name};
 
 use super::marks::{BackupMark, ParkedPointer};
 use super::{ACCESS_DENIED, ALREADY_EXISTS, Glue, GlueCause, GlueError, NOT_FOUND};

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 use serde_json::Value;
-use skein_model::lifecycle::{EntryRequest, SourceEntry, backup_name};
+use skein_model::round::{EntryRequest, SourceEntry, backup_name};
 
 use crate::glue::marks::{BackupMark, ParkedPointer};
 use crate::glue::{GlueTable, MAX_NAME_CHARS};

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::backup_name;
+use skein_model::round::backup_name;
 use skein_model::shown::shortened;
 use uuid::Uuid;
 

@@ -5,7 +5,7 @@
 //! If a writer drops `day=1`, the batch would bring it back, so the swap is refused until the request has expired.
 
 use skein_model::data_plane::Failure;
-use skein_model::lifecycle::backup_name;
+use skein_model::round::backup_name;
 use skein_model::shown;
 use uuid::Uuid;
 

@@ -14,8 +14,8 @@ use skein_engine_storage::failure;
 use skein_engine_storage::files::{Files, Stat, try_side_by_side};
 use skein_model::data_plane::{Failure, FileReading, ReadRequest, StagedFile, TableReading};
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::TargetFile;
 use skein_model::problem::{Code, Problem};
+use skein_model::round::TargetFile;
 use skein_model::sums::Sum128;
 
 use super::manifest_reader::{read_list, read_manifest};

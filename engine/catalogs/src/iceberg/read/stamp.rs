@@ -8,7 +8,7 @@ use skein_engine_storage::files::{Files, Opened, Stat};
 use skein_engine_storage::fingerprint::Identity;
 use skein_model::connection::is_object;
 use skein_model::data_plane::{Failure, FileReading};
-use skein_model::lifecycle::TargetFile;
+use skein_model::round::TargetFile;
 
 use crate::iceberg::names::table_place;
 use crate::iceberg::table::spelt;

@@ -8,8 +8,8 @@ use std::time::Duration;
 use skein_model::connection::HiveMetastore;
 use skein_model::data_plane::Failure;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{EntryChange, EntryFacts, EntryRequest, SourceEntry, backup_name};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{EntryChange, EntryFacts, EntryRequest, SourceEntry, backup_name};
 use thrift::protocol::TType;
 
 use super::catalogs::in_catalog;

@@ -8,8 +8,8 @@ use skein_model::data_plane::{
     CheckFile, CheckPart, CheckRequest, CheckResult, CheckTask, HashFile, StagedFile, StagedTable, TableReading,
     TableView,
 };
-use skein_model::lifecycle::{Output, TargetFile};
 use skein_model::pages::Granularity;
+use skein_model::round::{Output, TargetFile};
 
 use super::*;
 

@@ -21,9 +21,9 @@ use skein_model::data_plane::Failure;
 use skein_model::glob::DatabaseScope;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::EntryFacts;
 use skein_model::note::SourceNote;
 use skein_model::problem::{Code, Problem};
+use skein_model::round::EntryFacts;
 use skein_model::source::{Documentation, HIVE_NULL_PARTITION, SourceFormat};
 
 use super::known::keepers::ManagedFormat;

@@ -1,7 +1,7 @@
 //! Chooses the partitions whose details a metastore is asked for, and keeps the values of the others.
 
 use skein_engine_catalogs::metastore::Table;
-use skein_model::lifecycle::{Partition, PartitionScope};
+use skein_model::round::{Partition, PartitionScope};
 use skein_model::types::DataType;
 
 use crate::description::TableDescription;

@@ -126,7 +126,7 @@ fn a_name_mapping_reveals_files_that_were_imported_from_the_tables_own_data_fold
         metadata["properties"]["write.data.path"] = metadata["location"].clone();
     });
     let storage = crate::ConnectionStorage { files: site.files.clone(), hadoop: Default::default() };
-    let request = skein_model::lifecycle::ContentsRequest {
+    let request = skein_model::round::ContentsRequest {
         connection: "lake".into(),
         dataset: name(),
         location: String::new(),

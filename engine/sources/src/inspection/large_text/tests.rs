@@ -5,10 +5,10 @@ use skein_engine_rows::dictionaries::TextForm;
 use skein_engine_storage::files::Opened;
 use skein_model::ids::{Generation, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
-use skein_model::lifecycle::PartitionScope;
 use skein_model::plan::{BatchInput, PlanSource};
 use skein_model::problem::Problem;
 use skein_model::random::Random;
+use skein_model::round::PartitionScope;
 use skein_model::source::{
     JsonLinesFormat, LineReader, LinesFormat, OpenCsvFormat, ReadOptions, SourceFormat, SparkCsvOptions, TextFormat,
     TextScan, even_borders,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use skein_engine_formats::schema::partitions;
 use skein_engine_storage::places::object;
-use skein_model::lifecycle::{Partition, PartitionScope};
+use skein_model::round::{Partition, PartitionScope};
 
 use crate::description::metastore;
 use crate::listing::{Coverage, LISTED_BY_LOCATION, MAX_OBJECTS, Partitions, Subfolders};

@@ -7,9 +7,9 @@ pub(super) mod streaming;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_model::lifecycle::Partition;
 use skein_model::note::ListingNote;
 use skein_model::omission::{Omission, OmissionKind};
+use skein_model::round::Partition;
 use skein_model::source::{SourceFile, SourceFiles};
 
 use self::streaming::is_in_log;

@@ -11,10 +11,9 @@ use skein_model::connection::{StorageOptions, is_region};
 use skein_model::secret::{Secret, Secrets};
 use skein_trust::Authorities;
 
-use super::connector::{BucketRegion, Connector};
+use super::connector::{BucketRegion, Connector, configured};
 use super::environment::profile::ProfileKeys;
 use super::environment::{CHECKSUM, Cloud, Purpose, STS_ENDPOINT, StoreSettings};
-use super::objects::configured;
 use super::store_errors::generic;
 use crate::failure::sentence;
 use temporary::KeyIssuer;

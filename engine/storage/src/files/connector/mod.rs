@@ -23,6 +23,7 @@ use super::environment::{Cloud, StoreSettings};
 use super::store_errors::generic;
 use crate::outgoing::meant;
 use crate::refusal::RefusalReason;
+pub(super) use builder::{configured, retries};
 pub(super) use empty_names::EMPTY_NAME;
 pub use empty_names::NAMELESS_FOLDER;
 pub(super) use refusals::denied_s3_head;
@@ -31,6 +32,7 @@ pub(super) use region::BucketRegion;
 
 mod billing;
 mod blob_batch;
+mod builder;
 mod empty_names;
 mod progress;
 mod refusals;

@@ -1,40 +1,17 @@
 //! Makes the client of one bucket from a connection's options.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use object_store::aws::AwsCredentialProvider;
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::{GcpCredential, GcpCredentialProvider, GoogleCloudStorage, GoogleCloudStorageBuilder};
-use object_store::{ObjectStore, ObjectStoreScheme, RetryConfig, StaticCredentialProvider};
+use object_store::{ObjectStore, ObjectStoreScheme, StaticCredentialProvider};
 use skein_model::connection::StorageOptions;
 
 use crate::files::aws::s3_store;
+use crate::files::connector::configured;
 use crate::files::environment::{Cloud, Purpose, StoreSettings};
 use crate::files::store_errors::generic;
-
-/// How long a request is tried again by the client itself; the control plane tries again later anyway.
-const RETRY_FOR: Duration = Duration::from_secs(45);
-/// Tries within that time.
-const RETRIES: usize = 8;
-
-/// Gives a builder of any store its root and its [`StoreSettings`].
-macro_rules! configured {
-    ($builder:expr, $root:expr, $settings:expr) => {{
-        use $crate::files::{connector::Connector, objects};
-        let connector = Connector::new(&$settings, $root)?;
-        let mut builder = $builder.with_url($root).with_retry(objects::retries()).with_http_connector(connector);
-        for (name, value) in $settings.for_library() {
-            builder = builder.with_config(name.parse()?, value);
-        }
-        builder
-    }};
-}
-pub(in crate::files) use configured;
-
-pub(in crate::files) fn retries() -> RetryConfig {
-    RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_FOR, ..RetryConfig::default() }
-}
 
 /// A client of the store at `root`. Credentials come from `vended` where that is given, which is for S3 alone.
 pub(in crate::files) fn client(

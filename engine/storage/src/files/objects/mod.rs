@@ -27,8 +27,8 @@ mod listing;
 #[cfg(test)]
 mod tests;
 
+pub(super) use clients::client;
 pub use clients::google_tokens;
-pub(super) use clients::{client, configured, retries};
 
 /// The object stores of a node's connections.
 #[derive(Debug, Default)]

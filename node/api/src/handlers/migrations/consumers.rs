@@ -11,8 +11,8 @@ use skein_ledger::{Answer, Entry, Migration, State};
 use skein_model::ids::{ConnectionName, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
-use skein_node_runtime::lifecycle::drift;
-use skein_node_runtime::lifecycle::readiness::{self, Freshness};
+use skein_node_runtime::cutover::readiness::{self, Freshness};
+use skein_node_runtime::planning::drift;
 use skein_policy::Policy;
 use skein_protocol::consumers::{Mapping, RewriteQuestion, RewriteReply, TableMapping, ViewMapping};
 

@@ -25,7 +25,7 @@ use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::plan::{Plan, Planned, Refusal};
-use skein_node_runtime::lifecycle::drift;
+use skein_node_runtime::planning::drift;
 use skein_protocol::api::{
     Facets, Filter, MigrationDetail, MigrationRow, Page, PlanFiles, PlanFilesQuery, PlannedDataset, Report, StoryItem,
 };

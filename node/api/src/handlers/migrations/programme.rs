@@ -6,7 +6,7 @@ use skein_ledger::access::Permission;
 use skein_ledger::cutover::CutoverDecision;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Phase, State as LedgerState};
-use skein_node_runtime::lifecycle::readiness::{self, Freshness};
+use skein_node_runtime::cutover::readiness::{self, Freshness};
 use skein_protocol::programme::{self, InboxItem, InboxKind, ProgrammeOverview};
 use skein_protocol::readiness::ReadinessItem;
 

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use futures::stream::{self, StreamExt};
-use skein_decisions::lifecycle::revert::RevertLoss;
+use skein_decisions::cutover::revert::RevertLoss;
 use skein_ledger::access::Permission;
 use skein_ledger::{Entry, Migration};
 use skein_model::problem::Problem;
 use skein_node_runtime::core::recording;
+use skein_node_runtime::cutover::revert;
 use skein_node_runtime::fleet::view::source;
-use skein_node_runtime::lifecycle::published::Published;
-use skein_node_runtime::lifecycle::{FollowError, revert};
+use skein_node_runtime::published::{FollowError, Published};
 use skein_protocol::api::{OtherTables, RefusedAction, RevertRequest, RevertTable, RevertView};
 
 use super::actions::MAX_ITEMS;

@@ -2,9 +2,9 @@
 
 use axum::Json;
 use axum::extract::Path;
-use skein_decisions::lifecycle::RoundRecord;
+use skein_decisions::index::RoundRecord;
 use skein_model::hash::Hash256;
-use skein_node_runtime::lifecycle::published::documents;
+use skein_node_runtime::published::documents;
 use skein_protocol::api::{RoundRow, RoundsQuery};
 
 use super::{Api, ApiError, Caller, Disclosure, Params, seen};

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use axum::extract::Path;
-use skein_decisions::lifecycle::retire::Retirement;
-use skein_decisions::lifecycle::verify::VerificationReport;
+use skein_decisions::retire::Retirement;
+use skein_decisions::verify::VerificationReport;
 use skein_ledger::access::Permission;
 use skein_ledger::tasks::{Depth, Restore, Task};
 use skein_ledger::{Entry, Migration};
@@ -13,9 +13,8 @@ use skein_model::ids::MigrationId;
 use skein_model::note::RetirementNote;
 use skein_model::plan::StrategyKind;
 use skein_model::problem::{Code, Problem};
-use skein_node_runtime::lifecycle::FollowError;
-use skein_node_runtime::lifecycle::published::{Published, RollbackPlanning};
-use skein_node_runtime::lifecycle::retirement::{advise, facts_for_request, inventory, is_read_by_request};
+use skein_node_runtime::published::{FollowError, Published, RollbackPlanning};
+use skein_node_runtime::retire::{advise, facts_for_request, inventory, is_read_by_request};
 use skein_protocol::api::{
     ActionAnswer, LateRequest, NOT_RETIRED, RetirementQuery, RollbackPreview, RollbackRequest, VerificationStatus,
     VerifyRequest,

@@ -7,7 +7,7 @@ use skein_ledger::access::forbidden;
 use skein_ledger::usage::UsageReport;
 use skein_ledger::{Answer, Entry};
 use skein_model::ids::ConnectionName;
-use skein_node_runtime::lifecycle::readiness::{self, Freshness};
+use skein_node_runtime::cutover::readiness::{self, Freshness};
 use skein_protocol::usage::{
     KnownTables, MAX_FILE_BYTES, TableUsage, UsageEvidence, UsageForgetQuery, UsageImportQuery, UsageImportRow,
     read_import,

@@ -8,9 +8,9 @@ use skein_model::plan::{Planned, Refusal};
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::agent::workbench::PolicyTables;
 use skein_node_runtime::core::Core;
-use skein_node_runtime::lifecycle::FollowError;
-use skein_node_runtime::lifecycle::first::{self, FirstPlan};
-use skein_node_runtime::lifecycle::inputs::Subject;
+use skein_node_runtime::planning::first::{self, FirstPlan};
+use skein_node_runtime::planning::inputs::Subject;
+use skein_node_runtime::published::FollowError;
 use skein_policy::Policy;
 use skein_protocol::api::{DiffLine, PlanDiff, PlannedDataset};
 

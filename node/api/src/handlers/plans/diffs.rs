@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
-use skein_decisions::lifecycle::drift::round_difference;
+use skein_decisions::round::drift::round_difference;
 use skein_model::hash::Hash256;
 use skein_model::plan::Plan;
 use skein_node_runtime::core::{Core, DocumentError};
-use skein_node_runtime::lifecycle::drift;
+use skein_node_runtime::planning::drift;
 use skein_planner::difference::{PlanDifference, difference};
 use skein_protocol::api::{ApprovalRow, PlanDiff};
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use futures::stream::{self, Stream, StreamExt};
 use parking_lot::Mutex;
-use skein_decisions::lifecycle::drift::PublishedTable;
 use skein_decisions::machine::outcome::estimated_millis;
+use skein_decisions::round::drift::PublishedTable;
 use skein_model::plan::Planned;
 use skein_policy::{Strategy, UnusedMask};
 use skein_protocol::api::{PlanLine, PlanQuery, PlanTotals, PlannedDataset};

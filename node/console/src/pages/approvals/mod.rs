@@ -22,7 +22,8 @@ use skein_node_api::handlers::migrations::versions::waiting as waiting_versions;
 use skein_node_api::handlers::plans::diffs;
 use skein_node_api::request::extract::Params;
 use skein_node_api::request::visibility::visible_policy;
-use skein_node_runtime::lifecycle::{drift, readiness};
+use skein_node_runtime::cutover::readiness;
+use skein_node_runtime::planning::drift;
 use skein_policy::Approval;
 use skein_protocol::api::{ApprovalFilter, ApprovalRow, BulkAction, PendingVersion, PlanDiff};
 

@@ -2,7 +2,7 @@
 
 use axum::extract::Path;
 use maud::{Markup, html};
-use skein_decisions::lifecycle::verify::VerificationReport;
+use skein_decisions::verify::VerificationReport;
 use skein_ledger::access::Permission;
 use skein_ledger::tasks::Comparison;
 use skein_model::shown::{self, counted};

@@ -8,7 +8,7 @@ use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::handlers::migrations::{self, approvals, documents};
 use skein_node_api::handlers::plans::diffs;
-use skein_node_runtime::lifecycle::drift;
+use skein_node_runtime::planning::drift;
 use skein_planner::difference::{Fate, PlanDifference, PlanPart, PlanSize, ScriptLine};
 use skein_protocol::api::{DiffGroup, PlanDiff};
 

@@ -13,7 +13,7 @@ use skein_node_api::handlers::views;
 use skein_node_api::lists::listing::Wanted;
 use skein_node_api::request::extract::Params;
 use skein_node_api::rows::migration_row;
-use skein_node_runtime::lifecycle::drift;
+use skein_node_runtime::planning::drift;
 use skein_protocol::api::{
     FacetName, Facets, Filter, ListState, MigrationRow, Page as Rows, Sort, SortKey, split_values,
 };

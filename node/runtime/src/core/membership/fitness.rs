@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use skein_decisions::cutover::Next;
 use skein_decisions::fleet::conditions::stall_millis;
-use skein_decisions::lifecycle::cutover::Next;
 use skein_ledger::State;
 use skein_ledger::cutover::Cutover;
 use skein_ledger::definitions::Shared;

@@ -9,19 +9,21 @@ use skein_model::plan::Plan;
 
 /// Slots that guests have or will have soon.
 #[derive(Default)]
-pub(crate) struct BorrowedBatches {
+pub struct BorrowedBatches {
     slots: Mutex<Slots>,
     pub(crate) plans: Mutex<BTreeMap<Hash256, Arc<Plan>>>,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Slots {
-    /// Used by this node's own work, as the dispatcher last counted them, and whether it prepares migrations besides.
-    pub(crate) own: u32,
-    pub(crate) is_preparing: bool,
-    pub(crate) running: u32,
+pub struct Slots {
+    /// Used by this node's own work, as the dispatcher last counted them.
+    pub own: u32,
+    /// Whether it prepares migrations besides.
+    pub is_preparing: bool,
+    /// Used by the batches of other nodes.
+    pub running: u32,
     /// Kept free for batches that were promised.
-    pub(crate) reserved: u32,
+    pub reserved: u32,
 }
 
 impl Slots {
@@ -36,12 +38,13 @@ impl Slots {
 
 impl BorrowedBatches {
     /// Slots that this node's own work cannot have.
-    pub(crate) fn taken(&self) -> u32 {
+    pub fn taken(&self) -> u32 {
         let slots = self.lock();
         slots.running.saturating_add(slots.reserved)
     }
 
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Slots> {
+    /// The slots, which the dispatcher and the calls of other nodes share.
+    pub fn lock(&self) -> MutexGuard<'_, Slots> {
         self.slots.lock()
     }
 }

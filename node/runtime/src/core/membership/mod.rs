@@ -41,7 +41,8 @@ pub struct Fleet {
     pub gossip: Gossip,
     pub(crate) heard: LastHeard,
     pub(crate) health: HostHealth,
-    pub(crate) guests: BorrowedBatches,
+    /// The batches that this node runs for others.
+    pub guests: BorrowedBatches,
     /// How busy the nodes were.
     pub(crate) history: History,
     /// What this node has and what it has room for, as its dispatcher said last.
@@ -87,7 +88,7 @@ impl Fleet {
     }
 
     /// Whether this node shall own nothing: it is leaving, or a person said so.
-    pub(crate) fn is_draining(&self, core: &Core) -> bool {
+    pub fn is_draining(&self, core: &Core) -> bool {
         self.is_leaving() || core.ledger.read(|state| state.member(self.node).is_some_and(|member| member.draining))
     }
 }

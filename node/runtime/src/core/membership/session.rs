@@ -46,12 +46,12 @@ impl Session {
     }
 
     /// The number of the open session.
-    pub(crate) fn number(&self) -> Option<SessionNo> {
+    pub fn number(&self) -> Option<SessionNo> {
         self.inner.lock().number
     }
 
     /// Whether this node may act.
-    pub(crate) fn may_act(&self, now: Duration) -> bool {
+    pub fn may_act(&self, now: Duration) -> bool {
         self.state_at(now) == SessionState::Acting
     }
 

@@ -12,7 +12,7 @@ use skein_model::ids::MigrationId;
 use skein_protocol::bottleneck::{FleetTimes, SAMPLES_PER_STEP, STEPS, SlotTimes, TableQueues};
 
 #[derive(Debug, Default)]
-pub(crate) struct SlotMeter {
+pub struct SlotMeter {
     jobs: Mutex<BTreeMap<u64, (MigrationId, ActivityGauge)>>,
     /// The newest first.
     samples: Mutex<VecDeque<SlotTimes>>,
@@ -37,7 +37,7 @@ struct MeteredJob<'a> {
 
 impl SlotMeter {
     /// Runs a job in sight of the sampler. Its requests to stores count on `traffic`.
-    pub(crate) async fn observe<F: Future>(
+    pub async fn observe<F: Future>(
         &self,
         migration: MigrationId,
         traffic: Option<Arc<TrafficMeter>>,

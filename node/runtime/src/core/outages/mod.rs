@@ -16,14 +16,15 @@ use super::Core;
 
 /// The job that failed.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct FailedJob<'a> {
-    pub(crate) migration: MigrationId,
+pub struct FailedJob<'a> {
+    /// Its migration.
+    pub migration: MigrationId,
     /// The node that ran it.
-    pub(crate) runner: NodeId,
+    pub runner: NodeId,
     /// Whether it needs a target that takes files.
-    pub(crate) writes: bool,
+    pub writes: bool,
     /// Its plan, if it has read one.
-    pub(crate) plan: Option<&'a Plan>,
+    pub plan: Option<&'a Plan>,
 }
 
 impl Core {
@@ -37,7 +38,7 @@ impl Core {
     }
 
     /// The outage behind a failure; `None` if the table is to blame.
-    pub(crate) async fn diagnose(&self, job: FailedJob<'_>, failure: &Failure) -> Option<OutageCause> {
+    pub async fn diagnose(&self, job: FailedJob<'_>, failure: &Failure) -> Option<OutageCause> {
         if let Some(lake) = self.connection_of(job.migration, Service::Target)
             && let Err(gone) = self.require_lake(&lake).await
         {
@@ -106,7 +107,7 @@ impl Core {
     }
 
     /// The outage that the ledger has for a migration.
-    pub(crate) fn known_outage(&self, id: MigrationId) -> Option<Outage> {
+    pub fn known_outage(&self, id: MigrationId) -> Option<Outage> {
         self.ledger.read(|state| state.migration(id)?.outage.as_deref().cloned())
     }
 
@@ -136,7 +137,7 @@ impl Core {
     }
 
     /// Logs that a migration no longer waits, if an entry has just ended the outage that was `known` before it.
-    pub(crate) fn log_end(&self, migration: MigrationId, known: Option<Outage>) {
+    pub fn log_end(&self, migration: MigrationId, known: Option<Outage>) {
         let Some(Outage { cause, since }) = known else { return };
         if self.known_outage(migration).is_some_and(|now| now.cause.resource == cause.resource) {
             return;
@@ -160,7 +161,7 @@ fn source_folders(plan: &Plan) -> Vec<String> {
 }
 
 /// Logs that a migration waits.
-pub(crate) fn log(migration: MigrationId, cause: &OutageCause) {
+pub fn log(migration: MigrationId, cause: &OutageCause) {
     let (code, why) = (cause.problem.code, &cause.problem.why);
     match &cause.resource {
         Resource::Connection(connection) => {

@@ -1,6 +1,6 @@
 //! Brings plans before the ledger's protections of sources. The decision is [`State::restrictions`].
 
-pub(crate) mod values;
+pub mod values;
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,9 +11,9 @@ use skein_ledger::{Entry, Migration, Phase, State};
 use skein_model::connection::is_object;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{LocationKey, original_name};
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{LocationKey, original_name};
 use skein_model::source::SourceFiles;
 use skein_planner::withheld::Withheld;
 use skein_policy::Policy;
@@ -40,7 +40,7 @@ pub struct Restricted {
 
 impl Core {
     /// The sources of `plan`, and what `policy` does with their columns.
-    pub(crate) async fn source_use(&self, policy: &Policy, plan: &Plan) -> Result<SourceUse, DocumentError> {
+    pub async fn source_use(&self, policy: &Policy, plan: &Plan) -> Result<SourceUse, DocumentError> {
         Ok(source_use(policy, plan, self.source_tables(plan).await?))
     }
 
@@ -164,7 +164,7 @@ impl Core {
     }
 
     /// Records the sources of some migrations that the ledger asks for. Returns true if it has asked for none.
-    pub(crate) async fn find_sources(&self) -> Result<bool, DocumentError> {
+    pub async fn find_sources(&self) -> Result<bool, DocumentError> {
         let unread: Vec<Migration> = self.ledger.read(|state| {
             let mut all: Vec<&Migration> =
                 state.protections().unread().iter().filter_map(|id| state.migration(*id)).collect();

@@ -3,7 +3,7 @@
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use skein_decisions::lifecycle::verify::{SampleRow, Verification};
+use skein_decisions::verify::{SampleRow, Verification};
 use skein_model::data_plane::BatchResult;
 use skein_model::hash::Hash256;
 use skein_model::ids::{BatchId, MigrationId};
@@ -14,7 +14,7 @@ use crate::core::{Core, DocumentError};
 
 /// The name of some values in memory.
 #[derive(Serialize)]
-pub(crate) enum ValuesOf {
+pub enum ValuesOf {
     /// The sample rows of a verification's document.
     Verification(Hash256),
     /// The witness's bounds in a batch's result, or in a plan of checks.
@@ -33,15 +33,17 @@ impl ValuesOf {
 
 /// The least and the greatest value of each column of a witness.
 #[derive(Default, Serialize, serde::Deserialize)]
-pub(crate) struct WitnessBounds(Vec<(Option<String>, Option<String>)>);
+pub struct WitnessBounds(Vec<(Option<String>, Option<String>)>);
 
 impl WitnessBounds {
-    pub(crate) fn take(facts: Option<&mut Facts>) -> Self {
+    /// Moves the bounds out of `facts`, so that they are not stored.
+    pub fn take(facts: Option<&mut Facts>) -> Self {
         let columns = facts.into_iter().flat_map(|facts| &mut facts.columns);
         Self(columns.map(|column| (column.least.take(), column.greatest.take())).collect())
     }
 
-    pub(crate) fn restore(self, facts: Option<&mut Facts>) {
+    /// Puts the bounds back into `facts`.
+    pub fn restore(self, facts: Option<&mut Facts>) {
         let mut bounds = self.0.into_iter();
         for column in facts.into_iter().flat_map(|facts| &mut facts.columns) {
             (column.least, column.greatest) = bounds.next().unwrap_or_default();
@@ -51,30 +53,35 @@ impl WitnessBounds {
 
 /// The witness's bounds of several results, in their order. The bounds of only some results would merge into wrong ones, so
 /// either all results get theirs, or none has any.
-pub(crate) struct RecalledBounds(Option<std::vec::IntoIter<WitnessBounds>>);
+pub struct RecalledBounds(Option<std::vec::IntoIter<WitnessBounds>>);
 
 impl RecalledBounds {
-    pub(crate) fn is_complete(&self) -> bool {
+    /// Whether this node still has the bounds of every result.
+    pub fn is_complete(&self) -> bool {
         self.0.is_some()
     }
 
-    pub(crate) fn restore_next(&mut self, result: &mut BatchResult) {
+    /// Gives the next result its bounds.
+    pub fn restore_next(&mut self, result: &mut BatchResult) {
         let bounds = self.0.as_mut().and_then(Iterator::next).unwrap_or_default();
         bounds.restore(result.evidence.witness.as_mut());
     }
 }
 
 impl Core {
-    pub(crate) fn remember(&self, of: &ValuesOf, values: &impl Serialize) {
+    /// Keeps values of a table in this node's memory, and never on a disk.
+    pub fn remember(&self, of: &ValuesOf, values: &impl Serialize) {
         self.ledger.blobs().remember(of.name(), serde_json::to_vec(values).expect("strings have a JSON form"));
     }
 
-    pub(crate) fn recall<T: DeserializeOwned>(&self, of: &ValuesOf) -> Option<T> {
+    /// The values that were remembered, unless the node has restarted or dropped them since.
+    pub fn recall<T: DeserializeOwned>(&self, of: &ValuesOf) -> Option<T> {
         let bytes = self.ledger.blobs().recall_here(of.name())?;
         Some(serde_json::from_slice(&bytes).expect("this process wrote it"))
     }
 
-    pub(crate) fn recall_bounds(&self, plan: &Plan, results: &[Hash256]) -> RecalledBounds {
+    /// The remembered bounds of these results, if the plan has a witness.
+    pub fn recall_bounds(&self, plan: &Plan, results: &[Hash256]) -> RecalledBounds {
         if plan.checks.witness.is_none() {
             return RecalledBounds(None);
         }
@@ -83,7 +90,7 @@ impl Core {
     }
 
     /// Stores a verification, and returns it, without its sample rows.
-    pub(crate) async fn store_verification(
+    pub async fn store_verification(
         &self,
         mut verification: Verification,
     ) -> Result<(Hash256, Verification), DocumentError> {

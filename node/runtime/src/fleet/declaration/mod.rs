@@ -13,8 +13,8 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use crate::core::{Core, Recorded};
-use crate::lifecycle::second_node::depends_on_host;
 use crate::task::Task;
+use crate::verify::second_node::depends_on_host;
 use skein_node_config::Config;
 
 const IDENTIFY_INTERVAL: Duration = Duration::from_secs(10);

@@ -12,10 +12,10 @@ use serde_json::Value;
 use skein_model::data_plane::{BatchRequest, BatchResult, Failure, StagedFile, StagedKind};
 use skein_model::evidence::ColumnEvidence;
 use skein_model::ids::TableName;
-use skein_model::lifecycle::{FileBin, FileShare, Partition};
 use skein_model::plan::pack::Pack;
 use skein_model::plan::{Batch, BatchKind, ComparedSide, Plan, PlanKind, SparkRole, TargetColumn, source_changes};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{FileBin, FileShare, Partition};
 use skein_model::source::{BatchSurvey, SourceFile};
 
 use super::data::cells::{self, Cell};

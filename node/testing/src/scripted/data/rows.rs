@@ -7,11 +7,11 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::data_plane::{Failure, StagedKind};
-use skein_model::evidence::{BatchEvidence, ColumnEvidence, Removed, SourceEvidence, SparkSum};
+use skein_model::evidence::{BatchEvidence, ColumnEvidence, Removed, SparkSum};
 use skein_model::hash::Hash256;
 use skein_model::plan::{Conversion, OrderBy, Origin, Plan, PlannedRule, Rule, StageKind};
 use skein_model::problem::{Code, Problem};
-use skein_model::sums::{REJECTS, RowSum};
+use skein_model::sums::{REJECTS, RowSum, SourceEvidence};
 use skein_model::types::DataType;
 
 use super::cells::{self, Cell};

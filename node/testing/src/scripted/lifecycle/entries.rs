@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use skein_model::data_plane::Failure;
 use skein_model::ids::{ConnectionName, TableName};
-use skein_model::lifecycle::{EntryChange, EntryRequest, SourceEntry, backup_name};
 use skein_model::problem::{Code, Problem};
+use skein_model::round::{EntryChange, EntryRequest, SourceEntry, backup_name};
 
 use crate::scripted::data::rows::refuse;
 use crate::scripted::faults::Strike;

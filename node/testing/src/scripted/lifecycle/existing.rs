@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use skein_model::data_plane::{Failure, FileMatch, FindRowsRequest, FoundRows, PartitionSum, VerifiedBatch};
 use skein_model::inspection::Inspection;
-use skein_model::lifecycle::PartitionScope;
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::change::{ChangeMode, ExistingTable, TableDefinition, TableLayout};
 use skein_model::plan::comparison::{PlannedComparison, WHOLE_TABLE};
 use skein_model::plan::trial::Touched;
 use skein_model::plan::{Batch, Plan};
 use skein_model::problem::Code;
+use skein_model::round::PartitionScope;
 use skein_model::source::{IcebergField, IcebergFormat, SourceColumn, SourceFile, SourceFormat};
 use skein_model::types::DataType;
 

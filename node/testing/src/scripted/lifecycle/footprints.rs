@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use skein_model::data_plane::Failure;
 use skein_model::ids::{ConnectionName, TableName};
-use skein_model::lifecycle::{
+use skein_model::problem::Code;
+use skein_model::round::{
     ContentsRequest, LiveTable, LocationKey, LocationUse, SourceContents, SourceFolder, StoredFile, TableFootprint,
 };
-use skein_model::problem::Code;
 use skein_model::source::SourceFile;
 
 use crate::scripted::data::rows::refuse;

@@ -6,7 +6,7 @@ use serde_json::Value;
 use skein_model::data_plane::{StagedFile, StagedKind};
 use skein_model::hash::Hash256;
 use skein_model::ids::TableUuid;
-use skein_model::lifecycle::TargetVersion;
+use skein_model::round::TargetVersion;
 
 use super::rounds::snapshot_id;
 use crate::scripted::data::cells::{self, Cell};

@@ -8,11 +8,11 @@ use skein_model::data_plane::{
     StageRoundRequest, StagedRound, Survey, SurveyRequest, VerifiedBatch,
 };
 use skein_model::hash::Hash256;
-use skein_model::lifecycle::{
+use skein_model::problem::{Code, ProblemKind};
+use skein_model::round::{
     HANDOVER_REVERTED, ListRequest, Ownership, Partition, PlannedVerification, SourceListing, TagRequest, TargetFile,
     TargetHead, TargetVersion, Writer,
 };
-use skein_model::problem::{Code, ProblemKind};
 use skein_model::source::SourceFiles;
 
 use crate::scripted::data::cells::{self, Cell};

@@ -2,10 +2,10 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_decisions::lifecycle::cutover::blocker::{Blocker, BlockerKind};
+use skein_decisions::cutover::blocker::{Blocker, BlockerKind};
+use skein_decisions::cutover::staging;
 #[cfg(doc)]
-use skein_decisions::lifecycle::retire::Retirement;
-use skein_decisions::lifecycle::staging;
+use skein_decisions::retire::Retirement;
 use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverSettings, CutoverStep};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{MigrationId, PolicyName, TableName};

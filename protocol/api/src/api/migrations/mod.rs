@@ -255,7 +255,7 @@ pub struct Report {
     pub readers: Vec<ReaderHint>,
     /// The findings of a comparison. Sample rows are only in the answer of `…/verification`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub comparison: Option<skein_decisions::lifecycle::verify::VerificationReport>,
+    pub comparison: Option<skein_decisions::verify::VerificationReport>,
     /// How it is undone.
     pub undo: String,
     /// Partitions that are unlike the table's history.

@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_decisions::lifecycle::revert::RevertLoss;
+use skein_decisions::cutover::revert::RevertLoss;
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::problem::{Code, Problem};

@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_decisions::lifecycle::RoundRecord;
+use skein_decisions::index::RoundRecord;
 use skein_ledger::cutover::CutoverStep;
 use skein_ledger::outage::Outage;
 use skein_ledger::tasks::Comparison;
@@ -10,9 +10,9 @@ use skein_ledger::{Migration, Phase, State};
 use skein_model::evidence::TableEvidence;
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
-use skein_model::lifecycle::PartitionChanges;
 use skein_model::note::Notes;
 use skein_model::problem::Problem;
+use skein_model::round::PartitionChanges;
 use skein_model::shown::{self, partitions};
 use skein_model::source::with_window;
 

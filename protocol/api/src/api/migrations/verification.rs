@@ -2,7 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_decisions::lifecycle::restore::RestoredPartition;
+use skein_decisions::rollback::RestoredPartition;
 use skein_ledger::Migration;
 use skein_ledger::tasks::{Comparison, Verified};
 use skein_model::ids::MigrationId;

@@ -60,7 +60,7 @@ pub enum PlanLine {
         warnings: Vec<String>,
         /// Published tables that lack the policy's rules or target, or keep clear values of a masked column.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        published: Vec<skein_decisions::lifecycle::drift::PublishedTable>,
+        published: Vec<skein_decisions::round::drift::PublishedTable>,
         /// The masks that match no selected table. Each also has a warning.
         #[serde(default, rename = "unusedMasks", skip_serializing_if = "Vec::is_empty")]
         unused_masks: Vec<UnusedMask>,
@@ -270,7 +270,7 @@ pub struct ApplyAnswer {
     /// Likely mistakes in the policy, dropped masks first.
     pub warnings: Vec<String>,
     /// Published tables that lack the policy's rules or target, or keep clear values of a masked column.
-    pub published: Vec<skein_decisions::lifecycle::drift::PublishedTable>,
+    pub published: Vec<skein_decisions::round::drift::PublishedTable>,
     /// The masks that match no selected table. Each also has a warning.
     pub unused_masks: Vec<UnusedMask>,
     /// How the document differs from the version in force, if it waits for an approval. A warning says so too.

@@ -4,7 +4,7 @@ mod versions;
 
 use std::collections::BTreeMap;
 
-use skein_decisions::lifecycle::cutover::{Next, next};
+use skein_decisions::cutover::{Next, next};
 use skein_invariants::{Fed, Follower};
 use skein_ledger::cutover::{CutoverDecision, CutoverSettings, CutoverStep};
 use skein_ledger::entry::{

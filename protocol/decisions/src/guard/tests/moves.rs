@@ -1,7 +1,7 @@
 use serde_json::json;
 use skein_ledger::following::TableState;
 use skein_model::evidence::TableEvidence;
-use skein_model::lifecycle::{GroupChange, PartitionChanges, SourceListing};
+use skein_model::round::{GroupChange, PartitionChanges, SourceListing};
 use skein_model::source::SourceFile;
 
 use super::*;

@@ -1,6 +1,6 @@
 use skein_model::data_plane::{LoadedTable, Survey};
-use skein_model::lifecycle::Output;
 use skein_model::plan::change::ExistingTable;
+use skein_model::round::Output;
 
 use super::*;
 

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Batch, BatchInput, Conversion, OnlyBatch, Origin, Plan, PlanSource, PlannedRule, Rule, Stage, StageKind};
 use crate::ids::{BatchId, ConnectionName, MigrationId, TableName};
-use crate::lifecycle::{TargetFile, TargetHead};
 use crate::named_enum;
 use crate::partitioning::PartitionField;
+use crate::round::{TargetFile, TargetHead};
 use crate::source::SourceFormat;
 use crate::types::DataType;
 pub use target::{Target, is_placed, placed_location};

@@ -5,22 +5,8 @@
 
 use super::{ChangeMode, PlannedChange};
 use crate::ids::{ConnectionName, TableName};
-use crate::lifecycle::{TargetFile, TargetHead};
 use crate::plan::{Plan, PlanSource, PlanTarget};
-
-const PLACED_SCHEME: &str = "catalog://";
-
-/// The location that plans give a table whose catalog places it. The data plane asks the catalog for the real one whenever it writes.
-#[must_use]
-pub fn placed_location(connection: &ConnectionName, name: &TableName) -> String {
-    format!("{PLACED_SCHEME}{connection}/{name}")
-}
-
-/// Whether `location` is a [`placed_location`].
-#[must_use]
-pub fn is_placed(location: &str) -> bool {
-    location.starts_with(PLACED_SCHEME)
-}
+use crate::round::{TargetFile, TargetHead};
 
 /// The kind of a migration's target. The first plan chooses it, and every round keeps it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -157,4 +143,18 @@ impl Plan {
     pub fn is_rewrite(&self) -> bool {
         self.target.existing.is_some() && self.change.is_none()
     }
+}
+
+pub(crate) const SCHEME: &str = "catalog://";
+
+/// The location that plans give such a table. The data plane asks the catalog for the real one whenever it writes.
+#[must_use]
+pub fn placed_location(connection: &ConnectionName, name: &TableName) -> String {
+    format!("{SCHEME}{connection}/{name}")
+}
+
+/// Whether `location` is a [`placed_location`].
+#[must_use]
+pub fn is_placed(location: &str) -> bool {
+    location.starts_with(SCHEME)
 }

@@ -9,7 +9,7 @@ mod tests;
 use super::comparison::PlannedComparison;
 use super::{Batch, Plan, StageKind};
 use crate::ids::{BatchId, BatchNo};
-use crate::lifecycle::{FileBin, FileGroup, PlannedRound, PlannedVerification};
+use crate::round::{FileBin, FileGroup, PlannedRound, PlannedVerification};
 
 /// The purpose of a plan, with the parts that only a plan of this kind has.
 ///

@@ -3,8 +3,8 @@ use serde_json::json;
 use super::*;
 use crate::hash::Hash256;
 use crate::ids::{Generation, MigrationId, PolicyName, StageNo, TableName, TableUuid};
-use crate::lifecycle::{PlanFollow, TargetHead};
 use crate::plan::{BatchInput, PlanSource, Stage};
+use crate::round::{PlanFollow, TargetHead};
 use crate::source::{DescribedBy, SourceFile, SourceFormat};
 
 /// The files of the source have the positions 0 and 1, so this is the target's first file.

@@ -4,7 +4,6 @@
 //! it names pages instead of files, and runs of files instead of each input of a batch. The *excerpt* for one batch has only what
 //! that batch reads.
 
-mod excerpt;
 mod source;
 
 use std::borrow::Cow;
@@ -13,7 +12,6 @@ use std::sync::Arc;
 use super::{Batch, BatchInput, Plan};
 use crate::pages::{Granularity, PageRef};
 use crate::source::{FilePage, LoadedPages};
-pub use excerpt::OnlyBatch;
 pub use source::PlanSource;
 
 impl Plan {
@@ -109,7 +107,7 @@ impl Batch {
         runs.flat_map(|(first, count)| (first.file..first.file + count).map(|file| BatchInput { file, ..*first }))
     }
 
-    fn expand_inputs(&mut self) {
+    pub(super) fn expand_inputs(&mut self) {
         if !self.input_counts.is_empty() {
             let mut inputs: Vec<BatchInput> = self.each_input().collect();
             inputs.shrink_to_fit();

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{ConnectionName, TableName};
-use crate::lifecycle::{Partition, PartitionFiles};
+use crate::round::{Partition, PartitionFiles};
 use crate::source::{
     DescribedBy, InlineFiles, OtherFormat, PageEntry, ReadOptions, SourceColumn, SourceFiles, SourceFormat,
 };

@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::expr::{KEYED_HASH, quote_identifier, quote_text};
 use crate::hash::Hash256;
-use crate::lifecycle::split_label;
 use crate::note::{NoteKind, RuleNote};
 use crate::plan::{Origin, Plan, PlanSource};
 use crate::problem::Problem;
+use crate::round::split_label;
 use crate::shown;
 use crate::source::SourceFormat;
 use crate::types::is_same_name;

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use skein_decisions::lifecycle::cutover::blocker::{Blocker, BlockerKind};
+use skein_decisions::cutover::blocker::{Blocker, BlockerKind};
 use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_node_runtime::core::Core;
-use skein_node_runtime::lifecycle::cutover::sync_tables;
+use skein_node_runtime::cutover::sync_tables;
 use skein_protocol::api::CutoverView;
 
 /// The caller waits for the sync. A longer one goes on, and the cut-over's driver judges its result.

@@ -1,0 +1,116 @@
+//! `cutover --revert`: shows what a revert would give up, begins it, and waits until every table is back.
+
+use anyhow::Result;
+use itertools::Itertools;
+use serde_json::json;
+use skein_ledger::cutover::CutoverStep;
+use skein_model::problem::Problem;
+use skein_protocol::api::{MigrationRow, OtherTables, RevertRequest, RevertView};
+
+use super::{await_rest, read, view};
+use crate::args::CutoverArgs;
+use crate::client::{Client, ids};
+use crate::commands::migrations::act::refusals;
+use crate::commands::migrations::rounds::await_tables;
+use crate::commands::migrations::selection::Selection;
+use crate::commands::migrations::tasks::{ask, handover, select};
+use crate::exit::Exit;
+use crate::input::{is_dialogue, require_consent};
+use crate::next_step;
+use crate::output::{self, Tone, note};
+
+pub(super) fn run(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
+    let is_unfinished = |row: &MigrationRow| {
+        let cutover = row.follow.as_ref().and_then(|follow| follow.cutover);
+        cutover.is_some_and(|(_, step)| step == CutoverStep::HandOver || step.is_reverting())
+    };
+    let Selection { tables, skipped } = select(client, &arguments.choice, "on probation", |row| {
+        handover(row).map_or(is_unfinished(row), |one| one.retired_at.is_none())
+    })?;
+    let mut request = RevertRequest {
+        migrations: ids(&tables),
+        dry_run: true,
+        others: if arguments.split { OtherTables::Stay } else { OtherTables::Refuse },
+        give_up: arguments.give_up.clone(),
+        reason: arguments.reason.clone(),
+    };
+    let preview: RevertView = client.post("/v1/revert", &request)?;
+    let asks = is_dialogue() && !arguments.yes && !arguments.dry_run && request.give_up.is_none();
+    if asks {
+        request.give_up.clone_from(&preview.give_up);
+    }
+    let refusal = preview.refusal(request.give_up.as_deref());
+    if arguments.dry_run || refusal.is_some() {
+        let can_begin = arguments.dry_run && preview.problem.is_none();
+        print_preview(&preview, refusal.filter(|_| !can_begin))?;
+        return Ok(Exit::Failure.unless(can_begin));
+    }
+    if !arguments.yes {
+        output::tell(&details(&preview));
+    }
+    if let Some(loss) = preview.total_loss().filter(|_| asks) {
+        require_consent(&format!("give up {loss}? The old tables never get them."), false)?;
+    }
+    ask("revert the cut-over of", &tables, arguments.yes)?;
+    let begun: RevertView = client.post("/v1/revert", &RevertRequest { dry_run: false, ..request })?;
+    for number in &begun.cutovers {
+        let cutover = await_rest(client, read(client, *number)?)?;
+        if cutover.step.is_reverting() {
+            view::print(&cutover)?;
+            return Ok(Exit::NotCommitted);
+        }
+    }
+    let tables = await_tables(client, tables, |_, follow| follow.task.is_some())?;
+    let refused = tables.iter().filter_map(|row| {
+        let problem = row.follow.as_ref()?.task_problem.as_ref()?;
+        Some((&row.dataset, problem))
+    });
+    let open = tables.iter().filter(|row| handover(row).is_some()).map(|row| &row.dataset).join(", ");
+    let is_back = open.is_empty() && refused.clone().next().is_none();
+    if !output::document(&json!({ "tables": tables, "revert": begun, "skipped": skipped }))? {
+        if is_back {
+            let count = output::counted(tables.len() as u64, "table");
+            note!("revert: done for {count}; their writers must use the sources again");
+            output::tell(&details(&begun));
+            next_step::after(client, &tables);
+        } else {
+            let open = if open.is_empty() { "none" } else { &open };
+            note!("revert: it has failed, so do not move the writers. Still cut over: {}", output::one_line(open));
+            output::tell(&output::all_by_cause("refused", refused));
+        }
+    }
+    Ok(Exit::Failure.unless(is_back))
+}
+
+fn print_preview(preview: &RevertView, refusal: Option<Problem>) -> Result<()> {
+    if output::document(&RevertView { problem: refusal.clone(), ..preview.clone() })? {
+        return Ok(());
+    }
+    let (tone, state) = match (&refusal, preview.total_loss()) {
+        (Some(_), _) => (Tone::Bad, "it cannot begin, and no table was changed".to_owned()),
+        (None, Some(loss)) => (Tone::Attention, format!("it would give up {loss}")),
+        (None, None) => (Tone::Good, "it can begin, and gives up no rows".to_owned()),
+    };
+    output::verdict(tone, &format!("revert of {}: {state}", output::counted(preview.tables.len() as u64, "table")))?;
+    let problems = match refusal {
+        Some(problem) if preview.answer.refused.is_empty() => output::explained(&problem, false),
+        _ => refusals(&preview.answer.refused),
+    };
+    output::print(&(output::section(&problems) + &details(preview)))?;
+    if let Some(code) = preview.give_up.as_ref().filter(|_| preview.problem.is_none()) {
+        output::print(&format!("\nTo give these writes up, revert with --give-up {code}\n"))?;
+    }
+    Ok(())
+}
+
+/// The writes of each table that the old one lacks, and the tables that stay cut over.
+fn details(revert: &RevertView) -> String {
+    let losses = revert.losses().map(|(table, loss)| {
+        let tag = loss.tag.as_ref().map(|tag| format!("kept under the tag {tag} of {}", table.target));
+        let lines = loss.changes.iter().chain(&tag).map(|line| output::one_line(line)).join("\n  ");
+        format!("{}\n  {lines}\n", output::one_line(&table.dataset.to_string()))
+    });
+    let staying = (!revert.staying.is_empty())
+        .then(|| format!("These tables stay cut over: {}\n", output::one_line(&revert.staying.iter().join(", "))));
+    output::section(&losses.chain(staying).collect::<String>())
+}

@@ -1,0 +1,202 @@
+//! `retire`: ends the probation of tables, and prints how to set their sources aside and delete them later.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Result, bail};
+use skein_decisions::retire::Retirement;
+use skein_ledger::Phase;
+use skein_model::ids::MigrationId;
+use skein_protocol::api::{HandoverRequest, MigrationRow, NOT_RETIRED, NextKind, RemovalStep};
+
+use super::super::act::refusals;
+use super::super::rounds::print_share;
+use super::super::selection::Selection;
+use super::{ask, handover, run_tasks, select};
+use crate::args::RetireArgs;
+use crate::client::{Client, given};
+use crate::exit::Exit;
+use crate::next_step;
+use crate::output::{self, Table, note, warnings};
+
+/// The node makes dozens of requests to the store and the catalog for each table's advice, and mostly waits for them.
+const REQUESTS_AT_ONCE: usize = 8;
+
+pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
+    let Selection { tables, skipped } = select(client, &arguments.choice, "cut over", |row| handover(row).is_some())?;
+    output::tell(&warnings::missing_rows(&tables));
+    let chosen = tables.clone();
+    // The statements of a table that is retired already are proved and printed again.
+    let is_shown = |row: &MigrationRow| arguments.dry_run || handover(row).is_some_and(|one| one.retired_at.is_some());
+    let (mut shown, open): (Vec<_>, Vec<_>) = tables.into_iter().partition(is_shown);
+    let mut refused = Vec::new();
+    if !open.is_empty() {
+        if !arguments.yes {
+            if shown.is_empty() && output::is_text() {
+                refuse_during_probation(client, &open)?;
+            }
+            output::tell(&findings(&read_advice(client, &open)?));
+            let general = "After this, late writes are no longer noticed and the cut-over cannot be reverted.";
+            let own = next_step::matching(client, NextKind::Retire, &open).and_then(|step| step.confirmation);
+            note!("{}", own.as_deref().unwrap_or(general));
+        }
+        ask("retire", &open, arguments.yes)?;
+        let stopped: BTreeSet<MigrationId> =
+            open.iter().filter(|row| row.phase != Phase::Committed).map(|row| row.id).collect();
+        let outcome = run_tasks(client, "/v1/retire", open, |migrations| HandoverRequest {
+            migrations,
+            reason: arguments.reason.clone(),
+        })?;
+        shown.extend(outcome.done);
+        refused = outcome.refused;
+        for one in refused.iter_mut().filter(|one| stopped.contains(&one.migration)) {
+            let detail = client.migration(one.migration)?;
+            if let Some(cause) = detail.problem {
+                one.problem.why = format!("{} with {}: {}", one.problem.why, cause.code, cause.why);
+                one.problem.next = cause.next;
+            }
+        }
+    }
+    let sources = read_advice(client, &shown)?;
+    let retired = sources.iter().filter(|source| source.retired_at.is_some()).count();
+    if !output::document(&serde_json::json!({ "tables": sources, "refused": refused, "skipped": skipped }))? {
+        print_share(retired, chosen.len(), if arguments.dry_run { "retired (dry run)" } else { "retired" })?;
+    }
+    output::tell(&refusals(&refused));
+    if output::is_text() {
+        if !sources.is_empty() {
+            output::print(&format!("\n{}", text(&sources)))?;
+        }
+        if retired > 0 {
+            note!(
+                "\nAlso run ALTER TABLE … DROP TAG `skein-handover` on the new tables that have the tag. Until then, \
+                 rows that your jobs delete stay on disk."
+            );
+        }
+        // This command has just listed the sources, so it can know of late files before the node's step does.
+        let is_withheld = sources.iter().any(|source| source.retired_at.is_none() && !source.withheld.is_empty());
+        if is_withheld && chosen.iter().all(|row| row.missing_rows().is_none()) {
+            note!(
+                "\nKeep the old files. If some were written after the cut-over, `skein sync TABLE --late` copies them."
+            );
+        } else {
+            next_step::after(client, &chosen);
+        }
+    }
+    Ok(Exit::Failure.unless(refused.is_empty()))
+}
+
+/// Spares the caller a question if the node would refuse every table.
+fn refuse_during_probation(client: &Client, tables: &[MigrationRow]) -> Result<()> {
+    let earliest = tables.iter().min_by_key(|row| handover(row).map_or(u64::MAX, |one| one.probation_until));
+    let step = earliest.and_then(|row| next_step::read_of_table(client, &row.id.to_string()));
+    match step.filter(|step| step.kind == NextKind::Probation).and_then(|step| step.until) {
+        Some(until) => bail!("nothing was retired: the probation lasts until {}", output::time(until)),
+        None => Ok(()),
+    }
+}
+
+pub(crate) fn read_advice(client: &Client, tables: &[MigrationRow]) -> Result<Vec<Retirement>> {
+    read_all(client, &Vec::from_iter(tables.iter().map(|row| row.id)))
+}
+
+/// The first answer makes the node read where all tables are stored, and the others reuse that.
+fn read_all(client: &Client, ids: &[MigrationId]) -> Result<Vec<Retirement>> {
+    let Some((first, others)) = ids.split_first() else { return Ok(Vec::new()) };
+    let first = read_one(client, *first, None)?;
+    let since = first.since;
+    let mut sources = vec![first];
+    let read_share = |share: &[MigrationId]| -> Result<Vec<Retirement>> {
+        share.iter().map(|id| read_one(client, *id, since)).collect()
+    };
+    std::thread::scope(|scope| {
+        let shares = others.chunks(others.len().div_ceil(REQUESTS_AT_ONCE).max(1));
+        let threads = Vec::from_iter(shares.map(|share| scope.spawn(move || read_share(share))));
+        for thread in threads {
+            sources.extend(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?);
+        }
+        Ok(sources)
+    })
+}
+
+fn read_one(client: &Client, id: MigrationId, mut since: Option<u64>) -> Result<Retirement> {
+    loop {
+        let source: Retirement = client.get(&format!("/v1/migrations/{id}/retirement"), &given([("since", &since)]))?;
+        since = source.since;
+        if !source.is_pending {
+            return Ok(source);
+        }
+        note!("the node is still reading the locations of all tables");
+    }
+}
+
+fn findings(sources: &[Retirement]) -> String {
+    let mut text = String::new();
+    let findings =
+        sources.iter().flat_map(|source| source.findings().map(|finding| (finding, source.dataset.to_string())));
+    for ((heading, lines), names) in output::by_key(findings) {
+        text += &output::fitted(&format!("\n{}: {}\n", names.join(", "), heading.to_lowercase()));
+        lines.iter().for_each(|line| text += &format!("  {}\n", output::one_line(line)));
+    }
+    text
+}
+
+fn text(sources: &[Retirement]) -> String {
+    let mut table = Table::new(&["SOURCE", ">FILES", ">SIZE", "~STATE"]);
+    for source in sources {
+        let state = source
+            .retired_at
+            .map_or_else(|| "on probation".to_owned(), |at| format!("retired at {}", output::time(at)));
+        let state = if source.is_dropped { state + "; its entry is dropped" } else { state };
+        let state = if source.withheld.is_empty() { state } else { state + "; keep its files" };
+        table.row(&[&source.dataset, &output::number(source.files), &output::bytes(source.bytes), &state]);
+    }
+    let bytes =
+        output::bytes(sources.iter().filter(|source| source.withheld.is_empty()).map(|source| source.bytes).sum());
+    let mut text = format!("{}\n{bytes} can be freed. Skein deletes no source file.\n", table.render());
+    text += &findings(sources);
+    let premature: Vec<String> =
+        sources.iter().filter(|source| source.is_premature()).map(|source| source.dataset.to_string()).collect();
+    if !premature.is_empty() {
+        text += &output::fitted(&format!("\n{}: {NOT_RETIRED}\n", output::bold("warning")));
+        premature.iter().for_each(|name| text += &format!("  {}\n", output::one_line(name)));
+    }
+    for step in RemovalStep::all(sources) {
+        text += &format!("\n{}\n", output::bold(step.title));
+        step.advice.iter().for_each(|sentence| text += &output::hanging("  ", sentence));
+        let sql: Vec<String> = step.sql.iter().map(|statement| output::sql(statement)).collect();
+        let shell: Vec<String> = step.shell.iter().map(|command| output::shell(command)).collect();
+        for (head, lines) in [("in Hive or Spark", sql), ("in a shell", shell)] {
+            if !lines.is_empty() {
+                text += &format!("\n{head}\n");
+            }
+            lines.iter().for_each(|line| text += &format!("{line}\n"));
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_model::ids::{Generation, TableName};
+
+    use super::*;
+    use crate::client::tests::{client, node_with};
+
+    #[test]
+    fn advice_keeps_the_order_of_the_tables_and_shares_one_inventory() {
+        let names = Vec::from_iter((0..30).map(|number| TableName::new("db", format!("t{number}"))));
+        let ids = Vec::from_iter(names.iter().map(|name| MigrationId::derive(&"p".into(), Generation(1), name)));
+        let tables = Vec::from_iter(ids.iter().map(ToString::to_string).zip(names.clone()));
+        let mut inventories = 0;
+        let node = node_with(move |request| {
+            let (_, name) = tables.iter().find(|(id, _)| request.contains(id)).unwrap();
+            let is_pending = !request.contains("since=");
+            inventories += u64::from(is_pending);
+            let advice = Retirement { is_pending, since: Some(inventories), ..Retirement::of(name.clone()) };
+            ("200 OK", serde_json::to_string(&advice).unwrap())
+        });
+        let sources = read_all(&client(vec![node]), &ids).unwrap();
+        assert_eq!(Vec::from_iter(sources.iter().map(|source| source.dataset.clone())), names);
+        assert_eq!(sources.last().unwrap().since, Some(1));
+    }
+}

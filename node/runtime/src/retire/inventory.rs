@@ -1,0 +1,96 @@
+//! Reads where the tables of all connections are stored. One task does it on demand, so that a wave of retirements shares
+//! one reading, and a request that times out does not end it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use skein_decisions::retire::{Inventory, RetirementRecord};
+use skein_ledger::Migration;
+use skein_ledger::definitions::Shared;
+use skein_model::connection::Connection;
+use skein_model::ids::MigrationId;
+
+use crate::core::Core;
+use crate::core::inventory_cache::{DatedInventory, SLOW};
+use crate::published::FollowError;
+
+/// An inventory that was begun at `since_millis` or later.
+pub async fn since(core: &Core, since_millis: u64) -> Arc<Inventory> {
+    let now = core.monotonic();
+    let since = now.saturating_sub(Duration::from_millis(core.now().saturating_sub(since_millis)));
+    let mut last = core.inventory.last.subscribe();
+    loop {
+        if let Some(dated) = last.borrow_and_update().as_ref().filter(|dated| dated.serves(since, now)) {
+            return dated.inventory.clone();
+        }
+        core.inventory.wanted_since.send_modify(|wanted| *wanted = Some(since).max(*wanted));
+        last.changed().await.expect("the core owns the sender");
+    }
+}
+
+/// The inventory for one table's request, unless it takes longer than a minute, and the time since which it is current.
+///
+/// A request that names no time continues the table's last one if that got no inventory. Otherwise a caller who only repeats the
+/// request would start a new reading each time, and never see one finish.
+pub async fn for_request(
+    core: &Core,
+    migration: MigrationId,
+    asked_since: Option<u64>,
+) -> (Option<Arc<Inventory>>, u64) {
+    let unanswered = core.inventory.take_unanswered(migration, core.now());
+    let since_millis = asked_since.or(unanswered).unwrap_or_else(|| core.now());
+    let inventory = tokio::time::timeout(SLOW, since(core, since_millis)).await.ok();
+    if inventory.is_none() {
+        core.inventory.remember(migration, since_millis, core.now());
+    }
+    (inventory, since_millis)
+}
+
+/// Serves [`since`] for as long as the node runs.
+pub(crate) async fn serve(core: Arc<Core>) {
+    let mut wanted = core.inventory.wanted_since.subscribe();
+    wanted.mark_changed();
+    while wanted.changed().await.is_ok() {
+        let Some(since) = *wanted.borrow_and_update() else { continue };
+        let began = core.monotonic();
+        if core.inventory.last.borrow().as_ref().is_some_and(|dated| dated.serves(since, began)) {
+            continue;
+        }
+        let inventory = Arc::new(read(&core).await);
+        core.inventory.last.send_replace(Some(DatedInventory { began, ended: core.monotonic(), inventory }));
+    }
+}
+
+async fn read(core: &Core) -> Inventory {
+    let mut inventory = Inventory::default();
+    for (name, connection) in &core.config.connections {
+        if !matches!(connection, Connection::HiveServer2(_)) {
+            let tables = core.act(|plane| plane.footprints(name.clone())).await;
+            inventory.connections.insert(name.clone(), tables.map_err(|failure| failure.problem));
+        }
+        if !matches!(connection, Connection::HiveServer2(_) | Connection::Iceberg(_)) {
+            let views = core.act(|plane| plane.views(name.clone())).await;
+            inventory.views.insert(name.clone(), views.map_err(|failure| failure.problem));
+        }
+    }
+    // A node that lacks a connection, or sees other data there, would overlook tables that use the same folders.
+    for item in core.ledger.read(|state| state.definitions().agreed().clone()).into_keys() {
+        if let Shared::Connection(name) = item
+            && let Err(problem) = core.require_connection(&name).await
+        {
+            inventory.connections.insert(name, Err(problem));
+        }
+    }
+    // After the connections, so that an entry which Skein drops meanwhile is in one of the two.
+    let record_of = |table: &Migration| Some((table.id, table.handover()?.retired?.1));
+    let records: Vec<_> = core.ledger.read(|state| state.migrations().values().filter_map(record_of).collect());
+    for (id, document) in records {
+        let folders = match core.document::<RetirementRecord>("a retirement", document).await {
+            Ok(record) => Ok(record.folders.into_iter().map(|folder| folder.key).collect()),
+            Err(error) => Err(FollowError::from(error).into_problem()),
+        };
+        inventory.retired.insert(id, folders);
+    }
+    tracing::info!(tables = inventory.tables().count(), "read the locations of all tables");
+    inventory
+}

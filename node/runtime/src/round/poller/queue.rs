@@ -1,0 +1,185 @@
+//! Starts the polls in the order of their due times. A step costs the tables that are due or have changed in the ledger.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::stream::{FuturesUnordered, StreamExt};
+use skein_decisions::round::next_slot;
+use skein_ledger::fitness::Fitness;
+use skein_ledger::{ChangeCursor, Migration, Phase, State};
+use skein_model::ids::MigrationId;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::{Memory, Poll};
+use crate::core::Core;
+use crate::core::idle::until_followed;
+use skein_decisions::schedule::timetable::Timetable;
+
+/// Polls at once for each slot. They mostly wait for metastores and stores.
+const POLLS_PER_SLOT: usize = 4;
+/// Polls that are due within this time start together.
+const SHORTEST_PAUSE: Duration = Duration::from_millis(100);
+/// Wall clocks jump, and a node's session can begin without an entry.
+const LONGEST_PAUSE_MILLIS: u64 = 60_000;
+/// The first polls of a new owner are spread over this time.
+const FIRST_POLL_MILLIS: u64 = 60_000;
+/// A table that was published or resumed within this time is polled at once.
+const RECENT_MILLIS: u64 = 10_000;
+/// A poll is put off by this time while the node does not qualify for its table.
+const UNFIT_PAUSE_MILLIS: u64 = 1_000;
+
+/// The followed tables of this node.
+#[derive(Default)]
+struct PollQueue {
+    /// `None` while the table's poll runs.
+    memories: BTreeMap<MigrationId, Option<Box<Memory>>>,
+    timetable: Timetable,
+    cursor: ChangeCursor,
+    /// The tables whose polls have ended since the last step.
+    returned: Vec<MigrationId>,
+    /// The sum of [`Memory::cached_bytes`] over `memories`.
+    cached_bytes: usize,
+}
+
+impl PollQueue {
+    /// Takes up to `room` polls that are due. Also returns when the next one is.
+    fn due(&mut self, core: &Core, state: &State, room: usize) -> (Vec<(Poll, Box<Memory>)>, u64) {
+        let now = core.now();
+        let returned = std::mem::take(&mut self.returned).into_iter().filter_map(|id| state.migration(id));
+        for migration in state.migrations().changed_since(&mut self.cursor).into_iter().chain(returned) {
+            self.schedule(core, state, migration, now);
+        }
+        let fitness = Fitness::of(state);
+        let mut polls = Vec::new();
+        while polls.len() < room
+            && let Some(id) = self.timetable.pop_due(now)
+        {
+            if state.migration(id).is_some_and(|migration| !fitness.may_run(core.node, migration)) {
+                self.timetable.set(id, Some(now + UNFIT_PAUSE_MILLIS));
+                continue;
+            }
+            // A table that cannot be polled is scheduled again when it or its policy changes.
+            if let Some(poll) = state.migration(id).and_then(|migration| Poll::of(core, state, migration)) {
+                polls.extend(self.take(id).map(|memory| (poll, memory)));
+            }
+        }
+        let next_at = self.timetable.first().map_or(u64::MAX, |(at, _)| at);
+        (polls, next_at.min(now + LONGEST_PAUSE_MILLIS))
+    }
+
+    /// Brings a table's place in the queue up to date with the ledger.
+    fn schedule(&mut self, core: &Core, state: &State, migration: &Migration, now: u64) {
+        let id = migration.id;
+        if migration.owner != core.node || migration.phase != Phase::Committed || !state.follows(migration) {
+            // A running poll keeps its place, so that no second one starts if the table comes back.
+            if self.take(id).is_some() {
+                self.memories.remove(&id);
+                self.timetable.set(id, None);
+            }
+            return;
+        }
+        let every = || core.policy_of(migration, state)?.spec.follow.map(|follow| follow.every.millis());
+        let generation = state.generation_for(migration);
+        let memory = self.memories.entry(id).or_insert_with(|| {
+            let is_recent = now < migration.changed_at + RECENT_MILLIS;
+            let spread = every().unwrap_or(u64::MAX).min(FIRST_POLL_MILLIS);
+            let next_at = if is_recent { now } else { next_slot(id, spread, now) };
+            Some(Box::new(Memory { next_at, generation, since: now, ..Memory::default() }))
+        });
+        let Some(memory) = memory else { return };
+        if memory.generation != generation {
+            memory.generation = generation;
+            memory.next_at = memory.next_at.min(every().map_or(u64::MAX, |every| next_slot(id, every, now)));
+            if memory.has_unsettled {
+                memory.next_at = memory.next_at.min(now);
+            }
+        }
+        // The collection after a run takes a moment, and its entry schedules the table again.
+        let awaits_collection = migration.round().is_none() && migration.collects();
+        self.timetable.set(id, (!awaits_collection).then_some(memory.next_at));
+    }
+
+    fn take(&mut self, id: MigrationId) -> Option<Box<Memory>> {
+        let memory = self.memories.get_mut(&id)?.take()?;
+        self.cached_bytes -= memory.cached_bytes();
+        Some(memory)
+    }
+
+    /// Takes a table back after its poll. It keeps its partitions only if they fit, and pushes no others out: polls come in a
+    /// cycle, so a cache that dropped its oldest entry would never have the next one.
+    fn finished(&mut self, id: MigrationId, mut memory: Box<Memory>, cache_bytes: usize) {
+        if self.cached_bytes + memory.cached_bytes() > cache_bytes {
+            memory.copied = None;
+        }
+        self.cached_bytes += memory.cached_bytes();
+        self.memories.insert(id, Some(memory));
+        self.returned.push(id);
+    }
+}
+
+/// A poll that is dropped loses what the earlier ones had learned.
+async fn run(core: &Core, poll: Poll, memory: Box<Memory>) -> (MigrationId, Box<Memory>) {
+    let id = poll.fence.migration;
+    let policy = poll.policy.clone();
+    let ended = core.while_qualified(&policy.metadata.name, poll.run(core, memory)).await;
+    ended.unwrap_or_else(|| (id, Box::new(Memory { since: core.now(), ..Memory::default() })))
+}
+
+/// Polls for as long as the node runs.
+pub(crate) async fn poll_all(core: Arc<Core>) {
+    let (mut tables, mut running, mut changes) = (PollQueue::default(), FuturesUnordered::new(), core.ledger.watch());
+    let most = (core.config.slots * POLLS_PER_SLOT).max(1);
+    loop {
+        if running.is_empty() && tables.memories.is_empty() {
+            until_followed(&core).await;
+        }
+        changes.mark_unchanged();
+        let room = if core.may_act() { most - running.len() } else { 0 };
+        let (polls, wake_at) = core.ledger.read(|state| tables.due(&core, state, room));
+        let is_full = polls.len() == room;
+        running.extend(polls.into_iter().map(|(poll, memory)| run(&core, poll, memory)));
+        let earliest = Instant::now() + SHORTEST_PAUSE;
+        let pause = Duration::from_millis(if is_full { 1_000 } else { wake_at.saturating_sub(core.now()) });
+        let mut wake = earliest.max(Instant::now() + pause);
+        loop {
+            tokio::select! {
+                biased;
+                Some((id, memory)) = running.next() => {
+                    // Changes of the table during its poll have not been acted on.
+                    wake = earliest;
+                    tables.finished(id, memory, core.config.poll_cache_bytes);
+                    if is_full && running.len() <= most / 2 {
+                        break;
+                    }
+                }
+                () = sleep_until(wake) => break,
+                Ok(()) = changes.changed(), if wake > earliest => wake = earliest,
+            }
+        }
+        if tables.memories.is_empty() {
+            sleep(SHORTEST_PAUSE).await;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_model::ids::{Generation, TableName};
+
+    use super::*;
+
+    #[test]
+    fn only_as_many_tables_keep_their_partitions_as_fit() {
+        let ids = ["a", "b", "c", "d"]
+            .map(|name| MigrationId::derive(&"p".into(), Generation(1), &TableName::new("d", name)));
+        let polled = || Box::new(Memory { copied: Some(Default::default()), ..Memory::default() });
+        let mut queue = PollQueue::default();
+        for id in ids.into_iter().chain(ids) {
+            queue.take(id);
+            queue.finished(id, polled(), 2 * polled().cached_bytes());
+        }
+        assert_eq!(ids.map(|id| queue.take(id).unwrap().copied.is_some()), [true, true, false, false]);
+        assert_eq!(queue.cached_bytes, 0);
+    }
+}

@@ -1,0 +1,127 @@
+//! Decides the next step of a cut-over from the ledger's state and the time.
+
+pub mod blocker;
+pub mod late;
+pub mod revert;
+pub mod staging;
+
+use skein_ledger::cutover::{Cutover, CutoverStep};
+use skein_ledger::tasks::Comparison;
+use skein_ledger::{Migration, Phase, State};
+use skein_model::ids::MigrationId;
+use skein_model::problem::{Code, Problem};
+use skein_model::shown::{self, partitions};
+
+use blocker::{Blocker, BlockerKind};
+
+/// What the leader does about a cut-over.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Next {
+    /// Nothing now.
+    Wait,
+    /// Records the next step.
+    Go(CutoverStep, Option<Problem>),
+    /// Runs the command with this action, then records the step.
+    Run(&'static str, CutoverStep),
+    /// Syncs these tables, unless it has done so within [`sync_millis`].
+    Sync(Vec<MigrationId>),
+}
+
+/// The time between two listings of a source that should be quiet.
+#[must_use]
+pub fn sync_millis(cutover: &Cutover) -> u64 {
+    (cutover.settings.quiet_millis / 10).max(1_000)
+}
+
+/// Decides what follows at `now`.
+#[must_use]
+pub fn next(state: &State, cutover: &Cutover, now: u64) -> Next {
+    use CutoverStep as S;
+    let (tables, settings) = (cutover.migrations(state), cutover.settings);
+    let blocker = Blocker::of_cutover(state, cutover);
+    if cutover.step < S::HandOver
+        && let Some(why) = reason_to_abort(state, cutover, blocker.as_ref(), now)
+    {
+        let next = "let the writers go on with the old tables, and request another cut-over: after removing the cause, or with --skip-blocked";
+        return Next::Go(
+            cutover.way_out(),
+            Some(Problem::new(Code::CutoverFailed, format!("cut-over {}", cutover.number), why, next)),
+        );
+    }
+    let are_done = tables.clone().all(|table| table.task().is_none());
+    let go = |is_due: bool, step| if is_due { Next::Go(step, None) } else { Next::Wait };
+    let again = |why: String| {
+        let next = "stop the job that still writes it; the quiet time begins again";
+        Next::Go(
+            S::LastRound,
+            Some(Problem::new(Code::SourceChanged, "a source changed after its writers were stopped", why, next)),
+        )
+    };
+    match cutover.step {
+        S::Approval => {
+            let is_approved = cutover.approved_by.len() >= settings.approvals.into();
+            go(is_approved && are_done && tables.clone().all(|table| table.phase == Phase::Committed), S::Verify)
+        }
+        S::Verify => go(are_done && (blocker.is_none() || !settings.has_command), S::Stop),
+        S::Stop if settings.has_command => Next::Run("stop", S::LastRound),
+        S::LastRound | S::Proof if !cutover.is_idle(state) => Next::Wait,
+        S::LastRound => {
+            let lagging = Vec::from_iter(tables.filter(|table| behind(table) > 0).map(|table| table.id));
+            if lagging.is_empty() { Next::Go(S::Quiet, None) } else { Next::Sync(lagging) }
+        }
+        S::Quiet if cutover.rounds_now(state) != cutover.rounds || tables.clone().any(|table| behind(table) > 0) => {
+            let changed_at = |table: &&Migration| {
+                (behind(table), table.following.as_ref().and_then(|one| one.table).map(|one| one.at_millis))
+            };
+            again(
+                tables.max_by_key(changed_at).map(|table| format!("{} was written", table.dataset)).unwrap_or_default(),
+            )
+        }
+        S::Quiet if !cutover.is_idle(state) => Next::Wait,
+        // The final proof lists the sources itself.
+        S::Quiet if now + sync_millis(cutover) < cutover.since() + settings.quiet_millis => {
+            Next::Sync(cutover.tables.clone())
+        }
+        S::Quiet => go(now >= cutover.since() + settings.quiet_millis, S::Proof),
+        S::Proof if cutover.is_proved(state) => Next::Go(S::HandOver, None),
+        S::Proof => {
+            let mut results = tables.filter_map(|table| Some((&table.dataset, table.verified()?)));
+            let found = results.find(|(_, verified)| verified.result != Comparison::Equal);
+            again(found.map(|(dataset, verified)| format!("{dataset}: {}", verified.summary)).unwrap_or_default())
+        }
+        S::HandOver => go(are_done, if settings.has_command { S::Switch } else { S::Done }),
+        S::Switch => Next::Run("switch", S::Done),
+        S::Resume => Next::Run("resume", S::Aborted),
+        S::Revert => cutover.after_revert(state).map_or(Next::Wait, |step| Next::Go(step, None)),
+        S::SwitchBack => Next::Run("revert", S::Done),
+        S::Stop | S::Done | S::Aborted | S::Reverted | S::PartlyReverted => Next::Wait,
+    }
+}
+
+fn behind(table: &Migration) -> u32 {
+    table.following.as_ref().map_or(0, |following| following.lag.behind)
+}
+
+/// Why a cut-over that has handed nothing over must be given up. One that has not begun waits, unless it has lost a table.
+fn reason_to_abort(state: &State, cutover: &Cutover, blocker: Option<&Blocker>, now: u64) -> Option<String> {
+    let mut tables = cutover.migrations(state);
+    let is_fatal = |blocker: &&Blocker| match blocker.kind {
+        _ if cutover.step == CutoverStep::Approval => {
+            tables.clone().any(|table| !cutover.is_last_of(table) || !table.is_published())
+        }
+        BlockerKind::NeedsPerson => true,
+        BlockerKind::MissingSource => cutover.stopped_at.is_some(),
+        BlockerKind::Wait | BlockerKind::UnmovedCode | BlockerKind::Doubt => false,
+    };
+    if let Some(blocker) = blocker.filter(is_fatal) {
+        return Some(blocker.cause());
+    }
+    let timeout = cutover.settings.timeout_millis;
+    cutover.waited_millis(now).filter(|waited| *waited > timeout)?;
+    let lagging = tables.find(|table| behind(table) > 0);
+    let lag = lagging.map(|table| format!("{} is {} behind", table.dataset, partitions(behind(table).into())));
+    let cause = blocker.map(Blocker::cause).or(lag);
+    let cause = cause.or_else(|| cutover.problem.as_ref().map(|problem| problem.why.clone()));
+    let cause = cause.unwrap_or_else(|| format!("it was at the step `{}`", cutover.step.name()));
+    Some(format!("the writers have waited for longer than {}: {cause}", shown::seconds(timeout / 1_000)))
+}

@@ -1,0 +1,224 @@
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use skein_model::hash::Hash256;
+use skein_model::ids::Generation;
+use skein_model::inspection::Inspection;
+use skein_model::plan::change::ChangeMode;
+use skein_model::round::{FileDigest, GroupChange, GroupId, GroupKind, GroupSource, PlannedRound, SourceListing};
+use skein_model::source::AcidSnapshot;
+
+use super::RoundPlanner;
+use super::rules_change::RulesChange;
+use crate::cutover::late;
+use crate::fixture::{head, index, plan};
+use crate::index::groups;
+use crate::rules;
+
+/// An upsert whose source is unchanged. Its rows are in one group, and its rejects in another.
+fn upsert_with_rejects() -> (RoundPlanner, SourceListing) {
+    let listing = SourceListing { files: plan(None).source.files, ..SourceListing::default() };
+    let mut index = index(Some(ChangeMode::Upsert), &[(GroupKind::Copied, "a1"), (GroupKind::Rejected, "r1")]);
+    for (partition, listed) in listing.partitions() {
+        let files = listed.files.into_iter().collect();
+        let source = GroupSource { partition, files, context: listed.context, ..GroupSource::default() };
+        index.groups.iter_mut().for_each(|group| group.sources.push(source.clone()));
+    }
+    let planner = RoundPlanner {
+        policy: Arc::new(skein_planner::samples::policy("")),
+        generation: Generation(1),
+        number: 1,
+        index,
+        regrouped: GroupChange::default(),
+        base: head(),
+        existing: None,
+        last_rejects_field: 0,
+        is_always_recorded: false,
+        settled: None,
+        is_late: false,
+        behind: 0,
+        broken: BTreeSet::new(),
+        now: 0,
+    };
+    (planner, listing)
+}
+
+#[test]
+fn an_upsert_that_runs_again_also_replaces_the_rejects_of_its_source_files() {
+    let (mut planner, listing) = upsert_with_rejects();
+    planner.upsert_again();
+    let choice = planner.choose(&listing, &planner.index.partitions(), &BTreeSet::new());
+    assert!(choice.ready.is_empty());
+    let replaced = planner.replacement(&choice, &listing.partitions(), &RulesChange::default(), None).replaced;
+    assert_eq!(replaced.len(), 2);
+}
+
+#[test]
+fn a_question_about_the_source_or_the_window_also_names_a_small_drop() {
+    let (planner, _) = upsert_with_rejects();
+    assert_eq!(planner.question(&RulesChange::default(), None, 1, 1, 2), None);
+    let question = planner.question(&RulesChange::default(), Some("the window is narrower".to_owned()), 1, 1, 2);
+    assert_eq!(question.unwrap(), "1 of 2 partitions are gone from the source; the window is narrower");
+    let change = RulesChange { of_source: Some("it has changed".to_owned()), ..RulesChange::default() };
+    let question = planner.question(&change, None, 1, 1, 2).unwrap();
+    assert_eq!(question, "it has changed; 1 of 2 partitions are gone from the source");
+}
+
+#[test]
+fn a_round_may_leave_out_only_those_files_of_a_replaced_group_that_have_left_the_source() {
+    let (planner, SourceListing { files, .. }) = upsert_with_rejects();
+    let replaced: BTreeSet<GroupId> = planner.index.groups.iter().map(|group| group.id).collect();
+    assert_eq!(planner.forgotten_file(&replaced, &files, &files), None);
+    assert_eq!(
+        planner.forgotten_file(&replaced, &files.iter().skip(1).collect(), &files.iter().skip(1).collect()),
+        None
+    );
+    assert_eq!(planner.forgotten_file(&replaced, &files, &files.iter().skip(1).collect()), files.first());
+}
+
+/// A table with the two days of the sample, whose data file has rows of both, and the listing of a source with atomic writes.
+fn copied_from_atomic_source() -> (RoundPlanner, SourceListing) {
+    let (mut planner, listing) = upsert_with_rejects();
+    let sources = planner.index.groups[0].sources.clone();
+    planner.index = index(None, &[(GroupKind::Copied, "a1")]);
+    planner.index.groups[0].sources = sources;
+    (planner, SourceListing { is_atomic: true, ..listing })
+}
+
+fn add_late_file(listing: &mut SourceListing, beside: usize) {
+    let mut file = listing.files.at(beside);
+    file.path.push_str("-late");
+    listing.files.push(file);
+}
+
+#[test]
+fn an_append_reads_a_file_without_a_digest_again_if_a_new_file_has_its_size() {
+    let today = crate::index::groups::columns_tag(&plan(None));
+    let replaced = |mode, extra_bytes: u64, digested_with: Option<u64>| {
+        let (mut planner, mut listing) = copied_from_atomic_source();
+        *planner.index.rules = plan(mode);
+        for source in &mut planner.index.groups[0].sources {
+            let digest = |file: &u64| Some(FileDigest { file: *file, rows: 1, table: 1, columns: digested_with? });
+            source.digests = source.files.iter().filter_map(digest).collect();
+        }
+        let mut copy = listing.files.at(0);
+        copy.path.push_str(" (1)");
+        copy.bytes += extra_bytes;
+        listing.files.push(copy);
+        let inspection = Inspection { files: listing.files.clone(), ..skein_planner::samples::inspection() };
+        let choice = planner.choose(&listing, &planner.index.partitions(), &BTreeSet::new());
+        planner.replacement(&choice, &listing.partitions(), &RulesChange::default(), Some(&inspection)).replaced.len()
+    };
+    assert_eq!(replaced(Some(ChangeMode::Append), 0, None), 1);
+    assert_eq!(replaced(Some(ChangeMode::Append), 0, Some(today + 1)), 1);
+    assert_eq!(replaced(Some(ChangeMode::Append), 1, None), 0);
+    assert_eq!(replaced(Some(ChangeMode::Append), 0, Some(today)), 0);
+    assert_eq!(replaced(None, 0, None), 0);
+}
+
+#[test]
+fn a_late_round_takes_only_the_named_partition_of_a_source_with_atomic_writes() {
+    let (mut planner, mut listing) = copied_from_atomic_source();
+    listing.files.update_at(0, |file| file.version = "rewritten by a delete".to_owned());
+    add_late_file(&mut listing, 1);
+    let named = late::partitions(&planner.index, &listing, &["dt=2024-01-02".to_owned()]).unwrap();
+    planner.settled = Some(named.clone());
+    planner.is_late = true;
+    let choice = planner.choose(&listing, &planner.index.partitions(), &BTreeSet::new());
+    assert_eq!(choice.ready, named);
+    let replaced = planner.replacement(&choice, &listing.partitions(), &RulesChange::default(), None).replaced;
+    assert_eq!(replaced, BTreeSet::new());
+}
+
+#[test]
+fn a_late_update_in_a_transactional_table_is_refused_although_no_data_file_is_gone() {
+    let (planner, mut listing) = copied_from_atomic_source();
+    let mut delete_file = listing.files.at(0);
+    delete_file.path = "dt=2024-01-01/delete_delta_0000002_0000002_0000/bucket_00000".to_owned();
+    listing.acid = Some(AcidSnapshot {
+        state: Default::default(),
+        delete_files: vec![delete_file],
+        deletions: Default::default(),
+    });
+    add_late_file(&mut listing, 0);
+    add_late_file(&mut listing, 1);
+    let copy = |names: &[String]| late::partitions(&planner.index, &listing, names);
+    for names in [vec![], vec!["dt=2024-01-01".to_owned()]] {
+        assert!(copy(&names).unwrap_err().why.contains("rows of dt=2024-01-01 were deleted or updated"));
+    }
+    assert_eq!(copy(&["dt=2024-01-02".to_owned()]).unwrap().len(), 1);
+}
+
+#[test]
+fn another_folder_under_the_name_needs_an_approval_unless_it_has_the_copied_files() {
+    let (planner, mut listing) = upsert_with_rejects();
+    let mut new = plan(None);
+    new.source.described_by = skein_model::source::DescribedBy::Footers;
+    new.source.location.push_str("_other");
+    assert_eq!(planner.relocation(&new, &listing), None);
+    listing.files.update(|file| file.bytes += 1);
+    assert!(planner.relocation(&new, &listing).unwrap().contains("_other"));
+    new.source.location.clone_from(&planner.index.rules.source.location);
+    assert_eq!(planner.relocation(&new, &listing), None);
+}
+
+#[test]
+fn keys_are_endangered_only_if_the_upsert_has_displaced_rows_and_a_source_file_has_left() {
+    let (mut planner, listing) = upsert_with_rejects();
+    let mut plan = plan(Some(ChangeMode::Upsert));
+    rules::into_round(
+        &mut plan,
+        PlannedRound { replaced: vec![planner.index.groups[0].id], ..PlannedRound::empty(1, head()) },
+    );
+    let shrunk = SourceListing { files: listing.files.iter().skip(1).collect(), ..SourceListing::default() };
+    assert_eq!(planner.files_with_endangered_keys(&plan, &shrunk), []);
+    planner.index.groups[1].kind = GroupKind::Displaced;
+    assert_eq!(planner.files_with_endangered_keys(&plan, &shrunk).len(), 1);
+    assert_eq!(planner.files_with_endangered_keys(&plan, &listing), []);
+    planner.index.groups[0] = groups::tainted(&planner.index.groups[0]);
+    assert_eq!(planner.files_with_endangered_keys(&plan, &listing), [], "in a repair");
+}
+
+/// An unchanged table in a store, and an inspection of one of its two files.
+fn sampled_table() -> (RoundPlanner, SourceListing, Inspection) {
+    let (mut planner, listing) = upsert_with_rejects();
+    let mut sample = skein_planner::samples::inspection();
+    sample.location = "s3://old/plays".to_owned();
+    sample.files = sample.files.iter().take(1).collect();
+    sample.readings = vec![skein_planner::samples::reading()];
+    sample.readings[0].formats.insert(Hash256::of(b"parquet"));
+    planner.index.rules.change = None;
+    planner.index.rules.source.location.clone_from(&sample.location);
+    planner.index.rules.readings.clone_from(&sample.readings);
+    (planner, listing, sample)
+}
+
+#[test]
+fn a_sample_stands_only_for_copied_files_of_one_recorded_format() {
+    let (mut planner, mut listing, _) = sampled_table();
+    assert!(planner.may_verify_from_sample(&listing, true));
+    listing.files.update(|file| file.bytes += 1);
+    assert!(!planner.may_verify_from_sample(&listing, true));
+    assert!(planner.may_verify_from_sample(&listing, false));
+    planner.index.rules.readings[0].formats.insert(Hash256::of(b"another dialect"));
+    assert!(!planner.may_verify_from_sample(&listing, false));
+    planner.index.rules.readings.clear();
+    assert!(!planner.may_verify_from_sample(&listing, false));
+}
+
+#[test]
+fn a_sample_that_differs_from_the_record_is_not_completed() {
+    let (planner, listing, sample) = sampled_table();
+    assert_eq!(planner.completed_sample(&listing, sample.clone()).unwrap().files, listing.files);
+    let changes: [fn(&mut Inspection); 4] = [
+        |sample| sample.columns.swap(0, 1),
+        |sample| sample.location.push('2'),
+        |sample| sample.readings[0].settings = Hash256::of(b"another zone"),
+        |sample| sample.readings[0].formats = [Hash256::of(b"another dialect")].into(),
+    ];
+    for change in changes {
+        let mut changed = sample.clone();
+        change(&mut changed);
+        assert!(planner.completed_sample(&listing, changed).is_none());
+    }
+}
