@@ -27,9 +27,9 @@ use super::work::{Work, is_uniform};
 
 /// Rows at the start of each sampled file.
 const SAMPLE_ROWS: usize = 1_000;
-/// Files that are sampled for each source table. The sample has the first file, the last, and some between them.
+/// Files that are sampled: the first, the last, and some between them. A merge has more, since its tables differ.
 const SAMPLE_FILES: usize = 3;
-const MAX_SAMPLE_FILES: usize = 12;
+const SAMPLE_FILES_OF_MERGE: usize = 12;
 /// A scan ends after so many broken rows, which are slow to find, or files.
 const MAX_BROKEN: u64 = 5_000;
 const MAX_FILES: usize = 200;
@@ -106,7 +106,7 @@ fn sampled_files(plan: &Plan, scan: &Scan) -> (Vec<usize>, usize) {
     let files = &plan.source.files;
     let filled: Vec<usize> =
         files.iter().enumerate().filter(|(_, file)| file.bytes > 0 && file.rows != Some(0)).map(|(at, _)| at).collect();
-    let count = (SAMPLE_FILES * plan.sources().len()).min(MAX_SAMPLE_FILES).min(filled.len());
+    let count = if plan.merged.is_empty() { SAMPLE_FILES } else { SAMPLE_FILES_OF_MERGE }.min(filled.len());
     let named = scan.whole.iter().chain(scan.wanted.iter().map(|(file, _)| file));
     let named = named.flat_map(|path| filled.iter().copied().filter(move |at| files.at(*at).path == *path));
     let spread = (0..count).map(|number| filled[number * (filled.len() - 1) / (count - 1).max(1)]);

@@ -64,9 +64,10 @@ struct Specs {
 }
 
 impl Specs {
-    /// `None` if partition values are part of the row.
+    /// `None` if partition values are part of the row, or the whole table is one partition.
     fn of(plan: &Plan) -> Option<Self> {
         match &plan.source.format {
+            _ if !plan.merged.is_empty() => None,
             SourceFormat::Iceberg(format) => Some(Self { reused_fields: format.reused_fields.clone() }),
             SourceFormat::Delta(_) => Some(Self { reused_fields: BTreeSet::new() }),
             _ => None,

@@ -427,8 +427,7 @@ impl RoundPlanner {
             return Some((listing.clone(), BTreeSet::new()));
         };
         let acid = inspection.described_by.acid();
-        let has_all_files = inspection.described_by.is_table_format()
-            && inspection.sources().iter().all(|table| table.described_by.is_table_format());
+        let has_all_files = inspection.described_by.is_table_format() && inspection.inputs.merged.is_empty();
         if listing.is_atomic && has_all_files {
             // All partitions must be of one snapshot, or a move into or out of a blocked one would show only its other end.
             let mut seen = SourceListing { files: inspection.files.clone(), ..listing.clone() };

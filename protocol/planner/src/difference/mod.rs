@@ -255,8 +255,7 @@ fn options(plan: &Plan) -> Parts {
     parts.extend(
         plan.masking.keys.iter().map(|(name, key)| (format!("masking key {name}"), format!("fingerprint {key}"))),
     );
-    let further = plan.sources().iter().skip(1);
-    parts.extend(further.map(|table| (format!("table {}", table.dataset), "part of the merge".to_owned())));
+    parts.extend(plan.merged.iter().map(|table| (format!("table {}", table.dataset), "part of the merge".to_owned())));
     parts
 }
 

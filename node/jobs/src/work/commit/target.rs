@@ -137,27 +137,32 @@ impl Worker {
 
     /// Returns once the table is seen to have the intended commit.
     pub(super) async fn commit_target(&self, intended: &IntendedCommit<'_>) -> Result<(), WorkError> {
-        if self.context.kind == RunKind::First && self.context.guest.is_none() {
+        // Only a guest needs its plan here. Any other commit can be recorded although the plan has been lost since.
+        if self.context.guest.is_some() {
+            return self.commit_as_guest(intended).await;
+        }
+        if self.context.kind == RunKind::First {
             #[cfg(debug_assertions)]
             if defects::is(Defect::PublishByRebase) && self.load_plan().await?.rejects.is_none() {
                 return self.publish_by_rebase(intended.intent).await;
             }
             return self.commit_outputs(intended, NewTable(intended.intent)).await;
         }
+        let staged = intended.record(self).await?.staged.clone();
+        let staged = staged.ok_or_else(|| defect("its round has no snapshot to commit"))?;
+        self.commit_outputs(intended, OwnSnapshot { staged, is_repeated: false }).await
+    }
+
+    async fn commit_as_guest(&self, intended: &IntendedCommit<'_>) -> Result<(), WorkError> {
         let plan = self.load_plan().await?;
-        match (plan.target_kind(), intended.record(self).await?.staged.clone()) {
-            (Target::Existing(change), staged) => {
-                let outcome = self.outcome(&plan).await?;
-                let harmless = outcome.own_files();
-                let RoundOutcome { target: delta, loaded: rows, .. } = outcome;
-                self.commit_outputs(intended, GuestSnapshot { plan: &plan, change, delta, rows, staged, harmless })
-                    .await
-            }
-            (Target::New | Target::Placed, Some(staged)) => {
-                self.commit_outputs(intended, OwnSnapshot { staged, is_repeated: false }).await
-            }
-            (Target::New | Target::Placed, None) => Err(defect("its round has no snapshot to commit").into()),
-        }
+        let Target::Existing(change) = plan.target_kind() else {
+            return Err(defect("its plan changes no existing table").into());
+        };
+        let staged = intended.record(self).await?.staged.clone();
+        let outcome = self.outcome(&plan).await?;
+        let harmless = outcome.own_files();
+        let RoundOutcome { target: delta, loaded: rows, .. } = outcome;
+        self.commit_outputs(intended, GuestSnapshot { plan: &plan, change, delta, rows, staged, harmless }).await
     }
 
     /// Rolls the whole migration back. The ledger tells how, because the present plan may be that of any round or task.

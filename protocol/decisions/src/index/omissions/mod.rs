@@ -58,9 +58,8 @@ pub(crate) fn add_round(index: &mut TableIndex, record: &RoundRecord) {
     let folders: Vec<String> = listed.map(|partition| format!("{partition}/")).collect();
     let is_listed_whole = !index.rules.source.columns.iter().any(|column| column.partition);
     if !record.is_rollback && !folders.is_empty() {
-        if is_listed_whole {
-            // An entry that names its table may be of partitions that the source does not have.
-            index.omissions.retain(|omission| !omission.kind.is_of_files() || omission.table.is_some());
+        if is_listed_whole && index.rules.merged.is_empty() {
+            index.omissions.retain(|omission| !omission.kind.is_of_files());
         } else {
             index.omissions.forget_files(|path| folders.iter().any(|folder| path.starts_with(folder)));
         }
