@@ -135,11 +135,18 @@ const TIMES: [(&str, u64); 3] = [("h", 3_600), ("min", 60), ("s", 1)];
 pub fn duration_of(text: &str) -> Option<Duration> {
     // The library panics on a sum of exactly 2^64 seconds, which so few digits cannot spell.
     const MAX_DIGITS: usize = 11;
-    // `5M` would be five months, and is more likely meant as minutes.
-    if text.contains('M') || text.bytes().filter(u8::is_ascii_digit).count() > MAX_DIGITS {
+    // `5M` would be five months, and is more likely meant as minutes. `1 30m` would be 130 minutes.
+    let is_ambiguous = text.contains('M') || has_split_number(text);
+    if is_ambiguous || text.bytes().filter(u8::is_ascii_digit).count() > MAX_DIGITS {
         return None;
     }
     humantime::parse_duration(text).ok()
+}
+
+fn has_split_number(text: &str) -> bool {
+    let is_in_number = |character: char| character.is_ascii_digit() || character == '.';
+    let words: Vec<&str> = text.split_whitespace().collect();
+    words.windows(2).any(|pair| pair[0].ends_with(is_in_number) && pair[1].starts_with(is_in_number))
 }
 
 /// Parses a duration of whole seconds.
@@ -345,6 +352,7 @@ mod tests {
             "+1s",
             "1.5s",
             "5M",
+            "1 30m",
             "18446744073709551615s 1000ms",
             "367d",
             "s",

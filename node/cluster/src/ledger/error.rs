@@ -133,6 +133,7 @@ impl LedgerError {
     #[must_use]
     pub fn problem(&self) -> Problem {
         let next = match self {
+            Self::Damaged { .. } if !self.is_loss() => "start the later release that has written this data folder",
             Self::DoesNotOpen { .. } | Self::Damaged { .. } | Self::Incomplete { .. } => {
                 "keep a copy of the data folder, and join the fleet again with an empty one; restore a backup only if no other \
                  node has survived"

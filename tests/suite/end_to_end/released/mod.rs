@@ -221,7 +221,7 @@ fn shows_rounds_and_cutovers(release: &str, archive: &str) {
     node.stop();
 }
 
-fn assert_recorded_answers(folders: &Folders, node: &Node, release: &str, published: &str) {
+fn assert_recorded_answers(folders: &Folders, node: &Node, release: &str, published: &str, may_have_polled: bool) {
     for (name, command) in [
         ("expected-list.json", &["list", "--limit", "1000"][..]),
         ("expected-report.json", &["report", published]),
@@ -237,7 +237,7 @@ fn assert_recorded_answers(folders: &Folders, node: &Node, release: &str, publis
             without_live_state(item);
             let fields = item.as_object_mut().expect("it is an object");
             // Their tables that were handed over pause at the first poll, because the lake has moved.
-            if fields.get("name").is_some_and(|policy| policy == "finished" || policy == "late") {
+            if may_have_polled && fields.get("name").is_some_and(|policy| policy == "finished" || policy == "late") {
                 fields.remove("phases");
             }
             // They say how the pending mask would be applied, which has changed since that release.
@@ -259,9 +259,9 @@ fn opens_and_goes_on(release: &str, archive: &str, published: &str, rolled_back:
     println!("{release}/{archive}");
     let folders = Folders::unpacked(release, archive);
     let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
-    assert_recorded_answers(&folders, &node, release, published);
+    assert_recorded_answers(&folders, &node, release, published, release == WITH_VERSIONS);
     let node = folders.restart_from_snapshot(node, "node.yaml", "node");
-    assert_recorded_answers(&folders, &node, release, published);
+    assert_recorded_answers(&folders, &node, release, published, true);
     let report = node.cli.document(&["report", published]);
     assert_eq!(
         report["migration"]["row"]["rows"],
