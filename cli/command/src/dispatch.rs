@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 use skein_protocol::api::Action;
 
-use crate::args::{Arguments, Choice, Command, Connection};
+use crate::args::{ApplyArgs, Arguments, Choice, Command, Connection};
 use crate::client::{Client, sessions};
 use crate::commands::fleet::{messages, node};
 use crate::commands::migrations::act::Then;
@@ -87,12 +87,24 @@ fn call(
         if let Some((ledger, choice)) = ledger.zip(read_again(&command)) {
             state::require_own_settings(&client()?, ledger, choice)?;
         }
-        execute(command, &connection, connect)
+        execute(command, ledger, &connection, connect)
     });
     outcome.map_err(|error| resolver.with_correction(error))
 }
 
-fn execute(command: Command, connection: &Connection, connect: fn(&Connection) -> Result<Client>) -> Result<Exit> {
+fn apply(client: &Client, ledger: Option<&LedgerFolder>, arguments: &ApplyArgs) -> Result<Exit> {
+    policy::apply(client, arguments, |text| match ledger {
+        Some(ledger) => state::with_settings(client, ledger, &text),
+        None => Ok(text),
+    })
+}
+
+fn execute(
+    command: Command,
+    ledger: Option<&LedgerFolder>,
+    connection: &Connection,
+    connect: fn(&Connection) -> Result<Client>,
+) -> Result<Exit> {
     let client = || connect(connection);
     // Said before anything is done.
     let has_csv = matches!(&command, Command::Report(report) if report.migration.is_none())
@@ -119,7 +131,7 @@ fn execute(command: Command, connection: &Connection, connect: fn(&Connection) -
         Command::Show { migration, rows: Some(rows), .. } => {
             return preview::of_migration(&client()?, &migration, rows);
         }
-        Command::Apply(arguments) => return policy::apply(&client()?, &arguments),
+        Command::Apply(arguments) => return apply(&client()?, ledger, &arguments),
         Command::Approve { choice, plan, reason, yes } => {
             let options =
                 decide::Options { approve: true, plan: plan.as_deref(), reason: &reason, yes, then: Then::Wait };

@@ -40,7 +40,12 @@ pub(crate) fn lint(file: &Path) -> Result<Exit> {
     Ok(Exit::Failure.unless(answer.errors.is_empty()))
 }
 
-pub(crate) fn apply(client: &Client, arguments: &ApplyArgs) -> Result<Exit> {
+/// `complete` turns the text of the file into the document that is sent.
+pub(crate) fn apply(
+    client: &Client,
+    arguments: &ApplyArgs,
+    complete: impl FnOnce(String) -> Result<String>,
+) -> Result<Exit> {
     let &ApplyArgs { ref file, wait, no_wait, ref reason, .. } = arguments;
     let key = arguments.idempotency_key.as_deref();
     let mut text = read_policy(file)?;
@@ -53,6 +58,7 @@ pub(crate) fn apply(client: &Client, arguments: &ApplyArgs) -> Result<Exit> {
     } else {
         lacking.iter().for_each(|fix| fix.suggest(file));
     }
+    let text = complete(text)?;
     // With a key the request may go on to another node, whatever became of it at the first.
     let own = key.is_none().then(fresh_key).transpose()?;
     let answer: ApplyAnswer =

@@ -121,6 +121,67 @@ fn the_rules_of_a_later_copy_never_unmask_an_earlier_table() {
     }
 }
 
+/// Each table has its own column, so that the mask of one does not protect another.
+const THREE_TABLES: &str = r"
+    table() { mkdir -p wh/s.db/$1/dt=1; printf 'id,%s\n1,x\n' $2 > wh/s.db/$1/dt=1/1.csv; }
+    table a email; table b name; table c town
+    echo 'schema: { mask: [{ column: email, with: redact }] }' > mask.yaml";
+
+/// Asserts that a table is neither copied without a policy, nor synced with the ledger's present one.
+fn assert_keeps_its_rules(world: &World, table: &str) {
+    let said = without_node(world, &format!("skein copy wh new --include {table}"), 1);
+    assert!(said.contains("was published with other rules"), "{said}");
+    assert!(said.contains("pass the same --policy"), "{said}");
+    let said = without_node(world, &format!("skein sync {table} --ledger new"), 1);
+    assert!(said.contains(&format!("other rules or options than the copy of {table}")), "{said}");
+}
+
+/// Applies the ledger's policy as a person, after a Python statement has changed the document `d`.
+fn apply_edit(world: &World, edit: &str) {
+    let script = format!("import json, sys; d = json.load(sys.stdin)['document']; {edit}; print(json.dumps(d))");
+    let line = format!(
+        "skein policies show copy --ledger new -o json 2>/dev/null | python3 -c \"{script}\" > edit.json
+         skein apply edit.json --ledger new --wait"
+    );
+    without_node(world, &line, 0);
+}
+
+#[test]
+fn a_table_that_a_later_version_has_planned_keeps_its_rules_when_it_is_left_out() {
+    let world = World::empty();
+    let run = |line: &str, code| without_node(&world, line, code);
+    run(THREE_TABLES, 0);
+    run(r"printf 'name,email,dt\nAnn,ann@x.org,2\n' > wh/s.db/a/dt=1/1.csv", 0);
+    run("skein copy wh new --include s.a --policy mask.yaml", 3);
+    run("skein copy wh new --include s.a --policy mask.yaml --accept overriddenValues", 0);
+    run("skein copy wh new --include s.b", 0);
+    assert_keeps_its_rules(&world, "s.a");
+    run("skein copy wh new --include s.a --policy mask.yaml", 0);
+}
+
+#[test]
+fn a_persons_version_changes_the_rules_of_only_the_tables_that_it_has_synced() {
+    let world = World::empty();
+    let run = |line: &str, code| without_node(&world, line, code);
+    run(THREE_TABLES, 0);
+    run("skein copy wh new --include s.a --policy mask.yaml && skein copy wh new --include s.b,s.c", 0);
+    apply_edit(&world, "d['metadata']['labels'] = {}");
+    assert_keeps_its_rules(&world, "s.a");
+
+    // The edit keeps the labels, and leaves out one of the two tables of the second command.
+    let mask = "d['spec']['schema']['mask'] = [{'column': 'name', 'with': 'redact'}]";
+    apply_edit(&world, &format!("d['spec']['source']['include'] = ['s.b']; {mask}"));
+    run("skein sync s.b --ledger new --wait && skein verify s.b --ledger new", 0);
+    run("skein copy wh new --include s.a --policy mask.yaml", 0);
+    assert_keeps_its_rules(&world, "s.b");
+    run("skein copy wh new --include s.c", 0);
+    run("skein copy wh new --include s.b --policy - <<<'schema: {mask: [{column: name, with: redact}]}'", 0);
+
+    let plain = "d['metadata']['labels'] = {}; d['spec']['schema']['mask'] = []";
+    apply_edit(&world, &format!("d['spec']['source']['include'] = ['s.c']; {plain}"));
+    run("skein copy wh new --include s.c", 0);
+}
+
 #[test]
 fn tables_of_one_command_are_not_synced_with_the_options_that_only_some_of_them_have_got_since() {
     let world = World::with(&[("a.db/first/x", FEW), ("a.db/second/x", FEW), ("a.db/third/x", FEW)]);

@@ -174,6 +174,8 @@ pub(super) fn rolled_back_by_copy(client: &Client, rows: Vec<MigrationRow>) -> R
         let sources = sources_of(client, &row)?;
         for copy in all.iter().filter(|one| sources.contains(&one.dataset)) {
             let last_request = client.migration(copy.id)?.history.iter().rev().find_map(|item| match item.event()? {
+                // A rollback that is paused and resumed still belongs to the caller that began it.
+                HistoryEvent::Requested { outcome: RequestOutcome::Paused | RequestOutcome::Resumed, .. } => None,
                 HistoryEvent::Requested { outcome, reason } => Some((outcome, reason)),
                 _ => None,
             });

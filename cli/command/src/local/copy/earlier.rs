@@ -36,7 +36,11 @@ pub(super) fn check_rules(
         return Ok(());
     };
     let target = &row.target;
-    let next = if keeps_target(policy, row) {
+    let next = if recorded.tables.get(&row.id).is_some_and(|table| table.settings.is_unknown()) {
+        "the ledger has no record of them. Apply a policy `copy` with these rules that selects the table (`skein apply --ledger`) \
+         and repeat this command, or add --anew to copy it from the beginning"
+            .to_owned()
+    } else if keeps_target(policy, row) {
         "pass the same --policy as then, or add --anew to copy it from the beginning".to_owned()
     } else {
         format!(

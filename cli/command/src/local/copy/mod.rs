@@ -347,7 +347,7 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
     let recorded = RecordedSettings::read(client, ledger)?;
     earlier::check_rules(&recorded, &before, policy, settings)?;
     let mut version = job.applied.clone();
-    version.metadata.labels = recorded.labels(&before, settings);
+    recorded.label_copy(&mut version, &before, settings)?;
     earlier::keep_removal_limit(&recorded, &mut version);
     let applied = client.apply(&serde_json::to_string(&version)?, "skein copy")?;
     ledger.begin_copy(source)?;

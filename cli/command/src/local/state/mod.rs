@@ -23,8 +23,8 @@ use super::node::{CONFIG, DATA, create_private};
 use crate::files::{read_if_present, remove, replace, unreadable, unwritable};
 use crate::output::note;
 pub(crate) use opening::{find, with_ledger};
-pub(crate) use settings::require_own_settings;
 pub(super) use settings::{RecordedSettings, Settings};
+pub(crate) use settings::{require_own_settings, with_settings};
 pub(super) use sharing::{Sharing, are_nested, is_within};
 
 /// The state folder within a local target, and the one in the working folder for a target in an object store.

@@ -1,20 +1,24 @@
 //! Records in the policy `copy` with which rules and options each table was last copied.
 //!
 //! Each command replaces the ledger's one policy and connection. They must never reach a table that was copied with others: a round
-//! would remove its masks, or apply another table's filter. So each version has its own settings in the label `settings`, and those
-//! of the tables that it leaves out in further labels, by the generation that created them.
+//! would remove its masks, or apply another table's filter. So the labels of each version have the settings of all tables:
 //!
-//! After `skein copy wh lake --include s.a --policy mask.yaml` and `skein copy wh lake --include s.b`, the labels are `settings: B`
-//! and `settings/1: A`. Repeating the first command finds A for `s.a`, and leaves `settings: A` and `settings/2: B`.
+//! * `settings` has those of the `copy` that applied the version, for the tables that it selects. A person's version lacks it.
+//! * `settings/others/SELECTION` has the most common ones among the other tables. It holds only for that selection.
+//! * `settings/MIGRATION` has those of each table that differs from these two.
+//!
+//! After three commands have copied `s.a` and `s.b` with A, `s.c` with C and `s.d` with D, the labels are `settings: D`,
+//! `settings/others/…: A`, and C for the migration of `s.c`. A table without a label never gets the settings of a command.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, bail};
+use itertools::Itertools;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use skein_ledger::Phase;
 use skein_model::hash::Hash256;
-use skein_model::ids::{Generation, MigrationId};
+use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
 use skein_policy::{CharRule, Policy};
 use skein_protocol::api::MigrationRow;
@@ -26,11 +30,14 @@ use crate::client::{Client, ids, refusal_code};
 use crate::commands::migrations::selection::{Selection, filter_of};
 use crate::local::rules::COPY_POLICY;
 use crate::local::secrets;
+use crate::local::tables::is_published;
 use crate::output;
 
 const LABEL: &str = "settings";
 /// Stands for a fingerprint that is not known, and equals that of no command.
 const UNKNOWN: &str = "unknown";
+/// A policy with so many labels stays within the size limit of documents.
+const MAX_LABELS: usize = 4000;
 
 /// The fingerprints of a command's rules and options.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,11 +75,8 @@ impl Settings {
         if self.all.is_some() { self.all == present.all } else { self.rules == present.rules }
     }
 
-    /// The settings of two tables that share a label.
-    fn common(&self, other: &Self) -> Self {
-        let rules = if self.rules == other.rules { &self.rules } else { UNKNOWN };
-        let all = if self.all == other.all { self.all.clone() } else { Some(UNKNOWN.to_owned()) };
-        Self { rules: rules.to_owned(), all }
+    pub(in crate::local) fn is_unknown(&self) -> bool {
+        self.rules == UNKNOWN
     }
 
     fn to_label(&self) -> String {
@@ -108,8 +112,14 @@ fn rules_of(policy: &Policy) -> Result<String> {
     Ok(spec.to_string())
 }
 
-fn label_of(generation: Generation) -> String {
-    format!("{LABEL}/{generation}")
+fn label_of_table(id: MigrationId) -> String {
+    format!("{LABEL}/{}", fingerprint(&id.to_string()))
+}
+
+fn label_of_others(policy: &Policy) -> String {
+    let include = policy.spec.source.include.iter().join(",");
+    let exclude = policy.spec.source.exclude.iter().join(",");
+    format!("{LABEL}/others/{}", fingerprint(&format!("{include}\n{exclude}")))
 }
 
 /// The policy of a ledger, and the settings of its tables.
@@ -117,7 +127,7 @@ fn label_of(generation: Generation) -> String {
 pub(in crate::local) struct RecordedSettings {
     /// Absent before the first copy.
     pub(in crate::local) policy: Option<Policy>,
-    /// Whether a person has applied that version, and so means its rules for all tables.
+    /// Whether a person's version is in force. Its rules are meant for all the tables that it selects.
     is_by_person: bool,
     /// The migrations that are neither cancelled nor superseded.
     pub(in crate::local) tables: BTreeMap<MigrationId, RecordedTable>,
@@ -130,36 +140,38 @@ pub(in crate::local) struct RecordedTable {
 
 impl RecordedSettings {
     pub(in crate::local) fn read(client: &Client, ledger: &LedgerFolder) -> Result<Self> {
-        let document = match client.policy(COPY_POLICY) {
+        let detail = match client.policy(COPY_POLICY) {
             Err(error) if refusal_code(&error) == Some(Code::NotFound) => return Ok(Self::default()),
-            detail => detail?.document,
+            detail => detail?,
         };
-        let policy: Policy = serde_json::from_value(document).context("the copy's policy cannot be read")?;
+        let policy: Policy = serde_json::from_value(detail.document).context("the copy's policy cannot be read")?;
         let labels = &policy.metadata.labels;
         let rules = fingerprint(&rules_of(&policy)?);
+        let label = |key: &str| labels.get(key).map(|label| Settings::from_label(label));
+        let of_command = label(LABEL).filter(|settings| settings.rules == rules);
+        let of_others = label(&label_of_others(&policy));
+        let newest = detail.row.generation;
         let old = OldFiles::read(&ledger.path)?;
         let mut tables = BTreeMap::new();
         for row in client.all_migrations(&[("policy", COPY_POLICY.to_owned())])? {
             if row.phase == Phase::Cancelled {
                 continue;
             }
-            let is_left_out = !policy.spec.source.selects(&row.dataset);
-            let settings =
-                if is_left_out && let Some(label) = labels.get(&label_of(row.generation)).or(labels.get(LABEL)) {
-                    Settings::from_label(label)
-                } else if let Some(label) = labels.get(LABEL) {
-                    // A person may have edited the rules and kept the label.
-                    Settings { rules: rules.clone(), ..Settings::from_label(label) }
-                } else if let Some(old_rules) = old.rules.get(&row.generation) {
-                    Settings::imported(old_rules, old.settings.get(&row.dataset))
-                } else if row.old_rules.is_some() {
-                    Settings::from_label(UNKNOWN)
-                } else {
-                    Settings::from_label(&rules)
-                };
+            let is_selected = policy.spec.source.selects(&row.dataset);
+            let implied = if is_selected && of_command.is_some() { &of_command } else { &of_others };
+            let imported = old.rules.get(&row.generation);
+            let imported = imported.map(|rules| Settings::imported(rules, old.settings.get(&row.dataset)));
+            let recorded = label(&label_of_table(row.id)).or_else(|| implied.clone()).or(imported);
+            let mut settings = recorded.unwrap_or_else(|| Settings::from_label(UNKNOWN));
+            // The rules of a person's version become a table's own once the node has applied them to it.
+            let is_in_round = is_published(&row) && row.phase != Phase::Committed;
+            let has_newest_rules = is_selected && !is_in_round && (row.old_rules.is_none() || row.generation == newest);
+            if of_command.is_none() && has_newest_rules && settings.rules != rules {
+                settings = Settings::from_label(&rules);
+            }
             tables.insert(row.id, RecordedTable { row, settings });
         }
-        let is_by_person = !labels.contains_key(LABEL) && old.rules.is_empty();
+        let is_by_person = of_command.is_none() && !old.rules.contains_key(&newest) && detail.pending.is_none();
         Ok(Self { policy: Some(policy), is_by_person, tables })
     }
 
@@ -168,26 +180,74 @@ impl RecordedSettings {
         self.tables.get(&row.id).is_some_and(|table| table.settings.rules != settings.rules)
     }
 
-    /// The labels of the next version, which copies the `selected` tables with these `settings`.
-    pub(in crate::local) fn labels(&self, selected: &[MigrationRow], settings: &Settings) -> BTreeMap<String, String> {
+    /// Labels the next `version`, with which a command copies the `selected` tables with these `settings`.
+    pub(in crate::local) fn label_copy(
+        &self,
+        version: &mut Policy,
+        selected: &[MigrationRow],
+        settings: &Settings,
+    ) -> Result<()> {
         let selected: BTreeSet<MigrationId> = ids(selected);
-        let mut left_out: BTreeMap<Generation, Settings> = BTreeMap::new();
-        for table in self.tables.values().filter(|table| !selected.contains(&table.row.id)) {
-            let shared = left_out.entry(table.row.generation).or_insert_with(|| table.settings.clone());
-            *shared = shared.common(&table.settings);
-        }
         let mut labels = BTreeMap::from([(LABEL.to_owned(), settings.to_label())]);
-        for (generation, other) in left_out.iter().filter(|(_, other)| *other != settings) {
-            labels.insert(label_of(*generation), other.to_label());
+        let mut others = Vec::new();
+        for (id, table) in &self.tables {
+            let own = if selected.contains(id) { settings } else { &table.settings };
+            if !version.spec.source.selects(&table.row.dataset) {
+                others.push((*id, own));
+            } else if own != settings && is_published(&table.row) {
+                labels.insert(label_of_table(*id), own.to_label());
+            }
         }
-        labels
+        version.metadata.labels = labels;
+        label_others(version, &others)
     }
+}
+
+/// Adds the labels of the tables that do not have the settings of the `version` itself.
+fn label_others(version: &mut Policy, tables: &[(MigrationId, &Settings)]) -> Result<()> {
+    let mut groups: BTreeMap<String, Vec<MigrationId>> = BTreeMap::new();
+    for (id, settings) in tables {
+        groups.entry(settings.to_label()).or_default().push(*id);
+    }
+    let key = label_of_others(version);
+    let labels = &mut version.metadata.labels;
+    let mut groups = groups.into_iter().sorted_by_key(|(_, members)| members.len());
+    if let Some((most_common, _)) = groups.next_back() {
+        labels.insert(key, most_common);
+    }
+    for (settings, members) in groups {
+        labels.extend(members.into_iter().map(|id| (label_of_table(id), settings.clone())));
+    }
+    if labels.len() > MAX_LABELS {
+        bail!(
+            "more than {MAX_LABELS} tables of this ledger differ from the others in their rules or options\nnext: copy further \
+             tables with --state and a new folder, or let a node take the ledger over with `skein init`"
+        );
+    }
+    Ok(())
+}
+
+/// A document that a person applies to a ledger, with the settings of the tables in place of any labels that it has about them.
+pub(crate) fn with_settings(client: &Client, ledger: &LedgerFolder, text: &str) -> Result<String> {
+    // The node reports the errors of an invalid document.
+    let mut version = match skein_policy::parse(text) {
+        Ok(version) if version.metadata.name.0 == COPY_POLICY => version,
+        _ => return Ok(text.to_owned()),
+    };
+    let recorded = RecordedSettings::read(client, ledger)?;
+    let tables: Vec<_> = recorded.tables.iter().map(|(id, table)| (*id, &table.settings)).collect();
+    version.metadata.labels.retain(|key, _| key.split('/').next() != Some(LABEL));
+    label_others(&mut version, &tables)?;
+    let mut document = serde_json::to_value(&version)?;
+    if let Some(base) = version.metadata.base_version {
+        document["metadata"]["baseVersion"] = base.into();
+    }
+    Ok(document.to_string())
 }
 
 /// Refuses to read or copy the chosen tables again, unless the ledger still has the rules and options of their last copy.
 pub(crate) fn require_own_settings(client: &Client, ledger: &LedgerFolder, choice: &Choice) -> Result<()> {
-    let RecordedSettings { policy: Some(policy), is_by_person: false, mut tables } =
-        RecordedSettings::read(client, ledger)?
+    let RecordedSettings { policy: Some(policy), is_by_person, mut tables } = RecordedSettings::read(client, ledger)?
     else {
         return Ok(());
     };
@@ -195,13 +255,17 @@ pub(crate) fn require_own_settings(client: &Client, ledger: &LedgerFolder, choic
         let chosen: BTreeSet<MigrationId> = ids(&Selection::read(client, choice, |_| None)?.tables);
         tables.retain(|id, _| chosen.contains(id));
     }
+    if is_by_person {
+        tables.retain(|_, table| !policy.spec.source.selects(&table.row.dataset));
+    }
     let present = Settings::of(&policy, &ledger.connections()?)?;
     let differing = tables.values().filter(|table| !table.settings.allow(&present));
     let names = output::some_of(differing.map(|table| &table.row.dataset).collect::<BTreeSet<_>>());
     if !names.is_empty() {
         bail!(
-            "the last `skein copy` into this target had other rules or options than the copy of {names}\nnext: repeat that copy with \
-             its own --policy and other options. It copies the changes, and --verify compares every row"
+            "the last `skein copy` or `skein apply` for this target had other rules or options than the copy of {names}\n\
+             next: repeat that copy with its own --policy and other options. It copies the changes, and --verify compares \
+             every row"
         );
     }
     Ok(())
