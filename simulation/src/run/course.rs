@@ -68,6 +68,8 @@ pub(super) struct Course {
     again: BTreeMap<usize, Duration>,
     /// The cut-overs, copies of late writes and reverts that were asked for at the end.
     last_requests: BTreeSet<(MigrationId, &'static str)>,
+    /// The table with a damaged file, until its cut-over has begun.
+    damaged: Option<Migration>,
     /// The moment at which the first node worked: times of the plan count from here.
     begun: Duration,
 }
@@ -143,6 +145,7 @@ impl Course {
             arrivals: Arrivals::new(coming),
             again: BTreeMap::new(),
             last_requests: BTreeSet::new(),
+            damaged: None,
             begun: Duration::ZERO,
             plan,
         }
@@ -222,8 +225,18 @@ impl Course {
         };
         let table = node.read(|state| state.followed().find(|table| state.allows_cutover(table).is_ok()).cloned());
         let Some(table) = table.filter(|table| self.world.rot(&table.target)) else { return false };
-        self.world.change(&table.dataset, &Change::Touch);
-        self.people.ask(&self.fleet, machine, now, lifecycle::cut_over(&table), &mut self.outside)
+        let is_asked = self.people.ask(&self.fleet, machine, now, lifecycle::cut_over(&table), &mut self.outside);
+        self.damaged = Some(table);
+        is_asked
+    }
+
+    /// A request syncs its tables first, which would replace the damaged file. So the source changes once the cut-over has begun.
+    fn touch_source_of_damaged_table(&mut self) {
+        let mut nodes = self.fleet.machines.iter().filter_map(Machine::node);
+        let has_begun = |table: &mut Migration| nodes.any(|node| node.read(|state| state.cutover_of(table).is_some()));
+        if let Some(table) = self.damaged.take_if(has_begun) {
+            self.world.change(&table.dataset, &Change::Touch);
+        }
     }
 
     /// A forgotten job writes the source of a table that has just been cut over, and somebody asks for a copy of the late writes.
@@ -285,6 +298,7 @@ impl Course {
         self.inflicting.restart(&mut self.fleet, now);
         self.revive();
         self.people.step(&self.fleet, now, &mut self.outside)?;
+        self.touch_source_of_damaged_table();
         self.outside.look(&self.world, now);
         let mut nodes = self.fleet.machines.iter().filter_map(Machine::node);
         if self.plan.has_small_tables && self.is_time_to_look() && nodes.any(|node| node.delays_commits()) {
