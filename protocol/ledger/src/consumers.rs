@@ -2,6 +2,7 @@
 //! what each scan found.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -249,8 +250,20 @@ pub struct ScannedCommit {
     pub remote: Option<String>,
     /// The newest heads of branches that it contains.
     pub contains: Vec<String>,
-    /// Whether the scanned files had uncommitted changes.
+    /// Whether the scanned files had uncommitted changes, or a sparse checkout lacked some of them.
     pub has_changes: bool,
+    /// The files and folders that were scanned, relative to the top of the checkout. Empty if that was all of it.
+    #[serde(default)]
+    pub paths: Vec<String>,
+}
+
+impl ScannedCommit {
+    /// Whether its scan has read every path that the scan of `earlier` has.
+    #[must_use]
+    pub fn covers_paths_of(&self, earlier: &Self) -> bool {
+        let is_covered = |path: &String| self.paths.iter().any(|own| Path::new(path).starts_with(own));
+        self.paths.is_empty() || !earlier.paths.is_empty() && earlier.paths.iter().all(is_covered)
+    }
 }
 
 /// A pull request with the edits of one repository.

@@ -89,6 +89,8 @@ impl Format {
     pub const LATE_MASKS: Self = Self(11);
     /// A node's return wakes the tables that wait for it.
     pub const WAKING: Self = Self(11);
+    /// The answer to a round's question lapses once the table has caught up.
+    pub const LAPSING_ANSWERS: Self = Self(11);
 }
 
 impl Format {

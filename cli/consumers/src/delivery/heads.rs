@@ -38,12 +38,19 @@ impl Files {
         let Some(git) = top.map(Git::at) else { return Ok(None) };
         // This also says why git refuses the checkout, as for another user's.
         git.run(&["rev-parse", "--show-toplevel"])?;
+        let below_top = paths.iter().filter_map(|path| path.strip_prefix(&git.folder).ok());
+        let mut parts: Vec<String> = below_top.map(|path| path.display().to_string()).collect();
+        if parts.iter().any(String::is_empty) {
+            parts.clear();
+        }
         let paths: Vec<String> = paths.iter().map(|path| format!(":(literal){}", path.display())).collect();
         let paths: Vec<&str> = paths.iter().map(String::as_str).collect();
         let of_paths = |arguments: &[&str]| git.run(&[arguments, &["--"], &paths].concat());
         let is_modified = !of_paths(&["status", "--porcelain", "--untracked-files=normal"])?.is_empty();
         // The status leaves out an ignored path, such as dbt's `target`.
         let has_untracked_path = of_paths(&["ls-files", "--error-unmatch"]).is_err();
+        // It also leaves out the files that a sparse checkout lacks.
+        let lacks_files = of_paths(&["ls-files", "-t"])?.lines().any(|line| line.starts_with("S "));
         // A relative path begins at the top of the checkout.
         let absolute = |path: &str| plain_remote(git.folder.join(path).canonicalize().ok()?.to_str()?);
         let url = git.run(&["ls-remote", "--get-url"]).ok();
@@ -53,7 +60,8 @@ impl Files {
             branch: git.run(&["symbolic-ref", "--short", "HEAD"]).ok(),
             remote: url.and_then(|url| plain_remote(&url).or_else(|| absolute(&url))),
             contains: contained(&git)?,
-            has_changes: is_modified || has_untracked_path,
+            has_changes: is_modified || has_untracked_path || lacks_files,
+            paths: parts,
         }))
     }
 }

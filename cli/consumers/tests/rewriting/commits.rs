@@ -49,3 +49,16 @@ fn a_clone_of_one_branch_contains_the_branch_that_it_has_pulled() {
     run(&own, "git fetch -q");
     assert!(commit(&own, &["."]).unwrap().unwrap().contains.contains(&main));
 }
+
+#[test]
+fn a_scan_knows_the_part_of_the_commit_that_it_has_read() {
+    let temporary = tempfile::tempdir().unwrap();
+    let folder = temporary.path();
+    run(folder, "git init -q; mkdir load; add a.sql; add load/b.sql");
+    assert_eq!(commit(folder, &["load"]).unwrap().unwrap().paths, ["load"]);
+    let whole = commit(folder, &["load", "."]).unwrap().unwrap();
+    assert_eq!(whole.paths, [""; 0]);
+    assert!(!whole.has_changes);
+    run(folder, "git sparse-checkout set --no-cone /a.sql");
+    assert!(commit(folder, &["."]).unwrap().unwrap().has_changes);
+}

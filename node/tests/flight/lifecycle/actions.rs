@@ -85,6 +85,23 @@ fn an_approval_removes_no_row_that_is_back_in_the_source() {
 }
 
 #[test]
+fn an_unused_approval_does_not_cover_the_same_loss_later() {
+    for (ground, change) in removals() {
+        simulate(async {
+            let site = waiting_round(ground, &change).await;
+            site.world.put_back(&table("a"));
+            site.approve("a").await;
+            assert_never_changed(&site).await;
+            site.world.change(&table("a"), &change);
+            site.world.change(&table("a"), &change);
+            sleep(A_WHILE).await;
+            assert_eq!(site.phase("a"), Phase::Approval, "{change:?}");
+            assert_eq!(site.world.calls(Call::Replace), 0);
+        });
+    }
+}
+
+#[test]
 fn an_approval_does_not_cover_a_larger_removal() {
     for (ground, change) in removals() {
         simulate(async {

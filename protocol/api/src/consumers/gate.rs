@@ -104,7 +104,11 @@ impl JudgedScan {
             Some(commit) => {
                 let branch = commit.branch.as_ref().map(|branch| format!(" of {branch}")).unwrap_or_default();
                 let changes = if commit.has_changes { ", with uncommitted changes" } else { "" };
-                format!("{repository} at commit {}{branch}{changes}", short(&commit.id))
+                let part = match commit.paths.as_slice() {
+                    [] => String::new(),
+                    paths => format!(", only {}", NameList::first(NAMED_PLACES, paths)),
+                };
+                format!("{repository} at commit {}{branch}{part}{changes}", short(&commit.id))
             }
             None => format!("{repository} without a git commit"),
         };

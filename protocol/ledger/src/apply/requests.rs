@@ -72,6 +72,8 @@ pub(super) fn approved(
                 migration.approved = Some(Box::new((*hash, stamp.actor.to_owned(), stamp.at_millis)));
                 let rules = migration.plan.as_ref().and_then(|plan| plan.rules.as_ref());
                 migration.approved_rules = rules.map(|rules| Box::new(rules.key));
+                migration.has_answer =
+                    stamp.format >= Format::LAPSING_ANSWERS && rules.is_some_and(|rules| rules.question.is_some());
                 if let Some(removal) = rules.and_then(|rules| rules.removal.clone()) {
                     migration.approved_removal = Some(Box::new(removal));
                 }

@@ -3,7 +3,7 @@
 use skein_model::defects::{self, Defect};
 use skein_wire::Format;
 
-use super::rounds::{discard, end, may_propose, open_if_requested};
+use super::rounds::{discard, end, lapse_answer_if_caught_up, may_propose, open_if_requested};
 use super::{Applied, Stamp, tasks, versions, wrong_phase};
 use crate::entry::{Answer, Fence};
 use crate::migration::Phase;
@@ -96,6 +96,9 @@ pub(super) fn closed(
             end(migration);
         } else {
             discard(migration);
+        }
+        if behind.is_some() {
+            lapse_answer_if_caught_up(migration);
         }
         None
     });

@@ -7,7 +7,7 @@ use skein_wire::Format;
 
 use super::{Applied, Stamp, close_batches, next_run, wrong_phase};
 use crate::entry::{Answer, Fence};
-use crate::following::{Lag, OpenRound, Publication};
+use crate::following::{Following, Lag, OpenRound, Publication};
 use crate::migration::{Migration, Phase};
 use crate::policies::{PolicyRecord, ProposedVersion};
 use crate::state::State;
@@ -143,9 +143,20 @@ pub(super) fn lag_changed(state: &mut State, stamp: Stamp<'_>, fence: Fence, lag
     }
     state.change(fence.migration, stamp, |migration| {
         migration.following.get_or_insert_default().lag = lag.clone();
+        lapse_answer_if_caught_up(migration);
         None
     });
     Ok(Answer::Applied)
+}
+
+/// An answer is about the change that was shown. Once the table has caught up, the same change is a new one, and is asked about again.
+pub(super) fn lapse_answer_if_caught_up(migration: &mut Migration) {
+    let has_caught_up = |following: &Following| following.round.is_none() && following.lag.behind == 0;
+    if migration.has_answer && migration.following.as_deref().is_some_and(has_caught_up) {
+        migration.has_answer = false;
+        migration.approved_rules = None;
+        migration.approved_removal = None;
+    }
 }
 
 /// Begins the task if it is due, and the table is free for it.

@@ -302,6 +302,8 @@ pub struct Migration {
     pub approved_rules: Option<Box<Hash256>>,
     /// The removal of rows that was approved last.
     pub approved_removal: Option<Box<crate::parts::RemovalBound>>,
+    /// Whether the last approval answered a question about the source, and not only the rules.
+    pub has_answer: bool,
     /// The run before this one, if its finished batches may be kept.
     pub earlier: Option<Box<EarlierRun>>,
     /// Rounds and lag of the published table.

@@ -155,6 +155,33 @@ fn a_scan_counts_while_no_branch_has_other_code_and_else_needs_a_confirmation() 
 }
 
 #[test]
+fn a_scan_of_a_part_is_named_as_such_and_hides_no_use_that_a_wider_one_has_found() {
+    let scan = |paths: &[&str], consumers: Vec<Consumer>| RepositoryScan {
+        commit: Some(ScannedCommit { paths: paths.iter().map(ToString::to_string).collect(), ..branch() }),
+        consumers,
+        ..RepositoryScan::default()
+    };
+    let writer = Consumer { writes: true, state: ConsumerState::NeedsEdit, ..moved("x") };
+    for (earlier, later, is_recorded) in [
+        (&[][..], &["reports"][..], false),
+        (&["load", "reports"], &["reports"], false),
+        (&["load2"], &["load"], false),
+        (&["load/a.sql"], &["load"], true),
+        (&["load"], &[], true),
+    ] {
+        let mut jobs = Jobs::new();
+        jobs.scan(scan(earlier, vec![writer.clone()]));
+        let scan = Some(scan(later, Vec::new()));
+        let report = ConsumersReport { repository: "jobs".to_owned(), scan, ..ConsumersReport::default() };
+        jobs.scenario.apply(Entry::ConsumersReported { policy: "q".into(), report });
+        let gate = jobs.gate(&SeenCommits::default());
+        assert_eq!(gate.unmoved_writers.is_empty(), is_recorded, "{earlier:?} {later:?}");
+        let paths = if is_recorded { later } else { earlier };
+        assert_eq!(gate.scans[0].summary.contains(", only "), !paths.is_empty());
+    }
+}
+
+#[test]
 fn an_open_pull_request_is_still_named_after_a_scan_of_its_branch() {
     let mut jobs = Jobs::new();
     let pull = PullRequest { url: "https://forge.example/1".to_owned(), state: PullState::Open };

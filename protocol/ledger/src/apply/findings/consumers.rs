@@ -18,6 +18,12 @@ const MAX_IN_ALL: usize = 100_000;
 const MAX_OF_COMMIT: usize = 100;
 
 impl RepositoryScan {
+    fn would_hide_uses_of(&self, earlier: &Self) -> bool {
+        let commits = self.commit.as_ref().zip(earlier.commit.as_ref());
+        commits.is_some_and(|(own, earlier)| !own.covers_paths_of(earlier))
+            && earlier.consumers.iter().any(|one| !one.has_moved())
+    }
+
     fn check(&self, repository: &str, others: usize) -> Result<(), String> {
         let url = self.pull_request.as_ref().map(|pull| pull.url.as_str());
         let texts = self.consumers.iter().flat_map(|one| [&one.file, &one.note, &one.table.database, &one.table.table]);
@@ -30,7 +36,11 @@ impl RepositoryScan {
         if of_commit.len() > MAX_OF_COMMIT {
             return Err("its commit contains too many heads".to_owned());
         }
-        let mut texts = texts.chain(of_commit).map(String::as_str).chain(url).chain([repository]);
+        let paths = self.commit.as_ref().map_or(&[][..], |commit| &commit.paths);
+        if paths.len() > MAX_OF_REPOSITORY {
+            return Err(format!("it names more than {MAX_OF_REPOSITORY} paths"));
+        }
+        let mut texts = texts.chain(of_commit).chain(paths).map(String::as_str).chain(url).chain([repository]);
         if repository.is_empty() || texts.any(|text| text.chars().count() > MAX_TEXT_CHARS) {
             return Err(format!("its name is empty, or a string has more than {MAX_TEXT_CHARS} characters"));
         }
@@ -76,6 +86,12 @@ pub(in crate::apply) fn reported(
     let next = "report its folders under names of their own, or forget repositories that have moved";
     let checked = scan.check(repository, all - last.map_or(0, size));
     checked.map_err(|why| Problem::new(Code::RequestInvalid, "the scan", why, next))?;
+    if last.is_some_and(|last| scan.would_hide_uses_of(last)) {
+        let why =
+            format!("the last scan of {repository} found uses that have not moved, and this one reads less of it");
+        let next = "scan the same paths again or the whole checkout, or report these paths under another name";
+        return Err(Problem::new(Code::RequestInvalid, "the scan", why, next));
+    }
     // A scan without a forge does not know the pull request. Without git, an open one is dropped once nothing is left to edit.
     let keeps_open = scan.commit.is_some() || scan.consumers.iter().any(|one| one.state == ConsumerState::NeedsEdit);
     let known =
