@@ -336,5 +336,5 @@ export const RULE_FORMS: { key: string; title: string; action: string; fields: F
   {"key":"add","title":"New columns","action":"Add a column","fields":[{"key":"name","title":"Name","kind":"string","choices":[],"default":""},{"key":"type","title":"Type","kind":"DataType","choices":[],"default":""},{"key":"doc","title":"What it is","kind":"string","choices":[],"default":""},{"key":"default","title":"Value in all rows","kind":"DefaultValue","choices":[],"default":""},{"key":"ifExists","title":"If the column already exists","kind":"IfExists","choices":["refuse","skip"],"default":"refuse"}]},
   {"key":"order","title":"Columns that come first","action":"Move a column to the front","fields":[{"key":"column","title":"Column","kind":"string","choices":[],"default":""},{"key":"ifMissing","title":"If the column is missing","kind":"IfMissing","choices":["refuse","skip"],"default":"refuse"}]},
 ];
-export const API_VERSION = "0.6";
+export const API_VERSION = "0.7";
 export const PLAN_FORMAT = 11;
