@@ -63,6 +63,8 @@ pub struct JudgedScan {
     pub commit: Option<ScannedCommit>,
     /// The repository, its commit and its open pull request, in words.
     pub summary: String,
+    /// Whether it was recorded after the request of an open cut-over, whose requester and approvers may not have seen it.
+    pub is_newer_than_request: bool,
 }
 
 /// How a scanned commit stands to the heads of its repository.
@@ -92,10 +94,13 @@ impl JudgedScan {
     #[must_use]
     pub fn all(state: &State, policy: &PolicyName, until: u64) -> Vec<Self> {
         let scans = state.repositories(policy).filter(|one| one.repository != VIEWS_REPOSITORY);
-        scans.filter(|one| one.at_millis <= until).map(Self::of).collect()
+        let open = state.cutovers().values().filter(|one| one.policy == *policy && !one.step.is_end());
+        let requested_at = open.filter_map(|cutover| cutover.began.values().min().copied()).min();
+        scans.filter(|one| one.at_millis <= until).map(|one| Self::of(one, requested_at)).collect()
     }
 
-    fn of(ScannedRepository { repository, scan, at_millis, .. }: &ScannedRepository) -> Self {
+    fn of(scanned: &ScannedRepository, requested_at: Option<u64>) -> Self {
+        let ScannedRepository { repository, scan, at_millis, .. } = scanned;
         let id = match &scan.commit {
             Some(commit) if !commit.has_changes => commit.id.clone(),
             _ => Hash256::of(format!("{at_millis} {repository}").as_bytes()).to_string(),
@@ -115,7 +120,11 @@ impl JudgedScan {
         if let Some(pull) = scan.pull_request.as_ref().filter(|pull| pull.state == PullState::Open) {
             summary += &format!(" (its pull request {} was open at the last check)", pull.url);
         }
-        Self { id, repository: repository.clone(), commit: scan.commit.clone(), summary }
+        let is_newer_than_request = requested_at.is_some_and(|request| *at_millis > request);
+        if is_newer_than_request {
+            summary += ", scanned after a cut-over was requested";
+        }
+        Self { id, repository: repository.clone(), commit: scan.commit.clone(), summary, is_newer_than_request }
     }
 
     fn currency<'a>(&self, seen: &'a SeenCommits) -> Currency<'a> {

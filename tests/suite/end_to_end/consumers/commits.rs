@@ -51,6 +51,12 @@ fn a_commit_that_no_scan_has_read_stops_the_request_and_the_confirmation() {
     assert!(cutover(&["--confirm"]).ended_with(1).stderr.contains("third.sql"));
     sh("mine", &format!("{mend} && {SCAN}")).ended_with(0);
 
+    // Neither the requester nor a remote vouches for this scan.
+    sh("", "mv remote.git away.git").ended_with(0);
+    let unvouched = cutover(&["--confirm"]).ended_with(1).stderr;
+    assert!(unvouched.contains("after a cut-over was requested") && unvouched.contains("--yes"), "{unvouched}");
+    sh("", "mv away.git remote.git").ended_with(0);
+
     // The merge is a new commit, but has the code that was scanned.
     let merge =
         "git pull -q && git merge -q --squash origin/edits && git commit -qm merged && git push -q origin main :edits";
