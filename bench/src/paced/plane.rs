@@ -6,35 +6,21 @@
 //! Not here: rules that remove rows: a plan with any is refused.
 
 use std::path::Path;
-use std::sync::Arc;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
-use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
-    ClearRemains, CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents,
-    FoundRows, InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest,
-    ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
-    SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedFile, StagedKind, StagedRound, StagedTable,
-    StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
-};
+use skein_model::connection::Ability;
+use skein_model::data_plane::{StagedFile, StagedKind};
 use skein_model::evidence::RuleCheck;
 use skein_model::hash::Hash256;
-use skein_model::ids::{ConnectionName, MigrationId, TableName, TableUuid};
-use skein_model::inspection::{Inspection, TargetState};
-use skein_model::plan::change::{ExistingRequest, ExistingTable};
-use skein_model::plan::trial::{Trial, TrialResult};
-use skein_model::plan::{Plan, PlanTarget, SqlCheck};
+use skein_model::ids::TableUuid;
+use skein_model::plan::SqlCheck;
 use skein_model::problem::{Code, Problem};
-use skein_model::round::{
-    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
-    SourceViews, TableFootprint, TagRequest, TargetHead,
-};
-use skein_model::source::{DescribedBy, Documentation, SourceColumn, SourceFiles, SourceFormat};
+use skein_model::source::{DescribedBy, SourceColumn, SourceFormat};
 use skein_model::types::DataType;
-use skein_model::witness::Answer;
+use skein_testing::calls::prelude::*;
+use skein_testing::data_plane_method;
 
 use crate::catalog::Catalog;
 use crate::rows::{self, Row};
@@ -301,8 +287,31 @@ fn unsupported<T>(call: &str) -> Result<T, Failure> {
     Err(Failure::permanent(Problem::new(Code::ConnectionKind, call, why, "use a node with the engine")))
 }
 
+macro_rules! unsupported {
+    ($($name:ident,)*) => { $(data_plane_method!($name, refused);)* };
+}
+
+macro_rules! refused {
+    ($this:ident, $name:ident($($argument:ident),*)) => {{
+        $(let _ = $argument;)*
+        unsupported(stringify!($name))
+    }};
+}
+
 #[async_trait]
 impl SourceReader for PacedPlane {
+    unsupported! {
+        inspect_alone,
+        documentation,
+        entries,
+        views,
+        witness,
+        check_connection,
+        footprints,
+        source_contents,
+        change_entry,
+    }
+
     async fn select(&self, _: SelectRequest) -> Result<Vec<TableName>, Failure> {
         self.call(json!({ "call": "select" }), |parts| Ok(parts.warehouse.names())).await
     }
@@ -313,22 +322,6 @@ impl SourceReader for PacedPlane {
         self.call(about, |parts| parts.inspect(request)).await
     }
 
-    async fn inspect_alone(&self, _: ConnectionName, _: TableName) -> Result<Inspection, Failure> {
-        unsupported("inspect_alone")
-    }
-
-    async fn documentation(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<Documentation>, Failure> {
-        unsupported("documentation")
-    }
-
-    async fn entries(&self, _: ConnectionName, _: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure> {
-        unsupported("entries")
-    }
-
-    async fn views(&self, _: ConnectionName) -> Result<SourceViews, Failure> {
-        unsupported("views")
-    }
-
     async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure> {
         self.0.dataset(&plan.source.dataset).map(Dataset::files)
     }
@@ -336,14 +329,6 @@ impl SourceReader for PacedPlane {
     async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
         let files = self.0.dataset(&request.dataset)?.files();
         Ok(SourceListing { files, ..SourceListing::default() })
-    }
-
-    async fn witness(&self, _: WitnessRequest) -> Result<Answer, Failure> {
-        unsupported("witness")
-    }
-
-    async fn check_connection(&self, _: ConnectionName, _: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
-        unsupported("check_connection")
     }
 
     async fn probe(&self, _: ProbeRequest) -> Result<(), Failure> {
@@ -361,32 +346,15 @@ impl SourceReader for PacedPlane {
     async fn probe_scratch(&self) -> Result<(), Failure> {
         Ok(())
     }
-
-    async fn footprints(&self, _: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
-        unsupported("footprints")
-    }
-
-    async fn source_contents(&self, _: ContentsRequest) -> Result<SourceContents, Failure> {
-        unsupported("source_contents")
-    }
-
-    async fn change_entry(&self, _: EntryRequest) -> Result<SourceEntry, Failure> {
-        unsupported("change_entry")
-    }
 }
 
 #[async_trait]
 impl BatchRunner for PacedPlane {
-    async fn run_spark(&self, _: SparkRequest) -> Result<(), Failure> {
-        unsupported("run_spark")
-    }
-
-    async fn staged_migrations(&self) -> Result<Vec<MigrationId>, Failure> {
-        unsupported("staged_migrations")
-    }
-
-    async fn drop_staging(&self, _: StagingScope) -> Result<(), Failure> {
-        unsupported("drop_staging")
+    unsupported! {
+        run_spark,
+        staged_migrations,
+        drop_staging,
+        try_plan,
     }
 
     async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
@@ -408,14 +376,19 @@ impl BatchRunner for PacedPlane {
     async fn run_check(&self, _: BatchRequest, _: CheckTask) -> Result<CheckResult, Failure> {
         Ok(CheckResult::Read(FileReadings::new()))
     }
-
-    async fn try_plan(&self, _: Arc<Plan>, _: Trial, _: u64) -> Result<TrialResult, Failure> {
-        unsupported("try_plan")
-    }
 }
 
 #[async_trait]
 impl TargetStore for PacedPlane {
+    unsupported! {
+        stage_round,
+        read_round,
+        survey,
+        read_files,
+        find_rows,
+        purge,
+    }
+
     async fn require_lake(&self, _: ConnectionName, _: bool) -> Result<(), Failure> {
         Ok(())
     }
@@ -427,14 +400,6 @@ impl TargetStore for PacedPlane {
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
         self.call(about("read_staged", &request.plan), move |parts| parts.read_staged(&request)).await
-    }
-
-    async fn stage_round(&self, _: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
-        unsupported("stage_round")
-    }
-
-    async fn read_round(&self, _: ReadRoundRequest) -> Result<TableReading, Failure> {
-        unsupported("read_round")
     }
 
     async fn folder_contents(&self, _: String) -> Result<FolderContents, Failure> {
@@ -457,24 +422,8 @@ impl TargetStore for PacedPlane {
         .await
     }
 
-    async fn survey(&self, _: SurveyRequest) -> Result<Survey, Failure> {
-        unsupported("survey")
-    }
-
-    async fn read_files(&self, _: ReadFilesRequest) -> Result<FileReadings, Failure> {
-        unsupported("read_files")
-    }
-
-    async fn find_rows(&self, _: FindRowsRequest) -> Result<FoundRows, Failure> {
-        unsupported("find_rows")
-    }
-
     async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
         Ok(CheckAnswer { checks: request.plan.checks.sql.iter().map(holds).collect(), aggregates: Vec::new() })
-    }
-
-    async fn purge(&self, _: PurgeRequest) -> Result<ClearRemains, Failure> {
-        unreachable!("the benchmarks' policies have no masks")
     }
 
     async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
@@ -485,6 +434,15 @@ impl TargetStore for PacedPlane {
 
 #[async_trait]
 impl TargetCatalog for PacedPlane {
+    unsupported! {
+        target_state,
+        existing_table,
+        live_table,
+        reserve,
+        commit_round,
+        tag,
+    }
+
     async fn load(&self, _: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
         self.call(json!({ "call": "load", "target": name.to_string() }), move |parts| {
             let Some(metadata_location) = parts.points_at(&name)? else { return Ok(None) };
@@ -492,10 +450,6 @@ impl TargetCatalog for PacedPlane {
             Ok(Some(LoadedTable { tombstone: metadata.tombstone, ..LoadedTable::at(metadata.uuid, metadata_location) }))
         })
         .await
-    }
-
-    async fn target_state(&self, _: ConnectionName, _: TableName) -> Result<TargetState, Failure> {
-        unsupported("target_state")
     }
 
     async fn target_head(&self, _: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
@@ -511,18 +465,6 @@ impl TargetCatalog for PacedPlane {
             ownership: Default::default(),
             is_misreported: false,
         }))
-    }
-
-    async fn existing_table(&self, _: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
-        unsupported("existing_table")
-    }
-
-    async fn live_table(&self, _: TableName, _: PlanTarget) -> Result<Option<LiveTable>, Failure> {
-        unsupported("live_table")
-    }
-
-    async fn reserve(&self, _: ReserveRequest) -> Result<(), Failure> {
-        unsupported("reserve")
     }
 
     async fn register(&self, request: RegisterRequest) -> Result<Registered, Failure> {
@@ -551,15 +493,7 @@ impl TargetCatalog for PacedPlane {
         .await
     }
 
-    async fn commit_round(&self, _: CommitRequest) -> Result<(), Failure> {
-        unsupported("commit_round")
-    }
-
     async fn abilities(&self, _: AbilitiesRequest) -> Result<CatalogAbilities, Failure> {
         Ok(CatalogAbilities::all(Ability::Present))
-    }
-
-    async fn tag(&self, _: TagRequest) -> Result<(), Failure> {
-        unsupported("tag")
     }
 }

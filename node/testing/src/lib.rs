@@ -1,4 +1,6 @@
 //! A machine and a data plane in memory, for tests and the simulation. No shipped program depends on this crate.
 
+#[macro_use]
+pub mod calls;
 pub mod memory;
 pub mod scripted;

@@ -121,11 +121,7 @@ fn cycles(modules: &Modules, strict: &[&str]) -> Vec<String> {
 fn no_two_folders_use_each_other() {
     let mut found = Vec::new();
     for folder in folders(&metadata()).values().filter(|folder| root().join(folder).join("src").is_dir()) {
-        let mut modules = modules_of(folder);
-        // The test doubles share one world between their folders, so only their top level is checked.
-        if folder == "node/testing" {
-            modules.retain(|module, _| !module.starts_with(&["scripted".to_owned()]) || module.len() < 3);
-        }
+        let modules = modules_of(folder);
         // That folder is larger than most crates.
         let strict: &[&str] = if folder == "engine/catalogs" { &["iceberg"] } else { &[] };
         found.extend(cycles(&modules, strict).iter().map(|cycle| format!("{folder}: {cycle}")));

@@ -6,35 +6,16 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
-use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
-    ClearRemains, CollectRequest, Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest,
-    FolderContents, FoundRows, InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest,
-    ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
-    SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey,
-    SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
-};
-use skein_model::ids::{ConnectionName, MigrationId, TableName};
-use skein_model::inspection::{Inspection, TargetState};
-use skein_model::plan::change::{ExistingRequest, ExistingTable};
-use skein_model::plan::trial::{Trial, TrialResult};
-use skein_model::plan::{Plan, PlanTarget};
-use skein_model::round::{
-    ContentsRequest, EntryFacts, EntryRequest, ListRequest, LiveTable, SourceContents, SourceEntry, SourceListing,
-    SourceViews, TableFootprint, TagRequest, TargetHead,
-};
-use skein_model::source::{Documentation, SourceFiles};
-use skein_model::witness::Answer;
 use tokio::time::{Instant, sleep};
 
 use super::faults::fault::{Call, Effect, Fault, Hold};
 use super::faults::weather::Storm;
 use super::faults::{Faults, Strike};
+use crate::calls::prelude::*;
 
 /// Sees the calls that reach the plane within a [`Faulty`]. It can stop a call by never returning, as a loss of power would.
 #[async_trait]
@@ -206,97 +187,58 @@ impl<P: DataPlane> Faulty<P> {
     }
 }
 
+/// Passes calls on to the inner plane. `probe` meets no faults, `select: Select` meets those of `Call::Select`, and
+/// `inspect: Inspect.dataset` also those for the table in the field `dataset` of its first argument.
+macro_rules! forward {
+    ($($name:ident $(: $call:ident $(.$field:ident)*)?,)*) => {
+        $(data_plane_method!($name, forwarded $($call $(.$field)*)?);)*
+    };
+}
+
+macro_rules! forwarded {
+    ($this:ident, $name:ident($($argument:ident),*)) => {
+        $this.inner.$name($($argument),*).await
+    };
+    ($this:ident, $name:ident($($argument:ident),*) $call:ident) => {
+        Ok($this.call(Call::$call, None, $this.inner.$name($($argument),*)).await?.0)
+    };
+    ($this:ident, $name:ident($first:ident $(, $argument:ident)*) $call:ident $(.$field:ident)+) => {{
+        let table = $first$(.$field)+.clone();
+        Ok($this.call(Call::$call, Some(&table), $this.inner.$name($first $(, $argument)*)).await?.0)
+    }};
+}
+
 #[async_trait]
 impl<P: DataPlane> SourceReader for Faulty<P> {
-    async fn select(&self, request: SelectRequest) -> Result<Vec<TableName>, Failure> {
-        Ok(self.call(Call::Select, None, self.inner.select(request)).await?.0)
-    }
-
-    async fn inspect(&self, request: InspectRequest) -> Result<Inspection, Failure> {
-        let dataset = request.dataset.clone();
-        Ok(self.call(Call::Inspect, Some(&dataset), self.inner.inspect(request)).await?.0)
-    }
-
-    async fn inspect_alone(&self, connection: ConnectionName, dataset: TableName) -> Result<Inspection, Failure> {
-        Ok(self.call(Call::Inspect, None, self.inner.inspect_alone(connection, dataset)).await?.0)
-    }
-
-    async fn documentation(
-        &self,
-        connection: ConnectionName,
-        tables: Vec<TableName>,
-    ) -> Result<Vec<Documentation>, Failure> {
-        Ok(self.call(Call::Inspect, None, self.inner.documentation(connection, tables)).await?.0)
-    }
-
-    async fn entries(&self, connection: ConnectionName, tables: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure> {
-        Ok(self.call(Call::Inspect, None, self.inner.entries(connection, tables)).await?.0)
-    }
-
-    async fn views(&self, connection: ConnectionName) -> Result<SourceViews, Failure> {
-        Ok(self.call(Call::Inspect, None, self.inner.views(connection)).await?.0)
-    }
-
-    async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure> {
-        let dataset = plan.source.dataset.clone();
-        Ok(self.call(Call::ListSource, Some(&dataset), self.inner.list_source(plan)).await?.0)
-    }
-
-    async fn list_partitions(&self, request: ListRequest) -> Result<SourceListing, Failure> {
-        let dataset = request.dataset.clone();
-        Ok(self.call(Call::ListSource, Some(&dataset), self.inner.list_partitions(request)).await?.0)
-    }
-
-    async fn witness(&self, request: WitnessRequest) -> Result<Answer, Failure> {
-        Ok(self.call(Call::Inspect, None, self.inner.witness(request)).await?.0)
-    }
-
-    async fn check_connection(&self, name: ConnectionName, options: CheckOptions) -> Result<Vec<CheckStep>, Failure> {
-        Ok(self.call(Call::Inspect, None, self.inner.check_connection(name, options)).await?.0)
-    }
-
-    async fn probe(&self, request: ProbeRequest) -> Result<(), Failure> {
-        self.inner.probe(request).await
-    }
-
-    async fn identify(&self, connection: ConnectionName) -> Result<StorageIdentity, Failure> {
-        self.inner.identify(connection).await
-    }
-
-    async fn identify_file(&self, location: String) -> Result<Option<StorageIdentity>, Failure> {
-        self.inner.identify_file(location).await
-    }
-
-    async fn probe_scratch(&self) -> Result<(), Failure> {
-        self.inner.probe_scratch().await
-    }
-
-    async fn footprints(&self, connection: ConnectionName) -> Result<Vec<TableFootprint>, Failure> {
-        Ok(self.call(Call::Select, None, self.inner.footprints(connection)).await?.0)
-    }
-
-    async fn source_contents(&self, request: ContentsRequest) -> Result<SourceContents, Failure> {
-        Ok(self.call(Call::ListSource, None, self.inner.source_contents(request)).await?.0)
-    }
-
-    async fn change_entry(&self, request: EntryRequest) -> Result<SourceEntry, Failure> {
-        Ok(self.call(Call::Replace, None, self.inner.change_entry(request)).await?.0)
+    forward! {
+        select: Select,
+        inspect: Inspect.dataset,
+        inspect_alone: Inspect,
+        documentation: Inspect,
+        entries: Inspect,
+        views: Inspect,
+        list_source: ListSource.source.dataset,
+        list_partitions: ListSource.dataset,
+        witness: Inspect,
+        check_connection: Inspect,
+        probe,
+        identify,
+        identify_file,
+        probe_scratch,
+        footprints: Select,
+        source_contents: ListSource,
+        change_entry: Replace,
     }
 }
 
 #[async_trait]
 impl<P: DataPlane> BatchRunner for Faulty<P> {
-    async fn run_spark(&self, request: SparkRequest) -> Result<(), Failure> {
-        let dataset = request.batch.plan.source.dataset.clone();
-        self.call(Call::SparkStatement, Some(&dataset), self.inner.run_spark(request)).await.map(drop)
-    }
-
-    async fn staged_migrations(&self) -> Result<Vec<MigrationId>, Failure> {
-        Ok(self.call(Call::ListStaging, None, self.inner.staged_migrations()).await?.0)
-    }
-
-    async fn drop_staging(&self, scope: StagingScope) -> Result<(), Failure> {
-        self.call(Call::DropStaging, None, self.inner.drop_staging(scope)).await.map(drop)
+    forward! {
+        run_spark: SparkStatement.batch.plan.source.dataset,
+        staged_migrations: ListStaging,
+        drop_staging: DropStaging,
+        run_check: RunCheck.plan.source.dataset,
+        try_plan: Inspect,
     }
 
     async fn run_batch(&self, request: BatchRequest) -> Result<BatchResult, Failure> {
@@ -310,26 +252,24 @@ impl<P: DataPlane> BatchRunner for Faulty<P> {
         }
         Ok(result)
     }
-
-    async fn run_check(&self, request: BatchRequest, task: CheckTask) -> Result<CheckResult, Failure> {
-        let dataset = request.plan.source.dataset.clone();
-        Ok(self.call(Call::RunCheck, Some(&dataset), self.inner.run_check(request, task)).await?.0)
-    }
-
-    async fn try_plan(&self, plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> Result<TrialResult, Failure> {
-        Ok(self.call(Call::Inspect, None, self.inner.try_plan(plan, trial, memory_bytes)).await?.0)
-    }
 }
 
 #[async_trait]
 impl<P: DataPlane> TargetStore for Faulty<P> {
-    async fn require_lake(&self, connection: ConnectionName, has_tables: bool) -> Result<(), Failure> {
-        self.inner.require_lake(connection, has_tables).await
-    }
-
-    async fn stage(&self, request: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
-        let dataset = request.plan.source.dataset.clone();
-        Ok(self.call(Call::Stage, Some(&dataset), self.inner.stage(request)).await?.0)
+    forward! {
+        require_lake,
+        stage: Stage.plan.source.dataset,
+        stage_round: Stage.added.plan.source.dataset,
+        read_round: ReadStaged.added.plan.source.dataset,
+        folder_contents,
+        cover_folder,
+        stage_tombstone: StageTombstone.plan.source.dataset,
+        survey: ReadStaged,
+        read_files: ReadStaged,
+        find_rows: ReadStaged,
+        check_table: ReadStaged,
+        purge: Collect,
+        collect: Collect,
     }
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
@@ -342,77 +282,26 @@ impl<P: DataPlane> TargetStore for Faulty<P> {
         }
         Ok(reading)
     }
-
-    async fn stage_round(&self, request: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
-        let dataset = request.added.plan.source.dataset.clone();
-        Ok(self.call(Call::Stage, Some(&dataset), self.inner.stage_round(request)).await?.0)
-    }
-
-    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
-        let dataset = request.added.plan.source.dataset.clone();
-        Ok(self.call(Call::ReadStaged, Some(&dataset), self.inner.read_round(request)).await?.0)
-    }
-
-    async fn folder_contents(&self, location: String) -> Result<FolderContents, Failure> {
-        self.inner.folder_contents(location).await
-    }
-
-    async fn cover_folder(&self, request: TombstoneRequest) -> Result<(), Failure> {
-        self.inner.cover_folder(request).await
-    }
-
-    async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {
-        let dataset = request.plan.source.dataset.clone();
-        Ok(self.call(Call::StageTombstone, Some(&dataset), self.inner.stage_tombstone(request)).await?.0)
-    }
-
-    async fn survey(&self, request: SurveyRequest) -> Result<Survey, Failure> {
-        Ok(self.call(Call::ReadStaged, None, self.inner.survey(request)).await?.0)
-    }
-
-    async fn read_files(&self, request: ReadFilesRequest) -> Result<FileReadings, Failure> {
-        Ok(self.call(Call::ReadStaged, None, self.inner.read_files(request)).await?.0)
-    }
-
-    async fn find_rows(&self, request: FindRowsRequest) -> Result<FoundRows, Failure> {
-        Ok(self.call(Call::ReadStaged, None, self.inner.find_rows(request)).await?.0)
-    }
-
-    async fn check_table(&self, request: CheckRequest) -> Result<CheckAnswer, Failure> {
-        Ok(self.call(Call::ReadStaged, None, self.inner.check_table(request)).await?.0)
-    }
-
-    async fn purge(&self, request: PurgeRequest) -> Result<ClearRemains, Failure> {
-        Ok(self.call(Call::Collect, None, self.inner.purge(request)).await?.0)
-    }
-
-    async fn collect(&self, request: CollectRequest) -> Result<Collected, Failure> {
-        Ok(self.call(Call::Collect, None, self.inner.collect(request)).await?.0)
-    }
 }
 
 #[async_trait]
 impl<P: DataPlane> TargetCatalog for Faulty<P> {
+    forward! {
+        target_state: Load,
+        existing_table: Load,
+        live_table: Load,
+        abilities,
+        tag: Replace,
+    }
+
     async fn load(&self, connection: ConnectionName, name: TableName) -> Result<Option<LoadedTable>, Failure> {
         let target = name.clone();
         Ok(self.call(Call::Load, Some(&target), self.inner.load(connection, name)).await?.0)
     }
 
-    async fn target_state(&self, connection: ConnectionName, name: TableName) -> Result<TargetState, Failure> {
-        Ok(self.call(Call::Load, None, self.inner.target_state(connection, name)).await?.0)
-    }
-
     async fn target_head(&self, connection: ConnectionName, name: TableName) -> Result<Option<TargetHead>, Failure> {
         let target = name.clone();
         Ok(self.call(Call::Load, Some(&target), self.inner.target_head(connection, name)).await?.0)
-    }
-
-    async fn existing_table(&self, request: ExistingRequest) -> Result<Option<ExistingTable>, Failure> {
-        Ok(self.call(Call::Load, None, self.inner.existing_table(request)).await?.0)
-    }
-
-    async fn live_table(&self, name: TableName, target: PlanTarget) -> Result<Option<LiveTable>, Failure> {
-        Ok(self.call(Call::Load, None, self.inner.live_table(name, target)).await?.0)
     }
 
     async fn reserve(&self, request: ReserveRequest) -> Result<(), Failure> {
@@ -478,13 +367,5 @@ impl<P: DataPlane> TargetCatalog for Faulty<P> {
         }
         self.forward(Call::Replace, self.inner.commit_round(request)).await?;
         self.after(strike, ())
-    }
-
-    async fn abilities(&self, request: AbilitiesRequest) -> Result<CatalogAbilities, Failure> {
-        self.inner.abilities(request).await
-    }
-
-    async fn tag(&self, request: TagRequest) -> Result<(), Failure> {
-        self.call(Call::Replace, None, self.inner.tag(request)).await.map(drop)
     }
 }

@@ -33,15 +33,15 @@ use skein_model::source::{Documentation, SourceFiles};
 use skein_model::witness::Answer;
 use tokio::time::sleep;
 
+use super::batch;
 use super::data::rows::refuse;
 use super::faults::Strike;
 use super::faults::fault::{Call, Effect};
-use super::inner::{Inner, NameChange};
-use super::lifecycle::{checks, entries, existing, footprints, rounds};
-use super::source::{Change, Source};
-use super::spark::{self, AwaitedStatement};
+use super::operations::{checks, existing, footprints, rounds, tables};
+use super::state::source::Change;
+use super::state::{Inner, NameChange, entries, spark};
+use super::statements::AwaitedStatement;
 use super::world::World;
-use super::{batch, tables};
 
 /// A call in an ambush waits for so long, so that whoever laid it can stop the machine right there.
 const AMBUSHED: Duration = Duration::from_millis(10);
@@ -233,12 +233,6 @@ fn unscripted<T>(what: &str) -> Result<T, Failure> {
 
 fn shown(table: Option<&TableName>) -> String {
     table.map_or_else(|| "-".to_owned(), ToString::to_string)
-}
-
-/// The files of a dataset; none while it is gone.
-pub(super) fn list(inner: &Inner, dataset: &TableName) -> SourceFiles {
-    let files = inner.source(dataset).and_then(Source::files).unwrap_or_default();
-    files.iter().map(|table| table.file.clone()).collect()
 }
 
 #[async_trait]
@@ -478,7 +472,7 @@ impl TargetStore for ScriptedPlane {
     }
 
     async fn purge(&self, request: PurgeRequest) -> Result<ClearRemains, Failure> {
-        self.call(Call::Collect, None, |inner, _| Ok(super::lifecycle::purge::purge(inner, self.machine, &request)))
+        self.call(Call::Collect, None, |inner, _| Ok(super::operations::purge::purge(inner, self.machine, &request)))
             .await
     }
 

@@ -10,23 +10,24 @@ use std::time::Duration;
 use skein_model::connection::{Connection, Connections, HiveFiles, IcebergTarget};
 use skein_model::ids::{ConnectionName, TableName, TableUuid};
 use skein_model::inspection::Inspection;
+use tokio::time::sleep;
 
 use super::data::recipe::{Contents, Recipe};
-use super::expectations::{Arrival, Expectation};
+use super::data::{LAKE, LEGACY};
 use super::faults::fault::{Call, Effect, Fault, Hold};
 use super::faults::outage::Outage;
 use super::faults::weather::Storm;
-use super::inner::{Ambush, Inner, Name};
-use super::lifecycle::owners::{self, ForeignCommit};
-use super::lifecycle::rounds;
-use super::outside::{Happening, Seen};
-use super::source::{Change, Source};
-use super::store::{Metadata, Object};
+use super::operations::owners::{self, ForeignCommit};
+use super::operations::rounds;
+use super::state::expectations::{Arrival, Expectation};
+use super::state::hosts::HostTrouble;
+use super::state::outside::{Happening, Seen};
+use super::state::source::{Change, Source};
+use super::state::store::{Metadata, Object};
+use super::state::{Ambush, Inner, Name};
 
-/// The source connection.
-pub const LEGACY: &str = "legacy";
-/// The target connection.
-pub const LAKE: &str = "lake";
+/// A hanging call continues within this time after its mount works again.
+const HANG_POLL: Duration = Duration::from_millis(200);
 
 /// The connections of a scripted world, for a node's configuration.
 #[must_use]
@@ -469,5 +470,35 @@ impl World {
     /// How long the next call takes.
     pub(super) fn duration(&self) -> Duration {
         self.lock().duration()
+    }
+}
+
+impl World {
+    /// Gives a machine a trouble, until [`World::heal_host`].
+    pub fn trouble_host(&self, machine: usize, trouble: HostTrouble) {
+        self.lock().hosts.troubles.insert(machine, trouble);
+    }
+
+    /// Makes a machine like the others again.
+    pub fn heal_host(&self, machine: usize) {
+        self.lock().hosts.troubles.remove(&machine);
+    }
+
+    /// Copies all sources as they are now, for hosts that will see old data.
+    pub fn copy_sources(&self) {
+        let mut inner = self.lock();
+        inner.hosts.copied_sources = inner.sources.clone();
+    }
+
+    /// The number of calls with which a machine has tried to change the lake.
+    #[must_use]
+    pub fn writes_of(&self, machine: usize) -> u64 {
+        self.lock().hosts.writes.get(&machine).copied().unwrap_or_default()
+    }
+
+    pub(super) async fn wait_for_mounts(&self, machine: Option<usize>) {
+        while self.lock().hosts.trouble(machine) == Some(HostTrouble::MountsHang) {
+            sleep(HANG_POLL).await;
+        }
     }
 }

@@ -10,8 +10,8 @@ use crate::scripted::data::cells::Cell;
 use crate::scripted::data::rows::refuse;
 use crate::scripted::faults::Strike;
 use crate::scripted::faults::fault::Effect;
-use crate::scripted::inner::Inner;
-use crate::scripted::store::Object;
+use crate::scripted::state::Inner;
+use crate::scripted::state::store::Object;
 
 /// A row of the target, after its partition.
 type PartitionedRow = (Vec<Value>, Vec<Cell>);

@@ -14,7 +14,7 @@ use skein_model::evidence::ColumnEvidence;
 use skein_model::ids::TableName;
 use skein_model::plan::pack::Pack;
 use skein_model::plan::{Batch, BatchKind, ComparedSide, Plan, PlanKind, SparkRole, TargetColumn, source_changes};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::Code;
 use skein_model::round::{FileBin, FileShare, Partition};
 use skein_model::source::{BatchSurvey, SourceFile};
 
@@ -22,13 +22,12 @@ use super::data::cells::{self, Cell};
 use super::data::rows::{self, Made, Moved, Row, refuse};
 use super::faults::Strike;
 use super::faults::fault::Effect;
-use super::inner::Inner;
-use super::lifecycle::existing;
-use super::outside::Author;
-use super::plane::list;
-use super::source::{Source, SourceTable};
-use super::spark;
-use super::store::{Object, ROW_BYTES};
+use super::operations::existing;
+use super::operations::tables::{changed, list, source_file};
+use super::state::outside::Author;
+use super::state::source::SourceTable;
+use super::state::store::{Object, ROW_BYTES};
+use super::state::{Inner, spark};
 
 /// A batch that has read its rows.
 #[derive(Debug, Default)]
@@ -58,22 +57,6 @@ impl Unwritten {
 
 fn strikes(strike: Option<&Strike>, wanted: impl Fn(&Effect) -> bool) -> Option<&'static str> {
     strike.filter(|strike| wanted(&strike.effect)).map(|strike| strike.name)
-}
-
-/// A source file of a plan, and the name of its table.
-pub(super) fn source_file<'a>(
-    inner: &'a Inner,
-    plan: &'a Plan,
-    file: u32,
-) -> Result<(&'a TableName, &'a SourceTable), Failure> {
-    let (source, position) = plan.table_of(file).expect("a batch reads files of its plan");
-    let planned = &source.files.at(position as usize);
-    let is_planned = |table: &&SourceTable| {
-        table.file.path == planned.path && (plan.follow.is_none() && source.files.is_loaded() || table.file == *planned)
-    };
-    // Files are read by their paths, whatever their table is called.
-    let files = inner.sources.get(&source.dataset).and_then(Source::files).unwrap_or_default();
-    Ok((&source.dataset, files.iter().find(is_planned).ok_or_else(|| changed(plan, planned))?))
 }
 
 /// Reads what the batch is about, and computes what it is going to write.
@@ -194,7 +177,7 @@ fn apply_rules(
             let made: Vec<_> =
                 moved.iter().map(|row| (cells::partition(row.part), std::slice::from_ref(&row.target))).collect();
             running.result.verified =
-                Some(Box::new(super::lifecycle::rounds::verified(inner, planned, batch.range, &made)));
+                Some(Box::new(super::operations::rounds::verified(inner, planned, batch.range, &made)));
         }
         (BatchKind::Adopt, _) => {
             for (file, object) in adopted(plan, &tables, &moved) {
@@ -462,12 +445,6 @@ pub(super) fn finish(
     result.adopted_sums = adopted.map(|(file, share)| (file.location.clone(), share.sum)).collect();
     result.follow = request.plan.follow.as_ref().map(|_| shares);
     Ok(result)
-}
-
-fn changed(plan: &Plan, file: &SourceFile) -> Failure {
-    let why = format!("{} is another file than when it was read", file.path);
-    let problem = Problem::new(Code::SourceChanged, "the source changed under a batch", why, "retry the migration");
-    Failure::permanent(problem.of(&plan.source.dataset))
 }
 
 fn stages(request: &BatchRequest) -> u32 {

@@ -8,8 +8,8 @@ use skein_model::problem::Code;
 
 use super::{Running, Unwritten, named};
 use crate::scripted::data::rows::{Row, refuse};
-use crate::scripted::inner::Inner;
-use crate::scripted::store::{Object, Sent};
+use crate::scripted::state::Inner;
+use crate::scripted::state::store::{Object, Sent};
 
 /// The records that a batch reads.
 pub(super) fn received(inner: &Inner, request: &BatchRequest, batch: &Batch) -> Result<Vec<Sent>, Failure> {

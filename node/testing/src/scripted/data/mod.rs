@@ -3,3 +3,9 @@
 pub(crate) mod cells;
 pub(crate) mod recipe;
 pub(crate) mod rows;
+
+/// The source connection.
+pub const LEGACY: &str = "legacy";
+
+/// The target connection.
+pub const LAKE: &str = "lake";

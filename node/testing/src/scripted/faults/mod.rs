@@ -18,7 +18,7 @@ use weather::{ActiveStorm, Storm};
 
 /// Something that goes wrong with one call.
 #[derive(Debug, Clone)]
-pub(super) struct Strike {
+pub(crate) struct Strike {
     pub(super) effect: Effect,
     /// Under which name it is counted.
     pub(super) name: &'static str,
@@ -26,7 +26,7 @@ pub(super) struct Strike {
 
 /// Everything that may go wrong.
 #[derive(Debug, Default)]
-pub(super) struct Faults {
+pub(crate) struct Faults {
     seed: u64,
     scripted: Vec<Fault>,
     storms: Vec<ActiveStorm>,

@@ -4,7 +4,7 @@ use skein_model::data_plane::{Failure, ProbeRequest, Service};
 use skein_model::problem::{Code, Problem};
 
 use super::fault::Call;
-use crate::scripted::world::{LAKE, LEGACY};
+use crate::scripted::data::{LAKE, LEGACY};
 
 /// A way in which a connection is unavailable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

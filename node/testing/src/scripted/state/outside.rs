@@ -59,7 +59,7 @@ pub enum What {
     SourceChanged {
         /// Which.
         dataset: TableName,
-        /// How; the name of a [`Change`](super::Change).
+        /// How; the name of a [`Change`](crate::scripted::Change).
         how: &'static str,
     },
 }

@@ -15,18 +15,17 @@ use skein_model::round::PartitionScope;
 use skein_model::source::{IcebergField, IcebergFormat, SourceColumn, SourceFile, SourceFormat};
 use skein_model::types::DataType;
 
-use super::rounds;
+use super::{rounds, tables};
 use crate::scripted::data::cells::{self, Cell};
 use crate::scripted::data::rows::{self, Row, checksum, refuse};
-use crate::scripted::inner::{Inner, Name};
-use crate::scripted::store::{self, Metadata};
-use crate::scripted::{batch, tables};
+use crate::scripted::state::store::{self, Metadata};
+use crate::scripted::state::{Inner, Name};
 
 fn columns_of(table: &Metadata) -> Vec<SourceColumn> {
     cells::columns(table.columns.iter().any(|column| column == "part"))
 }
 
-pub(in crate::scripted) fn table(inner: &Inner, name: &Name, lists_files: bool) -> Option<ExistingTable> {
+pub(crate) fn table(inner: &Inner, name: &Name, lists_files: bool) -> Option<ExistingTable> {
     let table = inner.table(name).filter(|table| !table.tombstone)?;
     let columns = columns_of(table);
     let fields: Vec<Value> = (1..=columns.len()).map(|id| json!({ "id": id })).collect();
@@ -52,12 +51,7 @@ pub(in crate::scripted) fn table(inner: &Inner, name: &Name, lists_files: bool) 
 }
 
 /// Gives an inspection the columns and the wanted files of an upsert's target.
-pub(in crate::scripted) fn inspect(
-    inner: &Inner,
-    table: &Metadata,
-    scope: &PartitionScope,
-    blank: Inspection,
-) -> Inspection {
+pub(crate) fn inspect(inner: &Inner, table: &Metadata, scope: &PartitionScope, blank: Inspection) -> Inspection {
     let is_wanted = |location: &str| match scope.file_names() {
         Some(names) => location.rsplit('/').next().is_some_and(|name| names.contains(name)),
         None => true,
@@ -96,7 +90,7 @@ pub(in crate::scripted) fn inspect(
 }
 
 /// The rows of a file of an upsert's target, which has the number `file` in its plan.
-pub(in crate::scripted) fn rows_of(inner: &Inner, file: u32, location: &str) -> Result<Vec<Row>, Failure> {
+pub(crate) fn rows_of(inner: &Inner, file: u32, location: &str) -> Result<Vec<Row>, Failure> {
     if inner.store.get(location).is_none() {
         return Err(refuse(Code::SourceChanged, location, "it is gone"));
     }
@@ -111,7 +105,7 @@ pub(in crate::scripted) fn rows_of(inner: &Inner, file: u32, location: &str) -> 
 }
 
 /// The sum of one side's rows in a comparison.
-pub(in crate::scripted) fn compared(rows: &[Vec<Cell>], is_source: bool) -> Box<VerifiedBatch> {
+pub(crate) fn compared(rows: &[Vec<Cell>], is_source: bool) -> Box<VerifiedBatch> {
     let sum = PartitionSum {
         source: is_source.then(Vec::new),
         target: WHOLE_TABLE.to_owned(),
@@ -122,7 +116,7 @@ pub(in crate::scripted) fn compared(rows: &[Vec<Cell>], is_source: bool) -> Box<
 }
 
 /// The rows of a batch over a compared table.
-pub(in crate::scripted) fn compared_rows(
+pub(crate) fn compared_rows(
     inner: &Inner,
     plan: &Plan,
     planned: &PlannedComparison,
@@ -138,7 +132,7 @@ pub(in crate::scripted) fn compared_rows(
 }
 
 /// How much of its target a change touches.
-pub(in crate::scripted) fn touched(inner: &Inner, plan: &Plan) -> Result<Option<Touched>, Failure> {
+pub(crate) fn touched(inner: &Inner, plan: &Plan) -> Result<Option<Touched>, Failure> {
     let Some(change) = &plan.change else { return Ok(None) };
     let mut source = Vec::new();
     // A rollback compares files of the target with each other.
@@ -147,7 +141,7 @@ pub(in crate::scripted) fn touched(inner: &Inner, plan: &Plan) -> Result<Option<
         if is_target {
             source.extend(rows_of(inner, file, &planned.path)?);
         } else {
-            source.extend(batch::source_file(inner, plan, file)?.1.rows(file));
+            source.extend(tables::source_file(inner, plan, file)?.1.rows(file));
         }
     }
     let source = rows::filtered(plan, &source)?;
@@ -169,7 +163,7 @@ pub(in crate::scripted) fn touched(inner: &Inner, plan: &Plan) -> Result<Option<
     Ok(Some(touched))
 }
 
-pub(in crate::scripted) fn find_rows(inner: &Inner, request: &FindRowsRequest) -> FoundRows {
+pub(crate) fn find_rows(inner: &Inner, request: &FindRowsRequest) -> FoundRows {
     let files = request.wanted.iter().chain(&request.candidates);
     if let Some(gone) = files.into_iter().find(|file| inner.store.get(&file.location).is_none()) {
         return Err(format!("{} is missing", gone.location));

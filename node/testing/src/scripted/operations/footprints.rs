@@ -11,12 +11,11 @@ use skein_model::round::{
 };
 use skein_model::source::SourceFile;
 
+use super::tables::list;
 use crate::scripted::data::rows::refuse;
-use crate::scripted::inner::{Inner, Name};
-use crate::scripted::plane::list;
-use crate::scripted::source;
+use crate::scripted::state::{Inner, Name, source};
 
-pub(in crate::scripted) fn footprints(inner: &Inner, connection: &ConnectionName) -> Vec<TableFootprint> {
+pub(crate) fn footprints(inner: &Inner, connection: &ConnectionName) -> Vec<TableFootprint> {
     let footprint = |name: &TableName, uuid, folder, uses| TableFootprint {
         name: name.clone(),
         catalog: Some(connection.to_string()),
@@ -43,7 +42,7 @@ pub(in crate::scripted) fn footprints(inner: &Inner, connection: &ConnectionName
     all
 }
 
-pub(in crate::scripted) fn contents(inner: &Inner, request: &ContentsRequest) -> Result<SourceContents, Failure> {
+pub(crate) fn contents(inner: &Inner, request: &ContentsRequest) -> Result<SourceContents, Failure> {
     if inner.source(&request.dataset).is_none() {
         return Err(refuse(Code::SourceUnreadable, "the table", "there is none"));
     }
@@ -61,7 +60,7 @@ pub(in crate::scripted) fn contents(inner: &Inner, request: &ContentsRequest) ->
     Ok(SourceContents { has_table: true, folders, files, ..SourceContents::default() })
 }
 
-pub(in crate::scripted) fn live_table(inner: &Inner, name: &Name) -> Option<LiveTable> {
+pub(crate) fn live_table(inner: &Inner, name: &Name) -> Option<LiveTable> {
     let table = inner.store.metadata(inner.catalog.get(name)?).filter(|table| !table.tombstone)?;
     let mut partitions = BTreeMap::new();
     for file in &table.files {

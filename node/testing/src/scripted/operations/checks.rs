@@ -11,15 +11,15 @@ use skein_model::plan::SqlCheck;
 use skein_model::sums::RowSum;
 
 use super::rounds::read_file;
-use crate::scripted::inner::Inner;
-use crate::scripted::outside::Author;
-use crate::scripted::store::Object;
+use crate::scripted::state::Inner;
+use crate::scripted::state::outside::Author;
+use crate::scripted::state::store::Object;
 
 fn names(files: &[CheckFile]) -> Vec<String> {
     files.iter().map(|file| file.location.clone()).collect()
 }
 
-pub(in crate::scripted) fn check(inner: &mut Inner, request: CheckRequest) -> CheckAnswer {
+pub(crate) fn check(inner: &mut Inner, request: CheckRequest) -> CheckAnswer {
     let holds = |check: &SqlCheck| RuleCheck {
         rule: check.name.clone(),
         checked: check.sql.clone(),
@@ -50,12 +50,7 @@ pub(in crate::scripted) fn check(inner: &mut Inner, request: CheckRequest) -> Ch
 }
 
 /// A scratch file stands for one hash in each range.
-pub(in crate::scripted) fn run(
-    inner: &mut Inner,
-    machine: Option<usize>,
-    request: &BatchRequest,
-    task: CheckTask,
-) -> CheckResult {
+pub(crate) fn run(inner: &mut Inner, machine: Option<usize>, request: &BatchRequest, task: CheckTask) -> CheckResult {
     match task {
         CheckTask::Read { files, .. } => {
             CheckResult::Read(files.iter().map(|file| (file.location.clone(), read_file(inner, file))).collect())

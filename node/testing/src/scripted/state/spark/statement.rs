@@ -10,52 +10,14 @@ use super::{ExportRecord, failed};
 use crate::scripted::data::rows::{self, Made, Row};
 use crate::scripted::faults::Strike;
 use crate::scripted::faults::fault::Effect;
-use crate::scripted::inner::Inner;
-use crate::scripted::source::Source;
-use crate::scripted::world::World;
+use crate::scripted::state::Inner;
+use crate::scripted::state::source::Source;
 
-/// An abandoned statement commits so long after its start, at the earliest.
-const ABANDONED_DURATION: Duration = Duration::from_secs(2);
 /// The id of a changed row. No source has it.
 const WRONG_ID: u64 = 999_999_999;
 
-/// A statement whose caller waits. If the call is dropped it commits all the same: a dead node cancels nothing, and a cancellation
-/// can come too late.
-pub(in crate::scripted) struct AwaitedStatement<'a> {
-    world: &'a World,
-    request: &'a SparkRequest,
-    started: Duration,
-    has_ended: bool,
-}
-
-impl<'a> AwaitedStatement<'a> {
-    pub(in crate::scripted) fn start(world: &'a World, request: &'a SparkRequest) -> Self {
-        world.lock().spark.awaited += 1;
-        Self { world, request, started: world.now(), has_ended: false }
-    }
-
-    pub(in crate::scripted) fn end(&mut self) {
-        self.has_ended = true;
-    }
-}
-
-impl Drop for AwaitedStatement<'_> {
-    fn drop(&mut self) {
-        let mut inner = self.world.lock();
-        inner.spark.awaited -= 1;
-        if !self.has_ended {
-            inner.record.mark("statement abandoned");
-            inner.spark.late.push((self.started + ABANDONED_DURATION, self.request.clone()));
-        }
-    }
-}
-
 /// Runs a request's statements, and records their exports if the caller gets the answer.
-pub(in crate::scripted) fn execute(
-    inner: &mut Inner,
-    request: &SparkRequest,
-    strike: Option<&Strike>,
-) -> Result<(), Failure> {
+pub(crate) fn execute(inner: &mut Inner, request: &SparkRequest, strike: Option<&Strike>) -> Result<(), Failure> {
     if let Some(Strike { effect: Effect::LateBy(failure, after), name }) = strike {
         let due = inner.now() + *after;
         inner.spark.late.push((due, request.clone()));
@@ -79,7 +41,7 @@ pub(in crate::scripted) fn execute(
 }
 
 /// Commits the late statements whose time has come.
-pub(in crate::scripted) fn settle(inner: &mut Inner, now: Duration) {
+pub(crate) fn settle(inner: &mut Inner, now: Duration) {
     let due: Vec<_> = inner.spark.late.extract_if(.., |(due, _)| *due <= now).collect();
     for (_, request) in due {
         let is_applied = commit(inner, &request, None).is_ok();

@@ -8,10 +8,10 @@ use skein_model::ids::TableName;
 use skein_model::plan::change::{ChangeMode, marker_property};
 use skein_model::round::{HANDOVER_REVERTED, handover_property};
 
-use super::data::cells::{self, Cell};
-use super::data::recipe::{Contents, Recipe};
 use super::source::{Source, Sources};
 use super::store::Metadata;
+use crate::scripted::data::cells::{self, Cell};
+use crate::scripted::data::recipe::{Contents, Recipe};
 
 type Rows = Vec<Vec<Cell>>;
 
@@ -31,10 +31,10 @@ pub enum Arrival {
 
 /// The rows that one source gives a target.
 #[derive(Debug, Clone)]
-pub(super) struct Expectation {
-    pub(super) dataset: TableName,
-    pub(super) recipe: Recipe,
-    pub(super) arrival: Arrival,
+pub(crate) struct Expectation {
+    pub(crate) dataset: TableName,
+    pub(crate) recipe: Recipe,
+    pub(crate) arrival: Arrival,
 }
 
 /// A source partition in one table: the table's uuid, the source, and the partition.
@@ -42,10 +42,10 @@ type ShownPartition = (String, TableName, Option<u32>);
 
 /// The expectations of all targets, and the history that they depend on.
 #[derive(Debug, Default)]
-pub(super) struct Expectations {
+pub(crate) struct Expectations {
     by_target: BTreeMap<TableName, Vec<Expectation>>,
     /// The targets that several ledgers load.
-    pub(super) of_several_ledgers: BTreeSet<TableName>,
+    pub(crate) of_several_ledgers: BTreeSet<TableName>,
     /// All rows that the owners of an existing table have written, sorted.
     of_owners: BTreeMap<TableName, Rows>,
     /// For each partition of a followed table, the oldest version of its source that it can be showing.
@@ -55,7 +55,7 @@ pub(super) struct Expectations {
 }
 
 /// Whether a commit rolls a whole migration back in an existing table.
-pub(super) fn is_undo(table: &Metadata) -> bool {
+pub(crate) fn is_undo(table: &Metadata) -> bool {
     let marker = table.author.and_then(|author| table.history.properties.get(&marker_property(author.migration)));
     marker.is_some_and(|marker| marker.ends_with("rolled back"))
 }
@@ -100,21 +100,21 @@ impl Expectation {
 }
 
 impl Expectations {
-    pub(super) fn add(&mut self, target: &TableName, expectation: Expectation) {
+    pub(crate) fn add(&mut self, target: &TableName, expectation: Expectation) {
         self.by_target.entry(target.clone()).or_default().push(expectation);
     }
 
-    pub(super) fn forget(&mut self, target: &TableName) {
+    pub(crate) fn forget(&mut self, target: &TableName) {
         self.by_target.remove(target);
     }
 
-    pub(super) fn written_by_owners(&mut self, target: &TableName, rows: &[Vec<Cell>]) {
+    pub(crate) fn written_by_owners(&mut self, target: &TableName, rows: &[Vec<Cell>]) {
         let all = self.of_owners.entry(target.clone()).or_default();
         all.extend_from_slice(rows);
         all.sort_unstable();
     }
 
-    pub(super) fn of_owners(&self, target: &TableName) -> &[Vec<Cell>] {
+    pub(crate) fn of_owners(&self, target: &TableName) -> &[Vec<Cell>] {
         self.of_owners.get(target).map_or(&[], Vec::as_slice)
     }
 
@@ -122,12 +122,12 @@ impl Expectations {
         self.by_target.get(target).map_or(&[], Vec::as_slice)
     }
 
-    pub(super) fn is_adopted(&self, target: &TableName) -> bool {
+    pub(crate) fn is_adopted(&self, target: &TableName) -> bool {
         self.of(target).iter().any(|one| one.arrival == Arrival::Adopted)
     }
 
     /// The rows that a target with these `rows` has when it is in step, and those of its table of rejects.
-    pub(super) fn in_step(&self, target: &TableName, rows: &[Vec<Cell>], sources: &Sources) -> (Rows, Rows) {
+    pub(crate) fn in_step(&self, target: &TableName, rows: &[Vec<Cell>], sources: &Sources) -> (Rows, Rows) {
         let (mut wanted, mut rejected) = (split(rows).0, Vec::new());
         for one in self.of(target) {
             let source = &sources[&one.dataset];
@@ -145,7 +145,7 @@ impl Expectations {
     }
 
     /// What is wrong with a commit that leaves `table` with the rows `after`.
-    pub(super) fn judge(
+    pub(crate) fn judge(
         &mut self,
         target: &TableName,
         table: &Metadata,

@@ -15,19 +15,19 @@ use skein_model::round::{
 };
 use skein_model::source::SourceFiles;
 
+use super::tables;
+use super::tables::list;
 use crate::scripted::data::cells::{self, Cell};
 use crate::scripted::data::rows::{checksum, refuse};
-use crate::scripted::inner::{Inner, Name, NameChange};
-use crate::scripted::plane::list;
-use crate::scripted::store::{self, Commit, History, Metadata, Object, Purpose};
-use crate::scripted::tables;
+use crate::scripted::state::store::{self, Commit, History, Metadata, Object, Purpose};
+use crate::scripted::state::{Inner, Name, NameChange};
 
 /// Each commit expires the earlier snapshots beyond these.
 const SNAPSHOTS_KEPT: usize = 4;
 /// A time at which no sign of a job is old, whatever a node's clock says.
 const ALWAYS_RECENT: u64 = u64::MAX / 2;
 
-pub(in crate::scripted) fn list_partitions(inner: &Inner, request: &ListRequest) -> Result<SourceListing, Failure> {
+pub(crate) fn list_partitions(inner: &Inner, request: &ListRequest) -> Result<SourceListing, Failure> {
     let source = inner.source(&request.dataset).ok_or_else(|| {
         let failure = refuse(Code::SourceUnreadable, "the table", "there is none");
         Failure { problem: failure.problem.with_kind(ProblemKind::NoSuchTable), ..failure }
@@ -41,7 +41,7 @@ pub(in crate::scripted) fn list_partitions(inner: &Inner, request: &ListRequest)
     Ok(SourceListing { files, skipped: skipped.into_iter().collect(), writers, ..SourceListing::default() })
 }
 
-pub(in crate::scripted) fn head(inner: &Inner, name: &Name) -> Option<TargetHead> {
+pub(crate) fn head(inner: &Inner, name: &Name) -> Option<TargetHead> {
     let location = inner.catalog.get(name)?;
     let Metadata { uuid, history, columns, .. } = inner.store.metadata(location)?;
     Some(TargetHead {
@@ -64,7 +64,7 @@ fn table<'a>(inner: &'a Inner, location: &str) -> Result<&'a Metadata, Failure> 
     inner.store.metadata(location).ok_or_else(|| refuse(Code::StagedFileChanged, location, "it is missing"))
 }
 
-pub(in crate::scripted) fn survey(inner: &Inner, request: &SurveyRequest) -> Result<Survey, Failure> {
+pub(crate) fn survey(inner: &Inner, request: &SurveyRequest) -> Result<Survey, Failure> {
     let table = table(inner, &request.metadata_location)?;
     let committed = request.as_committed_by.and_then(|migration| table.history.committed.get(&migration));
     let live: Vec<TargetFile> = committed.unwrap_or(&table.files).iter().map(store::listed).collect();
@@ -83,7 +83,7 @@ pub(in crate::scripted) fn survey(inner: &Inner, request: &SurveyRequest) -> Res
     })
 }
 
-pub(in crate::scripted) fn read_files(inner: &Inner, request: &ReadFilesRequest) -> FileReadings {
+pub(crate) fn read_files(inner: &Inner, request: &ReadFilesRequest) -> FileReadings {
     let reading = |file: &TargetFile| match request.earlier.get(&file.location) {
         Some(earlier) if earlier.holds_for(file, &stamp(inner, file)) => earlier.clone(),
         _ => read_file(inner, file),
@@ -107,7 +107,7 @@ pub(super) fn read_file(inner: &Inner, file: &TargetFile) -> FileReading {
 }
 
 /// Lets a live file that Skein wrote rot. `None` if the table has none.
-pub(in crate::scripted) fn rot(inner: &mut Inner, name: &Name) -> Option<()> {
+pub(crate) fn rot(inner: &mut Inner, name: &Name) -> Option<()> {
     let table = inner.store.metadata(inner.catalog.get(name)?)?;
     let file = table.files.iter().find(|file| file.adopted.is_none() && !file.location.starts_with("/owners/"))?;
     inner.store.rotten.insert(file.location.clone());
@@ -115,11 +115,7 @@ pub(in crate::scripted) fn rot(inner: &mut Inner, name: &Name) -> Option<()> {
 }
 
 /// Writes the metadata file with a mark. Returns the change of the name, unless that points elsewhere by now.
-pub(in crate::scripted) fn prepare_mark(
-    inner: &mut Inner,
-    machine: Option<usize>,
-    request: &TagRequest,
-) -> Option<NameChange> {
+pub(crate) fn prepare_mark(inner: &mut Inner, machine: Option<usize>, request: &TagRequest) -> Option<NameChange> {
     let name = (request.connection.clone(), request.name.clone());
     inner.catalog.get(&name).filter(|location| **location == request.base)?;
     let mut next = inner.table(&name)?.clone();
@@ -150,7 +146,7 @@ pub(in crate::scripted) fn prepare_mark(
 }
 
 /// The sums of a verification's batch over some files of the target, or else over the rows that it made of the source.
-pub(in crate::scripted) fn verified(
+pub(crate) fn verified(
     inner: &Inner,
     planned: &PlannedVerification,
     range: Option<u32>,
@@ -183,11 +179,7 @@ pub(in crate::scripted) fn verified(
 }
 
 /// A staged snapshot is a table of the added files. Its updates are the locations of the removed ones.
-pub(in crate::scripted) fn stage(
-    inner: &mut Inner,
-    machine: Option<usize>,
-    request: &StageRoundRequest,
-) -> StagedRound {
+pub(crate) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRoundRequest) -> StagedRound {
     // A snapshot's time is in its commit and in none of its files, so staging it again writes the same.
     let table = tables::stage(inner, machine, &StageRequest { at_millis: 0, ..request.added.clone() }, Some(request));
     let snapshot = snapshot_id(&table.metadata_location);
@@ -200,12 +192,12 @@ pub(in crate::scripted) fn stage(
     }
 }
 
-pub(in crate::scripted) fn snapshot_id(location: &str) -> Option<i64> {
+pub(crate) fn snapshot_id(location: &str) -> Option<i64> {
     Some(Hash256::of(location.as_bytes()).first_word().cast_signed())
 }
 
 /// Writes the next metadata file. Returns the change of the name, unless the table no longer accepts the commit.
-pub(in crate::scripted) fn prepare_commit(
+pub(crate) fn prepare_commit(
     inner: &mut Inner,
     machine: Option<usize>,
     request: &CommitRequest,

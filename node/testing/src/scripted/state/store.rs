@@ -11,16 +11,16 @@ use skein_model::ids::{MigrationId, TableName, TableUuid};
 use skein_model::round::{Partition, TargetFile, TargetVersion};
 use skein_model::sums::Sum128;
 
-use super::data::cells::{self, Cell};
-use super::data::rows::Row;
 use super::outside::Author;
+use crate::scripted::data::cells::{self, Cell};
+use crate::scripted::data::rows::Row;
 
 /// Bytes that a row claims to have.
-pub(super) const ROW_BYTES: u64 = 16;
+pub(crate) const ROW_BYTES: u64 = 16;
 
 /// What stands in the object store.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Object {
+pub(crate) enum Object {
     /// Rows of a target.
     Data(Vec<Vec<Cell>>),
     /// Rows of a source that a later stage reads.
@@ -35,27 +35,27 @@ pub(super) enum Object {
 
 /// A record of a shuffle.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Sent {
-    pub(super) receiver: u32,
+pub(crate) struct Sent {
+    pub(crate) receiver: u32,
     /// The batch that writes the row.
-    pub(super) writer: u32,
-    pub(super) row: Row,
+    pub(crate) writer: u32,
+    pub(crate) row: Row,
 }
 
 /// A table.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Metadata {
-    pub(super) uuid: TableUuid,
-    pub(super) columns: Vec<String>,
-    pub(super) files: Vec<StagedFile>,
-    pub(super) tombstone: bool,
-    pub(super) purpose: Purpose,
-    pub(super) hash: Hash256,
+pub(crate) struct Metadata {
+    pub(crate) uuid: TableUuid,
+    pub(crate) columns: Vec<String>,
+    pub(crate) files: Vec<StagedFile>,
+    pub(crate) tombstone: bool,
+    pub(crate) purpose: Purpose,
+    pub(crate) hash: Hash256,
     /// Nobody of the fleet, if there is none.
-    pub(super) author: Option<Author>,
+    pub(crate) author: Option<Author>,
     /// The source, and its version that was planned, if it ever had such a one.
-    pub(super) source: Option<(TableName, Option<usize>)>,
-    pub(super) history: History,
+    pub(crate) source: Option<(TableName, Option<usize>)>,
+    pub(crate) history: History,
 }
 
 impl Metadata {
@@ -68,7 +68,7 @@ impl Metadata {
 
 /// Why a table exists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(crate) enum Purpose {
     /// A migration created it as its target.
     Target,
     /// A migration created it for its rejects.
@@ -79,7 +79,7 @@ pub(super) enum Purpose {
 
 /// The commit that made a metadata file.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) enum Commit {
+pub(crate) enum Commit {
     #[default]
     Creation,
     /// That of the snapshot which was staged at this location.
@@ -91,33 +91,33 @@ pub(super) enum Commit {
 
 /// The state of a table that gets further commits.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct History {
+pub(crate) struct History {
     /// Whether its source may change while it is copied.
-    pub(super) is_followed: bool,
-    pub(super) version: TargetVersion,
-    pub(super) sequence: i64,
-    pub(super) marker: Option<String>,
-    pub(super) commit: Commit,
+    pub(crate) is_followed: bool,
+    pub(crate) version: TargetVersion,
+    pub(crate) sequence: i64,
+    pub(crate) marker: Option<String>,
+    pub(crate) commit: Commit,
     /// Its properties that begin with `skein.`.
-    pub(super) properties: BTreeMap<String, String>,
-    pub(super) tags: BTreeMap<String, i64>,
+    pub(crate) properties: BTreeMap<String, String>,
+    pub(crate) tags: BTreeMap<String, i64>,
     /// The metadata files of its last few earlier snapshots, the oldest first.
-    pub(super) earlier: Vec<String>,
+    pub(crate) earlier: Vec<String>,
     /// The migration that wrote its current snapshot.
-    pub(super) last_writer: Option<String>,
+    pub(crate) last_writer: Option<String>,
     /// The files of the last snapshot that each migration committed, until the owners expire it.
-    pub(super) committed: BTreeMap<MigrationId, Vec<StagedFile>>,
+    pub(crate) committed: BTreeMap<MigrationId, Vec<StagedFile>>,
     /// Whether its plan has SQL checks.
-    pub(super) has_checks: bool,
+    pub(crate) has_checks: bool,
     /// The partitions that were rolled back, and whether this commit is a rollback.
-    pub(super) held: (Vec<Partition>, bool),
+    pub(crate) held: (Vec<Partition>, bool),
     /// Its version and files before somebody else changed its rows.
-    pub(super) before_foreign: Option<(TargetVersion, Vec<StagedFile>)>,
+    pub(crate) before_foreign: Option<(TargetVersion, Vec<StagedFile>)>,
 }
 
 impl Metadata {
     /// A table of others without columns and files.
-    pub(super) fn foreign(uuid: TableUuid, location: &str) -> Self {
+    pub(crate) fn foreign(uuid: TableUuid, location: &str) -> Self {
         Self {
             uuid,
             columns: Vec::new(),
@@ -133,13 +133,13 @@ impl Metadata {
 }
 
 /// A file as a manifest lists it.
-pub(super) fn listed(file: &StagedFile) -> TargetFile {
+pub(crate) fn listed(file: &StagedFile) -> TargetFile {
     TargetFile { content: None, ..TargetFile::of(file) }
 }
 
 impl Object {
     /// What tells one content from another.
-    pub(super) fn content(&self) -> Sum128 {
+    pub(crate) fn content(&self) -> Sum128 {
         let mut bytes = Vec::new();
         match self {
             Self::Data(rows) => {
@@ -159,7 +159,7 @@ impl Object {
     }
 
     /// Its number of rows.
-    pub(super) fn rows(&self) -> u64 {
+    pub(crate) fn rows(&self) -> u64 {
         match self {
             Self::Data(rows) => rows.len() as u64,
             Self::Scratch(rows) => rows.len() as u64,
@@ -172,23 +172,23 @@ impl Object {
 
 /// Objects by location.
 #[derive(Debug, Default)]
-pub(super) struct Store {
+pub(crate) struct Store {
     objects: BTreeMap<String, Object>,
     ever: BTreeSet<String>,
     /// Published files that a restored ledger may not know.
-    pub(super) forgotten: BTreeSet<String>,
+    pub(crate) forgotten: BTreeSet<String>,
     /// Data files with a flipped bit, which only the hash of their bytes shows.
-    pub(super) rotten: BTreeSet<String>,
+    pub(crate) rotten: BTreeSet<String>,
     /// Those of them that a table had when it was handed over.
-    pub(super) handed_over_rotten: BTreeSet<String>,
+    pub(crate) handed_over_rotten: BTreeSet<String>,
 }
 
 impl Store {
-    pub(super) fn get(&self, location: &str) -> Option<&Object> {
+    pub(crate) fn get(&self, location: &str) -> Option<&Object> {
         self.objects.get(location)
     }
 
-    pub(super) fn metadata(&self, location: &str) -> Option<&Metadata> {
+    pub(crate) fn metadata(&self, location: &str) -> Option<&Metadata> {
         match self.objects.get(location) {
             Some(Object::Metadata(metadata)) => Some(metadata),
             _ => None,
@@ -196,7 +196,7 @@ impl Store {
     }
 
     /// The rows of a data file; none if it is gone.
-    pub(super) fn rows(&self, location: &str) -> &[Vec<Cell>] {
+    pub(crate) fn rows(&self, location: &str) -> &[Vec<Cell>] {
         match self.objects.get(location) {
             Some(Object::Data(rows)) => rows,
             _ => &[],
@@ -204,14 +204,14 @@ impl Store {
     }
 
     /// The rows of all data files of a table, sorted.
-    pub(super) fn rows_of(&self, table: &Metadata) -> Vec<Vec<Cell>> {
+    pub(crate) fn rows_of(&self, table: &Metadata) -> Vec<Vec<Cell>> {
         let mut rows: Vec<_> = table.files.iter().flat_map(|file| self.rows(&file.location)).cloned().collect();
         rows.sort_unstable();
         rows
     }
 
     /// Creates an object. False when that name was written before, by something else than the same metadata file.
-    pub(super) fn create(&mut self, location: &str, object: Object) -> bool {
+    pub(crate) fn create(&mut self, location: &str, object: Object) -> bool {
         let new = self.ever.insert(location.to_owned());
         let same = matches!((self.objects.get(location), &object),
             (Some(Object::Metadata(one)), Object::Metadata(other)) if one.is_same_file(other));
@@ -220,27 +220,27 @@ impl Store {
     }
 
     /// Puts an object there, whatever stands there.
-    pub(super) fn put(&mut self, location: &str, object: Object) {
+    pub(crate) fn put(&mut self, location: &str, object: Object) {
         self.objects.insert(location.to_owned(), object);
     }
 
-    pub(super) fn remove(&mut self, location: &str) {
+    pub(crate) fn remove(&mut self, location: &str) {
         self.objects.remove(location);
     }
 
     /// All locations.
-    pub(super) fn locations(&self) -> Vec<String> {
+    pub(crate) fn locations(&self) -> Vec<String> {
         self.objects.keys().cloned().collect()
     }
 
     /// All locations below a folder.
-    pub(super) fn below(&self, folder: &str) -> Vec<String> {
+    pub(crate) fn below(&self, folder: &str) -> Vec<String> {
         let from = self.objects.range(folder.to_owned()..);
         from.map(|(location, _)| location).take_while(|location| location.starts_with(folder)).cloned().collect()
     }
 
     /// All tables with their locations.
-    pub(super) fn tables(&self) -> impl Iterator<Item = (&String, &Metadata)> {
+    pub(crate) fn tables(&self) -> impl Iterator<Item = (&String, &Metadata)> {
         self.objects.iter().filter_map(|(location, object)| match object {
             Object::Metadata(metadata) => Some((location, &**metadata)),
             _ => None,
@@ -248,7 +248,7 @@ impl Store {
     }
 
     /// Changes a cell of the first of these files that has any; whether one had.
-    pub(super) fn damage(&mut self, files: &[StagedFile]) -> bool {
+    pub(crate) fn damage(&mut self, files: &[StagedFile]) -> bool {
         // Adopted files are the source's, and have its faults.
         for file in files.iter().filter(|file| file.adopted.is_none()) {
             if let Some(Object::Data(rows)) = self.objects.get_mut(&file.location)

@@ -14,26 +14,26 @@ use skein_model::inspection::{Inspection, TargetState};
 use skein_model::plan::change::placed_location;
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::plan::{Plan, PlanKind, loaded_from, source_changes};
-use skein_model::problem::Code;
-use skein_model::source::{DescribedBy, Documentation, SourceFiles, SourceFormat};
+use skein_model::problem::{Code, Problem};
+use skein_model::source::{DescribedBy, Documentation, SourceFile, SourceFiles, SourceFormat};
 use skein_model::sums::Sum128;
 
-use super::data::cells;
-use super::data::rows::refuse;
-use super::faults::Strike;
-use super::faults::fault::Effect;
-use super::inner::{Inner, Name};
-use super::lifecycle::existing;
-use super::outside::Author;
-use super::plane::list;
-use super::source::{self, Source};
-use super::store::{History, Metadata, Object, Purpose};
+use super::existing;
+use crate::scripted::data::cells;
+use crate::scripted::data::rows::refuse;
+use crate::scripted::faults::Strike;
+use crate::scripted::faults::fault::Effect;
+use crate::scripted::state::outside::Author;
+use crate::scripted::state::source::SourceTable;
+use crate::scripted::state::source::{self, Source};
+use crate::scripted::state::store::{History, Metadata, Object, Purpose};
+use crate::scripted::state::{Inner, Name};
 
-pub(super) fn location(target: &TableName) -> String {
+pub(crate) fn location(target: &TableName) -> String {
     format!("/lake/{}/{}", target.database, target.table)
 }
 
-pub(super) fn target_state(inner: &Inner, name: &Name) -> TargetState {
+pub(crate) fn target_state(inner: &Inner, name: &Name) -> TargetState {
     let is_free = inner.table(name).is_some_and(|table| table.tombstone);
     TargetState {
         location: if inner.places_tables { placed_location(&name.0, &name.1) } else { location(&name.1) },
@@ -41,7 +41,7 @@ pub(super) fn target_state(inner: &Inner, name: &Name) -> TargetState {
     }
 }
 
-pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspection, Failure> {
+pub(crate) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspection, Failure> {
     let InspectRequest { connection, dataset, target_connection, target, scope, reading } = request;
     let existing = inner.table(&(connection.clone(), dataset.clone()));
     let source = inner.source(&dataset);
@@ -89,7 +89,7 @@ pub(super) fn inspect(inner: &Inner, request: InspectRequest) -> Result<Inspecti
     }
 }
 
-pub(super) fn list_source(inner: &mut Inner, plan: &Plan) -> Result<SourceFiles, Failure> {
+pub(crate) fn list_source(inner: &mut Inner, plan: &Plan) -> Result<SourceFiles, Failure> {
     let dataset = &plan.source.dataset;
     let Some(source) = inner.source(dataset) else {
         return Err(refuse(Code::SourceChanged, "the table is not where it was planned", "its folder is gone"));
@@ -104,7 +104,7 @@ pub(super) fn list_source(inner: &mut Inner, plan: &Plan) -> Result<SourceFiles,
 }
 
 /// Stages a new table, or the files that a `snapshot` adds.
-pub(super) fn stage(
+pub(crate) fn stage(
     inner: &mut Inner,
     machine: Option<usize>,
     request: &StageRequest,
@@ -171,7 +171,7 @@ fn is_hashed(file: &StagedFile) -> bool {
     file.content != Sum128::default()
 }
 
-pub(super) fn read_staged(
+pub(crate) fn read_staged(
     inner: &mut Inner,
     request: &ReadRequest,
     strike: Option<&Strike>,
@@ -228,7 +228,7 @@ fn partition_read(inner: &Inner, request: &ReadRequest) -> Option<RuleCheck> {
     })
 }
 
-pub(super) fn load(inner: &Inner, name: &Name) -> Result<Option<LoadedTable>, Failure> {
+pub(crate) fn load(inner: &Inner, name: &Name) -> Result<Option<LoadedTable>, Failure> {
     let Some(location) = inner.catalog.get(name) else { return Ok(None) };
     let Some(table) = inner.store.metadata(location) else {
         return Err(refuse(Code::Io, location, "the name points at nothing"));
@@ -244,7 +244,7 @@ pub(super) fn load(inner: &Inner, name: &Name) -> Result<Option<LoadedTable>, Fa
 }
 
 /// Writes the metadata file of a reservation, as the catalog does.
-pub(super) fn stage_reservation(inner: &mut Inner, request: &ReserveRequest) -> String {
+pub(crate) fn stage_reservation(inner: &mut Inner, request: &ReserveRequest) -> String {
     let ReserveRequest { plan, reservation } = request;
     let location = format!("{}/metadata/tombstone-reserved-{}.json", plan.target.location, inner.reservations.len());
     let uuid = TableUuid::derive(plan.migration, reservation.run, &Hash256::of(location.as_bytes()));
@@ -256,7 +256,7 @@ pub(super) fn stage_reservation(inner: &mut Inner, request: &ReserveRequest) -> 
 }
 
 /// Notes what a registration met.
-pub(super) fn mark_registration(inner: &mut Inner, request: &RegisterRequest, done: bool, strike: Option<&Strike>) {
+pub(crate) fn mark_registration(inner: &mut Inner, request: &RegisterRequest, done: bool, strike: Option<&Strike>) {
     if done || strike.is_some_and(|strike| matches!(strike.effect, Effect::Conflict)) {
         return;
     }
@@ -271,7 +271,7 @@ pub(super) fn mark_registration(inner: &mut Inner, request: &RegisterRequest, do
     }
 }
 
-pub(super) fn stage_tombstone(inner: &mut Inner, machine: Option<usize>, request: &TombstoneRequest) -> String {
+pub(crate) fn stage_tombstone(inner: &mut Inner, machine: Option<usize>, request: &TombstoneRequest) -> String {
     let plan = &request.plan;
     let place = format!("{}-{}-{}-{}", plan.migration, request.run, request.epoch, request.attempt);
     let location = format!("{}/metadata/tombstone-{place}.json", plan.target.location);
@@ -292,7 +292,7 @@ pub(super) fn stage_tombstone(inner: &mut Inner, machine: Option<usize>, request
 }
 
 /// Removes files of hand-outs by this epoch or older that are not to be kept.
-pub(super) fn collect(inner: &mut Inner, machine: Option<usize>, request: &CollectRequest) -> Collected {
+pub(crate) fn collect(inner: &mut Inner, machine: Option<usize>, request: &CollectRequest) -> Collected {
     let folder = format!("{}/data/{}/{}/", request.table_location, request.migration, request.run);
     let author =
         Author { migration: request.migration, run: request.run, epoch: request.up_to, attempt: Attempt::default() };
@@ -320,4 +320,32 @@ pub(super) fn collect(inner: &mut Inner, machine: Option<usize>, request: &Colle
         collected.files += 1;
     }
     collected
+}
+
+/// The files of a dataset; none while it is gone.
+pub(crate) fn list(inner: &Inner, dataset: &TableName) -> SourceFiles {
+    let files = inner.source(dataset).and_then(Source::files).unwrap_or_default();
+    files.iter().map(|table| table.file.clone()).collect()
+}
+
+/// A source file of a plan, and the name of its table.
+pub(crate) fn source_file<'a>(
+    inner: &'a Inner,
+    plan: &'a Plan,
+    file: u32,
+) -> Result<(&'a TableName, &'a SourceTable), Failure> {
+    let (source, position) = plan.table_of(file).expect("a batch reads files of its plan");
+    let planned = &source.files.at(position as usize);
+    let is_planned = |table: &&SourceTable| {
+        table.file.path == planned.path && (plan.follow.is_none() && source.files.is_loaded() || table.file == *planned)
+    };
+    // Files are read by their paths, whatever their table is called.
+    let files = inner.sources.get(&source.dataset).and_then(Source::files).unwrap_or_default();
+    Ok((&source.dataset, files.iter().find(is_planned).ok_or_else(|| changed(plan, planned))?))
+}
+
+pub(crate) fn changed(plan: &Plan, file: &SourceFile) -> Failure {
+    let why = format!("{} is another file than when it was read", file.path);
+    let problem = Problem::new(Code::SourceChanged, "the source changed under a batch", why, "retry the migration");
+    Failure::permanent(problem.of(&plan.source.dataset))
 }

@@ -10,8 +10,8 @@ use skein_model::ids::TableName;
 use skein_model::problem::Code;
 use skein_model::source::{OpaqueFormat, SourceFile, SourceFiles, SourceFormat, SparkReading};
 
-use super::data::cells::{self, Cell};
-use super::data::rows::{Row, refuse};
+use crate::scripted::data::cells::{self, Cell};
+use crate::scripted::data::rows::{Row, refuse};
 
 /// Files claim to be this large, so that each is a batch.
 const FILE_BYTES: u64 = 64 << 20;
@@ -74,15 +74,15 @@ impl Change {
 
 /// One file of a source.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct SourceTable {
-    pub(super) file: SourceFile,
-    pub(super) values: Vec<u64>,
-    pub(super) part: Option<u32>,
+pub(crate) struct SourceTable {
+    pub(crate) file: SourceFile,
+    pub(crate) values: Vec<u64>,
+    pub(crate) part: Option<u32>,
 }
 
 impl SourceTable {
     /// Its rows, if it has the number `file` in a plan.
-    pub(super) fn rows(&self, file: u32) -> impl Iterator<Item = Row> {
+    pub(crate) fn rows(&self, file: u32) -> impl Iterator<Item = Row> {
         let part = self.part;
         (0..).zip(&self.values).map(move |(place, value)| Row { value: *value, part, file, place, is_of_owners: false })
     }
@@ -112,7 +112,7 @@ impl SourceTable {
 
 /// One source.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Source {
+pub(crate) struct Source {
     /// Nothing while it is gone.
     files: Option<Vec<SourceTable>>,
     /// Everything that it ever was; the last is the present or was before it went.
@@ -125,7 +125,7 @@ pub(super) struct Source {
     /// Whether only Spark reads it. Each partition is then one file.
     is_opaque: bool,
     /// Whether its types must be inferred from its rows.
-    pub(super) needs_inference: bool,
+    pub(crate) needs_inference: bool,
     /// Number of the next file that is written: what tells files apart.
     serial: u64,
     /// How often its name has come to mean another folder.
@@ -133,7 +133,7 @@ pub(super) struct Source {
 }
 
 impl Source {
-    pub(super) fn new(files: &[Vec<u64>], partitions: u32) -> Self {
+    pub(crate) fn new(files: &[Vec<u64>], partitions: u32) -> Self {
         let mut source = Self { partitions, ..Self::default() };
         let tables: Vec<SourceTable> = files
             .iter()
@@ -146,18 +146,18 @@ impl Source {
     }
 
     /// Lets its files claim a kibibyte each.
-    pub(super) fn make_small(&mut self) {
+    pub(crate) fn make_small(&mut self) {
         let tables = self.files.iter_mut().chain(&mut self.versions).flatten();
         tables.for_each(|table| table.file.bytes = 1 << 10);
     }
 
-    pub(super) fn make_opaque(&mut self) {
+    pub(crate) fn make_opaque(&mut self) {
         self.is_opaque = true;
         self.files.iter_mut().chain(&mut self.versions).for_each(|files| *files = one_for_each_partition(files));
     }
 
     /// Its format, or the refusal of a caller that does not read through Spark.
-    pub(super) fn format(&self, reading: SparkReading) -> Result<SourceFormat, Failure> {
+    pub(crate) fn format(&self, reading: SparkReading) -> Result<SourceFormat, Failure> {
         if !self.is_opaque {
             return Ok(SourceFormat::Parquet(Default::default()));
         }
@@ -172,42 +172,42 @@ impl Source {
     }
 
     /// Its files; nothing while it is gone.
-    pub(super) fn files(&self) -> Option<&[SourceTable]> {
+    pub(crate) fn files(&self) -> Option<&[SourceTable]> {
         self.files.as_deref()
     }
 
-    pub(super) fn is_partitioned(&self) -> bool {
+    pub(crate) fn is_partitioned(&self) -> bool {
         self.partitions > 0
     }
 
-    pub(super) fn versions(&self) -> &[Vec<SourceTable>] {
+    pub(crate) fn versions(&self) -> &[Vec<SourceTable>] {
         &self.versions
     }
 
     /// Whether a version had a row with this number.
-    pub(super) fn has_had(&self, value: u64) -> bool {
+    pub(crate) fn has_had(&self, value: u64) -> bool {
         self.versions.iter().flatten().any(|table| table.values.contains(&value))
     }
 
     /// The numbers of the rows that it has had and no longer has.
-    pub(super) fn former_rows(&self) -> Vec<u64> {
+    pub(crate) fn former_rows(&self) -> Vec<u64> {
         let present: BTreeSet<&u64> = self.files.iter().flatten().flat_map(|table| &table.values).collect();
         let ever: BTreeSet<&u64> = self.versions.iter().flatten().flat_map(|table| &table.values).collect();
         ever.difference(&present).map(|value| **value).collect()
     }
 
     /// The partitions that jobs are writing.
-    pub(super) fn jobs(&self) -> impl Iterator<Item = Option<u32>> {
+    pub(crate) fn jobs(&self) -> impl Iterator<Item = Option<u32>> {
         self.jobs.keys().copied()
     }
 
     /// Whether a job had half written a partition in a version.
-    pub(super) fn was_busy(&self, version: usize, part: Option<u32>) -> bool {
+    pub(crate) fn was_busy(&self, version: usize, part: Option<u32>) -> bool {
         self.busy[version].contains(&part)
     }
 
     /// The newest version whose files are these; row counts do not matter.
-    pub(super) fn version_of(&self, files: &SourceFiles) -> Option<usize> {
+    pub(crate) fn version_of(&self, files: &SourceFiles) -> Option<usize> {
         let same = |one: &SourceFile, other: &SourceFile| {
             (&one.path, one.bytes, one.modified_nanos, &one.version)
                 == (&other.path, other.bytes, other.modified_nanos, &other.version)
@@ -218,7 +218,7 @@ impl Source {
     }
 
     /// Columns and rows of one version.
-    pub(super) fn rows(&self, version: usize) -> (Vec<String>, Vec<Vec<Cell>>) {
+    pub(crate) fn rows(&self, version: usize) -> (Vec<String>, Vec<Vec<Cell>>) {
         let columns = cells::columns(self.is_partitioned()).into_iter().map(|column| column.name).collect();
         let files = self.versions.get(version).map(Vec::as_slice).unwrap_or_default();
         let rows = files.iter().flat_map(|table| table.values.iter().map(|value| cells::cells(*value, table.part)));
@@ -226,7 +226,7 @@ impl Source {
     }
 
     /// Changes it; whether that did anything.
-    pub(super) fn change(&mut self, change: &Change) -> bool {
+    pub(crate) fn change(&mut self, change: &Change) -> bool {
         match change {
             Change::Vanish => return self.files.take().is_some(),
             Change::ComeBack => {
@@ -297,7 +297,7 @@ impl Source {
         true
     }
 
-    pub(super) fn put_back(&mut self) {
+    pub(crate) fn put_back(&mut self) {
         self.becomes(self.versions[0].clone());
     }
 
@@ -313,7 +313,7 @@ impl Source {
 }
 
 /// The folder of the source whose first name is `name`.
-pub(super) fn folder(sources: &Sources, name: &TableName) -> String {
+pub(crate) fn folder(sources: &Sources, name: &TableName) -> String {
     let TableName { database, table } = name;
     match sources.get(name).map_or(0, |source| source.relocations) {
         0 => format!("/legacy/{database}.db/{table}"),
@@ -340,4 +340,4 @@ fn one_for_each_partition(files: &[SourceTable]) -> Vec<SourceTable> {
 }
 
 /// All sources by name.
-pub(super) type Sources = BTreeMap<TableName, Source>;
+pub(crate) type Sources = BTreeMap<TableName, Source>;

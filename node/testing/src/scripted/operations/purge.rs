@@ -6,10 +6,10 @@ use skein_model::data_plane::{ClearRemains, ClearSnapshot, PurgeRequest};
 use skein_model::ids::{Attempt, Epoch};
 
 use super::rounds::{head, snapshot_id};
-use crate::scripted::inner::Inner;
-use crate::scripted::outside::Author;
+use crate::scripted::state::Inner;
+use crate::scripted::state::outside::Author;
 
-pub(in crate::scripted) fn purge(inner: &mut Inner, machine: Option<usize>, request: &PurgeRequest) -> ClearRemains {
+pub(crate) fn purge(inner: &mut Inner, machine: Option<usize>, request: &PurgeRequest) -> ClearRemains {
     let name = (request.connection.clone(), request.name.clone());
     let mut remains = ClearRemains { head: head(inner, &name), ..ClearRemains::default() };
     let current = inner.reachable(&name);

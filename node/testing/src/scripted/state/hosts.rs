@@ -1,23 +1,18 @@
 //! Hosts that cannot use the world, or that see other data in it than the rest of their fleet.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use skein_model::connection::StorageIdentity;
 use skein_model::data_plane::{Failure, ProbeRequest, Service};
 use skein_model::ids::ConnectionName;
 use skein_model::problem::{Code, Problem};
-use tokio::time::sleep;
 
-use super::faults::Strike;
-use super::faults::fault::{Call, Effect};
-use super::faults::outage::Outage;
-use super::inner::Inner;
+use super::Inner;
 use super::source::Sources;
-use super::world::{LAKE, LEGACY, World};
-
-/// A hanging call continues within this time after its mount works again.
-const HANG_POLL: Duration = Duration::from_millis(200);
+use crate::scripted::data::{LAKE, LEGACY};
+use crate::scripted::faults::Strike;
+use crate::scripted::faults::fault::{Call, Effect};
+use crate::scripted::faults::outage::Outage;
 
 /// Something that is wrong on one host only.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,29 +23,29 @@ pub enum HostTrouble {
     ScratchFull,
     /// No call to a store or a catalog returns.
     MountsHang,
-    /// The lake has another identity. Writes still reach the shared lake, and [`World::writes_of`] counts them.
+    /// The lake has another identity. Writes still reach the shared lake, and `World::writes_of` counts them.
     OwnLake,
-    /// The sources are those of [`World::copy_sources`], and have another identity.
+    /// The sources are those of `World::copy_sources`, and have another identity.
     OwnSource,
-    /// The sources are those of [`World::copy_sources`], and have the same identity, like a snapshot of a volume.
+    /// The sources are those of `World::copy_sources`, and have the same identity, like a snapshot of a volume.
     StaleSource,
 }
 
 /// The state of the hosts, by machine number.
 #[derive(Debug, Default)]
-pub(super) struct Hosts {
-    troubles: BTreeMap<usize, HostTrouble>,
-    copied_sources: Sources,
-    writes: BTreeMap<usize, u64>,
+pub(crate) struct Hosts {
+    pub(crate) troubles: BTreeMap<usize, HostTrouble>,
+    pub(crate) copied_sources: Sources,
+    pub(crate) writes: BTreeMap<usize, u64>,
 }
 
 impl Hosts {
-    fn trouble(&self, machine: Option<usize>) -> Option<HostTrouble> {
+    pub(crate) fn trouble(&self, machine: Option<usize>) -> Option<HostTrouble> {
         self.troubles.get(&machine?).copied()
     }
 
     /// Counts a call, and returns the failure that its host causes.
-    pub(super) fn strike(&mut self, machine: Option<usize>, call: Call) -> Option<Strike> {
+    pub(crate) fn strike(&mut self, machine: Option<usize>, call: Call) -> Option<Strike> {
         if matches!(call, Call::RunBatch | Call::Stage | Call::Register | Call::Replace | Call::Collect) {
             *self.writes.entry(machine?).or_default() += 1;
         }
@@ -65,18 +60,18 @@ impl Hosts {
         }
     }
 
-    pub(super) fn probe(&self, machine: Option<usize>, request: &ProbeRequest) -> Result<(), Failure> {
+    pub(crate) fn probe(&self, machine: Option<usize>, request: &ProbeRequest) -> Result<(), Failure> {
         match self.trouble(machine) {
             Some(HostTrouble::Outage(outage)) if outage.fails(request) => Err(outage.failure()),
             _ => Ok(()),
         }
     }
 
-    pub(super) fn probe_scratch(&self, machine: Option<usize>) -> Result<(), Failure> {
+    pub(crate) fn probe_scratch(&self, machine: Option<usize>) -> Result<(), Failure> {
         if self.trouble(machine) == Some(HostTrouble::ScratchFull) { Err(scratch_full()) } else { Ok(()) }
     }
 
-    pub(super) fn identify(
+    pub(crate) fn identify(
         &self,
         machine: Option<usize>,
         connection: &ConnectionName,
@@ -102,7 +97,7 @@ fn scratch_full() -> Failure {
 
 impl Inner {
     /// Runs a call with the sources that its machine sees. Commits are always judged by the real ones.
-    pub(super) fn seen_from<T>(&mut self, machine: Option<usize>, call: Call, act: impl FnOnce(&mut Self) -> T) -> T {
+    pub(crate) fn seen_from<T>(&mut self, machine: Option<usize>, call: Call, act: impl FnOnce(&mut Self) -> T) -> T {
         let reads_source = matches!(call, Call::Select | Call::Inspect | Call::ListSource | Call::RunBatch);
         let sees_copy = matches!(self.hosts.trouble(machine), Some(HostTrouble::OwnSource | HostTrouble::StaleSource));
         if !reads_source || !sees_copy {
@@ -113,35 +108,5 @@ impl Inner {
         let result = act(self);
         std::mem::swap(&mut self.sources, &mut self.hosts.copied_sources);
         result
-    }
-}
-
-impl World {
-    /// Gives a machine a trouble, until [`World::heal_host`].
-    pub fn trouble_host(&self, machine: usize, trouble: HostTrouble) {
-        self.lock().hosts.troubles.insert(machine, trouble);
-    }
-
-    /// Makes a machine like the others again.
-    pub fn heal_host(&self, machine: usize) {
-        self.lock().hosts.troubles.remove(&machine);
-    }
-
-    /// Copies all sources as they are now, for hosts that will see old data.
-    pub fn copy_sources(&self) {
-        let mut inner = self.lock();
-        inner.hosts.copied_sources = inner.sources.clone();
-    }
-
-    /// The number of calls with which a machine has tried to change the lake.
-    #[must_use]
-    pub fn writes_of(&self, machine: usize) -> u64 {
-        self.lock().hosts.writes.get(&machine).copied().unwrap_or_default()
-    }
-
-    pub(super) async fn wait_for_mounts(&self, machine: Option<usize>) {
-        while self.lock().hosts.trouble(machine) == Some(HostTrouble::MountsHang) {
-            sleep(HANG_POLL).await;
-        }
     }
 }

@@ -8,34 +8,34 @@ use skein_model::ids::{ConnectionName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_model::round::{EntryChange, EntryRequest, SourceEntry, backup_name};
 
+use super::{Inner, Name};
+use crate::scripted::data::LAKE;
 use crate::scripted::data::rows::refuse;
 use crate::scripted::faults::Strike;
 use crate::scripted::faults::fault::Effect;
-use crate::scripted::inner::{Inner, Name};
-use crate::scripted::world::LAKE;
 
 /// The tables that do not have their first names.
 #[derive(Debug, Default)]
-pub(in crate::scripted) struct Entries {
+pub(crate) struct Entries {
     /// Sources that have their backup names.
     aside: BTreeSet<TableName>,
     /// The present names of targets, by their first.
-    pub(in crate::scripted) moved: BTreeMap<TableName, TableName>,
+    pub(crate) moved: BTreeMap<TableName, TableName>,
     /// The present names of tables that were renamed outside of a cut-over.
-    pub(in crate::scripted) renamed_by_owners: Vec<Name>,
+    pub(crate) renamed_by_owners: Vec<Name>,
     /// Requests whose next rename is still under way, with its time.
     late: Vec<(Duration, EntryRequest)>,
 }
 
 impl Entries {
     /// The first name of the source that has `name` now.
-    pub(in crate::scripted) fn first_name<'a>(&'a self, name: &'a TableName) -> Option<&'a TableName> {
+    pub(crate) fn first_name<'a>(&'a self, name: &'a TableName) -> Option<&'a TableName> {
         let renamed = self.aside.iter().find(|first| backup_name(first) == *name);
         renamed.or((!self.aside.contains(name)).then_some(name))
     }
 
     /// The name that a source has now.
-    pub(in crate::scripted) fn present_name(&self, first: &TableName) -> TableName {
+    pub(crate) fn present_name(&self, first: &TableName) -> TableName {
         if self.aside.contains(first) { backup_name(first) } else { first.clone() }
     }
 }
@@ -44,7 +44,7 @@ fn in_lake(name: &TableName) -> Name {
     (ConnectionName::from(LAKE), name.clone())
 }
 
-pub(in crate::scripted) fn change(
+pub(crate) fn change(
     inner: &mut Inner,
     request: &EntryRequest,
     strike: Option<&Strike>,
@@ -86,7 +86,7 @@ pub(in crate::scripted) fn change(
 }
 
 /// Applies the late renames whose time has come.
-pub(in crate::scripted) fn settle(inner: &mut Inner, now: Duration) {
+pub(crate) fn settle(inner: &mut Inner, now: Duration) {
     let (due, later) = std::mem::take(&mut inner.entries.late).into_iter().partition(|(due, _)| *due <= now);
     inner.entries.late = later;
     let due: Vec<_> = due;

@@ -10,22 +10,22 @@ use skein_model::data_plane::StagedFile;
 use skein_model::ids::{MigrationId, Run, TableName};
 use skein_model::plan::change::is_placed;
 
-use super::data::cells::Cell;
 use super::expectations::{Expectations, is_undo};
 use super::outside::{Author, Happening, What};
 use super::source::Sources;
 use super::store::{Commit, Metadata, Object, Purpose, Store};
+use crate::scripted::data::cells::Cell;
 
 /// Everything of a source lies below this.
 const SOURCE_ROOT: &str = "/legacy/";
 
 /// What was seen so far.
 #[derive(Debug, Default)]
-pub(super) struct Record {
+pub(crate) struct Record {
     happenings: Vec<Happening>,
     violations: Vec<String>,
     marks: BTreeMap<&'static str, u64>,
-    pub(super) expectations: Expectations,
+    pub(crate) expectations: Expectations,
     /// Tables that were read through their metadata file, without a difference.
     read_back: BTreeSet<String>,
     /// Tables whose source was as planned when it was listed after they were staged.
@@ -46,65 +46,65 @@ pub(super) struct Record {
 
 /// When, and by whose call, something happens.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct By {
-    pub(super) at: Duration,
-    pub(super) machine: Option<usize>,
+pub(crate) struct By {
+    pub(crate) at: Duration,
+    pub(crate) machine: Option<usize>,
 }
 
 /// A change of a target's metadata file.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Naming<'a> {
-    pub(super) target: &'a TableName,
-    pub(super) from: Option<&'a String>,
-    pub(super) to: Option<&'a String>,
+pub(crate) struct Naming<'a> {
+    pub(crate) target: &'a TableName,
+    pub(crate) from: Option<&'a String>,
+    pub(crate) to: Option<&'a String>,
 }
 
 impl Record {
-    pub(super) fn mark(&mut self, situation: &'static str) {
+    pub(crate) fn mark(&mut self, situation: &'static str) {
         *self.marks.entry(situation).or_default() += 1;
     }
 
-    pub(super) fn violation(&mut self, what: String) {
+    pub(crate) fn violation(&mut self, what: String) {
         self.violations.push(what);
     }
 
-    pub(super) fn happenings(&self) -> &[Happening] {
+    pub(crate) fn happenings(&self) -> &[Happening] {
         &self.happenings
     }
 
-    pub(super) fn violations(&self) -> &[String] {
+    pub(crate) fn violations(&self) -> &[String] {
         &self.violations
     }
 
-    pub(super) fn marks(&self) -> &BTreeMap<&'static str, u64> {
+    pub(crate) fn marks(&self) -> &BTreeMap<&'static str, u64> {
         &self.marks
     }
 
     /// A table was read as it should be before it is published.
-    pub(super) fn was_read_back(&mut self, location: &str) {
+    pub(crate) fn was_read_back(&mut self, location: &str) {
         self.read_back.insert(location.to_owned());
     }
 
     /// SQL checks gave a result for the rows of these files.
-    pub(super) fn was_checked(&mut self, mut files: Vec<String>) {
+    pub(crate) fn was_checked(&mut self, mut files: Vec<String>) {
         files.sort_unstable();
         self.checked.insert(files);
     }
 
     /// The owners of an existing table have added these rows.
-    pub(super) fn written_by_owners(&mut self, target: &TableName, rows: &[Vec<Cell>]) {
+    pub(crate) fn written_by_owners(&mut self, target: &TableName, rows: &[Vec<Cell>]) {
         self.expectations.written_by_owners(target, rows);
     }
 
     /// Whether a table with one of these files was read as it should be: what changes a file afterwards, nobody looks for.
-    pub(super) fn vouched_for(&self, store: &Store, files: &[StagedFile]) -> bool {
+    pub(crate) fn vouched_for(&self, store: &Store, files: &[StagedFile]) -> bool {
         let tables = self.read_back.iter().filter_map(|location| store.metadata(location));
         let mut known = tables.flat_map(|table| &table.files);
         known.any(|known| files.iter().any(|file| file.location == known.location))
     }
 
     /// The source of a migration was listed, and is as its plan says, in this version.
-    pub(super) fn source_listed(&mut self, store: &Store, migration: MigrationId, version: usize) {
+    pub(crate) fn source_listed(&mut self, store: &Store, migration: MigrationId, version: usize) {
         for (location, table) in store.tables() {
             let of = table.author.is_some_and(|author| author.migration == migration);
             if of && table.source.as_ref().is_some_and(|(_, planned)| *planned == Some(version)) {
@@ -114,11 +114,11 @@ impl Record {
         }
     }
 
-    pub(super) fn source_changed(&mut self, by: By, dataset: &TableName, how: &'static str) {
+    pub(crate) fn source_changed(&mut self, by: By, dataset: &TableName, how: &'static str) {
         self.note(by, What::SourceChanged { dataset: dataset.clone(), how });
     }
 
-    pub(super) fn created(&mut self, by: By, location: &str, author: Author, new: bool) {
+    pub(crate) fn created(&mut self, by: By, location: &str, author: Author, new: bool) {
         if location.starts_with(SOURCE_ROOT) {
             self.violation(format!("{location} was written: a source was touched"));
         }
@@ -128,7 +128,7 @@ impl Record {
         self.note(by, What::Created { location: location.to_owned(), author });
     }
 
-    pub(super) fn deleted(&mut self, by: By, location: &str, author: Author, reachable: bool) {
+    pub(crate) fn deleted(&mut self, by: By, location: &str, author: Author, reachable: bool) {
         if location.starts_with(SOURCE_ROOT) {
             self.violation(format!("{location} was deleted: a source was touched"));
         }
@@ -139,7 +139,7 @@ impl Record {
     }
 
     /// A name points elsewhere now.
-    pub(super) fn named(&mut self, by: By, naming: Naming<'_>, store: &Store, sources: &Sources) {
+    pub(crate) fn named(&mut self, by: By, naming: Naming<'_>, store: &Store, sources: &Sources) {
         let Naming { target, from, to } = naming;
         if to.is_some_and(|location| is_placed(location)) {
             self.placed.insert(target.clone());

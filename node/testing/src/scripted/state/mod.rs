@@ -3,6 +3,15 @@
 //! In: calls of data planes. Out: answers. Holds: [`Inner`]. Not here: the handle that others have (`world`), when calls
 //! happen (`plane`).
 
+pub(super) mod entries;
+pub(super) mod expectations;
+pub(super) mod hosts;
+pub(super) mod outside;
+mod publication;
+pub(super) mod source;
+pub(super) mod spark;
+pub(super) mod store;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -15,40 +24,40 @@ use tokio::time::Instant;
 
 use super::faults::fault::Call;
 use super::faults::{Faults, Strike};
-use super::hosts::Hosts;
-use super::lifecycle::entries::{self, Entries};
-use super::outside::Author;
-use super::publication::{By, Naming, Record};
-use super::source::{Source, Sources};
-use super::spark::{self, Spark};
-use super::store::{Metadata, Object, Purpose, Store};
+use entries::Entries;
+use hosts::Hosts;
+use outside::Author;
+use publication::{By, Naming, Record};
+use source::{Source, Sources};
+use spark::Spark;
+use store::{Metadata, Object, Purpose, Store};
 
 /// Calls take up to so long, in tokio's time, unless it is said otherwise: enough to change places with one another.
 const LONGEST_CALL_MICROS: u64 = 20_000;
 
 /// A target's name in its catalog.
-pub(super) type Name = (ConnectionName, TableName);
+pub(crate) type Name = (ConnectionName, TableName);
 
 /// A change of the catalog that somebody asks for.
 #[derive(Debug, Clone)]
-pub(super) struct NameChange {
-    pub(super) name: Name,
+pub(crate) struct NameChange {
+    pub(crate) name: Name,
     /// What may stand there: nothing, this, or both.
-    pub(super) expected: Option<String>,
+    pub(crate) expected: Option<String>,
     /// Whether the name may be free.
-    pub(super) free: bool,
-    pub(super) location: Option<String>,
-    pub(super) machine: Option<usize>,
+    pub(crate) free: bool,
+    pub(crate) location: Option<String>,
+    pub(crate) machine: Option<usize>,
 }
 
 /// A call at which somebody waits for a machine, and the calls before it.
 #[derive(Debug, Default)]
-pub(super) struct Ambush {
+pub(crate) struct Ambush {
     /// Calls count from the first of this kind on; from now on, if there is none.
-    pub(super) from: Option<Call>,
+    pub(crate) from: Option<Call>,
     /// At which call, and whether after it did everything.
-    pub(super) at: Option<(usize, bool)>,
-    pub(super) calls: Vec<(Call, Option<usize>)>,
+    pub(crate) at: Option<(usize, bool)>,
+    pub(crate) calls: Vec<(Call, Option<usize>)>,
 }
 
 /// A change of the catalog that is still under way.
@@ -62,45 +71,45 @@ struct Late {
 
 /// All parts of a world.
 #[derive(Debug)]
-pub(super) struct Inner {
+pub(crate) struct Inner {
     random: ChaCha8Rng,
     /// No call takes longer, while nothing makes it slow.
-    pub(super) longest_call_micros: u64,
+    pub(crate) longest_call_micros: u64,
     /// The world's time at `anchor`, which is when it was looked at first: a world may be made outside of the runtime whose
     /// time it follows.
     base: Duration,
     anchor: Option<Instant>,
     latest: Duration,
-    pub(super) sources: Sources,
-    pub(super) store: Store,
-    pub(super) catalog: BTreeMap<Name, String>,
+    pub(crate) sources: Sources,
+    pub(crate) store: Store,
+    pub(crate) catalog: BTreeMap<Name, String>,
     /// Whether the catalog chooses locations, and publishes only into reservations.
-    pub(super) places_tables: bool,
+    pub(crate) places_tables: bool,
     /// The losses that reading each source reports.
-    pub(super) losses: BTreeMap<TableName, skein_model::omission::Omissions>,
+    pub(crate) losses: BTreeMap<TableName, skein_model::omission::Omissions>,
     /// Whether the catalog describes other tables to its readers than the metadata files do.
-    pub(super) misreports: bool,
+    pub(crate) misreports: bool,
     /// The marks of reservations, by their metadata files.
-    pub(super) reservations: BTreeMap<String, Reservation>,
-    pub(super) entries: Entries,
-    pub(super) spark: Spark,
-    pub(super) faults: Faults,
-    pub(super) hosts: Hosts,
-    pub(super) record: Record,
+    pub(crate) reservations: BTreeMap<String, Reservation>,
+    pub(crate) entries: Entries,
+    pub(crate) spark: Spark,
+    pub(crate) faults: Faults,
+    pub(crate) hosts: Hosts,
+    pub(crate) record: Record,
     late: Vec<Late>,
     kills: Vec<usize>,
-    pub(super) ambush: Option<Ambush>,
+    pub(crate) ambush: Option<Ambush>,
     calls: BTreeMap<Call, u64>,
     trace: Vec<String>,
     /// Rows of a staged file, at most.
-    pub(super) rows_per_file: usize,
+    pub(crate) rows_per_file: usize,
     /// Changes that tests make to the inspections of sources.
-    pub(super) amendments: BTreeMap<TableName, fn(&mut Inspection)>,
-    pub(super) allows_scans: bool,
+    pub(crate) amendments: BTreeMap<TableName, fn(&mut Inspection)>,
+    pub(crate) allows_scans: bool,
 }
 
 impl Inner {
-    pub(super) fn new(seed: u64) -> Self {
+    pub(crate) fn new(seed: u64) -> Self {
         Self {
             random: ChaCha8Rng::seed_from_u64(seed ^ 0x77_6f72_6c64),
             longest_call_micros: LONGEST_CALL_MICROS,
@@ -131,25 +140,25 @@ impl Inner {
     }
 
     /// The world's time.
-    pub(super) fn now(&mut self) -> Duration {
+    pub(crate) fn now(&mut self) -> Duration {
         let now = self.base + self.anchor.get_or_insert_with(Instant::now).elapsed();
         self.latest = self.latest.max(now);
         now
     }
 
     /// Time goes on from where it was, by the clock of the runtime that looks at it next.
-    pub(super) fn go_on(&mut self) {
+    pub(crate) fn go_on(&mut self) {
         self.base = self.latest;
         self.anchor = None;
     }
 
     /// How long the next call takes.
-    pub(super) fn duration(&mut self) -> Duration {
+    pub(crate) fn duration(&mut self) -> Duration {
         Duration::from_micros(self.random.next_u64() % self.longest_call_micros)
     }
 
     /// Counts a call; what goes wrong with it.
-    pub(super) fn enter(&mut self, machine: Option<usize>, call: Call, table: Option<&TableName>) -> Option<Strike> {
+    pub(crate) fn enter(&mut self, machine: Option<usize>, call: Call, table: Option<&TableName>) -> Option<Strike> {
         *self.calls.entry(call).or_default() += 1;
         let now = self.now();
         self.settle(now);
@@ -157,7 +166,7 @@ impl Inner {
     }
 
     /// Counts a call for the ambush, if one is laid; whether the machine is to be stopped before it, and after it.
-    pub(super) fn ambushed(&mut self, call: Call, machine: Option<usize>) -> (bool, bool) {
+    pub(crate) fn ambushed(&mut self, call: Call, machine: Option<usize>) -> (bool, bool) {
         let Some(ambush) = &mut self.ambush else { return (false, false) };
         if ambush.from.is_some_and(|from| from != call) && ambush.calls.is_empty() {
             return (false, false);
@@ -167,42 +176,42 @@ impl Inner {
         (ambush.at == Some((here, false)), ambush.at == Some((here, true)))
     }
 
-    pub(super) fn note(&mut self, machine: Option<usize>, line: &str) {
+    pub(crate) fn note(&mut self, machine: Option<usize>, line: &str) {
         let at = self.now().as_micros();
         let machine = machine.map(|machine| format!(" m{machine}")).unwrap_or_default();
         self.trace.push(format!("{at}{machine} {line}"));
     }
 
-    pub(super) fn calls(&self, call: Call) -> u64 {
+    pub(crate) fn calls(&self, call: Call) -> u64 {
         self.calls.get(&call).copied().unwrap_or_default()
     }
 
-    pub(super) fn trace(&self) -> &[String] {
+    pub(crate) fn trace(&self) -> &[String] {
         &self.trace
     }
 
     /// A machine must crash.
-    pub(super) fn kill(&mut self, machine: usize) {
+    pub(crate) fn kill(&mut self, machine: usize) {
         self.kills.push(machine);
     }
 
-    pub(super) fn take_kills(&mut self) -> Vec<usize> {
+    pub(crate) fn take_kills(&mut self) -> Vec<usize> {
         std::mem::take(&mut self.kills)
     }
 
-    pub(super) fn by(&mut self, machine: Option<usize>) -> By {
+    pub(crate) fn by(&mut self, machine: Option<usize>) -> By {
         By { at: self.now(), machine }
     }
 
     /// Creates an object.
-    pub(super) fn create(&mut self, machine: Option<usize>, location: &str, object: Object, author: Author) {
+    pub(crate) fn create(&mut self, machine: Option<usize>, location: &str, object: Object, author: Author) {
         let by = self.by(machine);
         let new = self.store.create(location, object);
         self.record.created(by, location, author, new);
     }
 
     /// Deletes an object.
-    pub(super) fn delete(&mut self, machine: Option<usize>, location: &str, author: Author) {
+    pub(crate) fn delete(&mut self, machine: Option<usize>, location: &str, author: Author) {
         let by = self.by(machine);
         let reachable = self.catalog.values().any(|name| self.leads_to(name, location));
         self.store.remove(location);
@@ -217,24 +226,24 @@ impl Inner {
     }
 
     /// The source that has this name now, unless it is gone.
-    pub(super) fn source(&self, name: &TableName) -> Option<&Source> {
+    pub(crate) fn source(&self, name: &TableName) -> Option<&Source> {
         self.sources.get(self.entries.first_name(name)?).filter(|source| source.files().is_some())
     }
 
     /// The table under a name.
-    pub(super) fn table(&self, name: &Name) -> Option<&Metadata> {
+    pub(crate) fn table(&self, name: &Name) -> Option<&Metadata> {
         self.store.metadata(self.catalog.get(name)?)
     }
 
     /// Every object that a reader of the name may read.
-    pub(super) fn reachable(&self, name: &Name) -> BTreeSet<String> {
+    pub(crate) fn reachable(&self, name: &Name) -> BTreeSet<String> {
         let Some(location) = self.catalog.get(name) else { return BTreeSet::new() };
         let files = self.store.metadata(location).into_iter().flat_map(|table| &table.files);
         files.map(|file| file.location.clone()).chain([location.clone()]).collect()
     }
 
     /// Changes what a name points at, if it points at what is expected; whether it did.
-    pub(super) fn change_name(&mut self, change: &NameChange) -> bool {
+    pub(crate) fn change_name(&mut self, change: &NameChange) -> bool {
         let NameChange { name, expected, free, location, machine } = change;
         let from = self.catalog.get(name).cloned();
         let fits = match &from {
@@ -260,25 +269,25 @@ impl Inner {
     }
 
     /// Lets a change happen later: at a time, or when it is delivered.
-    pub(super) fn later(&mut self, change: NameChange, after: Option<Duration>, name: &'static str) {
+    pub(crate) fn later(&mut self, change: NameChange, after: Option<Duration>, name: &'static str) {
         let due = after.map(|after| self.now() + after);
         self.late.push(Late { change, due, name });
     }
 
     /// Drops the changes of a name that are still under way.
-    pub(super) fn forget_late(&mut self, name: &Name) {
+    pub(crate) fn forget_late(&mut self, name: &Name) {
         self.late.retain(|late| late.change.name != *name);
     }
 
     /// Lets late changes happen whose time has come.
-    pub(super) fn settle(&mut self, now: Duration) {
+    pub(crate) fn settle(&mut self, now: Duration) {
         self.deliver(|due| due.is_some_and(|due| due <= now));
         entries::settle(self, now);
         spark::settle(self, now);
     }
 
     /// Lets the late changes happen that are meant, in the order of their times; how many did change something.
-    pub(super) fn deliver(&mut self, meant: impl Fn(Option<Duration>) -> bool) -> usize {
+    pub(crate) fn deliver(&mut self, meant: impl Fn(Option<Duration>) -> bool) -> usize {
         if !self.late.iter().any(|late| meant(late.due)) {
             return 0;
         }

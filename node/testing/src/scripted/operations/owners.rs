@@ -10,8 +10,8 @@ use skein_model::round::TargetVersion;
 
 use super::rounds::snapshot_id;
 use crate::scripted::data::cells::{self, Cell};
-use crate::scripted::inner::{Inner, Name};
-use crate::scripted::store::{Commit, History, Metadata, Object, ROW_BYTES};
+use crate::scripted::state::store::{Commit, History, Metadata, Object, ROW_BYTES};
+use crate::scripted::state::{Inner, Name};
 
 /// A commit of somebody else to a published table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,13 +56,7 @@ impl ForeignCommit {
 type NewFile = (Vec<Value>, Vec<Vec<Cell>>);
 
 /// Creates a table whose files have these numbers, and are in so many partitions in turn.
-pub(in crate::scripted) fn create(
-    inner: &mut Inner,
-    name: &Name,
-    uuid: TableUuid,
-    files: &[Vec<u64>],
-    partitions: u32,
-) {
+pub(crate) fn create(inner: &mut Inner, name: &Name, uuid: TableUuid, files: &[Vec<u64>], partitions: u32) {
     let folder = format!("/owners/{}/first", name.1);
     let mut table = Metadata::foreign(uuid, &folder);
     table.columns = cells::columns(partitions > 0).into_iter().map(|column| column.name).collect();
@@ -79,7 +73,7 @@ fn own_file(values: &[u64], part: Option<u32>) -> NewFile {
 }
 
 /// `None` if the name has no table to which the commit applies.
-pub(in crate::scripted) fn commit(inner: &mut Inner, name: &Name, commit: ForeignCommit) -> Option<()> {
+pub(crate) fn commit(inner: &mut Inner, name: &Name, commit: ForeignCommit) -> Option<()> {
     let before = inner.table(name).filter(|table| !table.tombstone)?.clone();
     let folder = format!("/owners/{}/{}", name.1, inner.store.locations().len());
     let folder = format!("{folder}-{}", Hash256::of(inner.catalog.get(name)?.as_bytes()).short());

@@ -6,38 +6,25 @@ mod statement;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde_json::json;
-use skein_model::connection::Connection;
 use skein_model::data_plane::{BatchRequest, Failure, SparkRequest, StagingId, StagingScope};
-use skein_model::ids::{MigrationId, TableName};
+use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_model::sums::RowSum;
 
-use super::data::rows::{self, Moved, Row, refuse};
-use super::inner::Inner;
-use super::world::World;
-pub(super) use statement::{AwaitedStatement, execute, settle};
-
-/// The name of the connection to Spark.
-pub const SPARK: &str = "spark";
-
-/// The connection to the scripted Spark, for a node's configuration.
-#[must_use]
-pub fn spark_connection() -> Connection {
-    let connection = json!({ "kind": "hiveserver2", "address": "spark.invalid:10000", "staging": "/staging" });
-    serde_json::from_value(connection).expect("it has the keys of a connection")
-}
+use super::Inner;
+use crate::scripted::data::rows::{self, Moved, Row, refuse};
+pub(crate) use statement::{execute, settle};
 
 #[derive(Debug, Default)]
-pub(super) struct Spark {
-    folders: BTreeMap<(MigrationId, StagingId), StagingFolder>,
+pub(crate) struct Spark {
+    pub(crate) folders: BTreeMap<(MigrationId, StagingId), StagingFolder>,
     /// Statements that have no caller any more, each with the time of its commit.
-    late: Vec<(Duration, SparkRequest)>,
-    awaited: usize,
+    pub(crate) late: Vec<(Duration, SparkRequest)>,
+    pub(crate) awaited: usize,
 }
 
 #[derive(Debug, Default)]
-struct StagingFolder {
+pub(crate) struct StagingFolder {
     written: Vec<Moved>,
     exported: Vec<Row>,
     /// By the positions of source files in the plan.
@@ -55,13 +42,13 @@ fn failed(why: String) -> Failure {
 }
 
 impl Spark {
-    pub(super) fn create_tables(&mut self, request: &SparkRequest) {
+    pub(crate) fn create_tables(&mut self, request: &SparkRequest) {
         for table in &request.tables {
             self.folders.insert((request.batch.plan.migration, table.id), StagingFolder::default());
         }
     }
 
-    pub(super) fn migrations(&self) -> Vec<MigrationId> {
+    pub(crate) fn migrations(&self) -> Vec<MigrationId> {
         let mut migrations: Vec<_> = self.folders.keys().map(|(migration, _)| *migration).collect();
         migrations.dedup();
         migrations
@@ -73,7 +60,7 @@ impl Spark {
     }
 }
 
-pub(super) fn drop_staging(inner: &mut Inner, scope: StagingScope) {
+pub(crate) fn drop_staging(inner: &mut Inner, scope: StagingScope) {
     let before = inner.spark.folders.len();
     inner.spark.folders.retain(|(migration, id), _| *migration != scope.migration || !scope.covers(*id));
     if scope.handout.is_none() && inner.spark.folders.len() < before {
@@ -82,14 +69,14 @@ pub(super) fn drop_staging(inner: &mut Inner, scope: StagingScope) {
 }
 
 /// The target's rows that Spark has written for a hand-out.
-pub(super) fn written(inner: &mut Inner, request: &BatchRequest) -> Result<Vec<Moved>, Failure> {
+pub(crate) fn written(inner: &mut Inner, request: &BatchRequest) -> Result<Vec<Moved>, Failure> {
     let rows = inner.spark.folder(request, StagingId::of(request))?.written.clone();
     inner.record.mark("range of Spark read");
     Ok(rows)
 }
 
 /// The export of a source file, if it has Spark's checksum of the source.
-pub(super) fn exported(inner: &mut Inner, request: &BatchRequest, file: u32) -> Result<Vec<Row>, Failure> {
+pub(crate) fn exported(inner: &mut Inner, request: &BatchRequest, file: u32) -> Result<Vec<Row>, Failure> {
     let record = inner.spark.folder(request, StagingId::of_exports(request))?.records.get(&file);
     let &ExportRecord { table, source_sum } = record.ok_or_else(|| failed(format!("file {file} has no export")))?;
     let of_file = inner.spark.folder(request, table)?.exported.iter().filter(|row| row.file == file);
@@ -99,23 +86,4 @@ pub(super) fn exported(inner: &mut Inner, request: &BatchRequest, file: u32) -> 
     }
     inner.record.mark(if request.batch.stage.0 == 0 { "export read" } else { "export read by a later stage" });
     Ok(rows)
-}
-
-impl World {
-    /// Gives a table a format that only Spark reads.
-    pub fn make_opaque(&self, table: &TableName) {
-        self.lock().sources.get_mut(table).expect("the table was added").make_opaque();
-    }
-
-    /// The names of all staging tables.
-    #[must_use]
-    pub fn staging_tables(&self) -> Vec<String> {
-        self.lock().spark.folders.keys().map(|(migration, id)| format!("{migration}/{id}")).collect()
-    }
-
-    /// The number of statements that a node is waiting for.
-    #[must_use]
-    pub fn awaited_statements(&self) -> usize {
-        self.lock().spark.awaited
-    }
 }
