@@ -4,9 +4,9 @@ use std::collections::{HashMap, HashSet};
 
 use itertools::Itertools;
 use skein_model::connection::LegacyEngine;
-use skein_model::expr::nearest::is_typo;
-use skein_model::expr::quote_identifier;
 use skein_model::ids::TableName;
+use skein_model::text::nearest::is_typo;
+use skein_model::text::sql::quote_identifier;
 use skein_protocol::consumers::{ColumnFate, NewColumn, OldColumn, TableMapping};
 
 use crate::Options;

@@ -14,8 +14,9 @@ use arrow::datatypes::Int64Type;
 use skein_engine_batches::checks;
 use skein_engine_rows::transform::RowFilter;
 use skein_engine_rows::types::data_type;
-use skein_model::expr::{Expression, KEYED_HASH, Kind, aggregate_names, function_names};
+use skein_expr::{Expression, Kind, aggregate_names, function_names};
 use skein_model::plan::SqlCheck;
+use skein_model::text::sql::KEYED_HASH;
 
 /// Expressions that are true of that row, by the function that they are about.
 const TRUE_OF_ROW: &[(&str, &str)] = &[

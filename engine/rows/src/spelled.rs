@@ -3,7 +3,7 @@
 
 use std::cmp::Ordering;
 
-use skein_model::expr::typed::{numbers, times};
+use skein_expr::typed::{numbers, times};
 
 const MONTHS: &str = "january february march april may june july august september october november december";
 /// Decimal places that are compared.

@@ -5,10 +5,11 @@ use std::collections::{BTreeSet, HashMap};
 use arrow::array::{Array, AsArray};
 use skein_engine_formats::schema::partitions;
 use skein_engine_rows::expression::Evaluator;
+use skein_expr::window::{WindowCondition, parse_window};
 use skein_model::omission::Omission;
 use skein_model::problem::Problem;
 use skein_model::round::Partition;
-use skein_model::source::{HIVE_NULL_PARTITION, WindowCondition, parse_window, window_problem};
+use skein_model::source::{HIVE_NULL_PARTITION, window_problem};
 use skein_model::types::{DataType, is_same_name};
 
 /// Partition columns with their types.

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use itertools::Itertools;
+use skein_expr::{Expression, Kind};
 use skein_ledger::proposals::ProposalEffect;
 use skein_model::data_plane::{Class, Failure};
-use skein_model::expr::{Expression, Kind};
 use skein_model::ids::TableName;
 use skein_model::plan::trial::{RowFate, Scan, Trial, TrialResult, TrialRow};
 use skein_model::plan::{Origin, Plan, Planned};

@@ -2,6 +2,7 @@
 //!
 //! In: sqlparser's call forms. Out: [`Node::Call`], [`Node::Aggregate`], or [`Node::Case`] for `if`.
 
+use skein_model::text::nearest::nearest;
 use sqlparser::ast::{
     CeilFloorKind, DateTimeField, DuplicateTreatment, Expr, Function as SqlFunction, FunctionArg, FunctionArgExpr,
     FunctionArguments, ObjectNamePart, Spanned, TrimWhereField, Value,
@@ -12,7 +13,6 @@ use super::convert::{Converter, unstable};
 use super::functions::{
     Aggregate, Function, TIME_UNITS, aggregate_named, aggregate_names, function_named, function_names, is_unstable,
 };
-use super::nearest::nearest;
 use super::shape::Shape;
 use super::special;
 use super::tree::{Node, Operator};

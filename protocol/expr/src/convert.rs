@@ -3,6 +3,7 @@
 //! In: a parsed expression and its use. Out: a [`Node`], or everything in it that is not allowed.
 //! What is not named here is refused. Calls are in `call`.
 
+use skein_model::types::DataType;
 use sqlparser::ast::{
     AccessExpr, BinaryOperator, CastKind, DataType as SqlType, Expr, Ident, Spanned, Subscript, TimezoneInfo,
     UnaryOperator, Value,
@@ -12,7 +13,6 @@ use sqlparser::tokenizer::Location;
 use super::shape::Shape;
 use super::tree::{Node, Operator, Test};
 use super::{ColumnRef, ExpressionError, ExpressionErrors, Kind, MAX_TREE_DEPTH, narrow};
-use crate::types::DataType;
 
 /// Translates `parsed`.
 pub(super) fn convert(parsed: &Expr, kind: Kind) -> Result<Node, ExpressionErrors> {

@@ -3,6 +3,8 @@
 //! Each gives the same value for the same arguments, today and tomorrow, on every node: that is what a batch
 //! that runs twice needs.
 
+use skein_model::text::sql::KEYED_HASH;
+
 use super::shape::Shape;
 
 /// A scalar function.
@@ -148,9 +150,6 @@ static FUNCTIONS: &[Function] = &[
 
 /// A struct that loses a field is built again from all others, so this is also the limit of that rule.
 const MOST_STRUCT_ARGUMENTS: usize = 4_096;
-
-/// HMAC-SHA256 under a key of the node's configuration. Neither Hive nor Spark has it.
-pub const KEYED_HASH: &str = "keyed_hash";
 
 /// `value[position]`, for any subscript but a string literal.
 pub(super) static SUBSCRIPT: Function = function("[]", 2, 2, Shape::Unknown);

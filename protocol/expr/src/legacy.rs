@@ -2,9 +2,10 @@
 //!
 //! What only one of them knows, or what they read differently, has no such form. Not here: what the engine evaluates (`render`).
 
-use super::quote_identifier;
+use skein_model::text::sql::quote_identifier;
+use skein_model::types::DataType;
+
 use super::tree::{Node, Operator, Test};
-use crate::types::DataType;
 
 /// A text as Hive and Spark quote it: a doubled quote would end one text and begin another.
 #[must_use]

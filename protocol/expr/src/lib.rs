@@ -13,6 +13,7 @@ use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_model::text::sql::KEYED_HASH;
 use sqlparser::dialect::GenericDialect;
 use sqlparser::keywords::Keyword;
 use sqlparser::parser::{Parser, ParserError};
@@ -23,9 +24,8 @@ mod call;
 mod convert;
 mod functions;
 mod legacy;
-pub mod nearest;
+pub mod plan;
 mod render;
-mod replacement;
 mod scan;
 mod shape;
 mod special;
@@ -34,12 +34,12 @@ mod tests;
 mod text;
 mod tree;
 pub mod typed;
+pub mod window;
 
-pub use functions::{KEYED_HASH, aggregate_names, function_names};
+pub use functions::{aggregate_names, function_names};
 pub use legacy::legacy_text;
 pub use render::UnknownColumns;
 use shape::Shape;
-pub use text::quote_text;
 use tree::Node;
 
 /// Longest expression, in characters. Generated filters of a few hundred terms fit; a list of ids does not belong here.
@@ -249,12 +249,6 @@ pub fn resolver<'a>(columns: &'a [&'a str]) -> impl Fn(&str) -> Option<String> +
         let found = exact.or_else(|| columns.iter().find(|column| column.to_lowercase() == name.to_lowercase()));
         found.map(|column| (*column).to_owned())
     }
-}
-
-/// `name` as a quoted SQL identifier.
-#[must_use]
-pub fn quote_identifier(name: &str) -> String {
-    format!("`{}`", name.replace('`', "``"))
 }
 
 fn single(line: u32, column: u32, message: impl Into<String>, hint: Option<String>) -> ExpressionErrors {

@@ -4,10 +4,11 @@
 
 use std::fmt::Write as _;
 
+use skein_model::text::sql::{quote_identifier, quote_text};
+use skein_model::types::DataType;
+
 use super::functions::{Aggregate, Function};
 use super::tree::{Node, Operator};
-use super::{quote_identifier, quote_text};
-use crate::types::DataType;
 
 /// Columns that the resolver does not know, as written, each once; never empty.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -2,9 +2,10 @@
 //!
 //! In: a function and its arguments. Out: an expression that Hive and Spark read in the same way, where there is one.
 
+use skein_model::types::DataType;
+
 use super::functions::{Function, function_named};
 use super::tree::{Node, Operator};
-use crate::types::DataType;
 
 fn call(name: &str, arguments: Vec<Node>) -> Node {
     Node::Call(function_named(name).expect("only names of the list are asked for"), arguments)

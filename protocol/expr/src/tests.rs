@@ -1,5 +1,6 @@
+use skein_model::random::Random;
+
 use super::*;
-use crate::random::Random;
 
 fn canonical(source: &str, kind: Kind) -> String {
     Expression::parse(source, kind).unwrap_or_else(|errors| panic!("{source}: {errors}")).to_string()

@@ -164,27 +164,10 @@ fn escape(rest: &str) -> (Option<String>, usize) {
     }
 }
 
-/// `text` in quotes.
-#[must_use]
-pub fn quote_text(text: &str) -> String {
-    let mut quoted = String::with_capacity(text.len() + 2);
-    quoted.push('\'');
-    for c in text.chars() {
-        match c {
-            '\\' | '\'' => quoted.extend(['\\', c]),
-            '\n' => quoted.push_str("\\n"),
-            '\r' => quoted.push_str("\\r"),
-            '\t' => quoted.push_str("\\t"),
-            '\0' => quoted.push_str("\\000"),
-            c => quoted.push(c),
-        }
-    }
-    quoted.push('\'');
-    quoted
-}
-
 #[cfg(test)]
 mod tests {
+    use skein_model::text::sql::quote_text;
+
     use super::*;
 
     #[test]

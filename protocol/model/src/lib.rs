@@ -1,4 +1,4 @@
-//! The model that engine and control plane share: types, expressions, connections, plans, evidence and the trait `DataPlane`.
+//! The model that engine and control plane share: types, connections, plans, evidence and the trait `DataPlane`.
 //!
 //! It knows no policy, ledger or API, so a change of those does not rebuild the engine.
 
@@ -7,7 +7,6 @@ pub mod connection;
 pub mod data_plane;
 pub mod defects;
 pub mod evidence;
-pub mod expr;
 pub mod glob;
 pub mod hash;
 pub mod ids;

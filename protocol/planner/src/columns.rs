@@ -1,13 +1,12 @@
 //! From the source's columns to the target's: lowers the policy's column rules, then finds partition fields and sort order.
 
-use skein_model::expr::typed::Numerals;
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::inspection::Inspection;
 use skein_model::note::{IcebergNote, Notes, RuleNote, TargetNote, Warning};
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::{Conversion, IdentifierField, Masking, OrderBy, Origin, SqlCheck, TargetColumn};
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::source::{RecordedReading, SourceColumn};
+use skein_model::source::{Numerals, RecordedReading, SourceColumn};
 use skein_model::types::{DataType, NameIndex, without_suffix};
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::rules::projection::{Absent, ColumnValue, NotLowered, Projected, Projection};

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::expr::quote_identifier;
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::note::TargetNote;
@@ -11,6 +10,7 @@ use skein_model::plan::{Conversion, Origin, Plan, PlanSource, SqlCheck, TargetCo
 use skein_model::problem::{Code, Problem};
 use skein_model::round::TargetFile;
 use skein_model::source::{IcebergField, SourceColumn, SourceFormat};
+use skein_model::text::sql::quote_identifier;
 use skein_model::types::DataType;
 use skein_policy::{Partitioning, Policy};
 

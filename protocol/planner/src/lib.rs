@@ -37,8 +37,8 @@ mod witness;
 
 use std::collections::BTreeMap;
 
-use skein_model::expr::Expression;
-use skein_model::expr::typed::NotPlanned;
+use skein_expr::Expression;
+use skein_expr::typed::NotPlanned;
 use skein_model::ids::{Generation, MigrationId, TableName};
 use skein_model::inspection::Inspection;
 use skein_model::note::{SourceNote, TargetNote};

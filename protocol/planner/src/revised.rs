@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use skein_expr::plan::orders_before_casts;
 use skein_model::inspection::{Inspection, PlanInputs, TargetState};
 use skein_model::partitioning::PartitionField;
 use skein_model::plan::{Plan, PlannedChecks};
@@ -77,7 +78,7 @@ pub(super) fn as_copied(plan: &Plan, masking_keys: BTreeMap<String, String>) -> 
         inputs: PlanInputs {
             masking_keys,
             has_partial_duplicates: plan.has_partial_duplicates(),
-            orders_before_casts: plan.orders_before_casts(),
+            orders_before_casts: orders_before_casts(plan),
             reading: ReadOptions { dropped, is_strict: source.reading.is_strict, ..ReadOptions::default() },
             ..PlanInputs::default()
         },

@@ -1,13 +1,14 @@
 //! The planner's rules for a window of partitions. The engine has already left the other partitions out of the inspection.
 
-use skein_model::expr::resolver;
+use skein_expr::resolver;
+use skein_expr::window::{parse_window, window_condition};
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::partitioning::Transform;
 use skein_model::plan::change::ChangeMode;
 use skein_model::plan::{Origin, Plan, PlanSource, TargetColumn};
 use skein_model::problem::Problem;
-use skein_model::source::{empty_window, parse_window, window_problem};
+use skein_model::source::{empty_window, window_problem};
 use skein_policy::Policy;
 
 use crate::columns::same_name;
@@ -91,8 +92,7 @@ pub(super) fn narrow_table(plan: &Plan, table: &mut PlanSource) -> Result<(), Pr
         window_problem(why, "name a partition column that the table has with the same values, or compare the whole table")
     })?;
     table.reading.window = Some(over_table);
-    table
-        .window_condition()
+    window_condition(table)
         .map(drop)
         .map_err(|problem| Problem { why: format!("in {}: {}", plan.target.name, problem.why), ..problem })
 }

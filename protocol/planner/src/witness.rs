@@ -22,7 +22,7 @@ pub(super) fn witness(
     let wanted = policy.spec.validate.witness.as_ref().filter(|witness| witness.is_about(&inspection.dataset))?;
     let names: Vec<&str> = inspection.columns.iter().map(|column| column.name.as_str()).collect();
     let filter = policy.spec.filter.as_ref();
-    let said = filter.and_then(|filter| filter.for_legacy_engines(skein_model::expr::resolver(&names)));
+    let said = filter.and_then(|filter| filter.for_legacy_engines(skein_expr::resolver(&names)));
     let (mut unsaid, mut distinct) = (Vec::new(), false);
     for rule in rules {
         match &rule.rule {

@@ -5,7 +5,7 @@
 
 use std::collections::{HashMap, HashSet};
 
-use skein_model::expr::ColumnRef;
+use skein_expr::ColumnRef;
 use skein_model::glob::Glob;
 use skein_model::partitioning::Transform;
 

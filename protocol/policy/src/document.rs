@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use skein_model::expr::Expression;
+use skein_expr::Expression;
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::loss::LossAnswer;
 use skein_model::plan::PlanSource;

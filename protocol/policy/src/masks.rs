@@ -5,8 +5,8 @@
 
 use std::borrow::Cow;
 
-use skein_model::expr::Expression;
-use skein_model::expr::typed::ValueUse;
+use skein_expr::Expression;
+use skein_expr::typed::ValueUse;
 use skein_model::ids::TableName;
 
 use super::Spec;

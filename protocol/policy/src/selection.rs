@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::expr::Expression;
+use skein_expr::Expression;
 use skein_model::glob::{DatabaseScope, Glob};
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::source::{Documentation, ReadOptions};

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_model::expr::nearest::is_typo;
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
+use skein_model::text::nearest::is_typo;
 use skein_model::types::DataType;
 
 use super::Spec;

@@ -58,11 +58,11 @@ fn the_architecture_shows_the_crates_as_they_are() {
 }
 
 #[test]
-fn the_engine_uses_only_the_model_outside_its_folder() {
+fn the_engine_uses_only_the_model_and_expressions_outside_its_folder() {
     let metadata = metadata();
     let folders = folders(&metadata);
     let needed = needs(&metadata, "skein-engine");
     let used = needed.iter().filter_map(|name| folders.get(name));
     let outside: Vec<_> = used.filter(|folder| !folder.starts_with("engine/")).collect();
-    assert_eq!(outside, ["protocol/model", "protocol/older"]);
+    assert_eq!(outside, ["protocol/expr", "protocol/model", "protocol/older"]);
 }

@@ -9,7 +9,7 @@ use arrow::array::{ArrayRef, RecordBatch, StringArray};
 use serde_json::Value;
 use skein_engine_rows::transform::RowFilter;
 use skein_engine_rows::types::arrow_type;
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::types::DataType;
 
 use crate::site::Metastore;
@@ -57,7 +57,7 @@ fn view() -> String {
             let cells: Vec<String> = COLUMNS
                 .iter()
                 .map(|(_, kind, values)| match value(values, row) {
-                    Some(text) => format!("CAST({} AS {kind})", skein_model::expr::quote_text(text)),
+                    Some(text) => format!("CAST({} AS {kind})", skein_model::text::sql::quote_text(text)),
                     None => format!("CAST(NULL AS {kind})"),
                 })
                 .collect();

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use serde_json::{Value, json};
-use skein_model::expr::quote_identifier;
 use skein_model::plan::PlanTarget;
+use skein_model::text::sql::quote_identifier;
 use skein_model::witness::spark_comparable;
 use skein_tests::{Node, Options, World};
 

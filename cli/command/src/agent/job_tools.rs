@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, bail};
 use itertools::Itertools;
 use serde_json::{Value, json};
-use skein_model::expr::{Expression, ExpressionErrors, Kind};
+use skein_expr::{Expression, ExpressionErrors, Kind};
 use skein_model::problem::Code;
 
 use super::mcp::{McpTool, Server, ToolArguments, cut};

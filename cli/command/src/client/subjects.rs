@@ -6,8 +6,8 @@ use std::fmt::Display;
 use anyhow::{Result, bail};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use skein_model::expr::nearest::nearest;
 use skein_model::ids::{MigrationId, TableName};
+use skein_model::text::nearest::nearest;
 use skein_protocol::api::{ActionAnswer, ApplyAnswer, MigrationDetail, MigrationRow, Page, PolicyDetail, PolicyRow};
 use skein_protocol::programme::InboxItem;
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 use itertools::Itertools;
 use serde_json::{Map, Value, json};
-use skein_model::expr::{Expression, ExpressionErrors, Kind};
+use skein_expr::{Expression, ExpressionErrors, Kind};
 use skein_model::ids::TableName;
 use skein_policy::Policy;
 

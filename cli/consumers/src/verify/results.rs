@@ -3,7 +3,7 @@
 use anyhow::Result;
 use itertools::Itertools;
 use skein_model::connection::LegacyEngine;
-use skein_model::expr::quote_identifier;
+use skein_model::text::sql::quote_identifier;
 
 use super::Reply::{Done, Refused};
 use super::{EngineSession, Reply, Sessions, Verdict};

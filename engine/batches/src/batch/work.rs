@@ -11,9 +11,9 @@ use skein_engine_storage::failure::internal;
 use skein_engine_storage::files::{Files, Throttle};
 use skein_engine_storage::progress::ReadProgress;
 use skein_engine_storage::threads::lock;
+use skein_expr::{Expression, Kind};
 use skein_model::connection::LegacyEngine;
 use skein_model::data_plane::{BatchRequest, Failure, FileReadings};
-use skein_model::expr::{Expression, Kind};
 use skein_model::plan::{Batch, BatchKind, Origin, Plan};
 
 use super::codecs::IdleCodecs;

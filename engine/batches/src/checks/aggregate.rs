@@ -16,8 +16,8 @@ use skein_engine_rows::expression::Evaluator;
 use skein_engine_rows::extremes::Extremes;
 use skein_engine_rows::types::arrow_type;
 use skein_engine_storage::failure::internal;
+use skein_expr::typed::{AggregateFunction, Aggregated};
 use skein_model::data_plane::Failure;
-use skein_model::expr::typed::{AggregateFunction, Aggregated};
 use skein_model::types::DataType;
 
 use super::CheckError;

@@ -12,10 +12,10 @@ use arrow::array::{Array, ArrayRef, AsArray, RecordBatch};
 use arrow::datatypes::Schema;
 use skein_engine_rows::expression::Evaluator;
 use skein_engine_rows::types::data_type;
+use skein_expr::typed::{AggregateFunction, Objection, Parts};
+use skein_expr::{Expression, Kind};
 use skein_model::data_plane::{Aggregates, Failure, PartialChecks};
 use skein_model::evidence::RuleCheck;
-use skein_model::expr::typed::{AggregateFunction, Objection, Parts};
-use skein_model::expr::{Expression, Kind};
 use skein_model::plan::SqlCheck;
 use skein_model::types::DataType;
 

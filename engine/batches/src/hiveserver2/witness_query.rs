@@ -8,11 +8,12 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
+use skein_expr::legacy_text;
 use skein_model::connection::LegacyEngine;
-use skein_model::expr::{legacy_text, quote_identifier};
 use skein_model::plan::Plan;
 use skein_model::shown::value_like;
 use skein_model::source::HIVE_NULL_PARTITION;
+use skein_model::text::sql::quote_identifier;
 use skein_model::types::DataType;
 use skein_model::witness::{Column, ColumnFacts, Facts, Scope, Value};
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, ListArray, MapArray, StringBuilder, StructArray};
 use arrow::buffer::{NullBuffer, OffsetBuffer};
 use arrow::datatypes::{DataType as ArrowType, Field};
-use skein_model::expr::typed::Operation;
+use skein_expr::typed::Operation;
 
 use super::compare::equal;
 use super::evaluate::Call;

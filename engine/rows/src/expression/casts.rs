@@ -1,7 +1,7 @@
 //! `cast`, as Hive does it, and `try_cast`, as Spark does: what does not fit the type is cut off by the first and null for the
 //! second.
 
-use skein_model::expr::typed::{numbers, times};
+use skein_expr::typed::{numbers, times};
 use skein_model::types::DataType;
 
 use super::decimals;

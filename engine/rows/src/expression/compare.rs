@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::HashSet;
 
-use skein_model::expr::typed::Operation;
+use skein_expr::typed::Operation;
 use skein_model::types::DataType;
 
 use super::decimals;

@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 
 use arrow::datatypes::i256;
-use skein_model::expr::typed::Operation;
+use skein_expr::typed::Operation;
 use skein_model::types::DataType;
 
 fn power(exponent: u8) -> i256 {

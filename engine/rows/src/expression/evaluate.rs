@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use arrow::array::ArrayRef;
 use arrow::datatypes::FieldRef;
-use skein_model::expr::Expression;
-use skein_model::expr::typed::{Form, Operation, Term};
+use skein_expr::Expression;
+use skein_expr::typed::{Form, Operation, Term};
 use skein_model::shown::value_like;
 use skein_model::types::DataType;
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use arrow::array::StringArray;
 use arrow::buffer::OffsetBuffer;
 use ring::{digest, hmac};
-use skein_model::expr::typed::{Digest, Operation};
+use skein_expr::typed::{Digest, Operation};
 
 use super::evaluate::Call;
 use super::values::{Column, Value, Why, wholes};

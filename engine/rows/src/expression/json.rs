@@ -7,7 +7,7 @@ use std::fmt;
 use serde::Deserialize;
 use serde::de::{MapAccess, Visitor};
 use serde_json::value::RawValue;
-use skein_model::expr::typed::{JsonStep, numbers};
+use skein_expr::typed::{JsonStep, numbers};
 use skein_model::text::push_json_string;
 
 use super::values::Why;

@@ -1,7 +1,7 @@
 //! Patterns: `like`, and regular expressions of Java's dialect.
 
 use regex::{Captures, Regex, RegexBuilder};
-use skein_model::expr::typed::pattern::{Pattern, Replacement};
+use skein_expr::typed::pattern::{Pattern, Replacement};
 use skein_model::shown::value_like;
 
 use super::values::Why;

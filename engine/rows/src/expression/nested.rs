@@ -2,7 +2,7 @@
 
 use arrow::array::{Array, ArrayRef, AsArray, UInt32Array};
 use arrow::buffer::NullBuffer;
-use skein_model::expr::typed::Operation;
+use skein_expr::typed::Operation;
 use skein_model::types::DataType;
 
 use super::compare::equal;

@@ -1,6 +1,7 @@
 //! Arithmetic. Whole numbers wrap round at the ends of their type, as Java's do; a division by zero is null.
 
-use skein_model::expr::typed::{Operation, numbers::decimal, numbers::real_text};
+use skein_expr::typed::Operation;
+use skein_expr::typed::numbers::{decimal, real_text};
 use skein_model::types::DataType;
 
 use super::evaluate::Call;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use arrow::array::{Array, ArrayRef, AsArray, Int32Array, Int64Array, StringArray};
 use arrow::datatypes::{DataType as ArrowType, Field, FieldRef};
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 
 use super::Evaluator;
 

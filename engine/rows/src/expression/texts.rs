@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use arrow::array::{Array, AsArray, StringArray};
-use skein_model::expr::typed::Operation;
+use skein_expr::typed::Operation;
 
 use super::evaluate::Call;
 use super::matching::{Like, is_like, like_pattern};

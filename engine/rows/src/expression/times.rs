@@ -1,6 +1,6 @@
 //! Parts of times, and times made of parts.
 
-use skein_model::expr::typed::{Operation, TimePart, times};
+use skein_expr::typed::{Operation, TimePart, times};
 use skein_model::time::civil::date_parts;
 use skein_model::time::pattern::TimeLibrary;
 use skein_model::time::zone::Classes;

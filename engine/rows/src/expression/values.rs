@@ -11,7 +11,7 @@ use arrow::compute::{CastOptions, cast_with_options};
 use arrow::datatypes::{
     DataType as ArrowType, Decimal128Type, DecimalType, Float64Type, Int32Type, Int64Type, TimeUnit,
 };
-use skein_model::expr::typed::Constant;
+use skein_expr::typed::Constant;
 use skein_model::types::DataType;
 
 use crate::types::arrow_type;

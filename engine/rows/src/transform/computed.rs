@@ -5,7 +5,7 @@ use std::sync::Arc;
 use arrow::array::{Array, ArrayRef, AsArray, DictionaryArray, Int32Array, RecordBatch, StringArray, new_null_array};
 use arrow::compute::{concat, take};
 use arrow::datatypes::{DataType as ArrowType, Schema};
-use skein_model::expr::Expression;
+use skein_expr::Expression;
 
 use crate::dictionaries;
 use crate::expression::{EvaluationError, Evaluator, HashKeys};

@@ -11,7 +11,7 @@ use arrow::compute::{filter_record_batch, take};
 use arrow::datatypes::{DataType as ArrowType, Field, Schema, SchemaRef};
 use arrow::error::ArrowError;
 use ring::hmac;
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::plan::{Conversion, Masking, Origin, Plan, Rule, SqlCheck, TargetColumn};
 use skein_model::types::{DataType, NameIndex};
 

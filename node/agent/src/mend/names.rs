@@ -1,10 +1,10 @@
 //! A rule names a column that the table lacks. It is skipped only if no other column seems to be that one.
 
+use skein_expr::Expression;
 use skein_model::data_plane::Failure;
-use skein_model::expr::Expression;
-use skein_model::expr::nearest::nearest;
 use skein_model::problem::{Problem, ProblemKind};
 use skein_model::source::SourceColumn;
+use skein_model::text::nearest::nearest;
 use skein_model::types::DataType;
 use skein_policy::{CleanRule, PolicyEdit};
 

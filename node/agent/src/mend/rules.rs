@@ -4,13 +4,14 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use skein_expr::{Expression, Kind};
 use skein_ledger::proposals::ProposalEffect;
 use skein_model::data_plane::Failure;
-use skein_model::expr::{Expression, Kind, quote_identifier};
 use skein_model::partitioning::Transform;
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::shown::number;
 use skein_model::source::SourceColumn;
+use skein_model::text::sql::quote_identifier;
 use skein_model::types::DataType;
 use skein_policy::{IfMissing, Policy, PolicyEdit, RowCheck, SchemaRules, Tolerance};
 

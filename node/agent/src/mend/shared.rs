@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::plan::trial::{RowFate, TrialRow};
 
 use crate::values::{same_name, visible_form};

@@ -7,7 +7,7 @@ mod prompt;
 #[cfg(test)]
 mod tests;
 
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown::shortened;
 use skein_policy::{MaskWith, Policy, PolicyEdit, SchemaRules};

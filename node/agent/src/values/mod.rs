@@ -11,9 +11,9 @@ mod times;
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
-use skein_model::expr::{quote_identifier, quote_text};
 use skein_model::shown::{form, truncated};
 use skein_model::source::SourceColumn;
+use skein_model::text::sql::{quote_identifier, quote_text};
 use skein_model::types::DataType;
 use skein_policy::{CastColumn, ComputeColumn, PolicyEdit, SchemaRules};
 
@@ -53,7 +53,7 @@ pub(crate) fn free_name(columns: &[SourceColumn], name: &str) -> String {
 
 /// A column in SQL, in backticks only where it needs them.
 pub(crate) fn in_sql(column: &str) -> String {
-    let expression = skein_model::expr::Expression::parse(column, skein_model::expr::Kind::Row);
+    let expression = skein_expr::Expression::parse(column, skein_expr::Kind::Row);
     let is_plain = column.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
         && expression.is_ok_and(|one| one.columns().len() == 1);
     if is_plain { column.to_owned() } else { quote_identifier(column) }

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use skein_model::expr::quote_text;
+use skein_model::text::sql::quote_text;
 use skein_model::types::DataType;
 
 use super::Reading;

@@ -3,8 +3,8 @@
 //! A plain cast reads `2024-1-2` and `2024-01-02` as the same date. The strict form refuses all spellings but one, so
 //! source values that differ stay different in every row that passes, including rows that arrive later.
 
-use skein_model::expr::quote_text;
 use skein_model::source::SourceColumn;
+use skein_model::text::sql::quote_text;
 use skein_model::time::pattern::{TimeLibrary, TimePattern};
 use skein_model::types::DataType;
 use skein_policy::PolicyEdit;

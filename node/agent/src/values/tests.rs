@@ -123,7 +123,7 @@ proptest! {
 
     #[test]
     fn any_strings_give_valid_sql_or_no_reading(values in prop::collection::vec("[-+0-9.,/: €aPCR%()'−]{0,9}", 0..6)) {
-        use skein_model::expr::{Expression, Kind};
+        use skein_expr::{Expression, Kind};
         let values: Vec<&str> = values.iter().map(String::as_str).collect();
         for found in [DataType::Date, DataType::Int, DataType::Boolean].iter().filter_map(|wanted| try_reading(&values, wanted)) {
             prop_assert!(Expression::parse(&found.sql, Kind::Row).is_ok(), "{}", found.sql);

@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 use std::sync::LazyLock;
 
 use itertools::Itertools;
-use skein_model::expr::quote_text;
-use skein_model::expr::typed::times::{Piece, by_pattern, pattern};
+use skein_expr::typed::times::{Piece, by_pattern, pattern};
+use skein_model::text::sql::quote_text;
 use skein_model::time::civil::date_parts;
 use skein_model::time::pattern::{TimeLibrary, TimePattern};
 use skein_model::types::DataType;

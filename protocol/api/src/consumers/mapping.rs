@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_expr::window::window_sql;
 use skein_ledger::consumers::StatementResults;
 use skein_model::ids::{PolicyName, TableName};
 use skein_model::partitioning::Transform;
@@ -168,7 +169,7 @@ impl TableMapping {
             let mixed = plan.sources().iter().map(|one| Self {
                 location: one.location.clone(),
                 kept_rows: parts::kept_rows(plan),
-                window: plan.source.window_sql(),
+                window: window_sql(&plan.source),
                 ..Self::of_names(one.dataset.clone(), target.name.clone(), Some(why.clone()))
             });
             return mixed.collect();
@@ -190,7 +191,7 @@ impl TableMapping {
             partitioning: target.partitioning.iter().map(parts::partition_field).collect(),
             is_repartitioned: partitions.len() != target.partitioning.len() || !partitions.iter().all(is_kept),
             kept_rows: parts::kept_rows(plan),
-            window: plan.source.window_sql(),
+            window: window_sql(&plan.source),
             columns,
             ..Self::of_names(source.dataset.clone(), target.name.clone(), None)
         }]
@@ -228,7 +229,7 @@ fn date_part(plan: &Plan, column: &SourceColumn) -> Option<ColumnFate> {
         let Origin::Computed { sql, .. } = &date.origin else { return None };
         let sql = sql.to_lowercase();
         let parts: Vec<&str> = sql.strip_prefix("make_date(")?.strip_suffix(')')?.split(',').map(str::trim).collect();
-        let own = skein_model::expr::quote_identifier(&column.name.to_lowercase());
+        let own = skein_model::text::sql::quote_identifier(&column.name.to_lowercase());
         let position = parts.iter().position(|part| *part == own).filter(|_| parts.len() == 3)?;
         Some([ColumnFate::Year, ColumnFate::Month, ColumnFate::Day][position](date.name.clone()))
     })

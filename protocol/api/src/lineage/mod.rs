@@ -6,7 +6,7 @@ pub mod open_lineage;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::plan::{Origin, TargetColumn};
 
 /// A configured data catalog, and the state of its outbox.

@@ -9,6 +9,7 @@ pub mod proofs;
 pub mod summary;
 mod witness;
 
+use skein_expr::window::window_sql;
 use skein_ledger::migration::{Migration, Phase};
 use skein_model::connection::{IcebergCatalog, IcebergTarget, is_hdfs, is_object, published};
 use skein_model::evidence::TableEvidence;
@@ -145,7 +146,7 @@ pub fn outsider(plan: &Plan, evidence: &TableEvidence) -> Option<OutsiderProof> 
     let dataset = &plan.source.dataset;
     let columns = plan.source.columns.iter().map(|column| (column.name.as_str(), &column.data_type));
     let mut query = skein_model::witness::spark_query(&dataset.database, &dataset.table, columns)?;
-    if let Some(window) = plan.source.window_sql() {
+    if let Some(window) = window_sql(&plan.source) {
         query = format!("{query}\nWHERE {window}");
     }
     Some(OutsiderProof { query, rows: found.rows, sum: found.sum.to_string() })

@@ -23,6 +23,7 @@ use skein_model::source::SourceColumn;
 
 use gaps::Gaps;
 use model::{CHART, Dated, Model, WINDOW};
+use skein_expr::plan::profiled_columns;
 pub use wording::{sentence, summary};
 
 /// Findings that are kept of a first copy or of a round.
@@ -38,8 +39,8 @@ fn partitions(plan: &Plan) -> BTreeSet<&Partition> {
     plan.source.files.partitions()
 }
 
-fn profiled_columns(plan: &Plan) -> impl Iterator<Item = &String> {
-    plan.profiled_columns().map(|(_, column)| &column.name)
+fn profiled_names(plan: &Plan) -> impl Iterator<Item = &String> {
+    profiled_columns(plan).map(|(_, column)| &column.name)
 }
 
 /// Takes the profiles out of batches' results: one for each partition, sorted. There are none if a node of an earlier release ran
@@ -88,7 +89,7 @@ pub fn score(plan: &Plan, table: ScoredTable<'_>, expected: &[Pattern], now: u64
     let ScoredTable { new, history, present } = table;
     let is_new = |profile: &PartitionProfile| new.binary_search_by(|one| one.partition.cmp(&profile.partition)).is_ok();
     let names: Vec<(String, u32)> =
-        profiled_columns(plan).map(|name| (name.clone(), ColumnProfile::id_of(name))).collect();
+        profiled_names(plan).map(|name| (name.clone(), ColumnProfile::id_of(name))).collect();
     let (columns, today) = (&plan.source.columns, (now / 86_400_000).cast_signed());
     let profiles = new.iter().filter(|profile| profile.rows > 0).chain(history.iter().filter(|one| !is_new(one)));
     let mut scoring = Scoring::default();

@@ -9,9 +9,9 @@ mod tasks;
 mod tests;
 
 use serde::{Deserialize, Serialize};
+use skein_expr::typed::AggregateFunction;
+use skein_expr::{Expression, Kind};
 use skein_model::data_plane::{CheckResult, StagedRound, StagedTable};
-use skein_model::expr::typed::AggregateFunction;
-use skein_model::expr::{Expression, Kind};
 use skein_model::ids::{Attempt, Run, TableName};
 use skein_model::pages::PageRef;
 use skein_model::plan::{Plan, SqlCheck};

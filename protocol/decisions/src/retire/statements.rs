@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use skein_model::expr::quote_identifier;
 use skein_model::ids::TableName;
 use skein_model::note::{Notes, RetirementNote};
 use skein_model::plan::PlanSource;
 use skein_model::round::{FileId, SourceEntry, SourceFolder, set_aside_folder};
 use skein_model::source::{DescribedBy, SourceFormat};
 use skein_model::text::shell;
+use skein_model::text::sql::quote_identifier;
 
 use super::{EntryNaming, HandoverFacts, bounded, listed};
 use crate::cutover::staging;

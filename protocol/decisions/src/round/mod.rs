@@ -50,6 +50,7 @@ use crate::rules::reading;
 use choice::Choice;
 use replacement::Replacement;
 use rules_change::{Outdated, RulesChange};
+use skein_expr::plan::orders_before_casts;
 pub use verification::add_target_batches;
 
 /// Everything that a round's plan depends on, but for the source.
@@ -372,7 +373,7 @@ impl RoundPlanner {
             inspection.columns.iter().map(|column| &column.name).filter(is_new).cloned().collect();
         inspection.inputs.is_round = true;
         inspection.inputs.has_partial_duplicates = approved.has_partial_duplicates();
-        inspection.inputs.orders_before_casts = approved.orders_before_casts();
+        inspection.inputs.orders_before_casts = orders_before_casts(approved);
         // Giving a table its first identifier fields would rewrite it.
         inspection.inputs.identifier_loss =
             approved.target.identifier_fields.is_empty().then_some(IdentifierLoss::PublishedWithout);

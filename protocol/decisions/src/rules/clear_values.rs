@@ -2,10 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use skein_model::expr::{quote_identifier, quote_text};
 use skein_model::ids::TableName;
 use skein_model::note::Warning;
 use skein_model::plan::{Origin, Plan, StrategyKind, TargetColumn};
+use skein_model::text::sql::{quote_identifier, quote_text};
 use skein_planner::name_in_rules;
 use skein_planner::withheld::Withheld;
 use skein_policy::Policy;

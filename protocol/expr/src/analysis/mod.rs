@@ -1,8 +1,10 @@
 //! Facts about an expression that follow from its form. Rules that remove duplicates depend on them.
 
+mod replacement;
+
 use super::Expression;
-use super::replacement::keeps_digits;
 use super::tree::Node;
+use replacement::keeps_digits;
 
 /// Functions that tidy or parse their first argument.
 const PARSERS: &[&str] = &[

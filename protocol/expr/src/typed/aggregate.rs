@@ -2,14 +2,15 @@
 //!
 //! Out: [`Parts`]. `avg` becomes a sum and a count, so that its last digits are those of Hive and Spark.
 
+use skein_model::types::DataType;
+
 use super::casts::cast;
 use super::compare::{Family, family};
 use super::term::{Constant, Form, Operation, Term};
 use super::{Objection, Typed, arithmetic};
-use crate::expr::functions::{Aggregate, OF_SUM_AND_COUNT};
-use crate::expr::tree::Node;
-use crate::expr::{ColumnRef, Expression, Kind};
-use crate::types::DataType;
+use crate::functions::{Aggregate, OF_SUM_AND_COUNT};
+use crate::tree::Node;
+use crate::{ColumnRef, Expression, Kind};
 
 /// A check in parts.
 #[derive(Debug, Clone)]

@@ -1,11 +1,12 @@
 //! Types of numbers and of what is computed with them: those of Hive, which are Spark's as well.
 
+use skein_model::types::{DataType, MAX_DECIMAL_PRECISION};
+
 use super::casts::{cast, folded};
 use super::compare::{Family, family, wider_whole};
 use super::term::{Constant, Form, Operation, Term};
 use super::{Objection, Typed};
-use crate::expr::tree::Operator;
-use crate::types::{DataType, MAX_DECIMAL_PRECISION};
+use crate::tree::Operator;
 
 /// Digits behind the point that a quotient has at least, and that stay when a result has too many digits.
 const LEAST_SCALE: i32 = 6;

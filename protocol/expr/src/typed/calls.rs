@@ -1,13 +1,14 @@
 //! Calls of functions: what they take, and the operation that they are.
 
+use skein_model::types::DataType;
+
 use super::arithmetic::{number, rounded};
 use super::casts::{as_text, as_time, as_whole, cast, folded};
 use super::compare::{Family, alternatives, case, comparable, compare, family, ordered};
 use super::pattern::Pattern;
 use super::term::{Constant, Form, Operation, Term, TimePart};
 use super::{Objection, Typed, times};
-use crate::expr::functions::MEAN;
-use crate::types::DataType;
+use crate::functions::MEAN;
 
 pub(super) fn wrong(name: &str, what: impl std::fmt::Display, next: &str) -> Objection {
     Objection::new(format!("{name}: {what}"), next)

@@ -1,9 +1,10 @@
 //! Which type a value can take, as people write it (`cast`) and as Hive does it by itself.
 
+use skein_model::types::DataType;
+
 use super::compare::{Family, family};
 use super::term::{Constant, Form, Operation, Term};
 use super::{Objection, Typed, numbers, times};
-use crate::types::DataType;
 
 /// From here on, a double stands for several integers. Such constants keep their digits, so that comparisons can be exact.
 const INEXACT: u64 = 1 << f64::MANTISSA_DIGITS;

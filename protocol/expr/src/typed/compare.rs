@@ -1,10 +1,11 @@
 //! Values that are compared with each other, or stand for each other, and the types in which Hive does that.
 
+use skein_model::types::DataType;
+
 use super::arithmetic::{decimal_of, wider_decimal};
 use super::casts::{as_text, cast, folded};
 use super::term::{Constant, Form, Operation, Term};
 use super::{Objection, Typed};
-use crate::types::DataType;
 
 /// A family of types whose values have one order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

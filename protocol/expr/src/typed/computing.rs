@@ -1,14 +1,15 @@
 //! Types the functions that computed columns mostly need: hashes, patterns, formats of times, and nested values.
 
+use skein_model::text::sql::KEYED_HASH;
+use skein_model::time::pattern::TimePattern;
+use skein_model::types::{DataType, StructField};
+
 use super::calls::{self, as_time_or_date, wrong};
 use super::casts::{as_text, as_time, as_whole, cast, folded};
 use super::compare::{Family, alternatives, family};
 use super::pattern::Pattern;
 use super::term::{Constant, Digest, Form, JsonStep, Operation, Term};
 use super::{Objection, Typed};
-use crate::expr::KEYED_HASH;
-use crate::time::pattern::TimePattern;
-use crate::types::{DataType, StructField};
 
 /// The call, if `name` with these arguments is one of them.
 pub(super) fn call(name: &str, arguments: &[Term]) -> Option<Typed> {

@@ -20,11 +20,12 @@ mod uses;
 
 pub use aggregate::{AggregateFunction, Aggregated, Parts};
 pub use term::{Constant, Digest, Form, JsonStep, Operation, Term, TimePart};
-pub use uses::{Numerals, ValueUse};
+pub use uses::ValueUse;
 
 use super::tree::{Node, Operator, Test};
 use super::{Expression, Kind, UnknownColumns};
-use crate::types::DataType;
+use skein_model::text::sql::KEYED_HASH;
+use skein_model::types::DataType;
 
 /// Why an expression has no certain meaning over the columns of a dataset.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -65,7 +66,7 @@ impl Expression {
             return Err(Objection::new(why, "compare it with something").into());
         }
         if !self.keys().is_empty() {
-            let why = format!("{} is only for computed columns", super::KEYED_HASH);
+            let why = format!("{KEYED_HASH} is only for computed columns");
             return Err(Objection::new(why, "compute a column, and check that").into());
         }
         Ok(sql)

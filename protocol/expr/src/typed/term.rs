@@ -1,8 +1,8 @@
 //! The form of typed expressions.
 
-use crate::time::pattern::TimePattern;
-use crate::time::zone::Zone;
-use crate::types::DataType;
+use skein_model::time::pattern::TimePattern;
+use skein_model::time::zone::Zone;
+use skein_model::types::DataType;
 
 /// A value whose type is known.
 #[derive(Debug, Clone, PartialEq)]

@@ -1,5 +1,5 @@
 use super::*;
-use crate::expr::Expression;
+use crate::Expression;
 
 fn columns() -> Vec<(&'static str, DataType)> {
     let types = [

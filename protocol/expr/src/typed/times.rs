@@ -3,8 +3,9 @@
 //! What all versions of Hive and Spark read in the same way has a value; what none of them reads has none; the rest is in
 //! doubt: `2024-02-30` is the first of March for Hive 2 and 3, and null for Hive 4 and Spark.
 
-pub use crate::time::civil::{DAY_MICROS, date_text, timestamp_text};
-use crate::time::civil::{days_of, is_date};
+pub use skein_model::time::civil::{DAY_MICROS, date_text, timestamp_text};
+
+use skein_model::time::civil::{days_of, is_date};
 
 /// A text that is a date or timestamp for some versions of Hive or Spark, and another or none for others.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -3,25 +3,11 @@
 //! In `paid < due and code like '2.1%'`, the first two columns are used as numbers, and `code` as text. If `paid` must be read as
 //! strings, the comparison becomes `cast(paid as double) < due`.
 
-use serde::{Deserialize, Serialize};
+use skein_model::source::Numerals;
 
 use super::super::Expression;
 use super::super::functions::{Aggregate, function_named};
 use super::super::tree::{Node, Operator};
-use crate::types::DataType;
-
-/// Numbers that are read as strings, because a rule or the table needs their text.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Numerals {
-    /// The type in which expressions compare them and compute with them. A string if they are among words, so that only a cast
-    /// converts them.
-    pub data_type: DataType,
-    /// Whether some have a decimal comma.
-    pub has_commas: bool,
-    /// Whether they are published as strings, too.
-    pub stay_strings: bool,
-}
 
 /// How a value is used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,8 +10,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::expr::{Expression, Kind};
-use crate::plan::{Origin, Plan, TargetColumn};
+use crate::plan::Plan;
 use crate::round::Partition;
 pub use content::{ColumnContent, CommonValues};
 pub use period::Period;
@@ -25,19 +24,6 @@ impl Plan {
     pub fn periods(&self) -> impl Iterator<Item = Period> {
         let partitions: BTreeSet<&Partition> = self.source.files.partitions();
         partitions.into_iter().filter_map(|partition| Period::of(&self.source.columns, partition))
-    }
-
-    /// The target's columns that have profiles, with their positions. The others are the same in every row of a partition.
-    pub fn profiled_columns(&self) -> impl Iterator<Item = (usize, &TargetColumn)> {
-        let is_key = |name: &String| self.source.columns.iter().any(|source| source.partition && source.name == *name);
-        let varies = move |(_, column): &(usize, &TargetColumn)| match &column.origin {
-            Origin::Source { column } => !is_key(column),
-            Origin::Computed { sql, .. } => {
-                !Expression::of_plan(sql, Kind::Row).is_ok_and(|sql| sql.columns().iter().all(|one| is_key(&one.name)))
-            }
-            Origin::Constant { .. } | Origin::Table => false,
-        };
-        self.target.columns.iter().enumerate().filter(varies).take(MAX_PROFILED_COLUMNS)
     }
 }
 

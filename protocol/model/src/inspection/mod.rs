@@ -11,7 +11,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::expr::typed::Numerals;
 use crate::hash::Hash256;
 use crate::ids::{ConnectionName, TableName};
 use crate::note::Notes;
@@ -19,17 +18,12 @@ use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
 use crate::plan::{Plan, PlanSource, Rule};
 use crate::problem::Problem;
+use crate::source::Numerals;
 
-use crate::source::InspectionPurpose;
-use crate::source::KnownColumns;
-use crate::source::OtherFormat;
-use crate::source::ReadOptions;
-use crate::source::SourceColumn;
-use crate::source::SourceFormat;
-use crate::source::SparkReading;
-use crate::source::ViewDefinition;
-use crate::source::{DescribedBy, SourceFiles};
-use crate::source::{Documentation, FilePositions, PlainFormat, RecordedReading};
+use crate::source::{
+    DescribedBy, Documentation, FilePositions, InspectionPurpose, KnownColumns, OtherFormat, PlainFormat, ReadOptions,
+    RecordedReading, SourceColumn, SourceFiles, SourceFormat, SparkReading, ViewDefinition,
+};
 
 /// The current state of the target's name.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]

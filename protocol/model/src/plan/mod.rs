@@ -18,7 +18,6 @@ pub mod source_changes;
 mod stage;
 mod strategy;
 pub mod trial;
-mod window;
 pub(crate) mod witness_scope;
 pub mod write_properties;
 

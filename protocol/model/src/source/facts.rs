@@ -5,11 +5,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::expr::typed::Numerals;
 use crate::types::{DataType, MAX_DECIMAL_PRECISION};
 
 /// The facts by path in lower case, such as `price`, `app.version` or `tags[]`. A path without an entry has values of its type.
 pub type SourceFacts = BTreeMap<String, ColumnFacts>;
+
+/// Numbers that are read as strings, because a rule or the table needs their text.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Numerals {
+    /// The type in which expressions compare them and compute with them. A string if they are among words, so that only a cast
+    /// converts them.
+    pub data_type: DataType,
+    /// Whether some have a decimal comma.
+    pub has_commas: bool,
+    /// Whether they are published as strings, too.
+    pub stay_strings: bool,
+}
 
 /// The facts about one column or field.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -28,7 +28,7 @@ use crate::transactional::{AcidState, Deletions};
 use crate::types::DataType;
 pub use deletes::{DeletedRows, DeletionVector};
 pub use delta::DeltaFormat;
-pub use facts::{ColumnFacts, Digits, SourceFacts, Spellings};
+pub use facts::{ColumnFacts, Digits, Numerals, SourceFacts, Spellings};
 pub use files::{FileIter, FilePage, FilePositions, IntoFileIter, LoadedPages, SourceFiles};
 pub(crate) use files::{InlineFiles, PageEntry};
 pub use known::{InspectionPurpose, KnownColumns};
@@ -39,7 +39,7 @@ pub use plain::{CsvDialect, PlainFormat, Quoting};
 pub use reading::{Notations, ReadOptions, RecordedReading, RuleInputs};
 pub use records::{BinaryFormat, RecordFormat};
 pub use text::{JsonLinesFormat, OpenCsvFormat, TextEncoding, TextFormat, TimestampFormats};
-pub use window::{WindowCondition, empty_window, parse_window, window_label, window_problem, with_window};
+pub use window::{empty_window, window_label, window_problem, with_window};
 
 /// The name of the folder that stands for a null partition value in Hive's layout.
 pub const HIVE_NULL_PARTITION: &str = "__HIVE_DEFAULT_PARTITION__";

@@ -1,6 +1,8 @@
 //! Text files as people save them: UTF-8 with or without a mark, and UTF-16 with one, as Windows writes it.
 
+pub mod nearest;
 pub mod shell;
+pub mod sql;
 
 const UTF_8_MARK: &[u8] = &[0xef, 0xbb, 0xbf];
 

@@ -1,5 +1,6 @@
 //! Decides whether the partitions of a plan are profiled and scored, and from which day on.
 
+use skein_expr::plan::profiled_columns;
 use skein_model::anomaly::MIN_HISTORY;
 use skein_model::plan::{Plan, PlannedAnomalies};
 use skein_policy::{AnomalyMode, Policy};
@@ -14,7 +15,7 @@ pub fn planned(policy: &Policy, plan: &Plan, may_grow: bool) -> Option<PlannedAn
     let mut days: Vec<i64> = plan.periods().map(|period| period.day).collect();
     days.sort_unstable_by(|one, other| other.cmp(one));
     let newest = *days.first().filter(|_| may_grow || days.len() > MIN_HISTORY)?;
-    let most = MAX_CELLS / plan.profiled_columns().count().max(1);
+    let most = MAX_CELLS / profiled_columns(plan).count().max(1);
     let from_day = days.get(most).map_or(days.last().copied().unwrap_or(newest), |first_left_out| first_left_out + 1);
     Some(PlannedAnomalies { pauses: mode == AnomalyMode::Pause, from_day })
 }

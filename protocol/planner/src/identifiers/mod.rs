@@ -4,10 +4,10 @@
 #[cfg(test)]
 mod tests;
 
-use skein_model::expr::quote_identifier;
 use skein_model::inspection::Inspection;
 use skein_model::note::{IdentifierLoss, Notes, TargetNote};
 use skein_model::plan::{IdentifierField, SqlCheck};
+use skein_model::text::sql::quote_identifier;
 use skein_model::types::DataType;
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::rules::projection::{ColumnValue, Projected};

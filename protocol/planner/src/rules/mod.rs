@@ -1,7 +1,8 @@
 //! The policy's rules that remove rows, for one dataset: columns resolved, expressions rendered.
 
-use skein_model::expr::typed::NotPlanned;
-use skein_model::expr::{Expression, Kind};
+use skein_expr::plan::parses;
+use skein_expr::typed::NotPlanned;
+use skein_expr::{Expression, Kind};
 use skein_model::inspection::Inspection;
 use skein_model::note::{Notes, RuleNote, Warning};
 use skein_model::plan::{Origin, PlannedRule, Rule};
@@ -206,7 +207,7 @@ impl Rules {
         for wanted in &keep.order_by {
             let mut term = term(wanted, &exact(&wanted.column));
             let source = find(&inspection.columns, &term.column);
-            match source.and_then(|source| columns.target.iter().find(|target| target.parses(source))) {
+            match source.and_then(|source| columns.target.iter().find(|target| parses(target, source))) {
                 // Another order would rewrite a published table.
                 Some(cast) if inspection.inputs.orders_before_casts => {
                     let cast_to = cast.data_type.clone();

@@ -1,7 +1,7 @@
 //! Keyed hashes in Spark, which has no HMAC: it is built from SHA-256 as RFC 2104 says. No script holds a key.
 
-use skein_model::expr::quote_text;
 use skein_model::plan::Plan;
+use skein_model::text::sql::quote_text;
 
 use super::spark_sql::Script;
 

@@ -11,11 +11,13 @@ mod spark_sql;
 mod target;
 mod union;
 
-use skein_model::expr::{Expression, Kind, quote_identifier as name, quote_text};
+use skein_expr::{Expression, Kind};
 use skein_model::plan::{OrderBy, Origin, Plan, PlanSource, PlannedRule, Rule};
+use skein_model::text::sql::{quote_identifier as name, quote_text};
 use skein_model::types::DataType;
 use skein_model::witness::spark_comparable;
 
+use skein_expr::plan::parsed_column;
 use spark_sql::{Script, order_term, ordered_by};
 
 /// The view of the source's rows.
@@ -124,7 +126,7 @@ fn rule_query(script: &mut Script, plan: &Plan, planned: &PlannedRule, from: &st
 }
 
 fn keep_one_term(script: &mut Script, plan: &Plan, term: &OrderBy) -> String {
-    match plan.parsed_column(&term.column).filter(|_| term.is_cast) {
+    match parsed_column(plan, &term.column).filter(|_| term.is_cast) {
         Some((_, column)) => ordered_by(&target::value(script, plan, column).1, term),
         None => order_term(term),
     }

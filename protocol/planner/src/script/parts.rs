@@ -1,7 +1,8 @@
 //! Parts of a plan's script, for the code that writes and reads its table from then on.
 
-use skein_model::expr::{Expression, KEYED_HASH, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::plan::{Origin, Plan, TargetColumn};
+use skein_model::text::sql::KEYED_HASH;
 use skein_model::types::DataType;
 
 use super::spark_sql::{Script, type_name};

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use skein_model::data_plane::{SparkExport, StagingId, StagingTable};
-use skein_model::expr::{quote_identifier as name, quote_text};
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Run, StageNo};
 use skein_model::plan::{Plan, PlanSource, PlanTarget, SparkRole};
 use skein_model::round::{backup_name, partition_name};
 use skein_model::source::{HIVE_NULL_PARTITION, SourceColumn, SourceFormat};
+use skein_model::text::sql::{quote_identifier as name, quote_text};
 use skein_model::types::DataType;
 use skein_model::witness::spark_comparable;
 

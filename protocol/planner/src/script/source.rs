@@ -1,11 +1,12 @@
 //! The part of a script that shows Spark the source's rows: by the table's name where a catalog has it, else from its files.
 
-use skein_model::expr::{quote_identifier as name, quote_text};
+use skein_expr::window::window_sql;
 use skein_model::plan::PlanSource;
 use skein_model::source::{
     DescribedBy, HIVE_NULL_PARTITION, LineReader, LinesFormat, OpenCsvFormat, PlainFormat, RecordFormat, SourceColumn,
     SourceFormat, SparkCsvOptions, SparkTimePatterns, TextFormat, TimestampFormats,
 };
+use skein_model::text::sql::{quote_identifier as name, quote_text};
 use skein_model::types::DataType;
 
 use super::Condition;
@@ -55,7 +56,7 @@ pub(super) fn declare(
     let is_hive = !source.described_by.is_table_format();
     let values = lines(source.columns.iter().map(|column| value(column, is_hive)));
     // The condition of a range names partitions within the window.
-    let only = condition(source).or_else(|| source.window_sql());
+    let only = condition(source).or_else(|| window_sql(source));
     let only = only.map(|condition| format!("\nWHERE {condition}")).unwrap_or_default();
     script.view(view, &format!("SELECT\n{values}\nFROM {from}{only}"));
     external

@@ -1,8 +1,8 @@
 //! The syntax of Spark SQL: statements, comments, names and types.
 
-use skein_model::expr::{quote_identifier as name, quote_text};
 use skein_model::ids::TableName;
 use skein_model::plan::OrderBy;
+use skein_model::text::sql::{quote_identifier as name, quote_text};
 use skein_model::types::DataType;
 
 /// A script that is being written.

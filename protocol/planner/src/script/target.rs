@@ -1,10 +1,11 @@
 //! The part of a script that creates the Iceberg table and fills it.
 
-use skein_model::expr::{Expression, Kind, quote_identifier as name, quote_text};
+use skein_expr::{Expression, Kind};
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::change::{ChangeMode, Target};
 use skein_model::plan::{Conversion, OrderBy, Origin, Plan, PlanTarget, Rule, TargetColumn};
 use skein_model::source::SourceColumn;
+use skein_model::text::sql::{quote_identifier as name, quote_text};
 use skein_model::types::{DataType, NameIndex};
 
 use super::spark_sql::{Script, lines, order_term, properties, table_name, type_name};

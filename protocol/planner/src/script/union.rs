@@ -1,7 +1,7 @@
 //! The part of a script that makes one view of the source tables.
 
-use skein_model::expr::{quote_identifier as name, quote_text};
 use skein_model::plan::Plan;
+use skein_model::text::sql::{quote_identifier as name, quote_text};
 use skein_model::types::DataType;
 
 use super::spark_sql::{Script, lines, type_name};

@@ -3,6 +3,7 @@ mod masks;
 mod padding;
 mod pages;
 
+use skein_expr::plan::orders_before_casts;
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::{Rule, StageKind};
 use skein_model::source::SourceColumn;
@@ -325,7 +326,7 @@ fn a_published_table_keeps_the_order_of_strings_that_it_was_copied_with() {
     for was_by_strings in [false, true] {
         table.inputs.orders_before_casts = was_by_strings;
         let Planned::Ready(plan) = planned(spec, &table) else { panic!("it was refused") };
-        assert_eq!(plan.orders_before_casts(), was_by_strings);
+        assert_eq!(orders_before_casts(&plan), was_by_strings);
         assert_eq!(plan.notes.iter().any(|note| note.to_string().contains("10 comes before 9")), was_by_strings);
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::expr::typed::ValueUse;
+use skein_expr::typed::ValueUse;
 use skein_model::ids::TableName;
 use skein_model::types::{DataType, is_same_name};
 use skein_policy::{CleanRule, MaskWith, Policy};

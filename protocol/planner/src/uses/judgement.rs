@@ -6,9 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::expr::typed::Numerals;
 use skein_model::problem::{Code, Problem};
-use skein_model::source::ColumnFacts;
+use skein_model::source::{ColumnFacts, Numerals};
 use skein_model::types::{DataType, MAX_DECIMAL_PRECISION};
 
 use super::demands::Demands;

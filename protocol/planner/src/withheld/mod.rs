@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
 use skein_model::plan::{Origin, Plan, TargetColumn};

@@ -5,7 +5,7 @@
 mod column_glob;
 mod rows;
 
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::ids::PolicyName;
 use skein_model::loss::{LossAnswer, LossKind, UnknownLoss};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::glob::Glob;
 use skein_model::ids::TableName;
 

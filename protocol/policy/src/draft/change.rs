@@ -292,7 +292,7 @@ impl Editor<'_> {
                 self.push("spec.validate.rows", Part::Map(mapping(&[("sql", sql), if_missing])))
             }
             PolicyEdit::CheckKey { column } => {
-                let sql = format!("count(distinct {}) = count(*)", skein_model::expr::quote_identifier(column));
+                let sql = format!("count(distinct {}) = count(*)", skein_model::text::sql::quote_identifier(column));
                 self.push("spec.validate.checks", Part::Map(mapping(&[("sql", &sql), if_missing])));
             }
             PolicyEdit::SkipCheck { sql } => {

@@ -1,6 +1,6 @@
 //! `schema.add`: a new column with one value in every row.
 
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::note::{RuleNote, Warning};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::types::DataType;

@@ -1,7 +1,8 @@
 //! `schema.cast`: a column gets another type.
 
-use skein_model::expr::{Expression, Kind, quote_text};
+use skein_expr::{Expression, Kind};
 use skein_model::note::RuleNote;
+use skein_model::text::sql::quote_text;
 use skein_model::types::DataType;
 
 use super::projection::{NotLowered, Projection};

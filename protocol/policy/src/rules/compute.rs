@@ -1,6 +1,6 @@
 //! `schema.compute`: a column's values come from an SQL expression over the source's columns.
 
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 use skein_model::note::RuleNote;
 use skein_model::types::DataType;
 

@@ -1,7 +1,8 @@
 //! `schema.mask`: the values of a column, or of a field of a struct, are replaced and appear nowhere.
 
-use skein_model::expr::{Expression, KEYED_HASH, Kind, quote_text};
+use skein_expr::{Expression, Kind};
 use skein_model::note::RuleNote;
+use skein_model::text::sql::{KEYED_HASH, quote_text};
 use skein_model::types::DataType;
 
 use super::projection::{NotLowered, Projection};

@@ -11,7 +11,7 @@ mod types;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_model::expr::Expression;
+use skein_expr::Expression;
 use skein_model::note::Warning;
 use skein_model::types::DataType;
 

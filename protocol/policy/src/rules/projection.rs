@@ -1,10 +1,11 @@
 //! The target's columns while rules are lowered: each is a name and a value over the source's columns.
 
-use skein_model::expr::typed::{NotPlanned, Objection};
-use skein_model::expr::{Expression, Kind, quote_identifier, quote_text};
+use skein_expr::typed::{NotPlanned, Objection};
+use skein_expr::{Expression, Kind};
 use skein_model::inspection::Inspection;
 use skein_model::note::Notes;
 use skein_model::problem::Problem;
+use skein_model::text::sql::{quote_identifier, quote_text};
 use skein_model::types::{DataType, NameIndex};
 
 pub use skein_model::types::is_same_name as same_name;

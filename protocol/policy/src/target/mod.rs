@@ -10,9 +10,9 @@ use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_model::expr::nearest::nearest;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::partitioning::Transform;
+use skein_model::text::nearest::nearest;
 
 use super::clean::OrderBy;
 use super::error::PolicyCode;

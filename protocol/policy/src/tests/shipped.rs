@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::Value;
-use skein_model::expr::{aggregate_names, function_names};
+use skein_expr::{aggregate_names, function_names};
 
 use super::documented;
 use crate::{PolicyCode, json_schema, parse};

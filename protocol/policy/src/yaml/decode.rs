@@ -6,7 +6,7 @@
 
 use std::ops::RangeInclusive;
 
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 
 use super::fields::Fields;
 use super::mismatch::Mismatch;

@@ -4,7 +4,7 @@
 
 use std::ops::RangeInclusive;
 
-use skein_model::expr::{Expression, Kind};
+use skein_expr::{Expression, Kind};
 
 use super::decode::{BadText, Decode, Decoder, distinct, filled};
 use super::mismatch::Mismatch;

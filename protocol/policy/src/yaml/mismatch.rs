@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use serde::de::{Error, Expected, Unexpected};
-use skein_model::expr::nearest::nearest;
+use skein_model::text::nearest::nearest;
 
 use crate::error::PolicyCode;
 

@@ -5,6 +5,7 @@ use arrow::array::{AsArray, RecordBatch};
 use arrow::compute::filter_record_batch;
 use skein_engine_rows::dictionaries;
 use skein_engine_rows::expression::Evaluator;
+use skein_expr::window::window_condition;
 use skein_model::data_plane::Failure;
 use skein_model::plan::PlanSource;
 use skein_model::source::window_problem;
@@ -20,7 +21,7 @@ pub(super) struct WindowRows {
 
 impl WindowRows {
     pub(super) fn of(table: &PlanSource) -> Result<Self, Failure> {
-        Ok(match table.window_condition().map_err(Failure::permanent)? {
+        Ok(match window_condition(table).map_err(Failure::permanent)? {
             Some(window) => Self { positions: window.positions, condition: Some(Evaluator::new(window.term)) },
             None => Self { positions: Vec::new(), condition: None },
         })

@@ -15,6 +15,7 @@ use skein_engine_rows::dictionaries::unpack;
 use skein_engine_rows::transform::Transform;
 use skein_engine_rows::types::arrow_type;
 use skein_engine_storage::failure::internal;
+use skein_expr::plan::parsed_column;
 use skein_model::data_plane::Failure;
 use skein_model::plan::{OrderBy, Origin, Plan, TargetColumn};
 use skein_model::problem::{Code, Problem};
@@ -111,7 +112,7 @@ impl OrderEncoder {
                 schema.index_of(&term.column).ok().filter(|column| !schema.field(*column).data_type().is_nested());
             let column = column.ok_or_else(|| refused(plan, &term.column))?;
             let cast = if term.is_cast {
-                Some(plan.parsed_column(&term.column).ok_or_else(|| refused(plan, &term.column))?)
+                Some(parsed_column(plan, &term.column).ok_or_else(|| refused(plan, &term.column))?)
             } else {
                 None
             };
@@ -211,7 +212,7 @@ pub(crate) struct CodePart {
 impl CodePart {
     /// The parts of a `term` over a column of this type, as [`OrderEncoder::compared`] has them before the next term.
     pub(crate) fn of(plan: &Plan, term: &OrderBy, stored: &ArrowType) -> Vec<Self> {
-        let cast = if term.is_cast { plan.parsed_column(&term.column).map(|(_, target)| target) } else { None };
+        let cast = if term.is_cast { parsed_column(plan, &term.column).map(|(_, target)| target) } else { None };
         let width = match cast.map_or_else(|| stored.clone(), |target| arrow_type(&target.data_type)) {
             ArrowType::Utf8 | ArrowType::Binary | ArrowType::FixedSizeBinary(_) => None,
             ArrowType::Boolean => Some(1),

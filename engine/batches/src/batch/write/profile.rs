@@ -8,6 +8,7 @@ use arrow::compute::{cast, take};
 use arrow::datatypes::{DataType as ArrowType, Date32Type, Float64Type, Int64Type, ToByteSlice};
 use arrow::error::ArrowError;
 use skein_engine_rows::dictionaries;
+use skein_expr::plan::profiled_columns;
 use skein_model::anomaly::{ColumnContent, ColumnProfile, PartitionProfile, Period, SAMPLE_ROWS, ValueKind};
 use skein_model::plan::Plan;
 use skein_model::round::Partition;
@@ -67,7 +68,7 @@ impl<'a> Profiler<'a> {
     /// `None` if the plan wants no profiles.
     pub(crate) fn of(plan: &'a Plan) -> Option<Self> {
         let from_day = plan.anomalies.filter(|_| !plan.is_rewrite())?.from_day;
-        let columns = plan.profiled_columns().map(|(position, column)| {
+        let columns = profiled_columns(plan).map(|(position, column)| {
             let is_masked = column.origin.source_column().is_some_and(|source| plan.masking.hides(source));
             let kind = if is_masked { ValueKind::Opaque } else { kind_of(&column.data_type) };
             let blank = ColumnProfile { id: ColumnProfile::id_of(&column.name), kind, ..ColumnProfile::default() };

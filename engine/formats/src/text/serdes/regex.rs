@@ -1,8 +1,8 @@
 //! RegexSerDe: each group of a regular expression is a column.
 
 use regex::{CaptureLocations, Regex, RegexBuilder};
+use skein_expr::typed::pattern::Pattern;
 use skein_model::connection::HiveVersion;
-use skein_model::expr::typed::pattern::Pattern;
 use skein_model::source::{RegexOptions, SourceColumn};
 use skein_model::types::DataType;
 

@@ -1,7 +1,7 @@
 //! Compares a string with an integer by all their digits. Hive converts both to doubles, in which 9007199254740993 equals its
 //! predecessor. Also finds the integers that such a conversion would publish rounded.
 
-use skein_model::expr::typed::{Form, Operation, Term, numbers};
+use skein_expr::typed::{Form, Operation, Term, numbers};
 use skein_model::types::DataType;
 
 use super::results::Fault;

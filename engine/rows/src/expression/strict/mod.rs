@@ -16,7 +16,7 @@ mod results;
 use std::collections::{BTreeMap, BTreeSet};
 
 use arrow::util::display::array_value_to_string;
-use skein_model::expr::typed::{Form, Operation, Term};
+use skein_expr::typed::{Form, Operation, Term};
 use skein_model::shown::{ValueForm, value_like};
 
 use super::evaluate::{Call, Run};

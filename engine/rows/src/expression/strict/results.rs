@@ -2,7 +2,7 @@
 
 use std::cmp::Ordering;
 
-use skein_model::expr::typed::Operation;
+use skein_expr::typed::Operation;
 use skein_model::types::DataType;
 
 use crate::expression::casts::parsed_time;

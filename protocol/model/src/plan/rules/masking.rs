@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::expr::{KEYED_HASH, quote_identifier, quote_text};
 use crate::hash::Hash256;
 use crate::note::{NoteKind, RuleNote};
 use crate::plan::{Origin, Plan, PlanSource};
@@ -13,6 +12,7 @@ use crate::problem::Problem;
 use crate::round::split_label;
 use crate::shown;
 use crate::source::SourceFormat;
+use crate::text::sql::{KEYED_HASH, quote_identifier, quote_text};
 use crate::types::is_same_name;
 
 /// The part of a plan that keeps values secret.
