@@ -71,6 +71,7 @@ pub fn read_yaml<T: DeserializeOwned>(text: &str) -> Result<T, PolicyError> {
 mod tests {
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
+    use serde_json::json;
 
     use super::*;
 
@@ -89,11 +90,11 @@ mod tests {
         untagged(serde_yaml_ng::from_str(text).ok()?)
     }
 
-    const DOCUMENTS: [&str; 24] = [
+    const DOCUMENTS: [&str; 25] = [
         "",
         "# nothing\n",
         "\u{feff}a: 1",
-        "a: 1 # \u{feff}\nb: c\u{2028}\nd: e\u{85}f: g\rh: i",
+        "a: 1 # \u{feff}\nb: c\nd: e\u{85}f: g\rh: i",
         "a: &a [x, true, -1, 1, 1.5, ~, 012345678901, 0x1F, '1', !!str 2, { b: c }]\nb: *a\n",
         "a: [0b11, -0x1F, +7, 1e3, 1e999, 0o17, 18446744073709551615, 1_000, 01.5, yes]",
         "a: !!map { b: !!int '5', c: !!bool \"true\", d: !own 7, e: !own '7', f: !!seq [], g: !!timestamp 1 }",
@@ -114,6 +115,7 @@ mod tests {
         "a: |\r\n  b\r\n",
         "%YAML 1.1\n---\na: http://b:1/c?d=e#f\n...\n",
         "a:\n- b: ${env:C}\n  d: { e: s3://f/g, h: [i, 'j'] }\n- k\n",
+        "a: ['?b', \":c\", d?, e:f, \"\\u2028\"]\ng: ?h\ni:\n- :j\n",
     ];
 
     #[test]
@@ -123,6 +125,68 @@ mod tests {
         }
         for text in ["a: [", "a: [b\nc: d\ne: f", "a: 1\na: 2", "a:\n\tb: c", "a: 'b\nc: d\n", "a: 1\n---\nb: 2"] {
             assert!(read_yaml::<Value>(text).is_err(), "{text}");
+        }
+    }
+
+    /// Whether `message` is one of the known reasons to refuse a `text` that libyaml reads.
+    fn is_known_refusal(text: &str, message: &str) -> bool {
+        let reasons: [(&[&str], &str); 10] = [
+            (&["?", ":"], "begins with `?` or `:`"),
+            (&["\u{2028}", "\u{2029}"], "is a line break to some"),
+            (&["\n\u{feff}"], "U+FEFF is not allowed"),
+            (&["? -"], "cannot start with '-'"),
+            // A block's marker stands in the column of the keys.
+            (&["\n|", "\n  |", "\n  >"], "simple key expect"),
+            // The end of the document is indented.
+            (&[" ...", "\t..."], "unexpected end of plain scalar"),
+            // A tag has a `!` in its name.
+            (&["!?!", "!:!"], "while scanning a tag"),
+            // No space follows the `?` of an explicit key.
+            (&["?\n\t"], "tabs disallowed"),
+            (&["?\t"], "expected whitespace"),
+            (&["?{"], "expected ',' or ']'"),
+        ];
+        reasons.iter().any(|(spellings, reason)| {
+            message.contains(reason) && spellings.iter().any(|spelling| text.contains(spelling))
+        })
+    }
+
+    #[test]
+    fn a_changed_document_means_what_it_means_to_libyaml_or_is_refused_for_a_known_reason() {
+        let mut differences = Vec::new();
+        for document in DOCUMENTS {
+            for (at, _) in document.char_indices() {
+                let (before, after) = document.split_at(at);
+                for inserted in [" ", "\t", "\n", "\n  ", "\n\t", "#", " # x\n", "?", ":", "\u{2028}", "\u{2029}"] {
+                    let text = format!("{before}{inserted}{after}");
+                    let Some(expected) = by_libyaml(&text) else { continue };
+                    match read_yaml::<Value>(&text) {
+                        Ok(read) if read == expected => {}
+                        Err(error) if is_known_refusal(&text, &error.message) => {}
+                        read => differences.push(format!("{text:?}: {read:?}, but libyaml reads {expected}")),
+                    }
+                }
+            }
+        }
+        assert!(differences.is_empty(), "{}", differences.join("\n"));
+    }
+
+    #[test]
+    fn spellings_that_parsers_read_differently_are_refused_except_in_a_policy() {
+        let cases = [
+            ("b: [?x]", "`?` or `:`", json!(["?x"])),
+            ("b: { ?x: y }", "`?` or `:`", json!({ "?x": "y" })),
+            ("b: &b [[c], d: :x]", "`?` or `:`", json!([["c"], { "d": ":x" }])),
+            ("b: 'c\u{2028} d'", "U+2028", json!("c\u{2028} d")),
+            ("b: c # d\u{2029}e: f", "U+2029", json!("c")),
+        ];
+        for (line, cause, in_policy) in cases {
+            let text = format!("a: [é]\n{line}\n");
+            let error = YamlDocument::read(&text).unwrap_err();
+            assert!(error.message.contains(cause), "{line}: {error:?}");
+            assert_eq!(error.line, 2, "{line}");
+            let policy = tree::read(&text, &mut Vec::new()).unwrap();
+            assert_eq!(value_of(&policy)["b"], in_policy, "{line}");
         }
     }
 
@@ -152,23 +216,6 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 2_000, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn white_space_and_comments_mean_what_they_mean_to_libyaml(
-            text in prop::sample::select(&DOCUMENTS[4..]),
-            place: prop::sample::Index,
-            inserted in prop::sample::select(&[" ", "\t", "\n", "\n  ", "\n\t", "#", " # x\n"][..]),
-        ) {
-            let places: Vec<usize> = text.char_indices().map(|(at, _)| at).collect();
-            let (before, after) = text.split_at(*place.get(&places));
-            let text = format!("{before}{inserted}{after}");
-            // A marker of a block or a document that begins a line in the wrong column is refused.
-            prop_assume!(!after.trim_start().starts_with(['|', '>']) && !after.trim_start().starts_with("..."));
-            let read = read_yaml::<Value>(&text);
-            if let Some(expected) = by_libyaml(&text) {
-                prop_assert_eq!(read, Ok(expected), "{}", text);
-            }
-        }
-
-        #[test]
         fn numbers_are_those_of_libyaml(text in "[+-]?(0[xob])?[0-9a-f._e+-]{0,5}[0-9]") {
             prop_assert_eq!(read_yaml::<Value>(&text).ok(), by_libyaml(&text), "{}", text);
         }
@@ -179,7 +226,7 @@ mod tests {
             key in "[ -~]{0,8}",
             value in "[ -~\t\u{1}é]{0,12}|[0-9.exob+-]{1,5}",
         ) {
-            let written = serde_json::json!({ "section": { key: [value] } });
+            let written = json!({ "section": { key: [value] } });
             let text = serde_yaml_ng::to_string(&written).unwrap();
             prop_assert_eq!(read_yaml::<serde_json::Value>(&text), Ok(written), "{}", text);
         }

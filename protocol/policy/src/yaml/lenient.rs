@@ -12,7 +12,7 @@ const MAX_REPAIRS: usize = 4096;
 /// Inserts the spaces and quotes that YAML 1.2 demands and libyaml does not, such as before a `]` below its key. No value changes,
 /// and every line keeps its number.
 pub(super) fn repaired(text: &str) -> String {
-    let mut text = text.replace("\r\n", "\n").replace(['\r', '\u{85}'], "\n").replace("\u{2028}\n", "\n");
+    let mut text = text.replace("\r\n", "\n").replace(['\r', '\u{85}'], "\n");
     for _ in 0..MAX_REPAIRS {
         let Some(error) = Parser::new_from_str(&text).find_map(Result::err) else { break };
         if repair(&mut text, &error).is_none() {

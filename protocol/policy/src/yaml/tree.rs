@@ -23,7 +23,7 @@ pub const MAX_DOCUMENT_VALUES: usize = 20_000;
 pub(super) enum Dialect {
     /// Anyone may send a policy, so it is small, and has no tags.
     Policy,
-    /// A configuration or another local file. It means what it means to libyaml (`lenient`).
+    /// A configuration or another local file. It means what it means to libyaml (`lenient`), or it is refused.
     Configuration,
 }
 
@@ -149,6 +149,7 @@ pub(super) fn parse(text: &str, dialect: Dialect, errors: &mut Vec<PolicyError>)
         dialect,
         limits,
         open: Vec::new(),
+        brackets: 0,
         anchors: HashMap::new(),
         values: 0,
         bytes: 0,
@@ -184,8 +185,14 @@ fn refuse_control_characters(text: &str, dialect: Dialect) -> Result<(), PolicyE
         }
         let is_refused = match c {
             '\t' | '\r' | '\u{85}' => false,
-            '\u{feff}' => dialect == Dialect::Policy,
+            // libyaml skips a byte order mark at the start of any line, and this parser keeps it.
+            '\u{feff}' => dialect == Dialect::Policy || at.column == 1,
             '\u{fffe}' | '\u{ffff}' => true,
+            '\u{2028}' | '\u{2029}' if dialect == Dialect::Configuration => {
+                let message = format!("the character U+{:04X} is a line break to some YAML parsers", u32::from(c));
+                let hint = format!("remove it, or write \\u{:04X} within double quotes", u32::from(c));
+                return Err(fault(PolicyCode::PolicySyntax, at, message, Some(&hint)));
+            }
             _ => c.is_control(),
         };
         if is_refused {
@@ -207,6 +214,8 @@ fn syntax(text: &str, error: &ScanError, limits: &Limits) -> PolicyError {
         Some("indent with spaces")
     } else if info.contains("mapping values are not allowed") {
         Some("a string that contains `: ` needs quotes; or the indentation is wrong")
+    } else if info.contains("cannot start with '-'") {
+        Some("a string within brackets that ends with `-` needs quotes")
     } else if info.contains("Unicode") {
         Some("write the character itself")
     } else {
@@ -236,6 +245,8 @@ struct Builder<'e> {
     dialect: Dialect,
     limits: Limits,
     open: Vec<Open>,
+    /// How many of the open lists and mappings are within brackets.
+    brackets: usize,
     anchors: HashMap<usize, Node>,
     values: usize,
     bytes: usize,
@@ -258,6 +269,12 @@ impl Builder<'_> {
                 Ok(())
             }
             Event::Scalar(text, style, anchor, tag) => {
+                let is_bare = style == ScalarStyle::Plain && self.brackets > 0;
+                if is_bare && text.starts_with(['?', ':']) && self.dialect == Dialect::Configuration {
+                    let message =
+                        "a string within brackets begins with `?` or `:`, which YAML parsers read differently";
+                    return Err(fault(PolicyCode::PolicySyntax, at, message, Some("put the string in quotes")));
+                }
                 let is_string = match self.core_tag(tag.as_deref(), at)? {
                     Some(name) => !matches!(name, "null" | "bool" | "int" | "float"),
                     None => style != ScalarStyle::Plain,
@@ -275,19 +292,24 @@ impl Builder<'_> {
             }
             Event::SequenceStart(anchor, tag) => {
                 self.core_tag(tag.as_deref(), at)?;
-                self.open(Open::List { anchor, at, items: Vec::new() }, at)
+                self.open(Open::List { anchor, at, items: Vec::new() }, span)
             }
             Event::MappingStart(anchor, tag) => {
                 self.core_tag(tag.as_deref(), at)?;
-                self.open(Open::Map { anchor, at, entries: Vec::new(), key: None }, at)
+                self.open(Open::Map { anchor, at, entries: Vec::new(), key: None }, span)
             }
-            Event::SequenceEnd | Event::MappingEnd => match self.open.pop() {
-                Some(Open::List { anchor, at, items }) => self.close(Node { at, value: Value::List(items) }, anchor, 1),
-                Some(Open::Map { anchor, at, entries, .. }) => {
-                    self.close(Node { at, value: Value::Map(entries) }, anchor, 1)
+            Event::SequenceEnd | Event::MappingEnd => {
+                self.brackets = self.brackets.saturating_sub(1);
+                match self.open.pop() {
+                    Some(Open::List { anchor, at, items }) => {
+                        self.close(Node { at, value: Value::List(items) }, anchor, 1)
+                    }
+                    Some(Open::Map { anchor, at, entries, .. }) => {
+                        self.close(Node { at, value: Value::Map(entries) }, anchor, 1)
+                    }
+                    None => Ok(()),
                 }
-                None => Ok(()),
-            },
+            }
             Event::Alias(anchor) => {
                 let Some(node) = self.anchors.get(&anchor).cloned() else {
                     return Err(fault(
@@ -328,9 +350,13 @@ impl Builder<'_> {
         Ok(())
     }
 
-    fn open(&mut self, open: Open, at: Position) -> Result<(), PolicyError> {
+    fn open(&mut self, open: Open, span: Span) -> Result<(), PolicyError> {
         if self.open.len() == self.limits.depth {
-            return Err(too_deep(at, &self.limits));
+            return Err(too_deep(Position::of(&span.start), &self.limits));
+        }
+        // The span covers the opening bracket, so it is empty for an indented list or mapping.
+        if self.brackets > 0 || !span.is_empty() {
+            self.brackets += 1;
         }
         self.open.push(open);
         Ok(())
