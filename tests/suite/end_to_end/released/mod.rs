@@ -221,7 +221,32 @@ fn shows_rounds_and_cutovers(release: &str, archive: &str) {
     node.stop();
 }
 
-fn assert_recorded_answers(folders: &Folders, node: &Node, release: &str, published: &str, may_have_polled: bool) {
+/// Release 0.6 left the clear values to the table's owners. Today an approved mask starts a round, which removes them.
+fn warnings_of_pending_mask() -> Value {
+    json!([
+        "the rules have changed since it was published; the approved masks start a round, as `skein sync` does, and the table is \
+         rewritten: every partition is copied again",
+        "readers see name in clear until the table has the new mask",
+        "to remove the clear values of name, Skein expires its earlier snapshots of the table and its rejects once the rows are \
+         masked, and deletes the files that it wrote for them. Time travel and rollbacks to before the mask end",
+    ])
+}
+
+/// The unpacked sources have other files than the release saw, so the first poll must pause each table that is cut over and not retired.
+fn await_late_writes(folders: &Folders, node: &Node) {
+    let released = document(&folders.path("expected-list.json"));
+    for row in released["items"].as_array().expect("it is a list") {
+        let handover = &row["follow"]["handover"];
+        if handover.is_object() && handover["retiredAt"].is_null() {
+            let table = row["dataset"].as_str().expect("it is a name");
+            until(&format!("{table} is paused"), || (node.cli.phase(table) == "paused").then_some(()));
+            node.cli.expect(table, "paused", "TARGET_MODIFIED");
+        }
+    }
+}
+
+fn assert_recorded_answers(folders: &Folders, node: &Node, release: &str, published: &str) {
+    await_late_writes(folders, node);
     for (name, command) in [
         ("expected-list.json", &["list", "--limit", "1000"][..]),
         ("expected-report.json", &["report", published]),
@@ -235,14 +260,11 @@ fn assert_recorded_answers(folders: &Folders, node: &Node, release: &str, publis
         }
         for item in expected.get_mut("items").and_then(Value::as_array_mut).into_iter().flatten() {
             without_live_state(item);
-            let fields = item.as_object_mut().expect("it is an object");
-            // Their tables that were handed over pause at the first poll, because the lake has moved.
-            if may_have_polled && fields.get("name").is_some_and(|policy| policy == "finished" || policy == "late") {
-                fields.remove("phases");
+            if release == WITH_VERSIONS && item["policy"] == "pending" {
+                item["warnings"] = warnings_of_pending_mask();
             }
-            // They say how the pending mask would be applied, which has changed since that release.
-            if fields.get("policy").is_some_and(|policy| policy == "pending") {
-                fields.remove("warnings");
+            if item["name"] == "finished" || item["name"] == "late" {
+                item["phases"] = json!({ "committed": 2, "paused": 1 });
             }
         }
         // The addresses of the nodes that were asked.
@@ -259,9 +281,9 @@ fn opens_and_goes_on(release: &str, archive: &str, published: &str, rolled_back:
     println!("{release}/{archive}");
     let folders = Folders::unpacked(release, archive);
     let node = folders.start("node.yaml", "127.0.0.1:27400", "node");
-    assert_recorded_answers(&folders, &node, release, published, release == WITH_VERSIONS);
+    assert_recorded_answers(&folders, &node, release, published);
     let node = folders.restart_from_snapshot(node, "node.yaml", "node");
-    assert_recorded_answers(&folders, &node, release, published, true);
+    assert_recorded_answers(&folders, &node, release, published);
     let report = node.cli.document(&["report", published]);
     assert_eq!(
         report["migration"]["row"]["rows"],
@@ -380,9 +402,11 @@ fn programs_find_all_that_a_release_offered_them() {
     let node_options = offered(&skein_tests::run(help, "").ended_with(0).stdout);
 
     for (release, ..) in RELEASES {
-        let mut lost = schema::lost_endpoints(&document(&file(release, "openapi.json")), &today);
-        // docs/upgrading.md gives the step for this field of a pending version.
-        lost.retain(|loss| release != WITH_VERSIONS || !loss.contains(".planning "));
+        let mut offered_api = document(&file(release, "openapi.json"));
+        if release == WITH_VERSIONS {
+            replace_planning_by_effects(&mut offered_api, &today);
+        }
+        let lost = schema::lost_endpoints(&offered_api, &today);
         assert!(lost.is_empty(), "the API of {release}:\n{}", lost.join("\n"));
         let released = document(&file(release, "policy.schema.json"));
         let lost = Comparison::new(&released, &policies, Written::ByCallers).losses();
@@ -395,6 +419,16 @@ fn programs_find_all_that_a_release_offered_them() {
         let released = offered(&text(&file(release, "node-help.txt")));
         assert!(released.contains("--config") && released.is_subset(&node_options), "{released:?}\n{node_options:?}");
     }
+}
+
+/// A pending version plans nothing any more, so its field `planning` has become `effects`. docs/upgrading.md gives the step.
+fn replace_planning_by_effects(released: &mut Value, today: &Value) {
+    let fields = &today["components"]["schemas"]["PendingVersion"]["properties"];
+    assert_eq!(fields.get("planning"), None);
+    assert!(fields["effects"].is_object(), "{fields:#}");
+    let version = &mut released["components"]["schemas"]["PendingVersion"];
+    assert!(version["properties"].as_object_mut().expect("it has fields").remove("planning").is_some());
+    version["required"].as_array_mut().expect("it is a list").retain(|name| name != "planning");
 }
 
 /// The commands, flags and variables in the help of `skein-node`.
