@@ -6,7 +6,7 @@
 use std::fmt;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::ids::TableName;
 use crate::loss::LossKind;
@@ -90,7 +90,8 @@ pub fn is_known_marker(name: &str) -> bool {
 /// One thing that the source has and the target lacks.
 #[serde_with::skip_serializing_none]
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
+#[serde(rename_all = "camelCase", remote = "Self")]
+#[schemars(!remote)]
 pub struct Omission {
     /// Its kind.
     pub kind: OmissionKind,
@@ -112,12 +113,37 @@ pub struct Omission {
     // Decisions read `Omission::loss`, which also knows the entries of earlier releases.
     #[serde(default, rename = "loss", skip_serializing_if = "Option::is_none")]
     pub stated_loss: Option<LossKind>,
+    /// The loss that the detail of an earlier release names. It is not stored, so that a plan keeps its hash.
+    #[serde(skip)]
+    pub recovered_loss: Option<LossKind>,
+}
+
+impl Serialize for Omission {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Self::serialize(self, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Omission {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::deserialize(deserializer).map(Self::with_recovered_loss)
+    }
 }
 
 impl Omission {
     fn new(kind: OmissionKind) -> Self {
         let examples = Vec::new();
-        Self { kind, table: None, column: None, type_name: None, detail: None, count: 0, examples, stated_loss: None }
+        Self {
+            kind,
+            table: None,
+            column: None,
+            type_name: None,
+            detail: None,
+            count: 0,
+            examples,
+            stated_loss: None,
+            recovered_loss: None,
+        }
     }
 
     /// Marks the entry as a loss, which stops its table until a person accepts it.
@@ -132,9 +158,17 @@ impl Omission {
         match self.kind {
             OmissionKind::OverriddenValues => Some(LossKind::OverriddenValues),
             OmissionKind::LeftoverFiles => Some(LossKind::LeftoverFiles),
-            kind if kind.is_of_files() || kind == OmissionKind::OutsideWindow => self.stated_loss,
-            _ => self.stated_loss.or_else(|| skein_older::losses::kind(self.detail.as_deref()?)),
+            _ => self.stated_loss.or(self.recovered_loss),
         }
+    }
+
+    /// Gives an entry of release 0.6 or earlier its kind of loss.
+    #[must_use]
+    pub fn with_recovered_loss(mut self) -> Self {
+        if self.stated_loss.is_none() && !self.kind.is_of_files() && self.kind != OmissionKind::OutsideWindow {
+            self.recovered_loss = self.detail.as_deref().and_then(skein_older::losses::kind);
+        }
+        self
     }
 
     /// One file, or one folder whose `path` ends with `/`. A list adds up the entries that differ only in the path.
@@ -447,6 +481,14 @@ mod tests {
 
     fn hidden(numbers: impl Iterator<Item = u32>) -> Omissions {
         numbers.map(|number| Omission::file(OmissionKind::HiddenFiles, &format!("_{number}"))).collect()
+    }
+
+    #[test]
+    fn a_stored_entry_gets_its_loss_when_it_is_decoded_and_is_written_back_unchanged() {
+        let stored = r#"{"kind":"missingColumn","column":"x","detail":"Hive does not show it","count":0}"#;
+        let decoded: Omission = serde_json::from_str(stored).unwrap();
+        assert_eq!(decoded.loss(), Some(LossKind::MissingColumns));
+        assert_eq!(serde_json::to_string(&decoded).unwrap(), stored);
     }
 
     #[test]

@@ -55,7 +55,6 @@ fn response(json: Vec<u8>) -> Response {
 async fn without_exchanges(core: &Core, hash: Hash256) -> Result<Vec<u8>, Problem> {
     let mut body: ProposalBody = core.document("the proposal", hash).await?;
     body.exchanges.clear();
-    body.problem.iter_mut().for_each(Problem::hide_quoted_values);
     let json = canonical_json(&body).map_err(|error| Problem::bug("the proposal", error.to_string()))?;
     Ok(json.into_bytes())
 }

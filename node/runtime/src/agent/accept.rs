@@ -74,9 +74,7 @@ impl Present {
 /// The blob of a proposal; an empty one while the agent works.
 pub async fn body(core: &Core, record: &ProposalRecord) -> Result<ProposalBody, Problem> {
     let Some(hash) = record.made.body else { return Ok(ProposalBody::default()) };
-    let mut body: ProposalBody = core.document("the proposal", hash).await?;
-    body.problem.iter_mut().for_each(Problem::hide_quoted_values);
-    Ok(body)
+    Ok(core.document("the proposal", hash).await?)
 }
 
 /// Who accepts a proposal.

@@ -1,7 +1,7 @@
 //! The agent's proposals: requests, rows and details.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use skein_ledger::proposals::{ProposalEffect, ProposalKind, ProposalState};
 use skein_model::ids::{Generation, PolicyName, TableName};
 use skein_model::problem::Problem;
@@ -83,6 +83,8 @@ pub struct ProposalBody {
     /// The wish that it answers.
     pub wish: Option<String>,
     /// The problem of its first table.
+    #[serde(default, deserialize_with = "without_quoted_values")]
+    #[schemars(!default)]
     pub problem: Option<Problem>,
     /// The change, if the agent has one that passed verification.
     pub change: Option<PolicyChange>,
@@ -139,4 +141,26 @@ pub struct ProposalDetail {
     pub rows: Option<RowsPreview>,
     /// Why the change no longer applies, or its rows cannot be read.
     pub trouble: Option<Problem>,
+}
+
+/// Releases up to 0.6 quoted a table's values in a problem.
+fn without_quoted_values<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Problem>, D::Error> {
+    let mut problem = Option::deserialize(deserializer)?;
+    problem.iter_mut().for_each(Problem::hide_quoted_values);
+    Ok(problem)
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_model::problem::Code;
+
+    use super::*;
+
+    #[test]
+    fn a_stored_proposal_loses_its_quoted_values_when_it_is_decoded() {
+        let problem = Problem::new(Code::Difference, "a batch", r#"no value is an int, for instance "secret""#, "");
+        let stored = serde_json::to_string(&ProposalBody { problem: Some(problem), ..ProposalBody::default() });
+        let decoded: ProposalBody = serde_json::from_str(&stored.unwrap()).unwrap();
+        assert_eq!(decoded.problem.unwrap().why, r#"no value is an int, for instance "aaaaaa""#);
+    }
 }

@@ -54,15 +54,13 @@ impl HiddenValues {
             let column = quoted.trim_matches('"');
             list.add(match overridden {
                 Some(_) => Omission::of_column(OmissionKind::OverriddenValues, column),
-                None => Omission::missing_column(column, "it is not migrated"),
+                None => Omission::missing_column(column, "it is not migrated").with_recovered_loss(),
             });
         }
         for column in &self.misfit_columns {
-            list.add(Omission::changed_values(
-                column,
-                "read as null or in part, shortened, stored with invalid bytes, or converted from the Julian calendar",
-                0,
-            ));
+            let how =
+                "read as null or in part, shortened, stored with invalid bytes, or converted from the Julian calendar";
+            list.add(Omission::changed_values(column, how, 0).with_recovered_loss());
         }
     }
 }

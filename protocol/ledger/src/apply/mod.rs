@@ -499,7 +499,7 @@ fn remember(migration: &mut Migration, stamp: Stamp<'_>, event: HistoryEvent) {
     if migration.history.len() >= HISTORY_LIMIT {
         migration.history.remove(0);
     }
-    let item = HistoryItem {
+    let mut item = HistoryItem {
         index: stamp.index,
         at_millis: stamp.at_millis,
         actor: if defects::is(Defect::HistoryWithoutActor) { String::new() } else { stamp.actor.to_owned() },
@@ -508,7 +508,9 @@ fn remember(migration: &mut Migration, stamp: Stamp<'_>, event: HistoryEvent) {
         what: event.sentence(),
         // Snapshots of earlier formats have no room for it, and must hold the whole state.
         stated_event: (stamp.format >= Format::KINDS).then(|| Box::new(event)),
+        recovered: crate::migration::history::RecoveredEvent::Nothing,
     };
+    item.recover_event();
     if migration.history.len() < LONG_HISTORY {
         // Most have a handful of lines, and there may be a million of them.
         migration.history.reserve_exact(1);

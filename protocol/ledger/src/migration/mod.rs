@@ -208,6 +208,8 @@ pub struct Tombstone {
 
 /// One line of a migration's history.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(remote = "Self")]
+#[schemars(!remote)]
 pub struct HistoryItem {
     /// Index of the entry.
     pub index: u64,
@@ -226,6 +228,9 @@ pub struct HistoryItem {
     #[serde(default, rename = "event")]
     #[schemars(skip_serializing_if = "Option::is_none")]
     pub stated_event: Option<Box<history::HistoryEvent>>,
+    /// The facts in the sentence of an entry without an event. They are not stored.
+    #[serde(skip)]
+    pub recovered: history::RecoveredEvent,
 }
 
 /// One dataset under one policy generation.

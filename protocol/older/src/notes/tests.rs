@@ -26,11 +26,11 @@ fn a_warning_stays_a_warning() {
 fn a_missing_column_of_release_0_4_is_found() {
     assert_kind(
         r#"Files have a field "s.x" that the table lacks: Hive does not show it, and it is NOT migrated ("a.avro")."#,
-        Omission::missing_column("s.x", NOT_SHOWN).in_file("a.avro"),
+        Omission::missing_column("s.x", NOT_SHOWN).in_file("a.avro").with_recovered_loss(),
     );
     assert_kind(
         r#"2 of 3 files have a column "x" that the description lacks: Hive does not show it, and it is NOT migrated ("f0")."#,
-        Omission { count: 2, ..Omission::missing_column("x", NOT_SHOWN).in_file("f0") },
+        Omission { count: 2, ..Omission::missing_column("x", NOT_SHOWN).in_file("f0").with_recovered_loss() },
     );
 }
 
@@ -154,7 +154,7 @@ fn a_note_on_one_table_of_a_merge_is_found() {
     );
     assert_kind(
         r#"shop.eu: 1 of 3 files have a column "x" that the description lacks: Hive does not show it, and it is NOT migrated ("f0")."#,
-        NoteKind::from(Omission::missing_column("x", NOT_SHOWN).in_file("f0")).of_table(&table),
+        NoteKind::from(Omission::missing_column("x", NOT_SHOWN).in_file("f0").with_recovered_loss()).of_table(&table),
     );
 }
 

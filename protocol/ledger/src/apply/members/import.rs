@@ -33,6 +33,7 @@ fn in_migration(migration: &mut Migration) {
     verifications.into_iter().flatten().for_each(|verified| hide_quoted_values(&mut verified.summary));
     for item in &mut migration.history {
         hide_quoted_values(&mut item.what);
+        item.recover_event();
         if let Some(
             HistoryEvent::Paused { why: Some(why), .. }
             | HistoryEvent::Replanned { why }

@@ -7,7 +7,7 @@ mod tests;
 
 use schemars::JsonSchema;
 use serde::ser::SerializeStruct;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use skein_model::hash::Hash256;
 use skein_model::ids::{BatchId, Generation, NodeId, PolicyName, SessionNo, TableName};
 use skein_model::problem::{Code, Problem};
@@ -229,18 +229,50 @@ impl From<&Task> for TaskName {
     }
 }
 
+/// The part of an event that the sentence of an entry from before format 9 tells.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum RecoveredEvent {
+    /// Nothing decides on it, or the entry states its event.
+    #[default]
+    Nothing,
+    /// The whole event.
+    Event(Box<HistoryEvent>),
+    /// A plan was rejected. The sentence has only the start of its hash.
+    Rejection,
+}
+
+impl<'de> Deserialize<'de> for HistoryItem {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut item = Self::deserialize(deserializer)?;
+        item.recover_event();
+        Ok(item)
+    }
+}
+
 impl HistoryItem {
+    /// Parses the sentence of an entry without an event. Decoding and replay both call it, so that they give the same state.
+    pub(crate) fn recover_event(&mut self) {
+        if self.stated_event.is_none() {
+            self.recovered = match skein_older::history::event(&self.what) {
+                Some(event) => RecoveredEvent::Event(event),
+                None if skein_older::history::is_rejection(&self.what) => RecoveredEvent::Rejection,
+                None => RecoveredEvent::Nothing,
+            };
+        }
+    }
+
     /// Its event. For an entry that was recorded before format 9, only the events that something decides on are recovered.
     #[must_use]
     pub fn event(&self) -> Option<HistoryEvent> {
-        self.stated_event.as_deref().cloned().or_else(|| skein_older::history::event(&self.what))
+        match (&self.stated_event, &self.recovered) {
+            (Some(event), _) | (None, RecoveredEvent::Event(event)) => Some(HistoryEvent::clone(event)),
+            _ => None,
+        }
     }
 
     pub(crate) fn is_rejection(&self) -> bool {
-        match self.stated_event.as_deref() {
-            Some(event) => matches!(event, HistoryEvent::Rejected { .. }),
-            None => skein_older::history::is_rejection(&self.what),
-        }
+        matches!(self.stated_event.as_deref(), Some(HistoryEvent::Rejected { .. }))
+            || self.recovered == RecoveredEvent::Rejection
     }
 
     /// Whether it records the reason that a person gave for a request, an approval or a rejection.
@@ -261,7 +293,7 @@ impl HistoryItem {
 /// JSON leaves an absent event out. A frame has no names, so it must have every field.
 impl Serialize for HistoryItem {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { index, at_millis, actor, run, phase, what, stated_event } = self;
+        let Self { index, at_millis, actor, run, phase, what, stated_event, recovered: _ } = self;
         let has_event = stated_event.is_some() || !serializer.is_human_readable();
         let mut fields = serializer.serialize_struct("HistoryItem", 6 + usize::from(has_event))?;
         fields.serialize_field("index", index)?;

@@ -45,6 +45,9 @@ fn the_state_has_the_same_facts_at_either_format_and_nothing_that_its_snapshot_w
         let is_stated = format >= Format::KINDS;
         assert_eq!(problem.stated_kind.is_some(), is_stated);
         assert!(migration.history.iter().all(|item| item.stated_event.is_some() == is_stated));
+        let decoded: Vec<crate::migration::HistoryItem> =
+            serde_json::from_value(serde_json::json!(migration.history)).unwrap();
+        assert_eq!(decoded, migration.history);
     }
 }
 
