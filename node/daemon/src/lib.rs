@@ -111,6 +111,9 @@ enum Command {
     /// Describe the source that standard input names as JSON, for `skein copy`.
     #[command(hide = true)]
     LookUp,
+    /// Write the masks of the ledger in a data folder to a file, for `skein copy`.
+    #[command(hide = true)]
+    Masks { data: PathBuf, file: PathBuf },
     /// Run the statements on standard input on a HiveServer2, for `skein consumers`.
     #[command(hide = true)]
     Sql {
@@ -169,6 +172,7 @@ pub fn main_with(plane: &MakePlane) -> ExitCode {
             recover::recover(&config, &reason, others_are_gone)
         }
         Some(Command::LookUp) => look_up(),
+        Some(Command::Masks { data, file }) => shared_masks::rebuild(&data, &file),
         Some(Command::Sql { seconds }) => sql::serve(seconds),
         Some(Command::Sample { dir, datasets, rows }) => sample::write(&dir, datasets, rows),
         Some(Command::ManPages { dir }) => man_pages(&dir),

@@ -138,14 +138,15 @@ async fn serve(
     if let (Some(to), Some(part)) = (&arguments.join, &mut config.fleet) {
         join(&env, to, arguments.token.as_deref(), part).await?;
     }
+    let own_masks = arguments.own_masks.as_deref();
+    shared_masks::begin(own_masks)?;
     let node =
         Node::start_with(config, env, skein_console::CONSOLE).await.map_err(|error| with_folder(error, &data))?;
     if let Some(traces) = traces {
         traces.of_node(&node.id().to_string());
     }
-    let own_masks = arguments.own_masks.as_deref();
     shared_masks::inherit(node.core(), &arguments.inherit_masks).await?;
-    shared_masks::write(node.core(), own_masks).await?;
+    shared_masks::update(node.core(), own_masks).await?;
     output::say(&format!("skein-node {} listens at {}; token: {data}/{}", node.id(), node.url(), node.token_file()))?;
     if let Some(authority) = node.authority_file() {
         output::say(&format!("callers trust it by {data}/{authority}: skein --ca-file, or SKEIN_CA_FILE"))?;
@@ -164,7 +165,8 @@ async fn serve(
         },
         Err(error) = shared_masks::keep_writing(node.core(), own_masks) => return Err(error),
     }
-    shared_masks::write(node.core(), own_masks).await?;
+    shared_masks::update(node.core(), own_masks).await?;
+    let ledger = node.core().ledger.clone();
     let stop = async {
         if let Some(provider) = provider
             && let Err(error) = provider.close().await
@@ -179,7 +181,8 @@ async fn serve(
         _ = terminate.recv() => bail!("stopped at once by a second signal; what was acknowledged is durable"),
         _ = interrupt.recv() => bail!("stopped at once by a second signal; what was acknowledged is durable"),
         stopped = stop => {
-            stopped.context("the node did not stop cleanly; what was acknowledged is durable all the same")
+            stopped.context("the node did not stop cleanly; what was acknowledged is durable all the same")?;
+            shared_masks::complete(&ledger, own_masks)
         }
     }
 }

@@ -3,11 +3,20 @@
 //! They go through files, because the other ledger may be in use, or a node may have taken it over.
 
 use std::convert::Infallible;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use skein_ledger::State;
+use skein_ledger::protection::Protection;
+use skein_node_cluster::env::system::SystemEnv;
+use skein_node_cluster::ledger::{Ledger, LedgerConfig};
 use skein_node_runtime::core::Core;
+use skein_node_runtime::core::protection::own_masks;
+
+/// The extension of an empty file which says that the masks beside it are those of the closed ledger.
+const COMPLETE: &str = "complete";
 
 /// A command can be killed at any time, so its masks are not only written when it ends.
 const INTERVAL: Duration = Duration::from_millis(100);
@@ -23,18 +32,55 @@ pub(crate) async fn inherit(core: &Core, files: &[PathBuf]) -> Result<()> {
     Ok(())
 }
 
+/// Marks the file as incomplete before its ledger can change. It stays so if the node is killed.
+pub(crate) fn begin(file: Option<&Path>) -> Result<()> {
+    let Some(mark) = file.map(|file| file.with_extension(COMPLETE)).filter(|mark| mark.exists()) else { return Ok(()) };
+    std::fs::remove_file(&mark)
+        .and_then(|()| File::open(mark.with_file_name("."))?.sync_all())
+        .with_context(|| format!("{} cannot be removed", mark.display()))
+}
+
 /// Brings the file of this ledger's masks up to date, if it has one.
-pub(crate) async fn write(core: &Core, file: Option<&Path>) -> Result<()> {
+pub(crate) async fn update(core: &Core, file: Option<&Path>) -> Result<()> {
     let Some(file) = file else { return Ok(()) };
-    let masks = serde_json::to_vec(&core.own_masks().await?)?;
+    loop {
+        core.find_all_sources().await?;
+        // A new version of a policy can have added unread plans in between.
+        if let Some(masks) = own_masks(&core.ledger) {
+            return write(&masks, file);
+        }
+    }
+}
+
+fn write(masks: &[Protection], file: &Path) -> Result<()> {
+    let masks = serde_json::to_vec(masks)?;
     if std::fs::read(file).is_ok_and(|earlier| earlier == masks) {
         return Ok(());
     }
     let draft = file.with_extension("new");
     std::fs::write(&draft, masks)
-        .and_then(|()| std::fs::File::open(&draft)?.sync_all())
+        .and_then(|()| File::open(&draft)?.sync_all())
         .and_then(|()| std::fs::rename(&draft, file))
         .with_context(|| format!("{} cannot be written", file.display()))
+}
+
+/// Writes the masks of a ledger that is closed, and marks them as complete.
+pub(crate) fn complete(ledger: &Ledger<State>, file: Option<&Path>) -> Result<()> {
+    let Some(file) = file else { return Ok(()) };
+    let masks = own_masks(ledger).context("its node has not read all plans yet\nnext: repeat that copy once")?;
+    write(&masks, file)?;
+    let mark = file.with_extension(COMPLETE);
+    std::fs::write(&mark, "").with_context(|| format!("{} cannot be written", mark.display()))
+}
+
+/// Writes the masks of the ledger in `data` without a node, which would resume its work.
+pub(crate) fn rebuild(data: &Path, file: &Path) -> Result<()> {
+    let env = SystemEnv::open(data)?.env_without_data_plane();
+    tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
+        let ledger = Ledger::open(&env, LedgerConfig::default()).await?;
+        ledger.shutdown().await?;
+        complete(&ledger, Some(file))
+    })
 }
 
 /// Ends only with an error.
@@ -44,7 +90,7 @@ pub(crate) async fn keep_writing(core: &Core, file: Option<&Path>) -> Result<Inf
     }
     loop {
         let began = tokio::time::Instant::now();
-        write(core, file).await?;
+        update(core, file).await?;
         // With thousands of masked tables, this takes a while.
         tokio::time::sleep(INTERVAL.max(began.elapsed() * 20)).await;
     }

@@ -111,6 +111,7 @@ pub(crate) fn run(arguments: &CopyArgs) -> Result<Exit> {
         return dry_run(&node.client, &arguments.source, &policy, &published);
     }
     ledger.collect_earlier_masks(&source, &plain)?;
+    ledger.refresh_masks(&plain)?;
     let (ledger, lock) = job.enter(&ledgers, ledger)?;
     match job.record_in(&ledgers, &ledger, lock) {
         // Scripts get this exit code for every table that the copy of another source has published under other rules.
@@ -349,8 +350,7 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
     let mut version = job.applied.clone();
     recorded.label_copy(&mut version, &before, settings)?;
     earlier::keep_removal_limit(&recorded, &mut version);
-    let applied = client.apply(&serde_json::to_string(&version)?, "skein copy")?;
-    ledger.begin_copy(source)?;
+    let applied = ledger.begin_copy(client, source, &version)?;
     let done: u64 =
         before.iter().filter(|row| row.phase != Phase::RolledBack).map(|row| u64::from(row.batches_done)).sum();
     if done > 0 && before.iter().any(|row| row.phase.is_active()) {

@@ -21,6 +21,9 @@ use crate::output;
 /// The options of a source that `init` repeats from the copy of the same source.
 const INHERITED: [&str; 4] = ["description", "csvHeader", "folderColumns", "subfolders"];
 
+/// The name that a ledger gets within its folder, if the node's folder is on another file system.
+const NODE_DATA: &str = "node";
+
 /// A ledger that the new node can continue.
 pub(super) struct Takeover {
     ledger: LedgerFolder,
@@ -95,16 +98,18 @@ enum Opening {
 
 impl Takeover {
     fn open(ledger: LedgerFolder, node: &NewNode<'_>, is_same_source: bool) -> Result<Opening> {
+        ledger.refresh_masks(node.connections)?;
         let lock = ledger.lock()?;
-        if let Some(config) = ledger.taken_over_by()? {
+        if ledger.is_taken_over()? {
+            let taker = ledger.taker()?;
             // That node may be running, and its ledger has moved on since the copy.
-            if config == node.config && (node.data.exists() || ledger.data().exists()) {
+            let places = [node.data, &ledger.data(), &ledger.path.join(NODE_DATA)];
+            if ledger.taken_over_by()?.as_deref() == Some(node.config) && places.iter().any(|data| data.exists()) {
                 bail!(
-                    "the node of {} has already taken the copied tables over\nnext: put that file back, and start the node with it",
-                    config.display()
+                    "{taker} has already taken the copied tables over\nnext: put that file back, and start the node with it"
                 );
             }
-            return Ok(Opening::Refused(format!("the node of {} has them", config.display())));
+            return Ok(Opening::Refused(format!("{taker} has them")));
         }
         if ledger.summary()?.unfinished.is_some() {
             bail!("a `skein copy` into this target has not finished\nnext: run that command to its end, then this one");
@@ -147,20 +152,20 @@ impl Takeover {
         Ok(Opening::Ready(Box::new(Self { ledger, _lock: lock, connections, policy, tables, left })))
     }
 
-    /// Moves the ledger to `data`, and returns where it is. On another file system it stays where it was.
+    /// Moves the ledger to `data`, and returns where it is. The move is the takeover: `copy` finds no ledger any more.
     pub(super) fn hand_over(&self, config: &Path, data: &Path) -> Result<PathBuf> {
         if data.exists() {
             bail!("{} exists already\nnext: move it away, or name another folder with --dir", data.display());
         }
-        self.ledger.mark_taken_over(config)?;
-        match std::fs::rename(self.ledger.data(), data) {
-            Ok(()) => Ok(data.to_owned()),
-            Err(error) if error.kind() == ErrorKind::CrossesDevices => Ok(self.ledger.data()),
-            Err(error) => {
-                self.ledger.unmark_taken_over()?;
-                Err(error).with_context(|| format!("the ledger cannot be moved to {}", data.display()))
-            }
+        let mut place = data.to_owned();
+        let mut moved = std::fs::rename(self.ledger.data(), &place);
+        if moved.as_ref().is_err_and(|error| error.kind() == ErrorKind::CrossesDevices) {
+            place = self.ledger.path.join(NODE_DATA);
+            moved = std::fs::rename(self.ledger.data(), &place);
         }
+        moved.with_context(|| format!("the ledger cannot be moved to {}", place.display()))?;
+        self.ledger.mark_taken_over(config)?;
+        Ok(place)
     }
 }
 

@@ -51,9 +51,13 @@ impl OldFiles {
         all.filter(|file| file.exists()).try_for_each(|file| remove(&file))
     }
 
+    pub(super) fn has_rules(folder: &Path) -> Result<bool> {
+        Ok(!rule_files(folder)?.is_empty())
+    }
+
     /// Whether these files show that no copy had a mask.
     pub(super) fn rule_out_masks(&self) -> bool {
-        !self.rules.is_empty() && !self.rules.values().any(|rules| rules.contains(r#""mask":[{"#))
+        !self.rules.values().any(|rules| rules.contains(r#""mask":[{"#))
     }
 }
 

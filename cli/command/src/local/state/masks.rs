@@ -1,10 +1,15 @@
 //! Starts the node of a ledger, and tells it where the others keep their masks. Its own ledger then decides who may read their files.
+//!
+//! `masks.json` is a cache of a ledger's masks. It is trusted while its node runs or after that has stopped cleanly, and is otherwise
+//! written again from the ledger.
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use serde_json::Value;
 use skein_model::connection::is_object;
 
@@ -14,9 +19,12 @@ use super::{IN_TARGET, LedgerFolder};
 use crate::local::connections::absolute;
 use crate::local::node::OwnNode;
 use crate::local::secrets;
+use crate::node_program;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl LedgerFolder {
-    fn masks(&self) -> PathBuf {
+    pub(super) fn masks(&self) -> PathBuf {
         self.path.join("masks.json")
     }
 
@@ -59,19 +67,59 @@ impl LedgerFolder {
         Ok(inheriting(&all))
     }
 
+    /// Makes sure that the cached masks of its neighbours are complete. Call it without a lock, because it may wait for them.
+    pub(in crate::local) fn refresh_masks(&self, connections: &Value) -> Result<()> {
+        for other in self.neighbours(connections)? {
+            other.refresh_own_masks().with_context(|| {
+                let folder = other.path.display();
+                format!(
+                    "the masks of the earlier copy in {folder} are unknown, so this command could publish their values"
+                )
+            })?;
+        }
+        Ok(())
+    }
+
+    fn refresh_own_masks(&self) -> Result<()> {
+        let file = self.masks();
+        let is_cached = file.exists();
+        let has_stopped = file.with_extension("complete").exists();
+        // Only a node can find the masks of an earlier release: see `collect_earlier_masks`.
+        let is_of_earlier_release = !is_cached && !has_stopped && OldFiles::has_rules(&self.path)?;
+        if is_cached && has_stopped || is_of_earlier_release {
+            return Ok(());
+        }
+        if self.is_taken_over()? && !is_cached {
+            let taker = self.taker()?;
+            bail!("{taker} has its ledger\nnext: restore its masks.json, or remove its folder if it had no masks");
+        }
+        let _lock = loop {
+            match self.try_lock()? {
+                Some(lock) => break lock,
+                // The node of the command that has the lock keeps the file up to date, or is about to write it.
+                None if file.exists() => return Ok(()),
+                None => std::thread::sleep(POLL_INTERVAL),
+            }
+        };
+        if self.data().exists() && !self.is_taken_over()? {
+            let output = Command::new(node_program::find()?).arg("masks").args([self.data(), file]).output();
+            let output = output.context("skein-node cannot be started")?;
+            if !output.status.success() {
+                bail!("{}", String::from_utf8_lossy(&output.stderr).trim().trim_start_matches("error: "));
+            }
+        }
+        Ok(())
+    }
+
     /// Has the neighbours from releases up to 0.6 write their masks, if `source` may have the same files.
     pub(in crate::local) fn collect_earlier_masks(&self, source: &str, connections: &Value) -> Result<()> {
         let reads_folder = |connections: &Value| connections["legacy"]["kind"] == "hive-files";
         for other in self.neighbours(connections)? {
-            if other.masks().exists() || other.taken_over_by()?.is_some() {
-                continue;
-            }
-            let summary = other.summary()?;
-            if summary.rules.is_empty() || OldFiles::read(&other.path)?.rule_out_masks() {
+            if other.masks().exists() || other.is_taken_over()? || OldFiles::read(&other.path)?.rule_out_masks() {
                 continue;
             }
             let are_folders = reads_folder(connections) && reads_folder(&other.connections()?);
-            if !are_folders || summary.sources.iter().any(|earlier| are_nested(earlier, source)) {
+            if !are_folders || other.summary()?.sources.iter().any(|earlier| are_nested(earlier, source)) {
                 let _lock = other.lock()?;
                 other.resume(connections).and_then(OwnNode::stop).with_context(|| {
                     format!("the earlier copy in {} must be repeated once, to record its masks", other.path.display())

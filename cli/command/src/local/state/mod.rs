@@ -20,8 +20,9 @@ use skein_model::hash::Hash256;
 
 use super::connections::absolute;
 use super::node::{CONFIG, DATA, create_private};
-use crate::files::{read_if_present, remove, replace, unreadable, unwritable};
+use crate::files::{read_if_present, replace, unreadable, unwritable};
 use crate::output::note;
+use import::OldFiles;
 pub(crate) use opening::{find, with_ledger};
 pub(super) use settings::{RecordedSettings, Settings};
 pub(crate) use settings::{require_own_settings, with_settings};
@@ -32,7 +33,7 @@ const IN_TARGET: &str = ".skein";
 const FOR_STORE: &str = "skein-state";
 
 const LOCK: &str = "lock";
-/// Names the configuration of the node that has taken the ledger over.
+/// Names the configuration of the node that has taken the ledger over, for messages.
 const TAKEN_OVER: &str = "taken-over";
 
 /// The ledgers of all commands that copy into one target.
@@ -123,7 +124,7 @@ impl LedgerFolder {
         Ok(config["connections"].clone())
     }
 
-    /// The configuration of the node that has the ledger now.
+    /// The configuration of the node that has the ledger now, if that is known.
     pub(super) fn taken_over_by(&self) -> Result<Option<PathBuf>> {
         Ok(read_if_present(&self.path.join(TAKEN_OVER))?.map(PathBuf::from))
     }
@@ -132,19 +133,30 @@ impl LedgerFolder {
         replace(&self.path.join(TAKEN_OVER), &config.to_string_lossy())
     }
 
-    pub(super) fn unmark_taken_over(&self) -> Result<()> {
-        remove(&self.path.join(TAKEN_OVER))
+    /// Whether a node has the ledger, which has therefore left this folder.
+    pub(super) fn is_taken_over(&self) -> Result<bool> {
+        let has_left = !self.data().exists() && (self.masks().exists() || OldFiles::has_rules(&self.path)?);
+        // Release 0.6 left the ledger in place for a node on another file system.
+        Ok(has_left || self.taken_over_by()?.is_some())
     }
 
     pub(super) fn require_not_taken_over(&self) -> Result<()> {
-        match self.taken_over_by()? {
-            None => Ok(()),
-            Some(config) => bail!(
-                "the node of {} has taken these tables over\nnext: start that node, and name it with SKEIN_SERVER and \
-                 SKEIN_TOKEN_FILE. There, `skein sync` copies changes and `skein apply` adds tables",
-                config.display()
-            ),
+        if self.is_taken_over()? {
+            bail!(
+                "{} has taken these tables over\nnext: start that node, and name it with SKEIN_SERVER and SKEIN_TOKEN_FILE. There, \
+                 `skein sync` copies changes and `skein apply` adds tables",
+                self.taker()?
+            );
         }
+        Ok(())
+    }
+
+    /// Names the node that has taken the ledger over.
+    pub(super) fn taker(&self) -> Result<String> {
+        Ok(match self.taken_over_by()? {
+            Some(config) => format!("the node of {}", config.display()),
+            None => format!("the node that has the ledger of {}", self.path.display()),
+        })
     }
 
     /// Waits for any other command that uses the ledger.

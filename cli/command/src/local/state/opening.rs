@@ -25,7 +25,7 @@ pub(crate) fn find(named: Option<&Path>, subjects: &[String]) -> Result<Option<L
     };
     let mut candidates = Vec::new();
     for ledger in &all {
-        if ledger.taken_over_by()?.is_none() {
+        if !ledger.is_taken_over()? {
             candidates.push(ledger.clone());
         }
     }
@@ -107,6 +107,7 @@ fn knows(ledger: &LedgerFolder, table: &str) -> Result<bool> {
 
 /// Runs a command against a ledger, and waits for the rounds that it has begun.
 pub(crate) fn with_ledger(ledger: &LedgerFolder, command: impl FnOnce(Connection) -> Result<Exit>) -> Result<Exit> {
+    ledger.refresh_masks(&ledger.connections()?)?;
     let _lock = ledger.lock()?;
     ledger.require_not_taken_over()?;
     let node = ledger.resume(&Value::Null)?;

@@ -218,7 +218,8 @@ fn label_others(version: &mut Policy, tables: &[(MigrationId, &Settings)]) -> Re
     for (settings, members) in groups {
         labels.extend(members.into_iter().map(|id| (label_of_table(id), settings.clone())));
     }
-    if labels.len() > MAX_LABELS {
+    // The labels of the command and of the most common settings belong to no table.
+    if labels.len() > MAX_LABELS + 1 + usize::from(labels.contains_key(LABEL)) {
         bail!(
             "more than {MAX_LABELS} tables of this ledger differ from the others in their rules or options\nnext: copy further \
              tables with --state and a new folder, or let a node take the ledger over with `skein init`"
@@ -269,4 +270,35 @@ pub(crate) fn require_own_settings(client: &Client, ledger: &LedgerFolder, choic
         );
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The labels of a version for which `differing` tables have other settings than the most common ones.
+    fn labelled(differing: usize) -> Result<Policy> {
+        let mut version = skein_policy::parse(
+            "{ apiVersion: skein/v1, kind: MigrationPolicy, metadata: { name: copy, owner: me }, \
+             spec: { source: { connection: legacy, include: ['s.t'] }, target: { connection: lake } } }",
+        )
+        .unwrap();
+        let common = Settings::from_label("0123456789ab.0123456789ab");
+        let rare = Settings::from_label("ba9876543210.ba9876543210");
+        let settings = std::iter::repeat_n(&rare, differing).chain(std::iter::repeat_n(&common, 2 * MAX_LABELS));
+        let id = |number: usize| format!("00000000-0000-8000-8000-{number:012}").parse().unwrap();
+        let tables: Vec<_> = settings.enumerate().map(|(number, settings)| (id(number), settings)).collect();
+        label_others(&mut version, &tables).map(|()| version)
+    }
+
+    #[test]
+    fn a_version_with_the_most_labels_is_a_valid_document_and_one_more_table_is_refused() {
+        let fullest = labelled(MAX_LABELS).unwrap();
+        let parsed = skein_policy::parse(&serde_json::to_string(&fullest).unwrap()).unwrap();
+        assert_eq!(parsed.metadata.labels.len(), MAX_LABELS + 1);
+
+        let refusal = labelled(MAX_LABELS + 1).unwrap_err().to_string();
+        assert!(refusal.starts_with("more than 4000 tables of this ledger differ"), "{refusal}");
+        assert!(refusal.contains("next: copy further tables with --state"), "{refusal}");
+    }
 }

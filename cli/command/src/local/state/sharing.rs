@@ -43,7 +43,7 @@ impl Ledgers {
             // Commands that run at the same time do not wait for each other.
             let Some(lock) = ledger.try_lock()? else { continue };
             let Summary { sources, paths: kept, shared_settings, unfinished, .. } = ledger.summary()?;
-            if shared_settings.as_ref() != Some(settings) || unfinished.is_some() || ledger.taken_over_by()?.is_some() {
+            if shared_settings.as_ref() != Some(settings) || unfinished.is_some() || ledger.is_taken_over()? {
                 continue;
             }
             let listed = match &listed {

@@ -1,19 +1,24 @@
 //! A summary of each ledger, by which a command finds the right one without opening the others.
 //!
 //! Only a node can read a ledger, and it would resume that ledger's work or find it in use. Once a ledger is open, its policy and
-//! its plans decide, and the summary is brought up to date from them.
+//! its plans decide, and the summary is brought up to date from them. A lost summary is rebuilt from the ledger's connection, and
+//! counts as that of an unfinished command, so no other source joins, updates or takes over the ledger before it has been read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use itertools::Itertools;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use skein_model::ids::{MigrationId, TableName};
+use skein_policy::Policy;
+use skein_protocol::api::ApplyAnswer;
 
 use super::LedgerFolder;
 use super::import::OldFiles;
 use super::settings::{RecordedSettings, Settings};
-use crate::client::Client;
+use super::sharing::is_within;
+use crate::client::{Client, refusal_code};
 use crate::files::{read_json, replace};
 use crate::local::tables::{is_published, published_sources};
 
@@ -33,14 +38,35 @@ pub(in crate::local) struct Summary {
     pub(in crate::local) unfinished: Option<String>,
 }
 
+impl Summary {
+    /// The last command's connection names the tables that were published before it, and allows the roots of the other sources.
+    fn of_connection(connection: &Value) -> Result<Self> {
+        let last = connection["warehouse"].as_str();
+        let paths: Option<BTreeMap<TableName, String>> = serde_json::from_value(connection["tablePaths"].clone())?;
+        let paths = paths.unwrap_or_default();
+        let mut sources: BTreeSet<String> = last.map(str::to_owned).into_iter().collect();
+        for path in paths.values().filter(|path| last.is_none_or(|last| !is_within(path, last))) {
+            let roots = connection["allowedRoots"].as_array().into_iter().flatten().filter_map(Value::as_str);
+            let root = roots.filter(|root| is_within(path, root)).max_by_key(|root| root.len());
+            sources.insert(root.unwrap_or(path).to_owned());
+        }
+        let unfinished = Some(last.unwrap_or_default().to_owned());
+        Ok(Self { sources, paths, rules: BTreeSet::new(), shared_settings: None, unfinished })
+    }
+}
+
 impl LedgerFolder {
     pub(in crate::local) fn summary(&self) -> Result<Summary> {
         if let Some(summary) = read_json(&self.path.join(FILE))? {
             return Ok(summary);
         }
         let OldFiles { mut sources, settings, paths, unfinished, rules } = OldFiles::read(&self.path)?;
+        let connection = &self.connections()?["legacy"];
+        if sources.is_empty() && rules.is_empty() && !connection.is_null() {
+            return Summary::of_connection(connection);
+        }
         if sources.is_empty() {
-            sources.extend(self.connections()?["legacy"]["warehouse"].as_str().map(str::to_owned));
+            sources.extend(connection["warehouse"].as_str().map(str::to_owned));
         }
         let shared_settings = match (rules.values().last(), settings.values().all_equal_value()) {
             (Some(rules), Ok(all)) if settings.keys().eq(paths.keys()) => Some(Settings::imported(rules, Some(all))),
@@ -57,10 +83,20 @@ impl LedgerFolder {
         replace(&self.path.join(FILE), &serde_json::to_string(&summary)?)
     }
 
-    /// Call it once a version of the policy has the settings of all tables.
-    pub(in crate::local) fn begin_copy(&self, source: &str) -> Result<()> {
+    /// Applies the `version` of a command, which has the settings of all tables.
+    pub(in crate::local) fn begin_copy(&self, client: &Client, source: &str, version: &Policy) -> Result<ApplyAnswer> {
+        // The mark comes first, so that no crash leaves work in a ledger that seems to be finished.
+        let before = self.summary()?.unfinished;
         self.change_summary(|summary| summary.unfinished = Some(source.to_owned()))?;
-        OldFiles::remove(&self.path)
+        let applied = client.apply(&serde_json::to_string(version)?, "skein copy");
+        match &applied {
+            Ok(_) => OldFiles::remove(&self.path)?,
+            Err(error) if refusal_code(error).is_some() => {
+                self.change_summary(|summary| summary.unfinished = before)?
+            }
+            Err(_) => {}
+        }
+        applied
     }
 
     /// Updates the summary from the ledger, and returns whether a path has changed. It reads only the plans of the tables that were

@@ -15,6 +15,7 @@ use skein_model::plan::{Plan, PlanKind};
 use skein_model::problem::{Code, Problem};
 use skein_model::round::{LocationKey, original_name};
 use skein_model::source::SourceFiles;
+use skein_node_cluster::ledger::Ledger;
 use skein_planner::withheld::Withheld;
 use skein_policy::Policy;
 use skein_policy::rules::exception::is_part_of;
@@ -80,19 +81,17 @@ impl Core {
         Ok(places)
     }
 
-    /// The masks that this ledger's own plans have recorded, for [`Self::inherit_masks`] of another.
-    pub async fn own_masks(&self) -> Result<Vec<Protection>, DocumentError> {
+    /// Records the protections of the plans that an upgrade or a new mask has left unread, so that [`own_masks`] has them.
+    pub async fn find_all_sources(&self) -> Result<(), DocumentError> {
         self.ledger.require_upgrade().await?;
         while !Box::pin(self.find_sources()).await? {}
-        let is_own_mask =
-            |one: &&Protection| one.columns.is_some() && self.config.connections.contains_key(&one.source.connection);
-        Ok(self.ledger.read(|state| state.protections().all().iter().filter(is_own_mask).cloned().collect()))
+        Ok(())
     }
 
     /// Records the masks of the ledger named `origin`. Its table names mean nothing here.
     pub async fn inherit_masks(&self, origin: &str, mut masks: Vec<Protection>) -> Result<(), DocumentError> {
         for mask in &mut masks {
-            mask.source.connection = format!("ledger-{origin}").as_str().into();
+            mask.source.connection = format!("{INHERITED}{origin}").as_str().into();
         }
         for part in masks.chunks(PLANS_PER_ENTRY) {
             if !self.ledger.read(|state| part.iter().all(|mask| state.protections().knows(mask))) {
@@ -221,6 +220,21 @@ impl Core {
             planned: planned.as_deref().filter(|_| reads_rows).map(source_use),
         })
     }
+}
+
+/// Begins the name of the connection under which another ledger's masks are recorded.
+const INHERITED: &str = "ledger-";
+
+/// The masks that a ledger's own plans have recorded, for [`Core::inherit_masks`] of another. `None` while it has plans that a node
+/// must still read for their sources.
+#[must_use]
+pub fn own_masks(ledger: &Ledger<State>) -> Option<Vec<Protection>> {
+    ledger.read(|state| {
+        let protections = state.protections();
+        let is_read = state.migrations().is_empty() || ledger.is_upgraded() && protections.unread().is_empty();
+        let is_own = |one: &&Protection| one.columns.is_some() && !one.source.connection.0.starts_with(INHERITED);
+        is_read.then(|| protections.all().iter().filter(is_own).cloned().collect())
+    })
 }
 
 fn source_use(policy: &Policy, plan: &Plan, tables: Vec<SourceTable>) -> SourceUse {

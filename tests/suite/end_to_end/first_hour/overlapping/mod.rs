@@ -1,5 +1,7 @@
 //! `skein copy` of sources that contain each other, into one target.
 
+mod hints;
+
 use skein_tests::{World, policy};
 
 use super::shell;
@@ -85,6 +87,11 @@ fn sources_share_a_ledger_whose_tables_keep_their_files_and_rules() {
     assert!(run("skein copy legacy/warehouse/a.db/first new", 1).contains("has taken these tables over"));
     let again = run("rm own/*.yaml; skein init --source legacy/warehouse --target new --dir own", 1);
     assert!(again.contains("put that file back") && world.root().join("own/node/token").exists(), "{again}");
+
+    run("rm new/.skein/*/taken-over", 0);
+    for line in ["skein copy legacy/warehouse/a.db/first new", "skein status --ledger new"] {
+        assert!(run(line, 1).contains("has taken these tables over"), "{line}");
+    }
 }
 
 #[test]

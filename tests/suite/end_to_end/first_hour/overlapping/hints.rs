@@ -1,0 +1,63 @@
+//! The files beside the ledger of `skein copy` can be lost or outdated, and a command can be killed.
+
+use skein_tests::World;
+
+use super::without_node as run;
+
+const FILES: &str =
+    r"mkdir -p a/t b/u; printf 'id,ssn\n1,secret\n' > a/t/1.csv; printf 'id,ssn\n2,other\n' > b/u/1.csv";
+const MASK: &str = "--policy - <<<'schema: { mask: [{ column: ssn, with: redact }] }'";
+
+#[test]
+fn a_mask_is_read_from_its_ledger_if_its_cache_is_lost_or_outdated() {
+    let world = World::empty();
+    run(&world, FILES, 0);
+    run(&world, &format!("skein copy a/t new {MASK}; mkdir v w; ln -s ../a/t/1.csv v; ln -s ../a/t/1.csv w"), 0);
+    let masked = run(&world, "echo new/.skein/*", 0);
+    let masked = masked.trim();
+    // The second is the state after a node was killed before it wrote its masks.
+    for (damage, source) in [("rm *.json", "v"), ("rm masks.complete; echo [] > masks.json", "w")] {
+        let said = run(&world, &format!("(cd {masked}; {damage}); skein copy {source} new --root a"), 3);
+        assert!(said.contains("(ssn)"), "{damage}: {said}");
+    }
+
+    run(&world, &format!("skein copy a/t new {MASK}"), 0);
+    run(&world, "skein init --source a/t --target new --dir own", 0);
+    let said = run(&world, &format!("rm {masked}/masks.json; skein copy a/t/1.csv new"), 1);
+    assert!(said.contains("restore its masks.json"), "{said}");
+}
+
+#[test]
+fn a_lost_summary_keeps_the_tables_of_other_sources_apart() {
+    let world = World::empty();
+    run(&world, FILES, 0);
+    run(&world, "skein copy a/t new && skein copy b/u new && rm new/.skein/*/summary.json", 0);
+    let said = run(&world, "skein init --source a/t --target new --dir own", 1);
+    assert!(said.contains("has not finished"), "{said}");
+    for (source, own, other) in [("a/t", "default.t", "default.u"), ("b/u", "default.u", "default.t")] {
+        let said = run(&world, &format!("skein copy {source} new --verify"), 0);
+        assert!(said.contains(&format!("{own} is published and equals its source")), "{said}");
+        assert!(!said.contains(other), "{said}");
+    }
+    assert_eq!(run(&world, "ls new/.skein | wc -l", 0).trim(), "1");
+}
+
+#[test]
+fn a_killed_copy_anew_goes_on_with_its_new_rules() {
+    let files: Vec<String> = (0..20).map(|table| format!("a.db/t{table}/dt=1/x")).collect();
+    let rows = "SELECT i AS id FROM range(3) t(i)";
+    let world = World::with(&files.iter().map(|file| (file.as_str(), rows)).collect::<Vec<_>>());
+    run(&world, "echo 'filter: id > 0' > rules.yaml; skein copy legacy/warehouse new", 0);
+    // The first new data file shows that the tables are rolled back, and that the new copy has begun.
+    let killed = "data() { find new -name '*.parquet' | sort; }; data > before; set -m
+        skein copy legacy/warehouse new --policy rules.yaml --anew & copy=$!
+        while kill -0 $copy && [ -z \"$(data | comm -13 before -)\" ]; do :; done
+        kill -KILL -- -$copy; wait $copy";
+    run(&world, killed, 137);
+
+    let said = run(&world, "skein copy legacy/warehouse new --policy rules.yaml --verify", 0);
+    assert!(said.contains("20 tables are published"), "{said}");
+    assert!(said.contains("40 rows"), "{said}");
+    let said = run(&world, "skein copy legacy/warehouse new", 1);
+    assert!(said.contains("was published with other rules"), "{said}");
+}
