@@ -27,9 +27,6 @@ use super::work::{Work, is_uniform};
 
 /// Rows at the start of each sampled file.
 const SAMPLE_ROWS: usize = 1_000;
-/// Files that are sampled: the first, the last, and some between them. A merge has more, since its tables differ.
-const SAMPLE_FILES: usize = 3;
-const SAMPLE_FILES_OF_MERGE: usize = 12;
 /// A scan ends after so many broken rows, which are slow to find, or files.
 const MAX_BROKEN: u64 = 5_000;
 const MAX_FILES: usize = 200;
@@ -106,12 +103,10 @@ fn sampled_files(plan: &Plan, scan: &Scan) -> (Vec<usize>, usize) {
     let files = &plan.source.files;
     let filled: Vec<usize> =
         files.iter().enumerate().filter(|(_, file)| file.bytes > 0 && file.rows != Some(0)).map(|(at, _)| at).collect();
-    let count = if plan.merged.is_empty() { SAMPLE_FILES } else { SAMPLE_FILES_OF_MERGE }.min(filled.len());
     let named = scan.whole.iter().chain(scan.wanted.iter().map(|(file, _)| file));
     let named = named.flat_map(|path| filled.iter().copied().filter(move |at| files.at(*at).path == *path));
-    let spread = (0..count).map(|number| filled[number * (filled.len() - 1) / (count - 1).max(1)]);
     let mut seen = BTreeSet::new();
-    let mut all: Vec<usize> = named.chain(spread).filter(|at| seen.insert(*at)).collect();
+    let mut all: Vec<usize> = named.chain(plan.sample_of(&filled)).filter(|at| seen.insert(*at)).collect();
     let needed = all.len();
     all.extend(filled.iter().filter(|at| !seen.contains(at)));
     (all, needed)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::body::Body;
 use axum::extract::Path;
-use skein_model::ids::{Generation, MigrationId};
+use skein_model::ids::Generation;
 use skein_model::plan::trial::{Scan, Trial};
 use skein_model::plan::{Plan, Planned};
 use skein_model::problem::{Code, Problem};
@@ -56,11 +56,8 @@ pub async fn of_policy(
     check_rows(core, caller, &policy.metadata.owner)?;
     let (applied, policy) = (select(core, caller, &policy).await?, Arc::new(policy));
     let wanted = query.dataset.as_ref();
-    let found = applied
-        .migrations(|_| true)
-        .into_iter()
-        .find(|(first, _, merged)| wanted.is_none_or(|one| one == *first || merged.contains(one)));
-    let Some((dataset, target, merged)) = found else {
+    let is_wanted = |found: &Subject| wanted.is_none_or(|one| *one == found.dataset || found.merged.contains(one));
+    let Some(subject) = Subject::all_of(&applied).find(is_wanted) else {
         let what = format!("the preview of {}", wanted.map(ToString::to_string).unwrap_or_default());
         return Err(Problem::new(
             Code::NothingSelected,
@@ -70,8 +67,6 @@ pub async fn of_policy(
         )
         .into());
     };
-    let id = MigrationId::derive(&applied.name, Generation::default(), dataset);
-    let subject = Subject { id, dataset: dataset.clone(), merged, target: target.clone(), inferred: None };
     of_subject(core, caller, subject, policy, sample(query, None)?).await
 }
 

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use skein_agent::{Endpoint, HttpAnswer, HttpRequest, ModelSettings, Workbench};
 use skein_ledger::entry::AppliedPolicy;
 use skein_model::data_plane::Failure;
-use skein_model::ids::{Generation, MigrationId, TableName};
+use skein_model::ids::{Generation, TableName};
 use skein_model::plan::trial::{Trial, TrialResult};
 use skein_model::plan::{Plan, Planned};
 use skein_model::problem::{Code, Problem};
@@ -31,10 +31,7 @@ pub struct PolicyTables {
 impl PolicyTables {
     /// The tables that the policy selected when it was applied.
     pub fn of(core: &Arc<Core>, policy: &AppliedPolicy) -> Self {
-        let subjects = policy.migrations(|_| true).into_iter().map(|(dataset, target, merged)| {
-            let id = MigrationId::derive(&policy.name, Generation::default(), dataset);
-            (dataset.clone(), Subject { id, dataset: dataset.clone(), merged, target: target.clone(), inferred: None })
-        });
+        let subjects = Subject::all_of(policy).map(|subject| (subject.dataset.clone(), subject));
         Self { core: core.clone(), subjects: subjects.collect() }
     }
 }

@@ -8,9 +8,10 @@ use skein_decisions::cutover::staging;
 use skein_decisions::index::SourceTables;
 use skein_decisions::machine::misreported::Misreported;
 use skein_ledger::Migration;
+use skein_ledger::entry::AppliedPolicy;
 use skein_model::data_plane::{BESIDE, BatchResult, Class, Failure, FolderContents, InspectRequest};
 use skein_model::hash::Hash256;
-use skein_model::ids::{ConnectionName, MigrationId, TableName};
+use skein_model::ids::{ConnectionName, Generation, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
 use skein_model::note::{Warning, WorkNote};
 use skein_model::plan::change::{ChangeMode, ExistingRequest, ExistingTable, is_placed};
@@ -87,6 +88,14 @@ impl Subject {
     pub fn of(migration: &Migration) -> Self {
         let Migration { id, dataset, merged, target, .. } = migration;
         Self { id: *id, dataset: dataset.clone(), merged: merged.clone(), target: target.clone(), inferred: None }
+    }
+
+    /// The migrations that `policy` would create, with ids that belong to none of its versions.
+    pub fn all_of(policy: &AppliedPolicy) -> impl Iterator<Item = Self> {
+        policy.migrations(|_| true).into_iter().map(|(dataset, target, merged)| {
+            let id = MigrationId::derive(&policy.name, Generation::default(), dataset);
+            Self { id, dataset: dataset.clone(), merged, target: target.clone(), inferred: None }
+        })
     }
 
     /// The same with only these `tables`. The ledger may have further ones, which have joined since.

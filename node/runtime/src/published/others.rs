@@ -226,11 +226,11 @@ pub async fn refusal_to_write(core: &Core, plan: &Plan, step: WriteStep<'_>) -> 
 /// The problem of a merge of Iceberg tables that may have the same rows.
 async fn repeated_source(core: &Core, plan: &Plan) -> Result<Option<Problem>, Failure> {
     let is_iceberg = matches!(core.config.connections.get(&plan.source.connection), Some(Connection::Iceberg(_)));
-    if !is_iceberg || plan.sources().len() < 2 || plan.source.files.is_empty() {
+    if !is_iceberg {
         return Ok(None);
     }
     let mut origins = loads::MergedOrigins::of(plan);
-    for part in plan.sources().chunks(MERGED_AT_ONCE) {
+    for part in plan.sources_to_compare().chunks(MERGED_AT_ONCE) {
         let mut heads = Vec::new();
         for source in part {
             heads.push(core.act(|plane| plane.target_head(plan.source.connection.clone(), source.dataset.clone())));

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use skein_model::plan::{Plan, PlanKind};
 use skein_model::problem::Problem;
 use skein_model::round::{FileGroup, FileId, GroupId, Partition, SourceListing};
-use skein_model::source::{SourceFiles, SourceFormat};
+use skein_model::source::SourceFiles;
 
 use super::{FinishedChange, refuse_for};
 use crate::index::{RoundRecord, TableIndex};
@@ -64,14 +64,8 @@ struct Specs {
 }
 
 impl Specs {
-    /// `None` if partition values are part of the row, or the whole table is one partition.
     fn of(plan: &Plan) -> Option<Self> {
-        match &plan.source.format {
-            _ if !plan.merged.is_empty() => None,
-            SourceFormat::Iceberg(format) => Some(Self { reused_fields: format.reused_fields.clone() }),
-            SourceFormat::Delta(_) => Some(Self { reused_fields: BTreeSet::new() }),
-            _ => None,
-        }
+        Some(Self { reused_fields: plan.reused_fields()? })
     }
 
     /// Whether these are two partitions that agree in all fields that they have in common.

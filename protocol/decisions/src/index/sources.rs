@@ -9,7 +9,9 @@ use skein_model::inspection::Inspection;
 use skein_model::plan::merge::FileMapping;
 use skein_model::plan::{Plan, PlanSource};
 use skein_model::problem::{Problem, ProblemKind};
-use skein_model::round::{ListRequest, Partition, PartitionScope, SourceListing, Writer, overlap_key, split_label};
+use skein_model::round::{
+    ListRequest, Partition, PartitionChanges, PartitionScope, SourceListing, Writer, overlap_key, split_label,
+};
 use skein_model::source::{
     DescribedBy, OtherFormat, ReadOptions, SourceColumn, SourceFile, SourceFiles, SourceFormat, SparkReading,
 };
@@ -23,7 +25,7 @@ use super::TableIndex;
 pub struct SourceTables {
     connection: ConnectionName,
     tables: Vec<SourceTable>,
-    is_merge: bool,
+    pub(crate) is_merge: bool,
     /// Tables of a merge that no plan has read yet. They are not listed.
     joining: Vec<TableName>,
     keeps_labels: bool,
@@ -138,12 +140,6 @@ impl SourceTables {
         &self.joining
     }
 
-    /// Whether they are united.
-    #[must_use]
-    pub fn is_merge(&self) -> bool {
-        self.is_merge
-    }
-
     /// Whether an Iceberg source has more than one partition.
     #[must_use]
     pub fn keeps_labels(&self) -> bool {
@@ -154,6 +150,12 @@ impl SourceTables {
     #[must_use]
     pub fn scope(&self, wanted: PartitionScope) -> PartitionScope {
         if self.tables.iter().all(|table| table.has_same_partitions) { wanted } else { PartitionScope::All }
+    }
+
+    /// The scope to inspect, or `None` if only a complete inspection will do. Only all its files tell the columns of a merge.
+    #[must_use]
+    pub fn inspection_scope(&self, wanted: PartitionScope, is_complete: bool) -> Option<PartitionScope> {
+        (is_complete || !self.is_merge).then(|| self.scope(wanted))
     }
 
     /// The request for each table.
@@ -238,6 +240,32 @@ pub(crate) fn can_share_rows(source: &PlanSource, one: &[Option<String>], other:
         !source.is_reused_field(field) && others.any(|(name, theirs)| name == field && theirs != value)
     };
     one == other || !one.iter().flatten().any(separates)
+}
+
+/// The listing with the files of an inspection that has seen a whole snapshot. All partitions must be of one snapshot, or a move
+/// into or out of a blocked one would show only its other end.
+pub(crate) fn listing_as_inspected(listing: &SourceListing, inspection: &Inspection) -> Option<SourceListing> {
+    if !listing.is_atomic || !inspection.described_by.is_table_format() || !inspection.inputs.merged.is_empty() {
+        return None;
+    }
+    let mut seen = SourceListing { files: inspection.files.clone(), ..listing.clone() };
+    if let Some(SourceFormat::Iceberg(format)) = &inspection.format {
+        seen.reused_fields.extend(format.reused_fields.iter().cloned());
+    }
+    Some(seen)
+}
+
+/// Forgets the files that were left out of the partitions which a round has listed again.
+pub(crate) fn forget_omitted_files(index: &mut TableIndex, listed: &PartitionChanges) {
+    let folders: Vec<String> = listed.added.iter().chain(&listed.changed).map(|name| format!("{name}/")).collect();
+    if folders.is_empty() {
+        return;
+    }
+    if index.rules.merged.is_empty() && !index.rules.source.columns.iter().any(|column| column.partition) {
+        index.omissions.retain(|omission| !omission.kind.is_of_files());
+    } else {
+        index.omissions.forget_files(|path| folders.iter().any(|folder| path.starts_with(folder)));
+    }
 }
 
 /// Leaves an inspection only the files that `keeps` accepts.

@@ -291,10 +291,8 @@ fn columns(checks: &PlannedChecks, columns: &[ColumnEvidence]) -> Option<Differe
 
 /// The tables of a merge add up to the union, and each was read whole.
 fn shares(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
-    let (mut read, mut kept) = (RowSum::default(), RowSum::default());
     for table in &plan.merged {
-        let share = evidence.sources.iter().find(|share| share.dataset == table.dataset);
-        let (own, own_kept) = share.map(|share| (share.read, share.kept)).unwrap_or_default();
+        let (own, _) = plan.rows_of(table, evidence);
         if let Some(promised) = table.files.rows().filter(|rows| *rows != own.rows) {
             return Some(count(
                 &format!("rows of {} by its footers, against rows read", table.dataset),
@@ -302,12 +300,12 @@ fn shares(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
                 own.rows,
             ));
         }
-        read.merge(&own);
-        kept.merge(&own_kept);
     }
+    let (read, kept): (Vec<_>, Vec<_>) = plan.sources().iter().map(|table| plan.rows_of(table, evidence)).unzip();
     let shown = |sum: &RowSum| format!("{} rows with sum {}", sum.rows, sum.sum);
-    let pairs = [("read", evidence.source, read), ("kept", evidence.kept, kept)];
-    let (what, all, parts) = pairs.into_iter().find(|(_, all, parts)| !plan.merged.is_empty() && all != parts)?;
+    let pairs =
+        [("read", evidence.source, read.into_iter().sum::<RowSum>()), ("kept", evidence.kept, kept.into_iter().sum())];
+    let (what, all, parts) = pairs.into_iter().find(|(_, all, parts)| all != parts)?;
     Some(difference(&format!("rows {what}, against those of each merged table"), &shown(&all), &shown(&parts)))
 }
 

@@ -11,7 +11,7 @@ use crate::index::{SourceTables, TableIndex};
 /// Makes the index of each table fit its listing. A table of a merge gets an index of its own, in which its files have the ids
 /// that its own listing gives them.
 pub fn fit_to_listings(tables: &mut [HandoverFacts], sources: &SourceTables) {
-    if !sources.is_merge() {
+    if !sources.is_merge {
         for facts in tables {
             facts.listing = facts.listing.take().map(|listing| sources.unite(vec![listing]));
         }

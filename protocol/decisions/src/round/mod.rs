@@ -37,7 +37,7 @@ use skein_model::round::{
     FileId, Fingerprint, GroupChange, GroupId, Output, Partition, PartitionChanges, PartitionFiles, PartitionScope,
     PlannedRound, SourceListing, TargetHead, partition_name,
 };
-use skein_model::source::{DescribedBy, SourceFormat};
+use skein_model::source::DescribedBy;
 use skein_model::types::NameIndex;
 use skein_policy::{NewColumns, Policy, Recreated, Revision, Strategy};
 
@@ -428,13 +428,7 @@ impl RoundPlanner {
             return Some((listing.clone(), BTreeSet::new()));
         };
         let acid = inspection.described_by.acid();
-        let has_all_files = inspection.described_by.is_table_format() && inspection.inputs.merged.is_empty();
-        if listing.is_atomic && has_all_files {
-            // All partitions must be of one snapshot, or a move into or out of a blocked one would show only its other end.
-            let mut seen = SourceListing { files: inspection.files.clone(), ..listing.clone() };
-            if let Some(SourceFormat::Iceberg(format)) = &inspection.format {
-                seen.reused_fields.extend(format.reused_fields.iter().cloned());
-            }
+        if let Some(seen) = sources::listing_as_inspected(listing, inspection) {
             return Some((seen, BTreeSet::new()));
         }
         if listing.is_atomic && is_complete {

@@ -26,7 +26,6 @@ use super::RoundPlanner;
 use super::choice::Choice;
 use super::rules_change::{NewColumn, Outdated, RulesChange};
 use crate::index::groups;
-use crate::ownership::loads;
 
 /// The groups whose rows must be copied again.
 #[derive(Debug)]
@@ -80,11 +79,11 @@ impl RoundPlanner {
     }
 
     /// The published files of which a new file may be a copy, because it has their size, and which lack a digest for today's columns.
-    /// Reading them again gives them one, so that the commit can [compare](loads::check_repeats) their rows.
+    /// Reading them again gives them one, so that the commit can [compare](crate::ownership::loads::check_repeats) their rows.
     fn possible_originals(&self, inspection: &Inspection, change: &RulesChange) -> BTreeSet<FileId> {
         let rules = &self.index.rules;
         let mode = rules.change_mode().or(self.policy.spec.target.change_mode());
-        if self.is_late || !rules.checks.batch_checksum || !loads::compares_files(rules, mode) {
+        if self.is_late || !rules.checks.batch_checksum || !rules.compares_files(mode) {
             return BTreeSet::new();
         }
         let keeps_columns =

@@ -1,6 +1,7 @@
 //! Compares the approved rules of a followed table with those of a new plan, and decides which published rows must be copied again.
 
 use skein_model::ids::TableName;
+use skein_model::plan::merge::SourceContinuity;
 use skein_model::plan::{Origin, Plan, PlanTarget, TargetColumn};
 use skein_model::source::SourceColumn;
 use skein_policy::rules::projection::same_name;
@@ -58,12 +59,12 @@ pub(crate) fn compare(approved: &TableRules, new: &Plan, is_complete: bool) -> R
     let after = &new.source;
     let ChangedColumns { added, new_columns, replaced } = ChangedColumns::of(approved, new);
     let has_other_format = reading::has_changed(approved, new);
-    let is_recreated = is_recreated(approved, new);
+    let is_recreated = new.source_since(approved) == SourceContinuity::Recreated;
     let is_rebuilt = is_recreated && before.columns == after.columns && replaced.is_empty() && !has_other_format;
     let rewrite = if is_recreated {
         Some("the source table was dropped and created again".to_owned())
-    } else if !new.merged.is_empty() && !replaced.is_empty() {
-        Some(format!("columns of {} were changed, moved or removed", replaced.join(", ")))
+    } else if let Some(tables) = new.name_tables(&replaced) {
+        Some(format!("columns of {tables} were changed, moved or removed"))
     } else if !replaced.is_empty() || !source_columns::is_appended(&before.columns, &after.columns) {
         let changed = before.columns.iter().find(|column| !after.columns.contains(column));
         let example = changed.map(|was| match after.columns.iter().find(|now| now.name == was.name) {
@@ -135,15 +136,6 @@ impl ChangedColumns {
     }
 }
 
-/// Whether a source table was dropped and created again. Only plans of a followed source can tell.
-fn is_recreated(approved: &Plan, new: &Plan) -> bool {
-    let (Some(was), Some(now)) = (&approved.follow, &new.follow) else { return false };
-    // The identity of a merge has a line for each table, and further tables join at its end.
-    let is_same_table =
-        was.identity == now.identity || !new.merged.is_empty() && now.identity.starts_with(&was.identity);
-    !is_same_table
-}
-
 /// Whether the new rules make other rows of the same source rows. The source's `added` columns do not count.
 fn makes_other_rows(approved: &Plan, new: &Plan, added: &[String]) -> bool {
     let is_of_added =
@@ -170,7 +162,7 @@ fn other_kind(approved: &Plan, new: &Plan) -> Option<&'static str> {
     let rejects = |plan: &'_ Plan| plan.rejects.as_ref().map(|rejects| rejects.target.name.clone());
     if approved.change_mode() != new.change_mode() {
         Some("the policy has another target.ifExists than the table was published with")
-    } else if approved.merged.is_empty() != new.merged.is_empty() {
+    } else if new.source_since(approved) == SourceContinuity::OtherKind {
         Some("the policy has got or lost the strategy merge")
     } else if approved.rejects.is_some() && rejects(approved) != rejects(new) {
         Some("the policy has lost its table of rejects, or names another one")

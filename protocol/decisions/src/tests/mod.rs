@@ -2,6 +2,7 @@ mod approval_keys;
 mod drift;
 mod lost_documents;
 mod source_changes;
+mod source_list;
 mod stored_index;
 
 use std::collections::BTreeSet;

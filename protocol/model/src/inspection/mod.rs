@@ -5,7 +5,6 @@
 mod adoption;
 pub use adoption::{ADOPTION_RULE, Adoptability, AdoptedColumn, AdoptedLayout};
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
@@ -112,7 +111,7 @@ pub struct PlanInputs {
     /// The fingerprints of the masking keys that the policy's team may use, by name.
     pub masking_keys: BTreeMap<String, String>,
     /// The tables of a merge, of which the inspection is the union.
-    pub merged: Vec<crate::plan::PlanSource>,
+    pub merged: Vec<PlanSource>,
     /// The state of the name of the table of rejects.
     pub rejects: Option<TargetState>,
     /// The target, if it exists and the policy changes it.
@@ -134,7 +133,7 @@ pub struct PlanInputs {
 impl Inspection {
     /// A table without files, as far as a plan remembers it.
     #[must_use]
-    pub fn of_source(source: &crate::plan::PlanSource, target: TargetState) -> Self {
+    pub fn of_source(source: &PlanSource, target: TargetState) -> Self {
         Self {
             dataset: source.dataset.clone(),
             connection: source.connection.clone(),
@@ -163,14 +162,14 @@ impl Inspection {
 
     /// The table as a plan has it, if its format is known.
     #[must_use]
-    pub fn as_source(&self) -> Option<crate::plan::PlanSource> {
-        Some(crate::plan::PlanSource { files: self.files.clone(), ..self.as_source_without_files()? })
+    pub fn as_source(&self) -> Option<PlanSource> {
+        Some(PlanSource { files: self.files.clone(), ..self.as_source_without_files()? })
     }
 
     /// The same for a caller that moves the files there.
     #[must_use]
-    pub fn as_source_without_files(&self) -> Option<crate::plan::PlanSource> {
-        Some(crate::plan::PlanSource {
+    pub fn as_source_without_files(&self) -> Option<PlanSource> {
+        Some(PlanSource {
             connection: self.connection.clone(),
             dataset: self.dataset.clone(),
             location: self.location.clone(),
@@ -186,17 +185,6 @@ impl Inspection {
                 ..self.inputs.reading.clone()
             },
         })
-    }
-}
-
-impl Inspection {
-    /// The tables that it has read, as far as their formats are known. Only those of a union come with their files.
-    #[must_use]
-    pub fn sources(&self) -> Cow<'_, [PlanSource]> {
-        if self.inputs.merged.is_empty() {
-            return self.as_source_without_files().into_iter().collect();
-        }
-        Cow::Borrowed(&self.inputs.merged)
     }
 
     /// The dropped columns and fields that are not read, because their type is not supported.

@@ -3,15 +3,23 @@
 //! Batches number the files of [`Plan::source`]. That is the only table itself, or the union of a merge's tables, in which
 //! `dt=1/a.orc` of `shop.de` is `shop.de/dt=1/a.orc`. A [`FileMapping`] leads from a table to the source in both cases.
 
-use std::collections::BTreeMap;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::change::ChangeMode;
 use super::{Plan, PlanSource};
+use crate::evidence::TableEvidence;
 use crate::ids::TableName;
+use crate::inspection::Inspection;
 use crate::round::{Partition, PartitionFiles};
-use crate::source::{SourceColumn, SourceFile, SourceFiles};
-use crate::sums::SourceEvidence;
+use crate::source::{SourceColumn, SourceFile, SourceFiles, SourceFormat};
+use crate::sums::{RowSum, SourceEvidence};
+
+const SAMPLE_FILES: usize = 3;
+/// The tables of a merge differ, so its sample is larger.
+const SAMPLE_FILES_OF_MERGE: usize = 12;
 
 /// How the files and partitions of one table appear in the source of a plan.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -95,11 +103,94 @@ impl FileMapping {
     }
 }
 
+/// How a plan's source relates to that of an earlier plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SourceContinuity {
+    /// Further tables may have joined.
+    Same,
+    /// A table was dropped and created again.
+    Recreated,
+    /// Only one of them is a union.
+    OtherKind,
+}
+
+impl Inspection {
+    /// The tables that it has read, as far as their formats are known. Only those of a union come with their files.
+    #[must_use]
+    pub fn sources(&self) -> Cow<'_, [PlanSource]> {
+        if self.inputs.merged.is_empty() {
+            return self.as_source_without_files().into_iter().collect();
+        }
+        Cow::Borrowed(&self.inputs.merged)
+    }
+}
+
 impl Plan {
     /// The tables that it reads.
     #[must_use]
     pub fn sources(&self) -> &[PlanSource] {
         if self.merged.is_empty() { std::slice::from_ref(&self.source) } else { &self.merged }
+    }
+
+    /// The only table whose rows the target has. `None` for a merge, and for a target that existed before.
+    #[must_use]
+    pub fn sole_source(&self) -> Option<&PlanSource> {
+        (self.merged.is_empty() && self.change.is_none()).then_some(&self.source)
+    }
+
+    /// The sources that must be checked for having the same rows as each other.
+    #[must_use]
+    pub fn sources_to_compare(&self) -> &[PlanSource] {
+        if self.merged.len() < 2 || self.source.files.is_empty() { &[] } else { &self.merged }
+    }
+
+    /// Whether equal source files would double rows. In a plain copy, they are the table's content.
+    #[must_use]
+    pub fn compares_files(&self, mode: Option<ChangeMode>) -> bool {
+        mode == Some(ChangeMode::Append) || !self.merged.is_empty()
+    }
+
+    /// The location of the whole source. That of a union is empty.
+    #[must_use]
+    pub fn own_location(&self) -> &str {
+        if self.merged.is_empty() { &self.source.location } else { "" }
+    }
+
+    /// Names some of its tables in a message. A table that is the whole source needs no name.
+    #[must_use]
+    pub fn name_tables(&self, tables: &[String]) -> Option<String> {
+        if self.merged.is_empty() || tables.is_empty() { None } else { Some(tables.join(", ")) }
+    }
+
+    /// Only plans of a followed source can tell that it was recreated.
+    #[must_use]
+    pub fn source_since(&self, earlier: &Self) -> SourceContinuity {
+        if self.merged.is_empty() != earlier.merged.is_empty() {
+            return SourceContinuity::OtherKind;
+        }
+        let (Some(was), Some(now)) = (&earlier.follow, &self.follow) else { return SourceContinuity::Same };
+        // The identity of a union has a line for each table, and further tables join at its end.
+        if was.identity == now.identity || !self.merged.is_empty() && now.identity.starts_with(&was.identity) {
+            SourceContinuity::Same
+        } else {
+            SourceContinuity::Recreated
+        }
+    }
+
+    /// The first of these source files, the last, and some between them.
+    pub fn sample_of(&self, files: &[usize]) -> impl Iterator<Item = usize> {
+        let count = if self.merged.is_empty() { SAMPLE_FILES } else { SAMPLE_FILES_OF_MERGE }.min(files.len());
+        (0..count).map(move |number| files[number * (files.len() - 1) / (count - 1).max(1)])
+    }
+
+    /// The label names that have several meanings. `None` if the source's partitions are not named by labels.
+    #[must_use]
+    pub fn reused_fields(&self) -> Option<BTreeSet<String>> {
+        match (&self.source.format, self.merged.as_slice()) {
+            (SourceFormat::Iceberg(format), []) => Some(format.reused_fields.clone()),
+            (SourceFormat::Delta(_), []) => Some(BTreeSet::new()),
+            _ => None,
+        }
     }
 
     /// Whether each partition of the source is a folder that is listed and inspected by itself. A partition of a union, or of
@@ -129,6 +220,16 @@ impl Plan {
             return None;
         }
         Some(SourceEvidence::of(shares, &self.table_of(file)?.0.dataset))
+    }
+
+    /// The rows of one of its tables that were read, and those that were kept.
+    #[must_use]
+    pub fn rows_of(&self, table: &PlanSource, evidence: &TableEvidence) -> (RowSum, RowSum) {
+        if self.merged.is_empty() {
+            return (evidence.source, evidence.kept);
+        }
+        let share = evidence.sources.iter().find(|share| share.dataset == table.dataset);
+        share.map(|share| (share.read, share.kept)).unwrap_or_default()
     }
 
     /// Adds an empty [share](Self::share_of) for each table of which no row was read.

@@ -65,9 +65,7 @@ impl Planning {
         let mut merged = BTreeMap::new();
         for (dataset, target, tables) in applied.migrations(|dataset| !kept.contains_key(dataset)) {
             open.push((dataset.clone(), target.clone()));
-            if applied.merges {
-                merged.insert(dataset.clone(), tables);
-            }
+            merged.insert(dataset.clone(), tables);
         }
         let kept_as = |reason: Kept| {
             count(applied.datasets.iter().filter(|(dataset, _)| kept.get(dataset) == Some(&reason)).count())

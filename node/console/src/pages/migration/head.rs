@@ -214,24 +214,15 @@ pub(super) fn facts_of(detail: &MigrationDetail, names: &NodeNames) -> Markup {
             html! { @if row.plan.is_none() && row.bytes == 0 { "unknown" } @else { (shown::bytes(row.bytes)) } },
         ),
         ("Node", html! { (names.link(detail.owner)) }),
+        ("Merged tables", html! { (detail.merged.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")) }),
+        ("Strategy", html! { @if let Some(strategy) = &row.strategy { (strategy) } }),
+        ("Engine", html! { @if let Some(engine) = &detail.engine { (engine) } }),
+        (
+            "Approved",
+            html! { @if let Some((plan, by, at)) = &detail.approved { "plan " code { (plan.short()) } " by " (by) ", " (time(*at)) } },
+        ),
+        ("Metadata file", html! { @if let Some(location) = &detail.metadata_location { code { (location) } } }),
     ];
-    if !detail.merged.is_empty() {
-        all.push((
-            "Merged tables",
-            html! { (detail.merged.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")) },
-        ));
-    }
-    if let Some(strategy) = &row.strategy {
-        all.push(("Strategy", html! { (strategy) }));
-    }
-    if let Some(engine) = &detail.engine {
-        all.push(("Engine", html! { (engine) }));
-    }
-    if let Some((plan, by, at)) = &detail.approved {
-        all.push(("Approved", html! { "plan " code { (plan.short()) } " by " (by) ", " (time(*at)) }));
-    }
-    if let Some(location) = &detail.metadata_location {
-        all.push(("Metadata file", html! { code { (location) } }));
-    }
+    all.retain(|(_, value)| !value.0.is_empty());
     facts(all)
 }

@@ -173,14 +173,12 @@ impl Worker {
             (planner, narrowed) = self.focus(planner, &copied, &listing, is_complete).await?;
             let listed = narrowed.clone();
             let inspected = self.with(&planner, move |planner| planner.inspection_scope(&listed, is_complete)).await?;
-            // Only all its files tell the columns of a merge.
-            if inspected.is_some() && sources.is_merge() && !is_complete {
-                is_complete = true;
-                continue;
-            }
             let mut inspection = None;
             if let Some(scope) = inspected {
-                let reach = Reach::Scope(sources.scope(scope.clone()));
+                let Some(reach) = sources.inspection_scope(scope.clone(), is_complete).map(Reach::Scope) else {
+                    is_complete = true;
+                    continue;
+                };
                 let found = self.inspect(&planner, sources, reach, InspectionPurpose::Round).await?;
                 // A file that a writer removed meanwhile is no problem of the table.
                 if !found.problems.is_empty()

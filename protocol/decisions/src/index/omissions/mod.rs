@@ -52,17 +52,10 @@ fn in_reading(evidence: &TableEvidence) -> Omissions {
     list
 }
 
-/// Adds what a round has found to the index. The round has listed its partitions again, so their earlier files are forgotten.
+/// Adds what a round has found to the index.
 pub(crate) fn add_round(index: &mut TableIndex, record: &RoundRecord) {
-    let listed = record.partitions.added.iter().chain(&record.partitions.changed);
-    let folders: Vec<String> = listed.map(|partition| format!("{partition}/")).collect();
-    let is_listed_whole = !index.rules.source.columns.iter().any(|column| column.partition);
-    if !record.is_rollback && !folders.is_empty() {
-        if is_listed_whole && index.rules.merged.is_empty() {
-            index.omissions.retain(|omission| !omission.kind.is_of_files());
-        } else {
-            index.omissions.forget_files(|path| folders.iter().any(|folder| path.starts_with(folder)));
-        }
+    if !record.is_rollback {
+        super::sources::forget_omitted_files(index, &record.partitions);
     }
     if has_read_everything(record) {
         index.omissions.retain(|omission| omission.kind.is_of_files());

@@ -34,7 +34,6 @@ pub use earlier::{EarlierLoad, rival};
 pub use merged::MergedOrigins;
 pub use repeats::check_repeats;
 pub use rows::LoadedRows;
-pub(crate) use rows::compares_files;
 
 /// The value by which a person says that a load has no rows in common with any other.
 const NONE: &str = "none";

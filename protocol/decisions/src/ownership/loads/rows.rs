@@ -26,19 +26,12 @@ pub(super) fn file_tag(file: FileId) -> u64 {
     file >> 32
 }
 
-/// Whether equal source files would double rows. In a plain copy, they are the table's content.
-pub(crate) fn compares_files(plan: &Plan, mode: Option<ChangeMode>) -> bool {
-    mode == Some(ChangeMode::Append) || !plan.merged.is_empty()
-}
-
 /// The property that allows the `equal` parts. It stands for their source tables, so one answer covers all files that they share.
 pub(super) fn statement(plan: &Plan, equal: &[LoadedPart]) -> String {
     let tables: BTreeSet<u64> = equal.iter().filter_map(|part| part.table).collect();
     let mut named: Vec<u8> = tables.into_iter().flat_map(u64::to_le_bytes).collect();
-    if plan.merged.is_empty() {
-        // Folders that are appended one after another often have the same name.
-        named.extend(plan.source.location.bytes());
-    }
+    // Folders that are appended one after another often have the same name.
+    named.extend(plan.own_location().bytes());
     format!("{DISJOINT}{}", Hash256::of(&named).short())
 }
 
@@ -127,7 +120,7 @@ impl LoadedRows {
         if files.sums.values().map(|file| file.rows).sum::<u64>() == total.rows {
             loaded.extent = DigestExtent::Complete;
         }
-        let is_traced = compares_files(plan, mode);
+        let is_traced = plan.compares_files(mode);
         if is_traced {
             for (position, file) in (0..).zip(&plan.source.files) {
                 if files.sums.get(&file.id()).is_some_and(|rows| rows.rows > 0) {

@@ -5,7 +5,7 @@
 
 use super::{ChangeMode, PlannedChange};
 use crate::ids::{ConnectionName, TableName};
-use crate::plan::{Plan, PlanSource, PlanTarget};
+use crate::plan::{Plan, PlanTarget};
 use crate::round::{TargetFile, TargetHead};
 
 /// The kind of a migration's target. The first plan chooses it, and every round keeps it.
@@ -99,12 +99,6 @@ impl Plan {
     #[must_use]
     pub fn own_target(&self) -> Option<&PlanTarget> {
         self.change.is_none().then_some(&self.target)
-    }
-
-    /// The only table whose rows the target has. `None` for a merge, and for a target that existed before.
-    #[must_use]
-    pub fn sole_source(&self) -> Option<&PlanSource> {
-        (self.merged.is_empty() && self.change.is_none()).then_some(&self.source)
     }
 
     /// The [written tables](Self::written_tables) that its migration creates.
