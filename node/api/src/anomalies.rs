@@ -2,7 +2,6 @@
 
 use skein_decisions::index::RoundRecord;
 use skein_ledger::{Migration, Phase};
-use skein_model::evidence::TableEvidence;
 use skein_model::plan::Plan;
 use skein_model::problem::Code;
 use skein_node_runtime::core::{Core, DocumentError};
@@ -22,7 +21,7 @@ pub(crate) async fn anomalies(
     plan: Option<&Plan>,
 ) -> Result<Anomalies, DocumentError> {
     let validated = async |blob| {
-        let scoring = core.document::<TableEvidence>("the table's evidence", blob).await?.anomalies;
+        let scoring = core.commit_record(blob).await?.evidence.anomalies;
         Ok::<_, DocumentError>(ScoredRun { scoring, ..ScoredRun::default() })
     };
     let mut runs = Vec::new();

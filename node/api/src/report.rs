@@ -50,7 +50,7 @@ pub async fn report(core: &Core, caller: &Caller, migration: &Migration) -> Resu
     };
     let is_round = plan.as_ref().is_some_and(|plan| plan.kind().is_round());
     if let Some(intent) = migration.intent.as_ref().filter(|_| !is_round) {
-        table = Some(core.document("the table's evidence", intent.evidence).await?);
+        table = Some(core.commit_record(intent.evidence).await?.evidence);
     }
     // The query for outsiders is about the rows of the first copy.
     let is_first = migration.following.as_ref().is_none_or(|following| following.rounds == 0);

@@ -10,6 +10,7 @@ pub mod losses;
 pub mod notes;
 pub mod problems;
 pub mod quoted;
+pub mod records;
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;

@@ -11,7 +11,6 @@ use axum::response::{IntoResponse, Response};
 use futures::stream::{self, StreamExt};
 use skein_ledger::Phase;
 use skein_ledger::access::Rights;
-use skein_model::evidence::TableEvidence;
 use skein_model::plan::Plan;
 use skein_model::problem::Problem;
 use skein_model::shown;
@@ -85,16 +84,14 @@ pub async fn proofs(core: &Core, lines: &[DatasetLine]) -> Proofs {
     let mut reads = Vec::new();
     for line in lines {
         if let (Some(_), Some(plan), Some(evidence)) = (line.published_at, line.plan, line.evidence) {
-            reads.push(
-                async move { (line, plan, core.document::<TableEvidence>("the table's evidence", evidence).await) },
-            );
+            reads.push(async move { (line, plan, core.commit_record(evidence).await) });
         }
     }
     let mut reads = stream::iter(reads).buffered(READS_AT_ONCE);
     let mut adding = Adding::default();
     while let Some((line, plan, read)) = reads.next().await {
         match read {
-            Ok(evidence) => adding.add(&line.policy, line.generation, plan, &evidence),
+            Ok(record) => adding.add(&line.policy, line.generation, plan, &record.evidence),
             Err(error) => {
                 tracing::warn!(policy = %line.policy, %error, "evidence cannot be read for a report");
                 adding.miss();

@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 
 use axum::BoxError;
-use skein_decisions::index::{FirstRecord, RoundRecord};
+use skein_decisions::index::RoundRecord;
 use skein_ledger::Migration;
 use skein_model::data_plane::StagedRound;
-use skein_model::hash::Hash256;
+use skein_model::hash::{Hash256, canonical_json};
 use skein_model::pages::{self, PageRef};
 use skein_model::plan::Plan;
 use skein_model::round::TargetVersion;
@@ -77,7 +77,7 @@ pub(super) async fn of(
     gathered.plans(migration).await?;
     // Each round and task is a new run, which takes the place of the migration's own plan, intent and batches.
     let documents = [
-        ("evidence.json", migration.first_intent().map(|intent| intent.evidence)),
+        ("record.json", migration.first_intent().map(|intent| intent.evidence)),
         ("refusal.json", migration.refusal),
         ("difference.json", migration.difference),
         ("verification.json", migration.verified().map(|verified| verified.document)),
@@ -85,6 +85,9 @@ pub(super) async fn of(
     ];
     for (name, hash) in documents.into_iter().filter_map(|(name, hash)| Some((name, hash?))) {
         gathered.document(name, hash).await?;
+    }
+    if let Some(intent) = migration.first_intent() {
+        gathered.first_evidence(intent.evidence).await?;
     }
     for (id, batch) in batches(migration.first_stages()) {
         // A batch of a comparison has one side only, and proves nothing by itself.
@@ -124,7 +127,7 @@ async fn target_query(core: &Core, migration: &Migration) -> Result<(String, u64
             return Ok((scan(&table.metadata_location, ""), table.rows));
         }
         None => {
-            let record: FirstRecord = core.document("the evidence", first.evidence).await?;
+            let record = core.commit_record(first.evidence).await?;
             record.staged.as_ref().and_then(table_after).ok_or("the rows of the existing table were not counted")?
         }
     };
@@ -219,8 +222,12 @@ impl Gathered<'_> {
             self.miss(name, &format!("no node has the document {hash}"));
             return Ok(None);
         };
-        let served = self.disclosure.serve(self.core, self.caller, BUNDLE, StoredDocument::Exact(bytes)).await;
-        let served = served?;
+        self.disclose(name, bytes).await
+    }
+
+    /// Adds as much of a document as the caller may see, and returns that.
+    async fn disclose(&mut self, name: &str, bytes: Vec<u8>) -> Result<Option<Vec<u8>>, BoxError> {
+        let served = self.disclosure.serve(self.core, self.caller, BUNDLE, StoredDocument::Exact(bytes)).await?;
         match &served {
             StoredDocument::Exact(bytes) | StoredDocument::PlanPage(bytes) => self.add(name, bytes.clone()),
             StoredDocument::Redacted(bytes) => {
@@ -231,6 +238,19 @@ impl Gathered<'_> {
             StoredDocument::Withheld => self.miss(name, WITHHELD),
         }
         Ok(served.into_bytes())
+    }
+
+    /// Adds the evidence in the first copy's record as a file of its own, which has one layout whichever release stored it.
+    async fn first_evidence(&mut self, record: Hash256) -> Result<(), BoxError> {
+        const NAME: &str = "evidence.json";
+        match self.core.commit_record(record).await {
+            Ok(record) => {
+                self.disclose(NAME, canonical_json(&record.evidence)?.into_bytes()).await?;
+            }
+            Err(DocumentError::Bad(problem)) => self.miss(NAME, &problem.to_string()),
+            Err(error) => return Err(error.into()),
+        }
+        Ok(())
     }
 
     /// Adds the plan that was approved last, or else the first one, as `plan.json`, and the other kept plans by their hashes.
@@ -263,7 +283,7 @@ impl Gathered<'_> {
         }
         for (number, hash) in (forgotten + 1..).zip(&following.records) {
             if let Some(bytes) = self.document(&format!("rounds/{number}.json"), *hash).await? {
-                let parsed = self.core.compute(move || serde_json::from_slice::<RoundRecord>(&bytes)).await;
+                let parsed = self.core.compute(move || RoundRecord::decode(&bytes)).await;
                 let record = parsed??;
                 rows.push(RoundRow::of(migration.id, *hash, record));
             }

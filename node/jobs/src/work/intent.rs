@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use skein_decisions::index::{FirstRecord, RoundRecord, SourceTables};
+use skein_decisions::index::{RoundRecord, SourceTables};
 use skein_decisions::machine::outcome;
 use skein_decisions::round::RoundOutcome;
 use skein_ledger::Entry;
@@ -13,30 +13,59 @@ use skein_model::plan::Plan;
 use skein_model::source::SourceFiles;
 
 use super::stage::Staged;
-use super::{WorkError, Worker, defect};
+use super::{Halt, WorkError, Worker, defect};
 
 impl Worker {
-    /// The intent of a first copy, unless a source that must stand still has changed.
-    pub(super) async fn intend_first(
+    /// The intent to commit `target`. A round that has staged no snapshot needs no commit, so its entry closes it at once.
+    pub(super) async fn intend(
         &self,
         plan: &Arc<Plan>,
+        outcome: RoundOutcome,
         target: Staged,
+        staged_rejects: Option<StagedRound>,
         evidence: TableEvidence,
-        removed_rows: u64,
     ) -> Result<Entry, WorkError> {
-        let (fence, hash) = (self.context.fence, self.plan_hash()?);
-        let table = target.table.ok_or_else(|| defect("its first copy has staged nothing"))?;
-        if let Some(problem) = self.unshared_source(SourceTables::of_plan(plan)).await? {
-            return Ok(self.paused(problem));
+        let mut record = outcome.record(plan, evidence, target.snapshot, self.core.now());
+        record.staged_rejects = staged_rejects;
+        if plan.kind().is_round() {
+            self.add_opening(&mut record)?;
+        } else {
+            self.require_planned_source(plan, &record.evidence).await?;
         }
-        let (document, _) = self.core.store(FirstRecord { evidence, staged: target.snapshot }).await?;
+        if self.context.kind.copies_late() {
+            // The index does not know the commits of the table's writers, which a revert must find.
+            record.table.version = record.table.version.unsurveyed();
+        }
+        let (blob, record) = self.core.store(record).await?;
+        let Some(table) = target.table else { return self.recorded(blob, &record).await };
+        let removed_rows = record.removal.map_or(0, |removal| removal.rows);
+        let plan = self.plan_hash()?;
+        Ok(Entry::PublishIntent { fence: self.context.fence, plan, table, evidence: blob, removed_rows })
+    }
+
+    /// Notes when the open round began, and who asked for it.
+    fn add_opening(&self, record: &mut RoundRecord) -> Result<(), WorkError> {
+        let migration = self.migration()?;
+        let following = migration.following.as_deref().zip(migration.round());
+        let (following, open) = following.ok_or_else(|| defect("it has no round"))?;
+        record.opened_at = open.opened_at;
+        record.requested_by = (open.trigger() == RoundTrigger::Request).then(|| following.requested_by.clone());
+        Ok(())
+    }
+
+    /// Halts a first copy if another node sees a different source, or if a source that must stand still has changed.
+    async fn require_planned_source(&self, plan: &Arc<Plan>, evidence: &TableEvidence) -> Result<(), WorkError> {
+        if let Some(problem) = self.unshared_source(SourceTables::of_plan(plan)).await? {
+            return Err(Halt::Paused(problem).into());
+        }
         // Later changes of a followed source belong to the first round.
         if plan.follow.is_none()
-            && let Some(entry) = outcome::source_changed(fence, plan, document, &self.list_again(plan).await?)
+            && let Some(problem) = outcome::source_changed(plan, &self.list_again(plan).await?)
         {
-            return Ok(entry);
+            let (evidence, _) = self.core.store(evidence.clone()).await?;
+            return Err(Halt::Differs { problem, evidence }.into());
         }
-        Ok(Entry::PublishIntent { fence, plan: hash, table, evidence: document, removed_rows })
+        Ok(())
     }
 
     async fn list_again(&self, plan: &Arc<Plan>) -> Result<SourceFiles, Failure> {
@@ -47,37 +76,5 @@ impl Worker {
             listed.extend(files.iter().map(|file| mapping.file(file)));
         }
         Ok(listed)
-    }
-
-    /// The intent of a round. A round that has staged no snapshot needs no commit, so its entry closes it at once.
-    pub(super) async fn intend_round(
-        &self,
-        plan: &Plan,
-        outcome: RoundOutcome,
-        target: Staged,
-        staged_rejects: Option<StagedRound>,
-        evidence: TableEvidence,
-    ) -> Result<Entry, WorkError> {
-        let migration = self.migration()?;
-        let following = migration.following.as_deref().zip(migration.round());
-        let (following, open) = following.ok_or_else(|| defect("it has no round"))?;
-        let mut record = RoundRecord {
-            requested_by: (open.trigger() == RoundTrigger::Request).then(|| following.requested_by.clone()),
-            staged_rejects,
-            ..outcome.record(plan, open, evidence, target.snapshot, self.core.now())
-        };
-        if self.context.kind.copies_late() {
-            // The index does not know the commits of the table's writers, which a revert must find.
-            record.table.version = record.table.version.unsurveyed();
-        }
-        let (blob, record) = self.core.store(record).await?;
-        match target.table {
-            Some(table) => {
-                let removed_rows = record.removal.map_or(0, |removal| removal.rows);
-                let plan = self.plan_hash()?;
-                Ok(Entry::PublishIntent { fence: self.context.fence, plan, table, evidence: blob, removed_rows })
-            }
-            None => self.recorded(blob, &record).await,
-        }
     }
 }

@@ -119,10 +119,7 @@ impl Worker {
         if let Some(problem) = self.unshared_files([target.sample_files(), rejects.sample_files()].concat()).await? {
             return Err(Halt::Paused(problem).into());
         }
-        if plan.kind().is_round() {
-            return self.intend_round(&plan, outcome, target, rejects.snapshot, evidence).await;
-        }
-        self.intend_first(&plan, target, evidence, outcome.removal.map_or(0, |removal| removal.rows)).await
+        Box::pin(self.intend(&plan, outcome, target, rejects.snapshot, evidence)).await
     }
 
     /// Other data may have arrived in a new table's folder since the first batch, and a table without rows has had no batch.
@@ -300,10 +297,10 @@ impl Worker {
         let migration = self.migration()?;
         let mut earlier = AcceptedLosses::new();
         if let Some(first) = migration.first_publication().filter(|_| losses::has_any(plan, evidence)) {
-            let first = match self.core.document("the table's evidence", first.intent.evidence).await {
+            let first = match self.core.commit_record(first.intent.evidence).await {
                 // Consent that was recorded only in missing evidence is asked for again.
                 Err(DocumentError::Bad(_)) => TableEvidence::default(),
-                loaded => loaded?,
+                loaded => loaded?.evidence,
             };
             earlier = omissions::consent(&first, outcome.accepted_losses(), &[]);
         }

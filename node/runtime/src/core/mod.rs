@@ -30,6 +30,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use skein_decisions::index::RoundRecord;
 use skein_ledger::documents::missing_document;
 use skein_ledger::fold::JobTraffic;
 use skein_ledger::{Answer, Entry, Migration, Seat, State};
@@ -430,6 +431,12 @@ impl Core {
         T: DeserializeOwned + Send + 'static,
     {
         self.parsed(what, hash, move |bytes| serde_json::from_slice(bytes).map_err(|error| bad(what, &error))).await
+    }
+
+    /// Reads the record of a first copy or of a later round.
+    pub async fn commit_record(&self, hash: Hash256) -> Result<RoundRecord, DocumentError> {
+        const WHAT: &str = "the record of a commit";
+        self.parsed(WHAT, hash, |bytes| RoundRecord::decode(bytes).map_err(|error| bad(WHAT, &error))).await
     }
 
     async fn stored_bytes(&self, what: &str, hash: Hash256) -> Result<Vec<u8>, DocumentError> {

@@ -112,7 +112,7 @@ async fn changed_rules(core: &Core, milestone: &Milestone) -> Result<Option<Tabl
     let following = core.ledger.read(|state| state.migration(milestone.migration)?.following.clone());
     let Some(following) = following else { return Ok(None) };
     for blob in following.records.iter().rev() {
-        let record: RoundRecord = core.document("a round's record", *blob).await?;
+        let record = core.commit_record(*blob).await?;
         if record.opened_at <= milestone.at_millis && record.rules.is_some() {
             return Ok(record.rules);
         }
@@ -136,8 +136,8 @@ async fn events(
 ) -> Result<Vec<Value>, DocumentError> {
     let (mut round, mut evidence) = (None::<RoundRecord>, None::<TableEvidence>);
     match (milestone.evidence, &milestone.kind) {
-        (Some(blob), MilestoneKind::Round) => round = Some(core.document("the round's record", blob).await?),
-        (Some(blob), _) => evidence = Some(core.document("the table's evidence", blob).await?),
+        (Some(blob), MilestoneKind::Round) => round = Some(core.commit_record(blob).await?),
+        (Some(blob), _) => evidence = Some(core.commit_record(blob).await?.evidence),
         (None, _) => {}
     }
     if let Some(rules) = round.as_mut().and_then(|round| round.rules.take()) {

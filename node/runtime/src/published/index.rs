@@ -107,7 +107,7 @@ impl Published {
         let mut index = self.index(core).await?;
         // Without an open round, the intent is the first copy's.
         let (Some(_), Some(intent)) = (migration.round(), &migration.intent) else { return Ok(index) };
-        let record: RoundRecord = core.document("the round's record", intent.evidence).await?;
+        let record = core.commit_record(intent.evidence).await?;
         if index.is_applied(intent, &record, head) {
             record.apply(&mut index);
             self.version = Some(record.table.version);

@@ -26,7 +26,7 @@ impl FirstCopy {
     pub async fn of(core: &Core, table: &Migration) -> Result<Option<Self>, DocumentError> {
         let Some(intent) = table.first_intent() else { return Ok(None) };
         let plan = core.document("the plan", intent.plan).await?;
-        let evidence = core.document("the table's evidence", intent.evidence).await?;
+        let evidence = core.commit_record(intent.evidence).await?.evidence;
         Ok(Some(Self { plan, evidence, answers: answers(core, table) }))
     }
 

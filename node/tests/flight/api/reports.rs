@@ -99,6 +99,11 @@ fn a_bundle_has_what_was_approved_byte_for_byte_and_the_same_ledger_gives_the_sa
         assert_eq!(approved["approved"][0], plan.to_string());
         let evidence: Value = serde_json::from_slice(file("/evidence.json")).unwrap();
         assert_eq!((&evidence["source"], &evidence["found"]["rows"]), (&evidence["kept"], &json!(10)));
+        let stored = site.look("a", |migration| migration.intent.as_ref().unwrap().evidence);
+        assert_eq!(Hash256::of(file("/record.json")), stored);
+        let record: Value = serde_json::from_slice(file("/record.json")).unwrap();
+        assert_eq!(record["number"], 0);
+        assert_eq!(record["evidence"], evidence);
         assert!(String::from_utf8_lossy(file("/report.html")).contains("equals its source"));
         assert!(String::from_utf8_lossy(file("/target.expected")).ends_with(" 10\n"));
         assert!(!files.keys().any(|path| path.ends_with("missing.txt")));

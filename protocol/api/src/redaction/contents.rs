@@ -1,6 +1,6 @@
 //! The places at which answers and documents have values of a table.
 
-use skein_decisions::index::{FirstRecord, RoundRecord};
+use skein_decisions::index::RoundRecord;
 use skein_decisions::verify::{Verification, VerificationReport};
 use skein_model::anomaly::{Signal, Statistic};
 use skein_model::data_plane::BatchResult;
@@ -197,15 +197,6 @@ impl Redact for BatchResult {
         files.retain(|file| !redaction.hides_partitions && file.adopted.is_none());
         *self =
             Self { files, evidence: std::mem::take(&mut self.evidence), is_packed: self.is_packed, ..Self::default() };
-    }
-}
-
-impl Redact for FirstRecord {
-    fn redact(&mut self, redaction: &Redaction) {
-        self.evidence.redact(redaction);
-        if redaction.hides_partitions {
-            self.staged = None;
-        }
     }
 }
 

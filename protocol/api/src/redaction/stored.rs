@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use skein_decisions::index::{FirstRecord, RoundRecord};
+use skein_decisions::index::RoundRecord;
 use skein_decisions::verify::Verification;
 use skein_model::data_plane::BatchResult;
 use skein_model::plan::{Plan, Refusal};
@@ -46,6 +46,18 @@ impl StoredDocument {
         }
         true
     }
+
+    /// The same for a table's evidence alone. Earlier releases stored a snapshot beside it, which no redacted form has.
+    fn redact_evidence(&mut self, redaction: &Redaction) -> bool {
+        let Self::Exact(bytes) = self else { return false };
+        let Ok(stored) = RoundRecord::decode(bytes) else { return false };
+        let mut shown = stored.clone();
+        shown.redact(redaction);
+        if shown != stored {
+            *self = serde_json::to_vec(&shown.evidence).map_or(Self::Withheld, Self::Redacted);
+        }
+        true
+    }
 }
 
 impl Redact for StoredDocument {
@@ -60,7 +72,7 @@ impl Redact for StoredDocument {
                     || self.redact_as::<Plan>(redaction)
                     || self.redact_as::<RoundRecord>(redaction)
                     || self.redact_as::<BatchResult>(redaction)
-                    || self.redact_as::<FirstRecord>(redaction)
+                    || self.redact_evidence(redaction)
                     || !redaction.affects_documents()
             }
         };

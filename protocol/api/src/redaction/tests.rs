@@ -1,7 +1,8 @@
 use serde_json::{Value, json};
+use skein_decisions::index::RoundRecord;
 use skein_decisions::verify::VerificationReport;
 use skein_model::data_plane::BatchResult;
-use skein_model::evidence::ColumnEvidence;
+use skein_model::evidence::{ColumnEvidence, TableEvidence};
 use skein_planner::samples::{compared, policy, ready};
 
 use super::*;
@@ -55,6 +56,18 @@ fn evidence_from_before_a_mask_keeps_only_the_forms_of_its_bounds() {
         assert!(shown.contains(r#""minFound":"aaaaaa""#), "{shown}");
     }
     assert!(!text(served(&batch(), &Redaction::new(false))).contains("plain"));
+}
+
+#[test]
+fn a_first_copy_is_redacted_in_the_layout_in_which_it_was_stored() {
+    let evidence = TableEvidence { columns: batch().evidence.columns, ..TableEvidence::default() };
+    let record = json!(RoundRecord { evidence: evidence.clone(), ..RoundRecord::default() });
+    for (stored, columns) in [(record, "/evidence/columns"), (json!(evidence), "/columns")] {
+        let shown = text(served(&stored, &under_mask(&ready(""))));
+        assert!(!shown.contains("secret"), "{shown}");
+        let shown: Value = serde_json::from_str(&shown).unwrap();
+        assert_eq!(shown.pointer(columns).unwrap()[0]["minFound"], "aaaaaa");
+    }
 }
 
 #[test]

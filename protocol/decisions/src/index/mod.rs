@@ -20,7 +20,7 @@ pub use copied::CopiedPartitions;
 pub use hidden_values::HiddenValues;
 pub use outline_cache::OutlineCache;
 pub use paged::{Groups, SectionOutline, WantedSections};
-pub use record::{FirstRecord, RoundRecord, is_transient_document};
+pub use record::{RoundRecord, is_transient_document};
 pub use sources::SourceTables;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -201,11 +201,10 @@ pub fn unwitnessed(fence: Fence, plan: &Plan, if_unavailable: IfUnavailable, fai
     (if_unavailable == IfUnavailable::Pause).then_some(Entry::Differs { fence, batch: None, problem, evidence: None })
 }
 
-/// The entry for a staged table whose `evidence` is good, if its source is no longer what was planned.
+/// The problem of a staged table whose source is no longer what was planned.
 #[must_use]
-pub fn source_changed(fence: Fence, plan: &Plan, evidence: Hash256, listed: &SourceFiles) -> Option<Entry> {
-    let problem = source_changes::changes(plan, listed).filter(|_| !defects::is(Defect::SourceNotListedAgain))?;
-    Some(Entry::Differs { fence, batch: None, problem, evidence: Some(evidence) })
+pub fn source_changed(plan: &Plan, listed: &SourceFiles) -> Option<Problem> {
+    source_changes::changes(plan, listed).filter(|_| !defects::is(Defect::SourceNotListedAgain))
 }
 
 /// The entry for other work that failed. A source that is not what was planned pauses the migration, whether that is seen by
@@ -241,13 +240,10 @@ mod tests {
     #[test]
     fn a_table_is_not_published_when_its_source_has_changed_since_the_plan() {
         let plan = skein_planner::samples::ready("");
-        let migration = MigrationId::derive(&PolicyName::from("p"), Generation(1), &plan.source.dataset);
-        let fence = Fence { migration, run: Run(1), epoch: Epoch(1) };
-        let entry = |listed: &SourceFiles| source_changed(fence, &plan, Hash256::default(), listed);
         let mut listed = plan.source.files.clone();
-        assert!(entry(&listed).is_none());
+        assert_eq!(source_changed(&plan, &listed), None);
         listed.update_at(0, |file| file.bytes += 1);
-        assert!(matches!(entry(&listed), Some(Entry::Differs { .. })));
+        assert_eq!(source_changed(&plan, &listed).map(|problem| problem.code), Some(Code::SourceChanged));
     }
 
     #[test]

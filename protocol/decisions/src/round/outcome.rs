@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use skein_ledger::following::{OpenRound, TableState};
+use skein_ledger::following::TableState;
 use skein_model::anomaly::{PartitionProfile, Pattern, Scoring};
 use skein_model::data_plane::{
     Aggregates, BatchResult, CheckPart, FileDelta, FileReadings, StagedFile, StagedRound, TableReading,
@@ -270,11 +270,11 @@ impl RoundOutcome {
         if plan.checks.sql.is_empty() || !self.is_judged() {
             return None;
         }
-        // A first copy has no record that could keep aggregates.
+        // The record of a first copy keeps no aggregates.
         Some(if plan.kind().is_round() { self.index.check_parts() } else { (Vec::new(), self.index.as_one_part()) })
     }
 
-    /// Frees the groups of a new table once it is staged. Its evidence does not need them, and it has no record.
+    /// Frees the groups of a new table once it is staged. Neither its evidence nor its record needs them.
     pub fn free_groups(&mut self) {
         self.index.groups = Default::default();
         self.change = GroupChange::default();
@@ -340,19 +340,12 @@ impl RoundOutcome {
     }
 
     /// The record of the round of `plan`, made at `now`.
-    ///
-    /// # Panics
-    /// If the plan is of a first copy.
     #[must_use]
-    pub fn record(
-        self,
-        plan: &Plan,
-        open: &OpenRound,
-        evidence: TableEvidence,
-        staged: Option<StagedRound>,
-        now: u64,
-    ) -> RoundRecord {
-        let round = plan.round().expect("only a round has a record");
+    pub fn record(self, plan: &Plan, evidence: TableEvidence, staged: Option<StagedRound>, now: u64) -> RoundRecord {
+        let rows_removed = self.target.removed.iter().map(|file| file.rows).sum();
+        let Some(round) = plan.round() else {
+            return RoundRecord { rows_removed, removal: self.removal, evidence, staged, ..RoundRecord::default() };
+        };
         let version = match &staged {
             None => round.base.version,
             Some(staged) if staged.base.accepts_commit_on(&round.base) => staged.version,
@@ -367,15 +360,13 @@ impl RoundOutcome {
         let (rows, bytes) = self.index.size();
         RoundRecord {
             number: round.number,
-            opened_at: open.opened_at,
-            requested_by: None,
             partitions: round.partitions.clone(),
             postponed: round.postponed,
             changes_schema: round.changes_schema,
             has_compaction: round.regrouped.added.iter().any(is_compacted),
             removal: self.removal,
             unapproved_loss: self.index.unapproved_loss,
-            rows_removed: self.target.removed.iter().map(|file| file.rows).sum(),
+            rows_removed,
             table: TableState {
                 version,
                 rows,
@@ -393,13 +384,12 @@ impl RoundOutcome {
             compacted_files: is_compaction.then_some(self.target.removed.len() as u64),
             profiles: self.changed_profiles,
             omissions: plan.omissions.clone(),
-            extra_columns: BTreeSet::new(),
             // The note for approvers says nothing of a round that has ended.
             notes: plan.notes.without(&RoundNote::ApprovalOfRules.into()),
             aggregates: self.aggregates,
-            staged_rejects: None,
             has_paged_index: self.index.groups.is_paged(),
             last_modified_nanos: crate::index::last_modified_nanos(plan),
+            ..RoundRecord::default()
         }
     }
 }

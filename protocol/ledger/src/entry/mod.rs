@@ -158,7 +158,7 @@ pub enum Entry {
         plan: Hash256,
         /// The complete table.
         table: StagedTable,
-        /// Blob of the table's evidence.
+        /// Blob of the commit's record, which has its evidence.
         evidence: Hash256,
         /// The rows that the commit takes out of the table.
         removed_rows: u64,

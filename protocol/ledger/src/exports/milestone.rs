@@ -40,7 +40,7 @@ pub struct Milestone {
     pub at_millis: u64,
     /// Blob of the plan.
     pub plan: Hash256,
-    /// Blob of the table's evidence, or of a round's record.
+    /// Blob of the commit's record, or of the evidence that stopped the table.
     pub evidence: Option<Hash256>,
     /// Whether the hand-over gave the new table the source's name.
     pub is_renamed: bool,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use skein_decisions::commit::{CommitVerdict, GuestState, commit_verdict, guest};
-use skein_decisions::index::{FirstRecord, RoundRecord};
+use skein_decisions::index::RoundRecord;
 use skein_decisions::machine::publishing::{PublishVerdict, publish_verdict};
 use skein_decisions::ownership::loads::LoadedRows;
 use skein_ledger::Entry;
@@ -36,16 +36,7 @@ pub(super) struct IntendedCommit<'a> {
 
 impl IntendedCommit<'_> {
     pub(super) async fn record(&self, worker: &Worker) -> Result<&RoundRecord, DocumentError> {
-        let (core, blob) = (&worker.core, self.intent.evidence);
-        let load = || async {
-            match worker.context.kind {
-                RunKind::First => {
-                    core.document::<FirstRecord>("the table's evidence", blob).await.map(RoundRecord::from)
-                }
-                _ => core.document("the round's record", blob).await,
-            }
-        };
-        self.record.get_or_try_init(load).await
+        self.record.get_or_try_init(|| worker.core.commit_record(self.intent.evidence)).await
     }
 }
 

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use skein_decisions::checking::earlier_verdicts;
-use skein_decisions::index::RoundRecord;
 use skein_decisions::round::RoundPlanner;
 use skein_decisions::verify::{Findings, StagingFolders, Verification};
 use skein_ledger::Migration;
@@ -59,7 +58,7 @@ impl Worker {
         let (Some(verified), Some(following)) = (migration.verified(), &migration.following) else { return Ok(None) };
         let checks = &planner.index.rules.checks.sql;
         for (blob, _) in following.records.iter().rev().zip(verified.rounds..following.rounds) {
-            let record: RoundRecord = self.core.document("a round's record", *blob).await?;
+            let record = self.core.commit_record(*blob).await?;
             if record.table.version != planner.base.version {
                 return Ok(None);
             }

@@ -1,7 +1,5 @@
 //! The record of a commit: everything that is kept of a round.
 
-mod first;
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
@@ -13,16 +11,16 @@ use skein_model::note::Notes;
 use skein_model::omission::Omissions;
 use skein_model::round::{GroupChange, Partition, PartitionChanges};
 use skein_model::shown;
+use skein_older::records::FirstRecord;
 
 use super::{TableIndex, TableRules};
 use crate::anomaly::history;
-pub use first::FirstRecord;
 
 /// The index is written again when so many records are not in it, or one of them adds more groups.
 const UNFOLDED_RECORDS: u32 = 32;
 const UNFOLDED_GROUPS: usize = 256;
 
-/// Everything that is kept of a round.
+/// Everything that is kept of a round. The first copy is round 0, whose changes of the index follow from the results of its batches.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct RoundRecord {
@@ -48,7 +46,8 @@ pub struct RoundRecord {
     /// The table's [unapproved loss](TableIndex::unapproved_loss) afterwards.
     #[serde(default)]
     pub unapproved_loss: u64,
-    /// The table afterwards.
+    /// The table afterwards. Round 0 leaves it out, because a new table has no version until the catalog has it.
+    #[serde(default, skip_serializing_if = "is_unknown")]
     pub table: TableState,
     /// The evidence of the files that it wrote.
     pub evidence: TableEvidence,
@@ -97,7 +96,22 @@ pub struct RoundRecord {
     pub notes: Notes,
 }
 
+fn is_unknown(table: &TableState) -> bool {
+    *table == TableState::default()
+}
+
 impl RoundRecord {
+    /// Reads a stored record. A table's evidence alone, which is what earlier releases kept of a first copy, becomes round 0.
+    ///
+    /// # Errors
+    /// If it is neither.
+    pub fn decode(json: &[u8]) -> serde_json::Result<Self> {
+        serde_json::from_slice(json).or_else(|error| {
+            let FirstRecord { evidence, staged } = serde_json::from_slice(json).map_err(|_| error)?;
+            Ok(Self { evidence, staged, ..Self::default() })
+        })
+    }
+
     /// Applies the round to the index that it was planned on.
     pub fn apply(&self, index: &mut TableIndex) {
         index.hold(self.held.iter().cloned().collect());
@@ -157,15 +171,75 @@ impl RowRemoval {
     }
 }
 
-/// Whether a blob is a document of a round or of a type inference. Only those are removed once no entry names them.
+/// Whether a blob is a document of a later round or of a type inference. Only those are removed once no entry names them.
 #[must_use]
 pub fn is_transient_document(json: &[u8]) -> bool {
     #[derive(serde::Deserialize)]
     struct Marked {
+        number: Option<u64>,
         follow: Option<serde::de::IgnoredAny>,
         inference: Option<serde::de::IgnoredAny>,
     }
     json.starts_with(b"{")
         && serde_json::from_slice::<Marked>(json)
-            .is_ok_and(|marked| marked.follow.is_some() || marked.inference.is_some())
+            .is_ok_and(|marked| marked.follow.is_some() && marked.number != Some(0) || marked.inference.is_some())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use skein_model::data_plane::StagedTable;
+    use skein_model::hash::{Hash256, canonical_json};
+    use skein_model::ids::TableUuid;
+    use skein_model::round::TargetHead;
+
+    use super::*;
+
+    fn encoded(document: &impl Serialize) -> Vec<u8> {
+        canonical_json(document).unwrap().into_bytes()
+    }
+
+    fn first_copy() -> RoundRecord {
+        let uuid = TableUuid(uuid::Uuid::nil());
+        let table = StagedTable {
+            metadata_location: "file:///t/metadata/snap.avro".to_owned(),
+            metadata_hash: Hash256::of(b"list"),
+            uuid,
+            files: 1,
+            rows: 7,
+            bytes: 100,
+        };
+        let base = TargetHead::of_table(uuid);
+        let staged = StagedRound { table, version: base.version, base, marker: String::new(), updates: Vec::new() };
+        let evidence = TableEvidence { manifest_rows: 7, ..TableEvidence::default() };
+        RoundRecord { evidence, staged: Some(staged), ..RoundRecord::default() }
+    }
+
+    #[test]
+    fn the_first_copy_of_an_earlier_release_is_read_as_round_0() {
+        let record = first_copy();
+        let mut stored = json!(record.evidence);
+        let without_snapshot = RoundRecord { staged: None, ..record.clone() };
+        assert_eq!(RoundRecord::decode(&encoded(&stored)).unwrap(), without_snapshot);
+        stored["staged"] = json!(record.staged);
+        assert_eq!(RoundRecord::decode(&encoded(&stored)).unwrap(), record);
+    }
+
+    #[test]
+    fn a_record_that_cannot_be_read_is_not_taken_for_an_earlier_one() {
+        let mut stored = json!(first_copy());
+        stored.as_object_mut().unwrap().remove("postponed");
+        let error = RoundRecord::decode(&encoded(&stored)).unwrap_err();
+        assert!(error.to_string().contains("postponed"), "{error}");
+    }
+
+    #[test]
+    fn the_record_of_a_first_copy_is_kept_for_ever_and_claims_no_state_of_the_table() {
+        let record = first_copy();
+        let stored = encoded(&record);
+        assert_eq!(RoundRecord::decode(&stored).unwrap(), record);
+        assert_eq!(json!(record).get("table"), None);
+        assert!(!is_transient_document(&stored));
+        assert!(is_transient_document(&encoded(&RoundRecord { number: 1, ..record })));
+    }
 }
