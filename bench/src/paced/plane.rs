@@ -11,7 +11,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use skein_model::connection::Ability;
-use skein_model::data_plane::{StagedFile, StagedKind};
+use skein_model::data_plane::{StagedFile, StagedKind, StagedTable};
 use skein_model::evidence::RuleCheck;
 use skein_model::hash::Hash256;
 use skein_model::ids::TableUuid;
@@ -188,14 +188,7 @@ impl Parts {
         let files: Vec<String> = request.files.iter().map(|file| file.location.clone()).collect();
         let metadata = Metadata { uuid: request.uuid, tombstone: false, files, at_millis: request.at_millis };
         let metadata_hash = self.write_metadata(&location, &metadata)?;
-        Ok(StagedTable {
-            metadata_location: location,
-            metadata_hash,
-            uuid: request.uuid,
-            files: request.files.len() as u64,
-            rows: request.files.iter().map(|file| file.rows).sum(),
-            bytes: request.files.iter().map(|file| file.bytes).sum(),
-        })
+        Ok(request.staged_as(location, metadata_hash))
     }
 
     fn read_staged(&self, request: &ReadRequest) -> Result<TableReading, Failure> {
@@ -381,8 +374,6 @@ impl BatchRunner for PacedPlane {
 #[async_trait]
 impl TargetStore for PacedPlane {
     unsupported! {
-        stage_round,
-        read_round,
         survey,
         read_files,
         find_rows,
@@ -393,9 +384,10 @@ impl TargetStore for PacedPlane {
         Ok(())
     }
 
-    async fn stage(&self, request: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
+    async fn stage(&self, request: StageRequest) -> Result<StagedMetadata, Failure> {
+        assert!(request.base.is_none(), "the benchmark has no rounds");
         let table = self.call(about("stage", &request.plan), move |parts| parts.stage(&request)).await?;
-        Ok((table, CheckedFiles::default()))
+        Ok(table.into())
     }
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {

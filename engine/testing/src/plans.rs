@@ -172,5 +172,6 @@ pub fn stage_request(plan: &Arc<Plan>, files: Vec<StagedFile>) -> StageRequest {
         summary: [("skein.migration".to_owned(), plan.migration.to_string())].into(),
         is_draft: false,
         properties: Default::default(),
+        base: None,
     }
 }

@@ -7,13 +7,12 @@ pub mod prelude {
 
     pub use skein_model::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
     pub use skein_model::data_plane::{
-        BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
-        ClearRemains, CollectRequest, Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest,
-        FolderContents, FoundRows, InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest,
-        ReadRequest, ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest,
-        SelectRequest, SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound, StagedTable,
-        StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
-        WitnessRequest,
+        BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, ClearRemains,
+        CollectRequest, Collected, CommitRequest, DataPlane, Failure, FileReadings, FindRowsRequest, FolderContents,
+        FoundRows, InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest,
+        RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader,
+        SparkRequest, StageRequest, StagedMetadata, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog,
+        TargetStore, TombstoneRequest, WitnessRequest,
     };
     pub use skein_model::ids::{ConnectionName, MigrationId, TableName};
     pub use skein_model::inspection::{Inspection, TargetState};
@@ -76,10 +75,8 @@ signatures! { $
     run_check(request: BatchRequest, task: CheckTask) -> CheckResult;
     try_plan(plan: Arc<Plan>, trial: Trial, memory_bytes: u64) -> TrialResult;
     require_lake(connection: ConnectionName, has_tables: bool) -> ();
-    stage(request: StageRequest) -> (StagedTable, CheckedFiles);
+    stage(request: StageRequest) -> StagedMetadata;
     read_staged(request: ReadRequest) -> TableReading;
-    stage_round(request: StageRoundRequest) -> (StagedRound, CheckedFiles);
-    read_round(request: ReadRoundRequest) -> TableReading;
     stage_tombstone(request: TombstoneRequest) -> String;
     folder_contents(location: String) -> FolderContents;
     cover_folder(request: TombstoneRequest) -> ();

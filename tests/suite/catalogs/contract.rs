@@ -1,7 +1,7 @@
 //! The clauses of the contract: what every pair of a catalog and a place for tables must keep.
 
 use skein_engine_storage::files::Unpublished;
-use skein_model::data_plane::{Outcome, Registered, Replaced};
+use skein_model::data_plane::{Outcome, Registered, Replaced, StagedMetadata};
 use skein_model::problem::Code;
 
 use crate::cut::Cut;
@@ -166,7 +166,8 @@ pub(crate) fn each_small_object_is_fetched_once_and_one_that_the_store_has_chang
     let files = lake.batch(1);
     assert_eq!(cut.requests(), 0, "the batch decodes the bytes that it sent");
     let validate = |attempt| {
-        let (table, findings) = lake.try_stage(files.clone(), attempt).expect("the footers are intact");
+        let StagedMetadata { table, findings, .. } =
+            lake.try_stage(files.clone(), attempt).expect("the footers are intact");
         lake.read_with(&table, files.clone(), findings).file_differences
     };
     assert_eq!(validate(1), Vec::<String>::new());

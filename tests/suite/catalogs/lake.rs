@@ -9,7 +9,7 @@ use skein_model::connection::{Connection, HiveFiles, IcebergTarget};
 use skein_model::data_plane::{
     BatchRequest, BatchRunner, CheckedFiles, CollectRequest, Collected, Failure, InspectRequest, LoadedTable,
     ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, SelectRequest, SourceReader, StageRequest,
-    StagedFile, StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
+    StagedFile, StagedMetadata, StagedTable, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
 };
 use skein_model::ids::{Attempt, BatchId, BatchNo, Epoch, Generation, MigrationId, Run, StageNo, TableName, TableUuid};
 use skein_model::plan::{Plan, Planned};
@@ -123,14 +123,10 @@ impl Lake {
 
     #[track_caller]
     pub(crate) fn stage(&self, files: Vec<StagedFile>, attempt: u32) -> StagedTable {
-        done(self.try_stage(files, attempt)).0
+        done(self.try_stage(files, attempt)).table
     }
 
-    pub(crate) fn try_stage(
-        &self,
-        files: Vec<StagedFile>,
-        attempt: u32,
-    ) -> Result<(StagedTable, CheckedFiles), Failure> {
+    pub(crate) fn try_stage(&self, files: Vec<StagedFile>, attempt: u32) -> Result<StagedMetadata, Failure> {
         let request = StageRequest {
             plan: Arc::clone(&self.plan),
             run: Run(1),
@@ -142,6 +138,7 @@ impl Lake {
             summary: BTreeMap::new(),
             is_draft: false,
             properties: Default::default(),
+            base: None,
         };
         self.runtime.block_on(self.engine.stage(request))
     }
@@ -158,8 +155,15 @@ impl Lake {
 
     pub(crate) fn read_with(&self, table: &StagedTable, files: Vec<StagedFile>, checked: CheckedFiles) -> TableReading {
         let (plan, table) = (Arc::clone(&self.plan), table.clone());
-        let request =
-            ReadRequest { plan, table, files: Arc::new(files), checked: Arc::new(checked), memory_bytes: MEMORY_BYTES };
+        let request = ReadRequest {
+            snapshot: None,
+            removed: Arc::default(),
+            plan,
+            table,
+            files: Arc::new(files),
+            checked: Arc::new(checked),
+            memory_bytes: MEMORY_BYTES,
+        };
         done(self.runtime.block_on(self.engine.read_staged(request)))
     }
 

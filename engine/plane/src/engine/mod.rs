@@ -36,10 +36,10 @@ use skein_engine_storage::progress::ReadProgress;
 use skein_model::connection::{CheckOptions, CheckStep, Connection, Connections, StorageIdentity, is_object};
 use skein_model::data_plane::activity::Activity;
 use skein_model::data_plane::{
-    CheckAnswer, CheckRequest, CheckedFiles, Class, ClearRemains, CollectRequest, Collected, Failure, FileReadings,
-    FindRowsRequest, FolderContents, FoundRows, InspectRequest, ProbeRequest, PurgeRequest, ReadFilesRequest,
-    ReadRequest, ReadRoundRequest, SelectRequest, Service, SourceReader, StageRequest, StageRoundRequest, StagedRound,
-    StagedTable, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
+    CheckAnswer, CheckRequest, Class, ClearRemains, CollectRequest, Collected, Failure, FileReadings, FindRowsRequest,
+    FolderContents, FoundRows, InspectRequest, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest,
+    SelectRequest, Service, SourceReader, StageRequest, StagedMetadata, Survey, SurveyRequest, TableReading,
+    TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
 };
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -480,35 +480,32 @@ impl TargetStore for Engine {
         blocking("checking the lake's folders", move |_| files.require_in_use(&connection)).await
     }
 
-    async fn stage(&self, mut request: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
-        self.check_placed_files(&request.plan.target, &request.files).await?;
+    async fn stage(&self, mut request: StageRequest) -> Result<StagedMetadata, Failure> {
+        let files = if request.base.is_some() {
+            self.files_with_cache()
+        } else {
+            self.check_placed_files(&request.plan.target, &request.files).await?;
+            self.files.clone()
+        };
         // A catalog that places its tables writes and numbers their metadata files itself.
         request.is_draft &= !is_placed(&request.plan.target.location);
         self.locate_target(&mut request.plan, FolderKind::Metadata).await?;
-        let files = self.files.clone();
-        blocking("staging a table", move |_| stage::stage(&files, &request)).await
+        blocking("staging a table", move |_| match &request.base {
+            Some(base) => round::stage_round(&files, &request, base),
+            None => stage::stage(&files, &request),
+        })
+        .await
     }
 
     async fn read_staged(&self, mut request: ReadRequest) -> Result<TableReading, Failure> {
         // After check batches, the staging may be hours ago.
-        if !request.checked.readings.is_empty() && request.checked.present_stamps.is_empty() {
+        let is_late = !request.checked.readings.is_empty() && request.checked.present_stamps.is_empty();
+        if is_late && request.snapshot.is_none() {
             self.check_placed_files(&request.plan.target, &request.files).await?;
         }
         self.locate_target(&mut request.plan, FolderKind::Metadata).await?;
         let from = self.files.clone();
         blocking("reading a staged table", move |_| read::read_staged(&from, &request)).await
-    }
-
-    async fn stage_round(&self, mut request: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
-        self.locate_target(&mut request.added.plan, FolderKind::Metadata).await?;
-        let files = self.files_with_cache();
-        blocking("staging a round", move |_| round::stage_round(&files, &request)).await
-    }
-
-    async fn read_round(&self, mut request: ReadRoundRequest) -> Result<TableReading, Failure> {
-        self.locate_target(&mut request.added.plan, FolderKind::Metadata).await?;
-        let files = self.files.clone();
-        blocking("reading a staged round", move |_| read::read_round(&files, &request)).await
     }
 
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure> {

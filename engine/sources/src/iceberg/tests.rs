@@ -82,7 +82,7 @@ impl Site {
             }
         });
         let request = skein_engine_testing::stage_request(&plan, staged.collect());
-        let location = stage::stage(&self.files, &request).unwrap().0.metadata_location;
+        let location = stage::stage(&self.files, &request).unwrap().table.metadata_location;
         self.point(&location);
         location
     }

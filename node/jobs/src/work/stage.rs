@@ -8,8 +8,8 @@ use skein_decisions::ownership::loads;
 use skein_decisions::ownership::others::JudgedTable;
 use skein_decisions::round::RoundOutcome;
 use skein_model::data_plane::{
-    CheckedFiles, Failure, FileDelta, ReadRequest, ReadRoundRequest, StageRequest, StageRoundRequest, StagedFile,
-    StagedRound, StagedTable, Survey, TableReading, TableView,
+    CheckedFiles, Failure, FileDelta, ReadRequest, SnapshotBase, StageRequest, StagedFile, StagedMetadata, StagedRound,
+    StagedTable, Survey, TableReading, TableView,
 };
 use skein_model::defects::{self, Defect};
 use skein_model::ids::TableUuid;
@@ -101,10 +101,23 @@ impl Worker {
             summary,
             is_draft: true,
             properties: BTreeMap::new(),
+            base: None,
         }
     }
 
-    /// Stages a new table with these files, unless the validation has done so before its batches.
+    /// Writes the metadata, unless the validation has done so on the same base before its batches.
+    async fn stage(&self, request: StageRequest, prepared: &Prepared) -> Result<Staged, Failure> {
+        let plan = Some(request.plan.clone());
+        let added = request.files.clone();
+        let removed = request.base.as_ref().map(|base| base.removed.clone()).unwrap_or_default();
+        let StagedMetadata { table, snapshot, findings } = match prepared.answer_to(&request) {
+            Some(kept) => kept,
+            None => self.core.act(|plane| plane.stage(request)).await?,
+        };
+        Ok(Staged { table: Some(table), snapshot, findings, plan, added, removed })
+    }
+
+    /// Stages a new table with these files.
     pub(super) async fn stage_table(
         &self,
         plan: &Arc<Plan>,
@@ -114,15 +127,10 @@ impl Worker {
         prepared: &Prepared,
     ) -> Result<Staged, Failure> {
         let request = StageRequest { properties, ..self.stage_request(plan, files, uuid, self.context.staged_at) };
-        let added = request.files.clone();
-        let (table, findings) = match prepared.tables.iter().find(|(name, _)| *name == plan.target.name) {
-            Some((_, table)) => (table.clone(), CheckedFiles::default()),
-            None => self.core.act(|plane| plane.stage(request)).await?,
-        };
-        Ok(Staged { table: Some(table), findings, plan: Some(plan.clone()), added, ..Staged::default() })
+        self.stage(request, prepared).await
     }
 
-    /// Stages a further snapshot of a table, unless the validation has done so on the same state before its batches.
+    /// Stages a further snapshot of a table.
     pub(super) async fn stage_snapshot(
         &self,
         draft: SnapshotDraft<'_>,
@@ -130,30 +138,10 @@ impl Worker {
     ) -> Result<Staged, Failure> {
         let SnapshotDraft { plan, base, delta, round, changes_schema, mut properties, last_written } = draft;
         properties.extend(loads::record(&plan, &base.ownership));
-        let added = self.stage_request(&plan, delta.added.clone(), base.uuid, self.core.now());
-        let files = added.files.clone();
-        let removed = Arc::new(delta.removed.clone());
-        let request = StageRoundRequest {
-            added,
-            base,
-            removed: removed.clone(),
-            round,
-            changes_schema,
-            properties,
-            last_written,
-        };
-        let (staged, findings) = match prepared.snapshots.iter().find(|staged| staged.base == request.base) {
-            Some(staged) => (staged.clone(), CheckedFiles::default()),
-            None => self.core.act(|plane| plane.stage_round(request)).await?,
-        };
-        Ok(Staged {
-            table: Some(staged.table.clone()),
-            snapshot: Some(staged),
-            findings,
-            plan: Some(plan),
-            added: files,
-            removed,
-        })
+        let request = self.stage_request(&plan, delta.added.clone(), base.uuid, self.core.now());
+        let base =
+            SnapshotBase { head: base, removed: Arc::new(delta.removed.clone()), round, changes_schema, last_written };
+        self.stage(StageRequest { properties, base: Some(base), ..request }, prepared).await
     }
 
     /// Reads a commit back through its metadata, and any data file that `checked` does not cover.
@@ -161,13 +149,16 @@ impl Worker {
         let (Some(plan), Some(table)) = (staged.plan.clone(), staged.table.clone()) else {
             return Ok(TableReading::default());
         };
-        let added =
-            ReadRequest { plan, table, files: staged.added.clone(), checked, memory_bytes: self.memory_bytes() };
-        let removed = staged.removed.clone();
-        match staged.snapshot.clone() {
-            Some(staged) => self.core.act(|plane| plane.read_round(ReadRoundRequest { added, staged, removed })).await,
-            None => self.core.act(|plane| plane.read_staged(added)).await,
-        }
+        let request = ReadRequest {
+            plan,
+            table,
+            snapshot: staged.snapshot.clone(),
+            files: staged.added.clone(),
+            removed: staged.removed.clone(),
+            checked,
+            memory_bytes: self.memory_bytes(),
+        };
+        self.core.act(|plane| plane.read_staged(request)).await
     }
 
     /// The differences in the read-back of a commit that gets no evidence of its own.

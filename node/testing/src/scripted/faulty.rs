@@ -259,8 +259,6 @@ impl<P: DataPlane> TargetStore for Faulty<P> {
     forward! {
         require_lake,
         stage: Stage.plan.source.dataset,
-        stage_round: Stage.added.plan.source.dataset,
-        read_round: ReadStaged.added.plan.source.dataset,
         folder_contents,
         cover_folder,
         stage_tombstone: StageTombstone.plan.source.dataset,
@@ -274,9 +272,12 @@ impl<P: DataPlane> TargetStore for Faulty<P> {
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
         let (dataset, location) = (request.plan.source.dataset.clone(), request.table.metadata_location.clone());
+        let is_new_table = request.snapshot.is_none();
         let (mut reading, strike) =
             self.call(Call::ReadStaged, Some(&dataset), self.inner.read_staged(request)).await?;
-        if let Some(Strike { effect: Effect::Misread, name }) = strike {
+        if let Some(Strike { effect: Effect::Misread, name }) = strike
+            && is_new_table
+        {
             self.count(name);
             reading.file_differences.push(format!("a file of {location} reads with other content than was recorded"));
         }

@@ -12,12 +12,12 @@ use skein_model::connection::{AbilitiesRequest, Ability, CatalogAbilities, Check
 use skein_model::data_plane::activity::{Activity, ActivityGauge};
 use skein_model::data_plane::traffic::{StoreCounts, TrafficSide};
 use skein_model::data_plane::{
-    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles,
-    ClearRemains, CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents,
-    FoundRows, InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest,
-    ReadRoundRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
-    SourceReader, SparkRequest, StageRequest, StageRoundRequest, StagedRound, StagedTable, StagingScope, Survey,
-    SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest, WitnessRequest,
+    BatchRequest, BatchResult, BatchRunner, CheckAnswer, CheckRequest, CheckResult, CheckTask, ClearRemains,
+    CollectRequest, Collected, CommitRequest, Failure, FileReadings, FindRowsRequest, FolderContents, FoundRows,
+    InspectRequest, LoadedTable, ProbeRequest, PurgeRequest, ReadFilesRequest, ReadRequest, RegisterRequest,
+    Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest, SourceReader, SparkRequest, StageRequest,
+    StagedMetadata, StagingScope, Survey, SurveyRequest, TableReading, TargetCatalog, TargetStore, TombstoneRequest,
+    WitnessRequest,
 };
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::inspection::{Inspection, TargetState};
@@ -402,35 +402,28 @@ impl TargetStore for ScriptedPlane {
         Ok(())
     }
 
-    async fn stage(&self, request: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
+    async fn stage(&self, request: StageRequest) -> Result<StagedMetadata, Failure> {
         let plan = request.plan.clone();
         let stage = |inner: &mut Inner, strike: Option<&Strike>| {
-            let staged = tables::stage(inner, self.machine, &request, None);
+            if let Some(base) = &request.base {
+                return Ok(rounds::stage(inner, self.machine, &request, base).into());
+            }
+            let staged = tables::stage(inner, self.machine, &request);
             if let Some(Strike { effect: Effect::DamageFile, name }) = strike
                 && !inner.record.vouched_for(&inner.store, &request.files)
                 && inner.store.damage(&request.files)
             {
                 inner.faults.count(name);
             }
-            Ok(staged)
+            Ok(staged.into())
         };
-        Ok((self.call(Call::Stage, Some(&plan.source.dataset), stage).await?, CheckedFiles::default()))
+        self.call(Call::Stage, Some(&plan.source.dataset), stage).await
     }
 
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure> {
         let plan = request.plan.clone();
         let read = |inner: &mut Inner, strike: Option<&Strike>| tables::read_staged(inner, &request, strike);
         self.call(Call::ReadStaged, Some(&plan.source.dataset), read).await
-    }
-
-    async fn stage_round(&self, request: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
-        let dataset = &request.added.plan.source.dataset;
-        let staged = self.call(Call::Stage, Some(dataset), |inner, _| Ok(rounds::stage(inner, self.machine, &request)));
-        Ok((staged.await?, CheckedFiles::default()))
-    }
-
-    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure> {
-        self.read_staged(request.added).await
     }
 
     async fn folder_contents(&self, _: String) -> Result<FolderContents, Failure> {

@@ -76,13 +76,16 @@ impl Hand {
             summary: BTreeMap::new(),
             is_draft: false,
             properties: Default::default(),
+            base: None,
         };
-        self.plane.stage(request).await.unwrap().0
+        self.plane.stage(request).await.unwrap().table
     }
 
     async fn read(&self, table: &StagedTable, files: &[StagedFile]) {
         let files = Arc::new(files.to_vec());
         let request = ReadRequest {
+            snapshot: None,
+            removed: Arc::default(),
             plan: self.plan.clone(),
             table: table.clone(),
             files,
@@ -283,8 +286,9 @@ fn a_second_publication_of_one_run_and_one_that_just_goes_are_violations() {
             summary: BTreeMap::new(),
             is_draft: false,
             properties: Default::default(),
+            base: None,
         };
-        let second = hand.plane.stage(request).await.unwrap().0;
+        let second = hand.plane.stage(request).await.unwrap().table;
         hand.register(&second.metadata_location).await;
         hand.assert_says("second publication of one run");
     });

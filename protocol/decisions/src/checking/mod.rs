@@ -11,7 +11,7 @@ mod tests;
 use serde::{Deserialize, Serialize};
 use skein_expr::typed::AggregateFunction;
 use skein_expr::{Expression, Kind};
-use skein_model::data_plane::{CheckResult, StagedRound, StagedTable};
+use skein_model::data_plane::{CheckResult, StageRequest, StagedMetadata, StagedRound, StagedTable};
 use skein_model::ids::{Attempt, Run, TableName};
 use skein_model::pages::PageRef;
 use skein_model::plan::{Plan, SqlCheck};
@@ -50,6 +50,15 @@ pub struct Prepared {
 }
 
 impl Prepared {
+    /// The metadata that was staged for the same table on the same base.
+    #[must_use]
+    pub fn answer_to(&self, request: &StageRequest) -> Option<StagedMetadata> {
+        Some(match &request.base {
+            Some(base) => self.snapshots.iter().find(|staged| staged.base == base.head)?.clone().into(),
+            None => self.tables.iter().find(|(name, _)| *name == request.plan.target.name)?.1.clone().into(),
+        })
+    }
+
     /// The figures of the witness, if it has answered.
     pub fn answered_facts(&mut self) -> Option<&mut Facts> {
         Some(&mut self.witness.as_mut()?.as_mut().ok()?.facts)

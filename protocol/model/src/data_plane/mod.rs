@@ -42,8 +42,7 @@ pub use reading::{FileMatch, FileReading, FileReadings, FindRowsRequest, FoundRo
 pub use sketch::RowSketch;
 pub use spark::{SparkExport, SparkRequest, StagingId, StagingScope, StagingTable};
 pub use target::{
-    BESIDE, CommitRequest, FolderContents, ReadRoundRequest, SnapshotExpiry, StageRoundRequest, StagedRound, Survey,
-    SurveyRequest,
+    BESIDE, CommitRequest, FolderContents, SnapshotBase, SnapshotExpiry, StagedRound, Survey, SurveyRequest,
 };
 pub use traits::{BatchRunner, DataPlane, SourceReader, TargetCatalog, TargetStore};
 pub use verify::{DamagedFile, PartitionSum, RowDetails, TimeSums, VerifiedBatch};
@@ -274,7 +273,7 @@ pub struct BatchResult {
     pub file_sums: Vec<(FileId, RowSum)>,
 }
 
-/// Asks for manifests and a metadata file over staged data files.
+/// Asks for the metadata that adds staged data files to a table.
 #[derive(Debug, Clone)]
 pub struct StageRequest {
     /// The plan.
@@ -296,8 +295,48 @@ pub struct StageRequest {
     /// Whether a new table's metadata file gets its name only when it is registered, so that readers of the folder never see
     /// unproved rows. Nodes of format 8 cannot register such a file.
     pub is_draft: bool,
-    /// The properties of a new table that its plan cannot know.
+    /// Table properties to set. A new table also gets those of its plan.
     pub properties: BTreeMap<String, String>,
+    /// Absent for a new table.
+    pub base: Option<SnapshotBase>,
+}
+
+impl StageRequest {
+    /// The totals of its files, under the metadata that lists them.
+    #[must_use]
+    pub fn staged_as(&self, metadata_location: String, metadata_hash: Hash256) -> StagedTable {
+        StagedTable {
+            metadata_location,
+            metadata_hash,
+            uuid: self.uuid,
+            files: self.files.len() as u64,
+            rows: self.files.iter().map(|file| file.rows).sum(),
+            bytes: self.files.iter().map(|file| file.bytes).sum(),
+        }
+    }
+}
+
+/// The answer to a [`StageRequest`].
+#[derive(Debug, Clone)]
+pub struct StagedMetadata {
+    /// The new table, or the snapshot's manifest list.
+    pub table: StagedTable,
+    /// The commit, if the request has a base.
+    pub snapshot: Option<StagedRound>,
+    /// The findings of the requests for the data files' footers. They save requests in a read-back that follows at once.
+    pub findings: CheckedFiles,
+}
+
+impl From<StagedTable> for StagedMetadata {
+    fn from(table: StagedTable) -> Self {
+        Self { table, snapshot: None, findings: CheckedFiles::default() }
+    }
+}
+
+impl From<StagedRound> for StagedMetadata {
+    fn from(snapshot: StagedRound) -> Self {
+        Self { table: snapshot.table.clone(), snapshot: Some(snapshot), findings: CheckedFiles::default() }
+    }
 }
 
 /// A complete table that nobody can see yet.
@@ -317,15 +356,19 @@ pub struct StagedTable {
     pub bytes: u64,
 }
 
-/// Asks to read a staged table through its metadata file.
+/// Asks to read a staged table or snapshot through its metadata.
 #[derive(Debug, Clone)]
 pub struct ReadRequest {
     /// The plan.
     pub plan: Arc<Plan>,
     /// The table.
     pub table: StagedTable,
-    /// The ledger's list of data files.
+    /// Absent for a new table.
+    pub snapshot: Option<StagedRound>,
+    /// The ledger's list of the data files that it must add.
     pub files: Arc<Vec<StagedFile>>,
+    /// The files that it must remove.
+    pub removed: Arc<Vec<crate::round::TargetFile>>,
     /// The findings of batches. A listed file that they do not cover is read by this call.
     pub checked: Arc<CheckedFiles>,
     /// Most bytes of working memory.

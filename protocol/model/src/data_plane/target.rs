@@ -1,11 +1,10 @@
 //! Requests of a round about the published table: its state, its files, and the commit.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::{ReadRequest, StageRequest, StagedTable};
+use super::StagedTable;
 use crate::ids::{ConnectionName, MigrationId, TableName};
 use crate::plan::PlanTarget;
 use crate::round::{TargetFile, TargetHead, TargetVersion};
@@ -57,21 +56,17 @@ impl Survey {
     }
 }
 
-/// Asks for the manifests of a round's snapshot.
+/// The table that a snapshot is staged on, and what the snapshot changes apart from adding files.
 #[derive(Debug, Clone)]
-pub struct StageRoundRequest {
-    /// The new files.
-    pub added: StageRequest,
-    /// The state of the table that the snapshot builds on.
-    pub base: TargetHead,
+pub struct SnapshotBase {
+    /// The table's state.
+    pub head: TargetHead,
     /// Files that leave the table.
     pub removed: Arc<Vec<TargetFile>>,
     /// The round's number, if Skein created the table. It then sets the marker, and bounds the table's metadata.
     pub round: Option<u64>,
     /// Whether the table gets the plan's schema.
     pub changes_schema: bool,
-    /// Table properties to set.
-    pub properties: BTreeMap<String, String>,
     /// The table as Skein last wrote it. Comments and properties that differ from this are its owners', and stay.
     pub last_written: Option<PlanTarget>,
 }
@@ -90,17 +85,6 @@ pub struct StagedRound {
     pub marker: String,
     /// The commit, as the updates of Iceberg's REST protocol.
     pub updates: Vec<serde_json::Value>,
-}
-
-/// Asks to read a round's snapshot back.
-#[derive(Debug, Clone)]
-pub struct ReadRoundRequest {
-    /// The files that it must add.
-    pub added: ReadRequest,
-    /// The snapshot.
-    pub staged: StagedRound,
-    /// The files that it must remove.
-    pub removed: Arc<Vec<TargetFile>>,
 }
 
 /// Asks to commit a round, if the table still [accepts](TargetHead::accepts_commit_on) it.

@@ -7,13 +7,12 @@ use async_trait::async_trait;
 use super::{
     BatchRequest, BatchResult, CollectRequest, Collected, Failure, FolderContents, InspectRequest, LoadedTable,
     ProbeRequest, ReadRequest, RegisterRequest, Registered, ReplaceRequest, Replaced, ReserveRequest, SelectRequest,
-    SparkRequest, StageRequest, StagedTable, StagingScope, TableReading, TombstoneRequest, WitnessRequest,
+    SparkRequest, StageRequest, StagedMetadata, StagingScope, TableReading, TombstoneRequest, WitnessRequest,
 };
 use crate::connection::{AbilitiesRequest, CatalogAbilities, CheckOptions, CheckStep, StorageIdentity};
 use crate::data_plane::{
-    CheckAnswer, CheckRequest, CheckResult, CheckTask, CheckedFiles, ClearRemains, CommitRequest, FileReadings,
-    FindRowsRequest, FoundRows, PurgeRequest, ReadFilesRequest, ReadRoundRequest, StageRoundRequest, StagedRound,
-    Survey, SurveyRequest,
+    CheckAnswer, CheckRequest, CheckResult, CheckTask, ClearRemains, CommitRequest, FileReadings, FindRowsRequest,
+    FoundRows, PurgeRequest, ReadFilesRequest, Survey, SurveyRequest,
 };
 use crate::evidence::testimonies::testimony::Answer;
 use crate::ids::{ConnectionName, MigrationId, TableName};
@@ -122,18 +121,11 @@ pub trait TargetStore: Send + Sync + 'static {
     /// missing or empty is an outage: this call fails, and so does any later one that would create a file there.
     async fn require_lake(&self, connection: ConnectionName, has_tables: bool) -> Result<(), Failure>;
 
-    /// Writes manifests and a metadata file, durable when it returns. Nothing becomes visible. The findings are those of the
-    /// requests for the data files' footers, and save requests in a read-back that follows at once.
-    async fn stage(&self, request: StageRequest) -> Result<(StagedTable, CheckedFiles), Failure>;
+    /// Writes the metadata of a new table or of a further snapshot, durable when it returns. Nothing becomes visible.
+    async fn stage(&self, request: StageRequest) -> Result<StagedMetadata, Failure>;
 
-    /// Reads a staged table through its metadata file: metadata, manifests, files.
+    /// Reads that back: metadata, manifests, files. The reading's counts are of the files that it adds.
     async fn read_staged(&self, request: ReadRequest) -> Result<TableReading, Failure>;
-
-    /// Writes the manifests of a round's snapshot, durable when it returns. Nothing becomes visible.
-    async fn stage_round(&self, request: StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure>;
-
-    /// Reads a round's snapshot back. The reading's counts are of the files that it adds.
-    async fn read_round(&self, request: ReadRoundRequest) -> Result<TableReading, Failure>;
 
     /// Writes a tombstone's metadata file, durable when it returns; its location.
     async fn stage_tombstone(&self, request: TombstoneRequest) -> Result<String, Failure>;

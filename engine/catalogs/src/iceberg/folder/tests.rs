@@ -32,7 +32,7 @@ impl Lake {
     }
 
     fn reveal(&self, request: &StageRequest) {
-        let location = stage::stage(&self.files, request).unwrap().0.metadata_location;
+        let location = stage::stage(&self.files, request).unwrap().table.metadata_location;
         reveal(&self.files, &location).unwrap();
     }
 
@@ -64,7 +64,7 @@ impl Lake {
 fn a_staged_table_can_be_validated_and_is_invisible_until_it_is_registered() {
     let lake = Lake::new();
     let request = lake.stage(1);
-    let location = stage::stage(&lake.files, &request).unwrap().0.metadata_location;
+    let location = stage::stage(&lake.files, &request).unwrap().table.metadata_location;
     assert_eq!(Contents::read(&lake.files, &location).unwrap().summary_rows, 1);
     assert_eq!(lake.rows(), None);
     for _ in 0..2 {
@@ -105,7 +105,7 @@ fn late_writers_of_an_earlier_run_change_nothing() {
 fn a_draft_never_stands_in_for_a_revealed_file_with_other_bytes() {
     let lake = Lake::new();
     let request = lake.stage(1);
-    let location = stage::stage(&lake.files, &request).unwrap().0.metadata_location;
+    let location = stage::stage(&lake.files, &request).unwrap().table.metadata_location;
     lake.files.write_new(&location, b"other").unwrap();
     assert!(reveal(&lake.files, &location).is_err());
 

@@ -193,7 +193,7 @@ fn staged(folder: &std::path::Path, seed: i64) -> (TableMetadata, Vec<u8>, Vec<u
     let plan = std::sync::Arc::new(fixture::plan(target, folder));
     let files = fixture::files();
     let written = fixture::write(&files, &plan, 0, &fixture::rows(&plan, seed, 5));
-    let location = stage::stage(&files, &fixture::stage_request(&plan, written)).unwrap().0.metadata_location;
+    let location = stage::stage(&files, &fixture::stage_request(&plan, written)).unwrap().table.metadata_location;
     let table = parse_for_reading(&files.read(&location).unwrap()).unwrap();
     let list = files.read(table.current_snapshot().unwrap().manifest_list()).unwrap();
     let manifest = files.read(&read_list(&list).unwrap()[0].manifest_path).unwrap();

@@ -33,7 +33,6 @@ mod tests;
 
 pub use partition_read::PartitionReader;
 pub(super) use partition_read::may_contain;
-pub use round::read_round;
 pub use scan::Scan;
 pub(super) use stamp::{OrDamage, is_listed_as_read, open_stamped, stamp_of};
 
@@ -146,13 +145,16 @@ impl ReadManifest {
     }
 }
 
-/// Reads a staged table and compares it with the ledger's list: metadata, manifests, lengths and, if the plan wants
+/// Reads a staged table or snapshot and compares it with the ledger's list: metadata, manifests, lengths and, if the plan wants
 /// checksums, the content of every file; then one partition through its filter.
 ///
 /// # Errors
 /// When the metadata cannot be read at all. What merely differs is in the reading.
 pub fn read_staged(from: &Files, request: &ReadRequest) -> Result<TableReading, Failure> {
     let shape = TableShape::of(&request.plan.target)?;
+    if let Some(snapshot) = &request.snapshot {
+        return round::read_round(from, request, snapshot, &shape);
+    }
     let contents = Contents::read(from, &request.table.metadata_location)?;
     let mut differences = Differences::default();
     compare_metadata(request, &shape, &contents, &mut differences);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use iceberg::spec::{ManifestFile, ManifestStatus};
 use skein_engine_storage::files::{Files, MetadataSource};
-use skein_model::data_plane::{Failure, ReadRoundRequest, TableReading};
+use skein_model::data_plane::{Failure, ReadRequest, StagedRound, TableReading};
 use skein_model::hash::Hash256;
 
 use super::{Contents, Differences, ListedFile, ReadManifest, compare_files, partition_read, read_file};
@@ -18,16 +18,17 @@ fn by_path(manifests: &[ManifestFile]) -> BTreeMap<&String, &ManifestFile> {
 }
 
 /// Reads the manifests that the round wrote and those that they replace. The staging used the cache, so these come from the store.
-///
-/// # Errors
-/// When the metadata cannot be read at all. What merely differs is in the reading.
-pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReading, Failure> {
-    let (staged, shape) = (&request.staged, TableShape::of(&request.added.plan.target)?);
+pub(super) fn read_round(
+    from: &Files,
+    request: &ReadRequest,
+    staged: &StagedRound,
+    shape: &TableShape,
+) -> Result<TableReading, Failure> {
     let (base, list) = (&staged.base.metadata_location, &staged.table.metadata_location);
     let cached = &from.with_metadata_from(MetadataSource::Cache);
     let metadata = updated(&metadata_at(cached, base)?, base, &staged.updates)?.metadata;
     let mut differences = Differences::default();
-    if !has_columns(metadata.current_schema(), &shape) {
+    if !has_columns(metadata.current_schema(), shape) {
         differences.add(format!("{list}: the table's columns would not be the plan's"));
     }
     let mut before = manifests_of(from, &metadata, staged.base.version.snapshot)?;
@@ -91,7 +92,7 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
     let summary_rows = rows(&after).saturating_sub(kept);
     let contents =
         Contents { metadata_hash: Hash256::of(&read_file(cached, list)?), metadata, manifests, summary_rows };
-    let files_compared = compare_files(from, &request.added, &shape, &contents, &mut differences)?;
+    let files_compared = compare_files(from, request, shape, &contents, &mut differences)?;
     Ok(TableReading {
         metadata_hash: contents.metadata_hash,
         files: contents.files().count() as u64,
@@ -99,6 +100,6 @@ pub fn read_round(from: &Files, request: &ReadRoundRequest) -> Result<TableReadi
         summary_rows,
         files_compared,
         file_differences: differences.into_sentences(),
-        partition_read: partition_read::check(from, &request.added, &shape, &contents)?,
+        partition_read: partition_read::check(from, request, shape, &contents)?,
     })
 }

@@ -32,7 +32,7 @@ fn staged(target: PlanTarget, rows: i64) -> Staged {
         .enumerate()
         .flat_map(|(number, batch)| fixture::write(&files, &plan, number as u32, batch))
         .collect();
-    let table = stage(&files, &fixture::stage_request(&plan, staged.clone())).unwrap().0;
+    let table = stage(&files, &fixture::stage_request(&plan, staged.clone())).unwrap().table;
     let rows = concat_batches(&batches[0].schema(), &batches).unwrap();
     Staged { _folder: folder, plan, table, files: staged, rows }
 }
@@ -40,6 +40,8 @@ fn staged(target: PlanTarget, rows: i64) -> Staged {
 impl Staged {
     fn request(&self) -> ReadRequest {
         ReadRequest {
+            snapshot: None,
+            removed: Arc::default(),
             checked: Arc::default(),
             plan: self.plan.clone(),
             table: self.table.clone(),
@@ -99,7 +101,7 @@ fn an_empty_table_is_read_back() {
     let folder = tempfile::tempdir().unwrap();
     let plan = Arc::new(fixture::plan(partitioned(), folder.path()));
     let files = Files::new(Arc::default());
-    let table = stage(&files, &fixture::stage_request(&plan, vec![])).unwrap().0;
+    let table = stage(&files, &fixture::stage_request(&plan, vec![])).unwrap().table;
     let staged = Staged { _folder: folder, rows: fixture::rows(&plan, 0, 0), plan, table, files: vec![] };
     let reading = read_staged(&fixture::files(), &staged.request()).unwrap();
     assert_eq!((reading.files, reading.manifest_rows, reading.summary_rows), (0, 0, 0));
@@ -174,7 +176,7 @@ fn rows_in_the_wrong_partition_fail_the_partition_read() {
     let mut staged = fixture::write(&files, &plan, 0, &fixture::rows(&plan, 0, 3));
     let partition = staged[0].partition.clone();
     staged[1].partition = partition;
-    let table = stage(&files, &fixture::stage_request(&plan, staged.clone())).unwrap().0;
+    let table = stage(&files, &fixture::stage_request(&plan, staged.clone())).unwrap().table;
     let rows = fixture::rows(&plan, 0, 0);
     let staged = Staged { _folder: folder, plan, table, files: staged[..2].to_vec(), rows };
     let check = read_staged(&fixture::files(), &staged.request()).unwrap().partition_read.unwrap();

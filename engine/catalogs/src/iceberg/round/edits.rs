@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use iceberg::spec::{Schema, TableMetadata};
 use serde_json::{Value, json};
-use skein_model::data_plane::StageRoundRequest;
+use skein_model::data_plane::StageRequest;
 use skein_model::plan::{PlanTarget, TargetColumn};
 use skein_model::types::NameIndex;
 
@@ -16,22 +16,26 @@ use crate::iceberg::manifest::schema_value;
 pub(super) const BOUNDS: [(&str, &str); 2] =
     [("write.metadata.delete-after-commit.enabled", "true"), ("write.metadata.previous-versions-max", "10")];
 
+fn last_written(request: &StageRequest) -> Option<&PlanTarget> {
+    request.base.as_ref()?.last_written.as_ref()
+}
+
 /// The requested properties, without those that the owners have set, changed or removed. Skein's own are always set.
-pub(super) fn properties<'a>(request: &'a StageRoundRequest, metadata: &TableMetadata) -> BTreeMap<&'a str, &'a str> {
+pub(super) fn properties<'a>(request: &'a StageRequest, metadata: &TableMetadata) -> BTreeMap<&'a str, &'a str> {
     let is_edited = |name: &str| {
         let present = metadata.properties().get(name);
         let is_bound = present.is_some_and(|value| BOUNDS.contains(&(name, value.as_str())));
-        !is_bound && request.last_written.as_ref().is_some_and(|last| last.properties.get(name) != present)
+        !is_bound && last_written(request).is_some_and(|last| last.properties.get(name) != present)
     };
     let requested = request.properties.iter().map(|(name, value)| (name.as_str(), value.as_str()));
     requested.filter(|(name, _)| name.starts_with("skein.") || !is_edited(name)).collect()
 }
 
 /// The updates that give the table the `planned` schema with the owners' comments.
-pub(super) fn schema_updates(request: &StageRoundRequest, metadata: &TableMetadata, planned: &Schema) -> Vec<Value> {
+pub(super) fn schema_updates(request: &StageRequest, metadata: &TableMetadata, planned: &Schema) -> Vec<Value> {
     let mut schema = schema_value(planned);
-    if let Some(last) = &request.last_written {
-        keep_comments(&mut schema, &request.added.plan.target, last, &schema_value(metadata.current_schema()));
+    if let Some(last) = last_written(request) {
+        keep_comments(&mut schema, &request.plan.target, last, &schema_value(metadata.current_schema()));
     }
     // Java's catalogs do not count a schema that the table has already as the last added one.
     let equal = metadata.schemas_iter().filter(|known| schema_value(known)["fields"] == schema["fields"]);

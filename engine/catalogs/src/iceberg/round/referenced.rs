@@ -197,7 +197,7 @@ mod tests {
 
         let mut request = fixture::stage_request(&plan, fixture::write(&files, &plan, 0, &fixture::rows(&plan, 0, 5)));
         request.is_draft = true;
-        let location = stage::stage(&files, &request).unwrap().0.metadata_location;
+        let location = stage::stage(&files, &request).unwrap().table.metadata_location;
         assert_eq!(referenced().unwrap(), 0, "a draft is no table");
         folder::reveal(&files, &location).unwrap();
         assert_eq!(referenced().unwrap(), 1);

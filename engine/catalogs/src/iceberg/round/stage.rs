@@ -6,7 +6,7 @@ use iceberg::spec::{Datum, ManifestContentType, ManifestEntry, ManifestFile, Pri
 use serde_json::{Value, json};
 use skein_engine_storage::failure::{OrInternal, internal};
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::{CheckedFiles, Failure, StageRoundRequest, StagedRound, StagedTable};
+use skein_model::data_plane::{Failure, SnapshotBase, StageRequest, StagedMetadata, StagedRound, StagedTable};
 use skein_model::hash::Hash256;
 use skein_model::partitioning::PartitionField;
 use skein_model::plan::write_properties::WriteProperties;
@@ -55,14 +55,21 @@ impl Snapshot<'_> {
 ///
 /// # Errors
 /// When a file is not as it was recorded, or the store refuses. Nothing is visible then.
-pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<(StagedRound, CheckedFiles), Failure> {
-    let (added, base) = (&request.added, &request.base);
-    let (plan, metadata) = (&added.plan, metadata_at(files, &base.metadata_location)?);
+pub fn stage_round(files: &Files, request: &StageRequest, on: &SnapshotBase) -> Result<StagedMetadata, Failure> {
+    let SnapshotBase { head: ref base, ref removed, round, changes_schema, .. } = *on;
+    let plan = &request.plan;
+    let metadata = metadata_at(files, &base.metadata_location)?;
     // A change of an existing table is staged again on each new state of the table, within one attempt.
-    let round = request.round;
     let what = round.map_or_else(|| format!("change {:?} {}", base.version, base.sequence), |_| "round".to_owned());
-    let names =
-        MetadataNames::of(files, &plan.target.location, &what, plan.migration, added.run, added.epoch, added.attempt)?;
+    let names = MetadataNames::of(
+        files,
+        &plan.target.location,
+        &what,
+        plan.migration,
+        request.run,
+        request.epoch,
+        request.attempt,
+    )?;
     let header = ListHeader {
         snapshot_id: names.snapshot_id(),
         parent: base.version.snapshot,
@@ -86,30 +93,23 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<(Staged
     in_force.extend(
         edits::properties(request, &metadata).into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())),
     );
-    let mut footers = Footers::new(files, added);
-    for chunk in added.files.chunks(most) {
+    let mut footers = Footers::new(files, request);
+    for chunk in request.files.chunks(most) {
         snapshot.write(&footers.entries(&snapshot.shape, WriteProperties(&in_force), chunk)?)?;
     }
-    let reused = rewrite(files, &metadata, &request.removed, (most, round.is_some()), &mut snapshot)?;
+    let reused = rewrite(files, &metadata, removed, (most, round.is_some()), &mut snapshot)?;
     let Snapshot { shape, names, mut pending, mut manifests, mut next_row_id, .. } = snapshot;
     manifests.extend(reused);
     if shape.has_row_lineage() {
         manifest::assign_row_ids(&mut manifests, &mut next_row_id);
     }
     let list = manifest::list_of(&shape, &manifests, &header, names.marker("list"));
-    let table = StagedTable {
-        metadata_location: names.manifest_list(),
-        metadata_hash: Hash256::of(&list),
-        uuid: base.uuid,
-        files: added.files.len() as u64,
-        rows: added.files.iter().map(|file| file.rows).sum(),
-        bytes: added.files.iter().map(|file| file.bytes).sum(),
-    };
+    let table = request.staged_as(names.manifest_list(), Hash256::of(&list));
     pending.add(names.manifest_list(), list)?;
     pending.write()?;
 
     let mut updates = Vec::new();
-    if request.changes_schema {
+    if changes_schema {
         updates = edits::schema_updates(request, &metadata, &shape.schema);
     }
     let schema = updated(&metadata, &base.metadata_location, &updates)?.metadata.current_schema_id();
@@ -117,9 +117,9 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<(Staged
         "snapshot-id": header.snapshot_id,
         "sequence-number": header.sequence,
         // Catalogs refuse a snapshot that is older than the table's last change, whoever's clock is wrong.
-        "timestamp-ms": added.at_millis.max(metadata.last_updated_ms().unsigned_abs()),
+        "timestamp-ms": request.at_millis.max(metadata.last_updated_ms().unsigned_abs()),
         "manifest-list": table.metadata_location,
-        "summary": summary(request, &table, &metadata, &manifests),
+        "summary": summary(request, removed, &table, &metadata, &manifests),
         "schema-id": schema,
     });
     if let Some(parent) = header.parent {
@@ -136,7 +136,7 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<(Staged
     let mut properties: BTreeMap<&str, &str> =
         unset.chain([(MARKER, marker.as_str())]).filter(|_| round.is_some()).collect();
     properties.extend(edits::properties(request, &metadata));
-    let mapping = request.changes_schema.then(|| extended_mapping(&metadata, &shape.schema)).flatten();
+    let mapping = changes_schema.then(|| extended_mapping(&metadata, &shape.schema)).flatten();
     properties.extend(mapping.iter().map(|(name, value)| (*name, value.as_str())));
     updates.push(json!({"action": "add-snapshot", "snapshot": snapshot}));
     updates.push(
@@ -150,7 +150,7 @@ pub fn stage_round(files: &Files, request: &StageRoundRequest) -> Result<(Staged
     }
     let version = TargetVersion { snapshot: Some(header.snapshot_id), schema, ..base.version };
     let findings = footers.finish(|| Ok(updated(&metadata, &base.metadata_location, &updates)?.metadata))?;
-    Ok((StagedRound { table, base: base.clone(), version, marker, updates }, findings))
+    Ok(StagedMetadata { findings, ..StagedRound { table, base: base.clone(), version, marker, updates }.into() })
 }
 
 fn live_files(manifest: &ManifestFile) -> usize {
@@ -268,12 +268,12 @@ fn carry(
 
 /// The snapshot's summary: what the caller gave, and Iceberg's own keys, which win.
 fn summary(
-    request: &StageRoundRequest,
+    request: &StageRequest,
+    removed: &[TargetFile],
     added: &StagedTable,
     metadata: &TableMetadata,
     manifests: &[ManifestFile],
 ) -> BTreeMap<String, String> {
-    let removed = &request.removed;
     let (removed_rows, removed_bytes) =
         removed.iter().fold((0, 0), |(rows, bytes), file| (rows + file.rows, bytes + file.bytes));
     let rows =
@@ -297,14 +297,14 @@ fn summary(
         as_before("total-equality-deletes"),
     ];
     let total_bytes = bytes.map(|bytes| ("total-files-size", (bytes + added.bytes).saturating_sub(removed_bytes)));
-    let is_compaction = matches!(request.added.plan.kind(), PlanKind::Compaction { .. });
+    let is_compaction = matches!(request.plan.kind(), PlanKind::Compaction { .. });
     let operation = match (removed.is_empty(), added.files) {
         (true, _) => "append",
         _ if is_compaction && added.rows == removed_rows => "replace",
         (false, 0) => "delete",
         (false, _) => "overwrite",
     };
-    let mut summary = request.added.summary.clone();
+    let mut summary = request.summary.clone();
     summary.extend(counts.into_iter().chain(total_bytes).map(|(name, count)| (name.to_owned(), count.to_string())));
     summary.insert("operation".to_owned(), operation.to_owned());
     summary
@@ -323,7 +323,7 @@ mod tests {
         let files = fixture::files();
         let plan = Arc::new(fixture::plan(fixture::target(&[("a", "int")]), folder.path()));
         let request = fixture::stage_request(&plan, fixture::write(&files, &plan, 0, &fixture::rows(&plan, 0, 5)));
-        let metadata = metadata_at(&files, &stage::stage(&files, &request).unwrap().0.metadata_location).unwrap();
+        let metadata = metadata_at(&files, &stage::stage(&files, &request).unwrap().table.metadata_location).unwrap();
         let parent = metadata.current_snapshot_id();
         let own = manifests_of(&files, &metadata, parent).unwrap().remove(0);
         let others = [

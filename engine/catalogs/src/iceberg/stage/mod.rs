@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_engine_storage::failure;
 use skein_engine_storage::files::Files;
-use skein_model::data_plane::{CheckedFiles, Failure, StageRequest, StagedFile, StagedTable};
+use skein_model::data_plane::{Failure, StageRequest, StagedMetadata, StagedTable};
 use skein_model::hash::Hash256;
 use skein_model::plan::Plan;
 use skein_model::plan::write_properties::WriteProperties;
@@ -42,7 +42,7 @@ const MAX_PENDING_BYTES: usize = 16 * 1_024 * 1_024;
 ///
 /// # Errors
 /// When a staged file is missing or not as it was recorded, or the disk refuses. Nothing is visible then.
-pub fn stage(files: &Files, request: &StageRequest) -> Result<(StagedTable, CheckedFiles), Failure> {
+pub fn stage(files: &Files, request: &StageRequest) -> Result<StagedMetadata, Failure> {
     let (plan, target) = (&request.plan, &request.plan.target);
     let shape = TableShape::of(target)?;
     let names = MetadataNames::of(
@@ -79,7 +79,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<(StagedTable, Chec
         manifest::manifest_list(&shape, &manifests, names.snapshot_id(), FIRST_SEQUENCE_NUMBER, marker),
     )?;
 
-    let totals = Totals::of(&request.files);
+    let totals = request.staged_as(String::new(), Hash256::default());
     let at_millis =
         i64::try_from(request.at_millis).map_err(|_| failure::internal("staging", "a time is beyond 63 bits"))?;
     let mut metadata = document(&MetadataPart {
@@ -93,7 +93,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<(StagedTable, Chec
             id: names.snapshot_id(),
             manifest_list: list_path,
             rows: totals.rows,
-            summary: totals.summary(request),
+            summary: summary(request, &totals),
         }),
         tombstone: false,
         properties: &request.properties,
@@ -126,15 +126,7 @@ pub fn stage(files: &Files, request: &StageRequest) -> Result<(StagedTable, Chec
             pending.write()?;
         }
     }
-    let table = StagedTable {
-        metadata_location,
-        metadata_hash,
-        uuid: request.uuid,
-        files: totals.files,
-        rows: totals.rows,
-        bytes: totals.bytes,
-    };
-    Ok((table, findings))
+    Ok(StagedMetadata { table: StagedTable { metadata_location, metadata_hash, ..totals }, snapshot: None, findings })
 }
 
 fn with_distinct_counts(files: &Files, metadata: &[u8], location: String) -> Result<Vec<u8>, Failure> {
@@ -191,41 +183,24 @@ pub(super) fn write_manifest(
     Ok((listed, bytes))
 }
 
-/// Sums over data files.
-struct Totals {
-    files: u64,
-    rows: u64,
-    bytes: u64,
-    partitions: usize,
-}
-
-impl Totals {
-    fn of(files: &[StagedFile]) -> Self {
-        let partitions: BTreeSet<String> =
-            files.iter().map(|file| serde_json::Value::from(file.partition.clone()).to_string()).collect();
-        Self {
-            files: files.len() as u64,
-            rows: files.iter().map(|file| file.rows).sum(),
-            bytes: files.iter().map(|file| file.bytes).sum(),
-            partitions: partitions.len(),
-        }
-    }
-
-    /// The snapshot's summary: what the caller gave, and Iceberg's own keys, which win.
-    fn summary(&self, request: &StageRequest) -> BTreeMap<String, String> {
-        let mut summary = request.summary.clone();
-        let mut set = |name: &str, value: String| summary.insert(name.to_owned(), value);
-        set("operation", "append".to_owned());
-        set("added-data-files", self.files.to_string());
-        set("added-records", self.rows.to_string());
-        set("added-files-size", self.bytes.to_string());
-        set("changed-partition-count", self.partitions.to_string());
-        set("total-data-files", self.files.to_string());
-        set("total-records", self.rows.to_string());
-        set("total-files-size", self.bytes.to_string());
-        for name in ["total-delete-files", "total-position-deletes", "total-equality-deletes"] {
-            set(name, "0".to_owned());
-        }
-        summary
-    }
+/// The snapshot's summary: what the caller gave, and Iceberg's own keys, which win.
+fn summary(request: &StageRequest, totals: &StagedTable) -> BTreeMap<String, String> {
+    let partitions: BTreeSet<String> =
+        request.files.iter().map(|file| serde_json::Value::from(file.partition.clone()).to_string()).collect();
+    let counts = [
+        ("added-data-files", totals.files),
+        ("added-records", totals.rows),
+        ("added-files-size", totals.bytes),
+        ("changed-partition-count", partitions.len() as u64),
+        ("total-data-files", totals.files),
+        ("total-records", totals.rows),
+        ("total-files-size", totals.bytes),
+        ("total-delete-files", 0),
+        ("total-position-deletes", 0),
+        ("total-equality-deletes", 0),
+    ];
+    let mut summary = request.summary.clone();
+    summary.extend(counts.map(|(name, count)| (name.to_owned(), count.to_string())));
+    summary.insert("operation".to_owned(), "append".to_owned());
+    summary
 }

@@ -3,7 +3,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use iceberg::spec::{FormatVersion, PrimitiveType, TableMetadata};
-use skein_model::data_plane::Class;
+use skein_model::data_plane::{Class, StagedFile};
 use skein_model::problem::Code;
 
 use super::*;
@@ -30,17 +30,17 @@ fn the_same_request_writes_the_same_bytes_under_the_same_names() {
     let files = Files::new(Arc::default());
     let staged = fixture::write(&files, &plan, 0, &fixture::rows(&plan, 0, 50));
     let request = fixture::stage_request(&plan, staged);
-    let table = stage(&files, &request).unwrap().0;
+    let table = stage(&files, &request).unwrap().table;
     let metadata = fixture::path(&table.metadata_location);
     let metadata = metadata.parent().unwrap();
     let first = folder_bytes(metadata);
     assert_eq!(first.len(), 3);
-    assert_eq!(stage(&files, &request).unwrap().0, table, "a call that is made again finds its own files");
+    assert_eq!(stage(&files, &request).unwrap().table, table, "a call that is made again finds its own files");
     fs::remove_dir_all(metadata).unwrap();
-    assert_eq!(stage(&Files::new(Arc::default()), &request).unwrap().0, table);
+    assert_eq!(stage(&Files::new(Arc::default()), &request).unwrap().table, table);
     assert_eq!(folder_bytes(metadata), first);
     let other = StageRequest { attempt: request.attempt.next(), ..request };
-    assert_ne!(stage(&files, &other).unwrap().0.metadata_location, table.metadata_location);
+    assert_ne!(stage(&files, &other).unwrap().table.metadata_location, table.metadata_location);
 }
 
 #[test]
@@ -50,7 +50,7 @@ fn the_metadata_has_what_the_plan_and_the_caller_say() {
     let files = Files::new(Arc::default());
     let staged = fixture::write(&files, &plan, 0, &fixture::rows(&plan, 0, 50));
     let request = fixture::stage_request(&plan, staged);
-    let table = stage(&files, &request).unwrap().0;
+    let table = stage(&files, &request).unwrap().table;
     let bytes = fs::read(fixture::path(&table.metadata_location)).unwrap();
     assert_eq!(Hash256::of(&bytes), table.metadata_hash);
     let metadata: TableMetadata = serde_json::from_slice(&bytes).unwrap();
@@ -75,7 +75,7 @@ fn a_sorted_table_of_format_version_3_is_read_back_as_planned() {
     let plan = Arc::new(fixture::plan(target, folder.path()));
     let files = Files::new(Arc::default());
     let staged = fixture::write(&files, &plan, 0, &fixture::rows(&plan, 0, 50));
-    let table = stage(&files, &fixture::stage_request(&plan, staged)).unwrap().0;
+    let table = stage(&files, &fixture::stage_request(&plan, staged)).unwrap().table;
     let metadata: TableMetadata =
         serde_json::from_slice(&fs::read(fixture::path(&table.metadata_location)).unwrap()).unwrap();
     assert_eq!((metadata.format_version(), metadata.next_row_id()), (FormatVersion::V3, 50));
@@ -156,7 +156,7 @@ fn many_files_are_spread_over_manifests() {
     let files = Files::new(Arc::default());
     let staged: Vec<StagedFile> =
         (0..40).flat_map(|number| fixture::write(&files, &narrow, number, &fixture::rows(&narrow, 0, 2))).collect();
-    let table = stage(&files, &fixture::stage_request(&Arc::new(wide), staged)).unwrap().0;
+    let table = stage(&files, &fixture::stage_request(&Arc::new(wide), staged)).unwrap().table;
     let contents = Contents::read(&fixture::files(), &table.metadata_location).unwrap();
     let counts: Vec<usize> = contents.manifests.iter().map(|manifest| manifest.files.len()).collect();
     assert_eq!(counts, [16, 16, 8]);

@@ -50,10 +50,19 @@ impl Validation {
             summary: BTreeMap::new(),
             is_draft: true,
             properties: Default::default(),
+            base: None,
         };
-        let table = engine.stage(stage).await.unwrap().0;
+        let table = engine.stage(stage).await.unwrap().table;
         let check = check_request(&plan, &table, &files);
-        let read = ReadRequest { plan, table, files, checked: Arc::default(), memory_bytes: MEMORY };
+        let read = ReadRequest {
+            snapshot: None,
+            removed: Arc::default(),
+            plan,
+            table,
+            files,
+            checked: Arc::default(),
+            memory_bytes: MEMORY,
+        };
         Self { _warehouse: warehouse, engine, read, check }
     }
 

@@ -111,9 +111,12 @@ async fn a_table_goes_from_its_source_to_the_catalog_and_back() {
         summary: BTreeMap::new(),
         is_draft: false,
         properties: Default::default(),
+        base: None,
     };
-    let table = engine.stage(stage).await.unwrap().0;
+    let table = engine.stage(stage).await.unwrap().table;
     let read = ReadRequest {
+        snapshot: None,
+        removed: Arc::default(),
         plan: Arc::clone(&plan),
         table: table.clone(),
         files: Arc::clone(&files),

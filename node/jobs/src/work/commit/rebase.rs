@@ -49,8 +49,9 @@ impl Worker {
             summary: std::collections::BTreeMap::new(),
             is_draft: false,
             properties: Default::default(),
+            base: None,
         };
-        let (table, _) = self.core.act(|plane| plane.stage(request)).await?;
+        let table = self.core.act(|plane| plane.stage(request)).await?.table;
         let request = ReplaceRequest { connection, name, expected, replacement: Some(table.metadata_location) };
         self.core.act(|plane| plane.replace(request)).await?;
         Ok(())

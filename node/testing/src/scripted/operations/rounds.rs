@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use skein_model::data_plane::{
-    CommitRequest, DamagedFile, Failure, FileReading, FileReadings, PartitionSum, ReadFilesRequest, StageRequest,
-    StageRoundRequest, StagedRound, Survey, SurveyRequest, VerifiedBatch,
+    CommitRequest, DamagedFile, Failure, FileReading, FileReadings, PartitionSum, ReadFilesRequest, SnapshotBase,
+    StageRequest, StagedRound, Survey, SurveyRequest, VerifiedBatch,
 };
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, ProblemKind};
@@ -179,15 +179,20 @@ pub(crate) fn verified(
 }
 
 /// A staged snapshot is a table of the added files. Its updates are the locations of the removed ones.
-pub(crate) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRoundRequest) -> StagedRound {
+pub(crate) fn stage(
+    inner: &mut Inner,
+    machine: Option<usize>,
+    request: &StageRequest,
+    base: &SnapshotBase,
+) -> StagedRound {
     // A snapshot's time is in its commit and in none of its files, so staging it again writes the same.
-    let table = tables::stage(inner, machine, &StageRequest { at_millis: 0, ..request.added.clone() }, Some(request));
+    let table = tables::stage(inner, machine, &StageRequest { at_millis: 0, ..request.clone() });
     let snapshot = snapshot_id(&table.metadata_location);
     StagedRound {
-        base: request.base.clone(),
-        version: TargetVersion { snapshot, ..request.base.version },
-        marker: format!("{}:{}", request.round.unwrap_or_default(), table.metadata_location),
-        updates: request.removed.iter().map(|file| file.location.as_str().into()).collect(),
+        base: base.head.clone(),
+        version: TargetVersion { snapshot, ..base.head.version },
+        marker: format!("{}:{}", base.round.unwrap_or_default(), table.metadata_location),
+        updates: base.removed.iter().map(|file| file.location.as_str().into()).collect(),
         table,
     }
 }

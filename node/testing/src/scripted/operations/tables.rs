@@ -4,8 +4,7 @@
 
 use skein_model::data_plane::{
     CollectRequest, Collected, Failure, FileReading, InspectRequest, LoadedTable, Placement, ReadRequest,
-    RegisterRequest, ReserveRequest, StageRequest, StageRoundRequest, StagedFile, StagedTable, TableReading,
-    TombstoneRequest,
+    RegisterRequest, ReserveRequest, StageRequest, StagedFile, StagedTable, TableReading, TombstoneRequest,
 };
 use skein_model::evidence::RuleCheck;
 use skein_model::hash::Hash256;
@@ -103,18 +102,13 @@ pub(crate) fn list_source(inner: &mut Inner, plan: &Plan) -> Result<SourceFiles,
     Ok(listed)
 }
 
-/// Stages a new table, or the files that a `snapshot` adds.
-pub(crate) fn stage(
-    inner: &mut Inner,
-    machine: Option<usize>,
-    request: &StageRequest,
-    snapshot: Option<&StageRoundRequest>,
-) -> StagedTable {
+/// Stages a new table, or the files that a snapshot adds.
+pub(crate) fn stage(inner: &mut Inner, machine: Option<usize>, request: &StageRequest) -> StagedTable {
     let plan = &request.plan;
     let mut place = format!("{}-{}-{}-{}", plan.migration, request.run, request.epoch, request.attempt);
-    if let Some(snapshot) = snapshot {
+    if let Some(base) = &request.base {
         // One attempt stages a change again on each state of its table.
-        place = format!("{place}-{}", Hash256::of(snapshot.base.metadata_location.as_bytes()).short());
+        place = format!("{place}-{}", Hash256::of(base.head.metadata_location.as_bytes()).short());
     }
     let location = format!("{}/metadata/{place}.json", plan.target.location);
     let files: Vec<&String> = request.files.iter().map(|file| &file.location).collect();
@@ -127,9 +121,8 @@ pub(crate) fn stage(
         Some(object) if !is_hashed(file) => StagedFile { content: object.content(), ..file.clone() },
         _ => file.clone(),
     };
-    let mut properties = snapshot.map(|snapshot| snapshot.properties.clone()).unwrap_or_default();
-    if snapshot.is_none() {
-        properties.extend(request.properties.clone());
+    let mut properties = request.properties.clone();
+    if request.base.is_none() {
         properties.insert("skein.migration".to_owned(), plan.migration.to_string());
         properties.insert(loaded_from::property(plan.migration), loaded_from::value(plan, ""));
     }
@@ -156,14 +149,7 @@ pub(crate) fn stage(
         },
     };
     inner.create(machine, &location, Object::Metadata(Box::new(metadata)), author);
-    StagedTable {
-        metadata_location: location,
-        metadata_hash: hash,
-        uuid: request.uuid,
-        files: request.files.len() as u64,
-        rows: request.files.iter().map(|file| file.rows).sum(),
-        bytes: request.files.iter().map(|file| file.bytes).sum(),
-    }
+    request.staged_as(location, hash)
 }
 
 /// Skein knows no hash of a file that others wrote.
