@@ -45,10 +45,7 @@ fn obstacle(plan: &Plan, inspection: &Inspection) -> Option<&'static str> {
         ),
         (!target.sort.is_empty(), "the policy sorts its rows"),
         (
-            plan.strategy.kind != StrategyKind::Copy
-                || plan.own_target().is_none()
-                || plan.sole_source().is_none()
-                || plan.rejects.is_some(),
+            plan.strategy.kind != StrategyKind::Copy || plan.sole_source().is_none() || plan.rejects.is_some(),
             "the policy changes its rows, or has other rows in the target",
         ),
     ];

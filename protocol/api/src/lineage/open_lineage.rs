@@ -266,7 +266,10 @@ impl LineageRun<'_> {
             let written = json!({ "rowCount": evidence.found.rows, "fileCount": evidence.files });
             own.add("outputStatistics", ("1-0-2", "OutputStatisticsOutputDatasetFacet"), written);
         }
-        if let Some(evidence) = published.filter(|evidence| self.round.is_none() && evidence.change.is_none()) {
+        // Only the commit that creates the table has evidence of all its rows.
+        if let Some(evidence) = published
+            && self.lifecycle() == Some("CREATE")
+        {
             let nulls =
                 evidence.columns.iter().map(|one| (one.column.clone(), json!({ "nullCount": one.nulls_expected })));
             let metrics = json!({ "rowCount": evidence.found.rows, "columnMetrics": nulls.collect::<Map<_, _>>() });

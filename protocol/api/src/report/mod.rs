@@ -10,7 +10,7 @@ pub mod summary;
 mod witness;
 
 use skein_expr::window::window_sql;
-use skein_ledger::migration::{Migration, Phase};
+use skein_ledger::migration::{Migration, Phase, claim_of_first_commit};
 use skein_model::connection::{IcebergCatalog, IcebergTarget, is_hdfs, is_object, published};
 use skein_model::evidence::TableEvidence;
 use skein_model::ids::{ConnectionName, TableName};
@@ -93,15 +93,10 @@ pub fn verdict(migration: &Migration, evidence: Option<&TableEvidence>) -> Strin
                 .as_ref()
                 .map(|rejects| format!(" Rejected rows, in {}: {}.", rejects.table, rejects.rows));
             let nulls = nulled(evidence) + &rejected.unwrap_or_default() + by_spark(evidence);
-            match (&migration.problem, &evidence.change) {
-                (None, Some(change)) => format!(
-                    "{target} has the rows of {source} under the plan: {kept}, {} of its rows replaced; no difference was found.{nulls} Proved at {validated_at}.",
-                    change.replaced_rows()
-                ),
-                (None, None) => format!(
-                    "{target} is published and equals {source} under the plan: {kept}; no difference was found.{nulls} Proved at {validated_at}."
-                ),
-                (Some(problem), _) => format!(
+            let claim = claim_of_first_commit(evidence, &source, &kept);
+            match &migration.problem {
+                None => format!("{target} {claim}; no difference was found.{nulls} Proved at {validated_at}."),
+                Some(problem) => format!(
                     "{target} stays published ({kept}): it was not rolled back, {}: {}",
                     problem.code, problem.why
                 ),

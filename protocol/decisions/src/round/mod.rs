@@ -403,16 +403,7 @@ impl RoundPlanner {
             evolve(approved, &mut new.target, self.last_rejects_field.max(approved.last_field_id()), true);
             new.target.format_version = approved.format_version;
         }
-        let described = |table: &PlanTarget| -> Vec<_> {
-            table.columns.iter().map(|one| (one.name.clone(), one.data_type.clone(), one.doc.clone())).collect()
-        };
-        match self.existing.as_ref().and_then(|table| table.layout.as_ref().ok()) {
-            Some(layout) => plan.target.columns.len() > layout.columns.len(),
-            None => {
-                described(&approved.target) != described(&plan.target)
-                    || approved.target.identifier_fields != plan.target.identifier_fields
-            }
-        }
+        self.changes_schema_to(&plan.target)
     }
 
     /// The listing to plan from, and the partitions that changed between it and the inspection. `None` if a transactional table

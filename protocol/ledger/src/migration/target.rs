@@ -1,6 +1,7 @@
 //! Everything in the ledger that depends on whether a migration creates its target, or is a *guest* in a table that existed before.
 
 use skein_model::data_plane::StagedTable;
+use skein_model::evidence::TableEvidence;
 use skein_model::ids::MigrationId;
 
 use super::Migration;
@@ -52,6 +53,18 @@ impl Undo {
             Self::Withdraw => format!("{target} was rolled back; the source was never touched."),
             Self::Reverse => format!("The change of {target} was rolled back; the source was never touched."),
         }
+    }
+}
+
+/// The statement about a target that the evidence of its first commit proves. Only a new table equals its source.
+#[must_use]
+pub fn claim_of_first_commit(evidence: &TableEvidence, source: &str, counts: &str) -> String {
+    match &evidence.change {
+        Some(change) => format!(
+            "has the rows of {source} under the plan: {counts}, {} of its rows replaced",
+            change.replaced_rows()
+        ),
+        None => format!("is published and equals {source} under the plan: {counts}"),
     }
 }
 
