@@ -320,9 +320,18 @@ pub struct ScannedRepository {
     /// In a scan of the source's views, the fingerprint of each view's definition.
     #[serde(default)]
     pub views: BTreeMap<TableName, Hash256>,
+    /// When the same committed files were first scanned, if this scan repeats that one.
+    #[serde(default)]
+    pub repeats_millis: Option<u64>,
 }
 
 impl ScannedRepository {
+    /// Since when the recorded scans have been of these files, in milliseconds since 1970.
+    #[must_use]
+    pub fn files_since(&self) -> u64 {
+        self.repeats_millis.unwrap_or(self.at_millis)
+    }
+
     /// Whether the scan has seen another definition of this view. Scans of release 0.5 and earlier cannot tell.
     #[must_use]
     pub fn is_outdated_for(&self, name: &TableName, view: &ViewDefinition) -> bool {

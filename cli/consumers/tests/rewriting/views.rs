@@ -68,6 +68,7 @@ fn a_view_that_is_redefined_after_its_move_must_move_again() {
     let recorded = ScannedRepository {
         repository: String::new(),
         at_millis: 0,
+        repeats_millis: None,
         scan: report::recorded(moved, 0, None),
         views: views::fingerprints(&options.mapping),
     };

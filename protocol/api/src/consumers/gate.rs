@@ -63,7 +63,7 @@ pub struct JudgedScan {
     pub commit: Option<ScannedCommit>,
     /// The repository, its commit and its open pull request, in words.
     pub summary: String,
-    /// Whether it was recorded after the request of an open cut-over, whose requester and approvers may not have seen it.
+    /// Whether its files were first scanned after the request of an open cut-over, so that its approvers may not know them.
     pub is_newer_than_request: bool,
 }
 
@@ -120,7 +120,7 @@ impl JudgedScan {
         if let Some(pull) = scan.pull_request.as_ref().filter(|pull| pull.state == PullState::Open) {
             summary += &format!(" (its pull request {} was open at the last check)", pull.url);
         }
-        let is_newer_than_request = requested_at.is_some_and(|request| *at_millis > request);
+        let is_newer_than_request = requested_at.is_some_and(|request| scanned.files_since() > request);
         if is_newer_than_request {
             summary += ", scanned after a cut-over was requested";
         }

@@ -39,22 +39,23 @@ impl State {
     /// The repositories that use a migration's tables or have unread files, with those uses alone.
     #[must_use]
     pub fn consumers_of(&self, migration: &Migration) -> Vec<ScannedRepository> {
-        let narrowed =
-            self.repositories(&migration.policy).map(|ScannedRepository { repository, at_millis, scan, .. }| {
-                let own = scan.consumers.iter().filter(|one| migration.datasets().any(|table| *table == one.table));
-                let scan = RepositoryScan {
-                    consumers: own.cloned().collect(),
-                    unread_files: scan.unread_files,
-                    pull_request: scan.pull_request.clone(),
-                    commit: scan.commit.clone(),
-                };
-                ScannedRepository {
-                    repository: repository.clone(),
-                    at_millis: *at_millis,
-                    scan,
-                    views: Default::default(),
-                }
-            });
+        let narrowed = self.repositories(&migration.policy).map(|whole| {
+            let scan = &whole.scan;
+            let own = scan.consumers.iter().filter(|one| migration.datasets().any(|table| *table == one.table));
+            let scan = RepositoryScan {
+                consumers: own.cloned().collect(),
+                unread_files: scan.unread_files,
+                pull_request: scan.pull_request.clone(),
+                commit: scan.commit.clone(),
+            };
+            ScannedRepository {
+                repository: whole.repository.clone(),
+                at_millis: whole.at_millis,
+                scan,
+                views: Default::default(),
+                repeats_millis: whole.repeats_millis,
+            }
+        });
         narrowed.filter(|one| !one.scan.consumers.is_empty() || one.scan.unread_files > 0).collect()
     }
 

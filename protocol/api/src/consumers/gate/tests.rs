@@ -205,3 +205,25 @@ fn a_scan_without_git_needs_a_confirmation_that_holds_for_no_other_scan() {
     jobs.scan_use(moved("y"));
     assert!(jobs.gate(&seen).refusal(false).is_some());
 }
+
+#[test]
+fn only_a_scan_of_the_same_committed_files_repeats_an_earlier_one() {
+    let merged = ScannedCommit { id: "C".into(), ..branch() };
+    for (commit, is_repeated) in [
+        (Some(branch()), true),
+        (Some(merged), true),
+        (Some(ScannedCommit { tree: "other".into(), ..branch() }), false),
+        (Some(ScannedCommit { has_changes: true, ..branch() }), false),
+        (Some(ScannedCommit { paths: vec!["sql".into()], ..branch() }), false),
+        (None, false),
+    ] {
+        let mut jobs = Jobs::new();
+        let since = |jobs: &Jobs| jobs.scenario.state.repositories(&"q".into()).next().unwrap().files_since();
+        jobs.scan(RepositoryScan { commit: Some(branch()), ..RepositoryScan::default() });
+        let first = since(&jobs);
+        for _ in 0..2 {
+            jobs.scan(RepositoryScan { commit: commit.clone(), ..RepositoryScan::default() });
+            assert_eq!(since(&jobs) == first, is_repeated, "{commit:?}");
+        }
+    }
+}

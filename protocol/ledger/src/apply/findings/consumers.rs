@@ -18,6 +18,12 @@ const MAX_IN_ALL: usize = 100_000;
 const MAX_OF_COMMIT: usize = 100;
 
 impl RepositoryScan {
+    /// Uncommitted files have no id, so they never count as the same.
+    fn has_files_of(&self, earlier: &Self) -> bool {
+        let Some((own, other)) = self.commit.as_ref().zip(earlier.commit.as_ref()) else { return false };
+        !own.has_changes && !other.has_changes && own.tree == other.tree && own.paths == other.paths
+    }
+
     fn would_hide_uses_of(&self, earlier: &Self) -> bool {
         let commits = self.commit.as_ref().zip(earlier.commit.as_ref());
         commits.is_some_and(|(own, earlier)| !own.covers_paths_of(earlier))
@@ -80,7 +86,9 @@ pub(in crate::apply) fn reported(
         let known = state.consumers.get_mut(policy).and_then(|scans| scans.remove(repository));
         return Ok(if known.is_some() { Answer::Applied } else { Answer::Unchanged });
     };
-    let last = state.consumers.get(policy).and_then(|scans| scans.get(repository)).map(|last| &last.scan);
+    let last = state.consumers.get(policy).and_then(|scans| scans.get(repository));
+    let repeats_millis = last.filter(|last| scan.has_files_of(&last.scan)).map(ScannedRepository::files_since);
+    let last = last.map(|last| &last.scan);
     let size = |scan: &RepositoryScan| 1 + scan.consumers.len();
     let all: usize = state.consumers.values().flat_map(|scans| scans.values()).map(|one| size(&one.scan)).sum();
     let next = "report its folders under names of their own, or forget repositories that have moved";
@@ -104,7 +112,7 @@ pub(in crate::apply) fn reported(
     let files: BTreeSet<&String> = scan.consumers.iter().map(|one| &one.file).collect();
     let mut views = views.clone();
     views.retain(|name, _| files.contains(&view_file(name)));
-    let scanned = ScannedRepository { repository: repository.clone(), at_millis, scan, views };
+    let scanned = ScannedRepository { repository: repository.clone(), at_millis, scan, views, repeats_millis };
     state.consumers.entry(policy.clone()).or_default().insert(repository.clone(), scanned);
     record_results(state, policy, results);
     Ok(Answer::Applied)

@@ -148,7 +148,7 @@ fn send_checked(
         request.commits = commits::seen(&scans);
         // In a script, `--confirm` alone vouches only for the scans with which the cut-over was requested.
         let is_new = |scan: &JudgedScan| scan.is_newer_than_request && scan.to_confirm(&request.commits).is_some();
-        let is_implied = !is_dialogue() && !scans.iter().any(is_new);
+        let is_implied = !is_dialogue() && (arguments.ignore_writers || !scans.iter().any(is_new));
         commits::confirm(&scans, &mut request.commits, arguments.yes || is_implied)?;
     }
     send(client, number, &request)
