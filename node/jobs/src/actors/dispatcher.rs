@@ -51,7 +51,7 @@ pub(super) enum DispatcherMessage {
     Release(MigrationId),
 }
 
-/// What a dispatcher knows. The supervisor builds it anew when the dispatcher has died.
+/// A dispatcher's state. The supervisor builds it anew when the dispatcher has died.
 pub(super) struct DispatcherState {
     pub(super) core: Arc<Core>,
     pub(super) supervisor: ActorRef<SupervisorMessage>,

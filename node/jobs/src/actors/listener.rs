@@ -32,7 +32,7 @@ pub(super) async fn listen(
     }
 }
 
-/// What the supervisor must hear of an entry, because it affects work that is under way.
+/// The parts of an entry that the supervisor is told, because they affect work that is under way.
 fn message_about(applied: &Applied<State>) -> Option<SupervisorMessage> {
     if matches!(applied.answer, Answer::Refused(_) | Answer::Unchanged) {
         return None;

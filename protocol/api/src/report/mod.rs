@@ -21,7 +21,7 @@ use skein_model::source::with_window;
 use crate::api::{OutsiderProof, ReaderHint};
 pub use witness::witness;
 
-/// What a table was proved to equal. Every verdict of equality takes these words, so that none leaves out a window.
+/// The source that a table was proved to equal. Every verdict of equality takes these words, so that none leaves out a window.
 #[must_use]
 pub fn proved_source(window: Option<&str>) -> String {
     with_window(if window.is_some() { "a part of its source" } else { "its source" }, window)

@@ -22,7 +22,7 @@ pub enum BlockerKind {
     Doubt,
 }
 
-/// What keeps one table from being cut over.
+/// The reason why one table cannot be cut over.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Blocker {
     /// How it ends.

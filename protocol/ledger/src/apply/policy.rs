@@ -21,7 +21,7 @@ use crate::state::{Claim, State, cycle_with};
 /// Answers to requests with a key that are remembered: those of the last hours of a busy team.
 const REQUESTS_KEPT: usize = 1000;
 
-/// A version of a policy, as somebody applies it.
+/// A version of a policy, as its author applies it.
 #[derive(Clone, Copy)]
 pub(super) struct Submission<'a> {
     pub(super) policy: &'a AppliedPolicy,
@@ -125,7 +125,7 @@ fn apply(state: &mut State, stamp: Stamp<'_>, submission: Submission<'_>, is_pro
     Answer::PolicyApplied { generation, created, superseded, kept }
 }
 
-/// What a version has done to the migrations of its policy.
+/// The effects of a version on the migrations of its policy.
 pub(super) struct Replacement {
     created: Vec<MigrationId>,
     superseded: Vec<MigrationId>,

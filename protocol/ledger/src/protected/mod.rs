@@ -204,7 +204,7 @@ pub struct ProtectorApproval {
     pub actor: String,
 }
 
-/// What a migration has asked of protecting teams, and what they have approved.
+/// A migration's requests to protecting teams, and their approvals.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct SourceReview {
     /// The teams that its plan waits for, each with whether an approver of all teams counts too.

@@ -54,7 +54,7 @@ pub struct SourceReader<'a> {
     pub migration: Option<&'a Migration>,
 }
 
-/// What one protection keeps from a reader.
+/// One protection's restrictions on a reader.
 #[derive(Debug, Clone)]
 pub struct Restriction<'a> {
     /// The protection's number.

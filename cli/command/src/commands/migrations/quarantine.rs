@@ -123,7 +123,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction) -> Result<Exit> {
     finish(&answer, verb, if verb == "replay" { Then::Wait } else { Then::List }, &rows, &[])
 }
 
-/// What is chosen (with `--yes`, only the first page of a filter), and how many that are.
+/// The chosen tables (with `--yes`, only the first page of a filter), and their number.
 fn preview(client: &Client, action: &QuarantineAction) -> Result<(Vec<QuarantineRow>, u64)> {
     if action.migrations.is_empty() {
         let limit = if action.yes { PREVIEW as u32 } else { u32::MAX };

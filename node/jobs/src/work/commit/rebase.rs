@@ -1,7 +1,7 @@
 //! A known-bad way to publish, for the simulator alone: what table libraries do when a commit has no answer.
 //!
 //! It loads the table, puts its own files on top of what is there, and
-//! replaces it: whoever does so after a commit that did happen has every row twice.
+//! replaces it: a replacement after a commit that did happen would add every row twice.
 
 use skein_ledger::migration::Intent;
 use skein_model::data_plane::{RegisterRequest, ReplaceRequest, StageRequest};

@@ -26,7 +26,7 @@ const PLANS_PER_ENTRY: usize = 100;
 /// Most lists of files whose places are cached.
 const CACHED_LISTINGS: usize = 4_096;
 
-/// What the protections of its sources keep from those who try or inspect a plan.
+/// The restrictions that the protections of a plan's sources put on its trials and readers.
 #[derive(Debug, Default)]
 pub struct Restricted {
     /// The columns whose values must not be shown.
