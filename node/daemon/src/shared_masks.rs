@@ -15,7 +15,7 @@ use skein_node_cluster::ledger::{Ledger, LedgerConfig};
 use skein_node_runtime::core::Core;
 use skein_node_runtime::core::protection::own_masks;
 
-/// The extension of an empty file which says that the masks beside it are those of the closed ledger.
+/// The extension of a copy of the masks of the closed ledger. The file beside it is complete while the two are equal.
 const COMPLETE: &str = "complete";
 
 /// A command can be killed at any time, so its masks are not only written when it ends.
@@ -69,8 +69,7 @@ pub(crate) fn complete(ledger: &Ledger<State>, file: Option<&Path>) -> Result<()
     let Some(file) = file else { return Ok(()) };
     let masks = own_masks(ledger).context("its node has not read all plans yet\nnext: repeat that copy once")?;
     write(&masks, file)?;
-    let mark = file.with_extension(COMPLETE);
-    std::fs::write(&mark, "").with_context(|| format!("{} cannot be written", mark.display()))
+    write(&masks, &file.with_extension(COMPLETE))
 }
 
 /// Writes the masks of the ledger in `data` without a node, which would resume its work.

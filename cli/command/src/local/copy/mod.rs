@@ -103,6 +103,7 @@ pub(crate) fn run(arguments: &CopyArgs) -> Result<Exit> {
         description::save(file, &job.shared_in(&ledger)?.1, &policy)?;
     }
     if arguments.dry_run {
+        ledger.refresh_masks(&plain)?;
         let (_, connections) = job.shared_in(&ledger)?;
         let published = ledgers.published_from(&source, &connections, &policy, settings);
         let published = published.unwrap_or_else(|error| unchecked(&error));

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -16,6 +17,7 @@ use skein_model::connection::is_object;
 use super::import::OldFiles;
 use super::sharing::are_nested;
 use super::{IN_TARGET, LedgerFolder};
+use crate::files::read_if_present;
 use crate::local::connections::absolute;
 use crate::local::node::OwnNode;
 use crate::local::secrets;
@@ -28,6 +30,16 @@ impl LedgerFolder {
         self.path.join("masks.json")
     }
 
+    /// A copy of the masks, which a node leaves after its ledger's last change.
+    fn masks_marker(&self) -> PathBuf {
+        self.masks().with_extension("complete")
+    }
+
+    /// Whether a node has ever cached the masks of a ledger in this folder.
+    pub(super) fn has_cached_masks(&self) -> bool {
+        self.masks().exists() || self.masks_marker().exists()
+    }
+
     /// The other ledgers in its state folder, and those in the default one of a local target.
     fn neighbours(&self, connections: &Value) -> Result<Vec<Self>> {
         let target = connections["lake"]["warehouse"].as_str();
@@ -36,9 +48,10 @@ impl LedgerFolder {
         states.extend(target.filter(|target| !is_object(target)).map(|target| Path::new(target).join(IN_TARGET)));
         let mut all = Vec::new();
         for state in states {
-            all.extend(Self::all_in(&state)?);
+            all.extend(Self::entries_of(&state)?);
         }
-        all.retain(|other| other.path != own);
+        // A ledger that has lost its configuration cannot run, but its masks still hold.
+        all.retain(|other| other.path != own && (other.config().is_file() || other.has_cached_masks()));
         Ok(all)
     }
 
@@ -67,9 +80,13 @@ impl LedgerFolder {
         Ok(inheriting(&all))
     }
 
-    /// Makes sure that the cached masks of its neighbours are complete. Call it without a lock, because it may wait for them.
+    /// Makes sure that its own cached masks and those of its neighbours are complete. Call it without a lock, because it may wait for them.
     pub(in crate::local) fn refresh_masks(&self, connections: &Value) -> Result<()> {
-        for other in self.neighbours(connections)? {
+        let mut ledgers = self.neighbours(connections)?;
+        if self.has_cached_masks() && !self.is_taken_over()? {
+            ledgers.push(self.clone());
+        }
+        for other in ledgers {
             other.refresh_own_masks().with_context(|| {
                 let folder = other.path.display();
                 format!(
@@ -82,17 +99,20 @@ impl LedgerFolder {
 
     fn refresh_own_masks(&self) -> Result<()> {
         let file = self.masks();
-        let is_cached = file.exists();
-        let has_stopped = file.with_extension("complete").exists();
+        let cached = read_if_present(&file)?;
+        let is_cached = cached.is_some();
+        let is_complete = is_cached && cached == read_if_present(&self.masks_marker())?;
         // Only a node can find the masks of an earlier release: see `collect_earlier_masks`.
-        let is_of_earlier_release = !is_cached && !has_stopped && OldFiles::has_rules(&self.path)?;
-        if is_cached && has_stopped || is_of_earlier_release {
+        let is_of_earlier_release = !self.has_cached_masks() && OldFiles::has_rules(&self.path)?;
+        if is_complete || is_of_earlier_release {
             return Ok(());
         }
         if self.is_taken_over()? && !is_cached {
             let taker = self.taker()?;
             bail!("{taker} has its ledger\nnext: restore its masks.json, or remove its folder if it had no masks");
         }
+        // A command that writes the file again has the ledger's lock too, and must not pass for a running node.
+        let _turn = lock(&file.with_extension("lock"))?;
         let _lock = loop {
             match self.try_lock()? {
                 Some(lock) => break lock,
@@ -128,6 +148,11 @@ impl LedgerFolder {
         }
         Ok(())
     }
+}
+
+fn lock(path: &Path) -> Result<File> {
+    let locked = File::create(path).and_then(|file| file.lock().map(|()| file));
+    locked.with_context(|| format!("{} cannot be locked", path.display()))
 }
 
 fn inheriting(ledgers: &[LedgerFolder]) -> Vec<OsString> {

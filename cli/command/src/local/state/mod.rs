@@ -98,13 +98,18 @@ pub(super) struct LedgerLock {
 
 impl LedgerFolder {
     fn all_in(state: &Path) -> Result<Vec<Self>> {
+        let mut all = Self::entries_of(state)?;
+        all.retain(|ledger| ledger.config().is_file());
+        Ok(all)
+    }
+
+    fn entries_of(state: &Path) -> Result<Vec<Self>> {
         let mut all = Vec::new();
         if state.is_dir() {
             for entry in state.read_dir().with_context(|| format!("{} cannot be listed", state.display()))? {
                 all.push(Self { path: entry?.path() });
             }
         }
-        all.retain(|ledger| ledger.config().is_file());
         all.sort_by(|one, other| one.path.cmp(&other.path));
         Ok(all)
     }
@@ -135,7 +140,7 @@ impl LedgerFolder {
 
     /// Whether a node has the ledger, which has therefore left this folder.
     pub(super) fn is_taken_over(&self) -> Result<bool> {
-        let has_left = !self.data().exists() && (self.masks().exists() || OldFiles::has_rules(&self.path)?);
+        let has_left = !self.data().exists() && (self.has_cached_masks() || OldFiles::has_rules(&self.path)?);
         // Release 0.6 left the ledger in place for a node on another file system.
         Ok(has_left || self.taken_over_by()?.is_some())
     }

@@ -95,6 +95,7 @@ fn with_table(ledgers: Vec<LedgerFolder>, table: &str) -> Result<Vec<LedgerFolde
 }
 
 fn knows(ledger: &LedgerFolder, table: &str) -> Result<bool> {
+    ledger.refresh_masks(&ledger.connections()?)?;
     let _lock = ledger.lock()?;
     let node = ledger.resume(&Value::Null)?;
     let answer = node.client.policy_of(table);

@@ -15,6 +15,8 @@ fn a_mask_is_read_from_its_ledger_if_its_cache_is_lost_or_outdated() {
     run(&world, &format!("skein copy a/t new {MASK}; mkdir v w; ln -s ../a/t/1.csv v; ln -s ../a/t/1.csv w"), 0);
     let masked = run(&world, "echo new/.skein/*", 0);
     let masked = masked.trim();
+    let said = run(&world, &format!("rm {masked}/masks.json; skein copy v new --root a --dry-run; true"), 0);
+    assert!(said.contains("(ssn)"), "{said}");
     // The second is the state after a node was killed before it wrote its masks.
     for (damage, source) in [("rm *.json", "v"), ("rm masks.complete; echo [] > masks.json", "w")] {
         let said = run(&world, &format!("(cd {masked}; {damage}); skein copy {source} new --root a"), 3);
@@ -23,8 +25,20 @@ fn a_mask_is_read_from_its_ledger_if_its_cache_is_lost_or_outdated() {
 
     run(&world, &format!("skein copy a/t new {MASK}"), 0);
     run(&world, "skein init --source a/t --target new --dir own", 0);
-    let said = run(&world, &format!("rm {masked}/masks.json; skein copy a/t/1.csv new"), 1);
-    assert!(said.contains("restore its masks.json"), "{said}");
+    for lost in ["masks.json", "taken-over"] {
+        let said = run(&world, &format!("rm {masked}/{lost}; skein copy a/t/1.csv new"), 1);
+        assert!(said.contains("restore its masks.json"), "{lost}: {said}");
+    }
+}
+
+#[test]
+fn a_mask_outlasts_an_older_cache_and_the_loss_of_its_ledgers_configuration() {
+    for damage in ["echo [] > masks.json", "rm node.yaml"] {
+        let world = World::empty();
+        run(&world, &format!("{FILES}; skein copy a/t new {MASK}"), 0);
+        let said = run(&world, &format!("(cd new/.skein/*; {damage}); skein copy a/t/1.csv new"), 3);
+        assert!(said.contains("(ssn)"), "{damage}: {said}");
+    }
 }
 
 #[test]
