@@ -31,3 +31,12 @@ pub(super) fn confirm(scans: &[JudgedScan], seen: &mut SeenCommits, yes: bool) -
     }
     require_consent("is this the code that will run?", yes || seen.confirmed.is_empty())
 }
+
+/// Confirms only the code with which the cut-over was requested, as a script's `--confirm` does. The node judges the rest.
+pub(super) fn confirm_requested(scans: Vec<JudgedScan>, seen: &mut SeenCommits) -> Result<()> {
+    let (newer, requested): (Vec<_>, Vec<_>) = scans.into_iter().partition(|scan| scan.is_newer_than_request);
+    for scan in newer.iter().filter(|scan| scan.to_confirm(seen).is_some()) {
+        note!("Only --yes confirms that this is the code that will run: {}", output::one_line(&scan.summary));
+    }
+    confirm(&requested, seen, true)
+}

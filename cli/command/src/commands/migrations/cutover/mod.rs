@@ -13,7 +13,6 @@ use skein_ledger::Phase;
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, MigrationRow, NextKind};
-use skein_protocol::consumers::JudgedScan;
 use skein_protocol::readiness::ReadinessState;
 
 use super::selection::{Selection, SkippedTable};
@@ -146,10 +145,11 @@ fn send_checked(
     {
         request.ignore_writers = arguments.ignore_writers;
         request.commits = commits::seen(&scans);
-        // In a script, `--confirm` alone vouches only for the scans with which the cut-over was requested.
-        let is_new = |scan: &JudgedScan| scan.is_newer_than_request && scan.to_confirm(&request.commits).is_some();
-        let is_implied = !is_dialogue() && (arguments.ignore_writers || !scans.iter().any(is_new));
-        commits::confirm(&scans, &mut request.commits, arguments.yes || is_implied)?;
+        if arguments.yes || is_dialogue() {
+            commits::confirm(&scans, &mut request.commits, arguments.yes)?;
+        } else {
+            commits::confirm_requested(scans, &mut request.commits)?;
+        }
     }
     send(client, number, &request)
 }
