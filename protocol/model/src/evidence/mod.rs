@@ -18,6 +18,7 @@ use testimonies::testimony::Testimony;
 
 mod changed_keys;
 mod reading;
+mod shares;
 pub(crate) mod testimonies;
 
 pub use changed_keys::ChangedKey;

@@ -3,6 +3,7 @@
 //! In: nothing (plain types). Out: [`Inspection`], the input of `planner`. Not here: how it is found (the engine).
 
 mod adoption;
+mod sources;
 pub use adoption::{ADOPTION_RULE, Adoptability, AdoptedColumn, AdoptedLayout};
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,19 +3,16 @@
 //! Batches number the files of [`Plan::source`]. That is the only table itself, or the union of a merge's tables, in which
 //! `dt=1/a.orc` of `shop.de` is `shop.de/dt=1/a.orc`. A [`FileMapping`] leads from a table to the source in both cases.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::change::ChangeMode;
 use super::{Plan, PlanSource};
-use crate::evidence::TableEvidence;
 use crate::ids::TableName;
-use crate::inspection::Inspection;
 use crate::round::{Partition, PartitionFiles};
 use crate::source::{SourceColumn, SourceFile, SourceFiles, SourceFormat};
-use crate::sums::{RowSum, SourceEvidence};
+use crate::sums::SourceEvidence;
 
 const SAMPLE_FILES: usize = 3;
 /// The tables of a merge differ, so its sample is larger.
@@ -114,17 +111,6 @@ pub enum SourceContinuity {
     OtherKind,
 }
 
-impl Inspection {
-    /// The tables that it has read, as far as their formats are known. Only those of a union come with their files.
-    #[must_use]
-    pub fn sources(&self) -> Cow<'_, [PlanSource]> {
-        if self.inputs.merged.is_empty() {
-            return self.as_source_without_files().into_iter().collect();
-        }
-        Cow::Borrowed(&self.inputs.merged)
-    }
-}
-
 impl Plan {
     /// The tables that it reads.
     #[must_use]
@@ -220,16 +206,6 @@ impl Plan {
             return None;
         }
         Some(SourceEvidence::of(shares, &self.table_of(file)?.0.dataset))
-    }
-
-    /// The rows of one of its tables that were read, and those that were kept.
-    #[must_use]
-    pub fn rows_of(&self, table: &PlanSource, evidence: &TableEvidence) -> (RowSum, RowSum) {
-        if self.merged.is_empty() {
-            return (evidence.source, evidence.kept);
-        }
-        let share = evidence.sources.iter().find(|share| share.dataset == table.dataset);
-        share.map(|share| (share.read, share.kept)).unwrap_or_default()
     }
 
     /// Adds an empty [share](Self::share_of) for each table of which no row was read.
