@@ -1,4 +1,4 @@
-//! What an expression's value is, as far as that can be said before the columns' types are known.
+//! The kind of an expression's value, as far as it is known before the columns' types are.
 //!
 //! Out: [`Shape`]. Good enough to refuse `filter: plays + 1`; the engine has the last word.
 
