@@ -16,7 +16,7 @@ use skein_model::source::SourceColumn;
 use skein_planner::trial;
 use skein_policy::{
     ChangedPolicy, IfMissing, Partitioning, PartitioningMode, Policy, PolicyChange, PolicyEdit, PolicyError,
-    SchemaRules, Strategy,
+    SchemaRules, merge,
 };
 
 use crate::values::same_name;
@@ -269,9 +269,7 @@ pub(crate) async fn raw_sample(bench: &dyn Workbench, policy: &Policy, focus: &F
     (spec.filter, spec.clean, spec.validate, spec.rejects, spec.examples) = Default::default();
     (spec.target.sort_by, spec.target.if_exists, spec.target.upsert) = Default::default();
     spec.target.partitioning = Partitioning::Mode(PartitioningMode::None);
-    if !matches!(spec.strategy, Strategy::Merge | Strategy::Compare) {
-        spec.strategy = Strategy::Auto;
-    }
+    spec.strategy = merge::strategy_for_any_rules(spec.strategy);
     check(bench, Arc::new(plain), focus).await
 }
 

@@ -14,7 +14,7 @@ use skein_model::problem::{Code, Problem};
 use skein_node_config::Config;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::round::discovery::selection::without_outputs;
-use skein_policy::{Policy, Strategy};
+use skein_policy::{Policy, merge};
 
 /// Kinds of connections that datasets come from.
 pub(super) const SOURCE_KINDS: [&str; 4] = ["hive-files", "hive-metastore", "glue", "iceberg"];
@@ -93,17 +93,7 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
         let mut witness = policy.spec.validate.witness.iter().filter(|witness| witness.is_about(&dataset));
         witness.try_for_each(|witness| core.check_table(team, &witness.connection, &dataset))?;
         core.check_spark(policy, &dataset)?;
-        if let Some(other) =
-            owners.insert(name.clone(), dataset.clone()).filter(|_| policy.spec.strategy != Strategy::Merge)
-        {
-            return Err(Problem::new(
-                Code::TargetCollision,
-                format!("target {name}"),
-                format!("{other} and {dataset} would both be published under it"),
-                "let the naming template tell them apart, exclude one of them, or set strategy: merge",
-            )
-            .of(&dataset));
-        }
+        merge::claim_target(&policy.spec, &mut owners, &dataset, &name)?;
         targets.push((dataset, name));
     }
     Ok(targets)

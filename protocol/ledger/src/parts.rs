@@ -100,21 +100,6 @@ impl AppliedPolicy {
     pub fn covers(&self, other: &Self) -> bool {
         skein_policy::changed_keys(&self.document, &other.document).iter().all(|change| change.is_exempt)
     }
-
-    /// The migrations of the datasets that `wanted` accepts: each one's first dataset, its target, and all its datasets if it is a
-    /// merge.
-    #[must_use]
-    pub fn migrations(&self, wanted: impl Fn(&TableName) -> bool) -> Vec<(&TableName, &TableName, Vec<TableName>)> {
-        let (mut all, mut by_target) = (Vec::new(), std::collections::BTreeMap::new());
-        for (dataset, target) in self.datasets.iter().filter(|(dataset, _)| wanted(dataset)) {
-            let position = if self.merges { *by_target.entry(target).or_insert(all.len()) } else { all.len() };
-            if position == all.len() {
-                all.push((dataset, target, Vec::new()));
-            }
-            all[position].2.extend(self.merges.then(|| dataset.clone()));
-        }
-        all
-    }
 }
 
 /// A caller's name for a request: the same request under the same key is done once.

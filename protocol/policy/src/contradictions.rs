@@ -13,6 +13,7 @@ use super::clean::{CleanRule, KeepOne};
 use super::criteria::BatchComparison;
 use super::document::{Policy, Strategy};
 use super::error::{Path, PolicyCode};
+use super::merge::{self, Conflict};
 use super::rules::{CharRule, IfExists, ListedRule, RenameColumn, SchemaRules};
 use super::target::{IfTableExists, PartitionBy, Partitioning};
 
@@ -119,7 +120,7 @@ impl Finder<'_> {
 
     fn selection(&mut self) {
         let source = &self.policy.spec.source;
-        if source.include.is_empty() || source.include.iter().chain(&source.exclude).any(Glob::is_blank) {
+        if !source.has_selection() {
             return;
         }
         let covered = |include| source.exclude.iter().any(|exclude: &Glob| exclude.covers(include));
@@ -132,14 +133,6 @@ impl Finder<'_> {
         if !one && spec.target.name.has_table() && rejects.any(|table| !table.has_table()) {
             let message = "several targets would share one table of rejects: `{table}` is missing";
             self.say(Path::of("spec.rejects.table"), message, Some("for example \"{database}.{table}_rejects\""));
-        }
-        if !one && !spec.target.name.has_table() && spec.strategy != Strategy::Merge {
-            let message = "several tables can be selected, and all would get one name: `{table}` is missing";
-            self.say(
-                Path::of("spec.target.name"),
-                message,
-                Some("for example \"{database}.{table}\"; or set strategy: merge"),
-            );
         }
     }
 
@@ -368,11 +361,13 @@ impl Finder<'_> {
 
     fn merges_and_changes(&mut self) {
         let (spec, target) = (&self.policy.spec, &self.policy.spec.target);
-        let (merges, upserts) = (spec.strategy == Strategy::Merge, target.if_exists == Some(IfTableExists::Upsert));
+        for Conflict { path, message, hint } in merge::conflicts(spec) {
+            self.say(Path::of(path), message, hint);
+        }
+        let upserts = target.if_exists == Some(IfTableExists::Upsert);
         let keeps_one = spec.clean.iter().any(|rule| matches!(rule, CleanRule::KeepOne(_)));
         let renames = spec.renames();
         let all = [
-            (target.origin_column.is_some() && !merges, "spec.target.originColumn", "it is only for `strategy: merge`"),
             (target.upsert.is_some() && !upserts, "spec.target.upsert", "it is only for `ifExists: upsert`"),
             (
                 target.upsert.is_none() && upserts,
@@ -384,12 +379,6 @@ impl Finder<'_> {
                 "spec.clean",
                 "an upsert keeps one row of each key by itself, so `keepOne` has no place",
             ),
-            (
-                merges && spec.validate.witness.is_some(),
-                "spec.validate.witness",
-                "a witness is asked about one table, and a merge has several",
-            ),
-            (renames && merges, "spec.cutover.rename", "a table has one name, and a merge has several sources"),
             (
                 renames && target.if_exists.is_some(),
                 "spec.cutover.rename",

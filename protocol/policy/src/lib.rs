@@ -16,6 +16,7 @@ mod draft;
 mod error;
 mod follow;
 mod masks;
+pub mod merge;
 mod quantity;
 mod revision;
 pub mod rules;

@@ -122,6 +122,11 @@ keys! {
 }
 
 impl Source {
+    /// False if its patterns are missing or unreadable, which has an error of its own.
+    pub(crate) fn has_selection(&self) -> bool {
+        !self.include.is_empty() && !self.include.iter().chain(&self.exclude).any(Glob::is_blank)
+    }
+
     /// How the files of `dataset` are read if it is not published yet. Of several rules that set the same key, the first counts.
     #[must_use]
     pub fn reading_of(&self, dataset: &TableName) -> ReadOptions {

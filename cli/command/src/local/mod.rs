@@ -9,6 +9,7 @@ pub(crate) mod copy;
 mod dry_run;
 pub(crate) mod init;
 mod masking_keys;
+mod merge;
 mod node;
 mod rules;
 mod secrets;

@@ -11,6 +11,7 @@ use skein_model::ids::TableName;
 use skein_policy::Policy;
 
 use super::address::is_catalog;
+use super::merge::make_comparison;
 use crate::args::{ReadRuleArgs, SourceArgs};
 use crate::input::read_policy;
 use crate::output::one_line;
@@ -99,20 +100,6 @@ fn policy_with_rules(arguments: &PolicyArguments<'_>, text: &str) -> Result<Poli
             bail!("{name} is not valid:{errors}\nnext: correct it; `skein docs policy` has every key")
         }
     }
-}
-
-/// Lets the policy of a migration serve for its comparison. The keys that it removes do not decide which rows a table has.
-fn make_comparison(spec: &mut Value, name: &str) -> Result<()> {
-    if spec["strategy"] == "merge" {
-        bail!(
-            "{name} has `strategy: merge`, and a comparison has one source for each table\nnext: a merge that Skein made is proved by `skein copy --verify`"
-        );
-    }
-    if let Some(keys) = spec.as_object_mut() {
-        keys.retain(|key, _| !["follow", "verify", "cutover", "spark"].contains(&key.as_str()));
-    }
-    spec["strategy"] = json!("compare");
-    Ok(())
 }
 
 /// The policy for these tables alone.

@@ -7,6 +7,7 @@ use skein_model::plan::PlanSource;
 use skein_policy::Policy;
 use skein_protocol::api::{Action, ActionAnswer, ActionRequest, MigrationRow, PlannedDataset};
 
+use super::merge::sources_of;
 use crate::client::{Client, ids};
 use crate::commands::plan::ready;
 
@@ -37,17 +38,6 @@ pub(super) fn with_selected_source(
         }
     }
     Ok(selected)
-}
-
-/// The sources of a migration. Its row names only the first source of a merge.
-pub(super) fn sources_of(client: &Client, row: &MigrationRow) -> Result<Vec<TableName>> {
-    let mut sources = vec![row.dataset.clone()];
-    // A round that has stopped before its plan leaves the row without a strategy.
-    if row.strategy.as_deref().is_none_or(|strategy| strategy == "merge") {
-        let detail = client.migration(row.id)?;
-        sources.extend(detail.merged.into_iter().filter(|source| *source != row.dataset));
-    }
-    Ok(sources)
 }
 
 /// The tables that a published table was copied from. A round that is still stopped hides them, and may have no plan.

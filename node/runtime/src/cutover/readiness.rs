@@ -10,7 +10,7 @@ use skein_model::connection::{AbilitiesRequest, Ability};
 use skein_model::data_plane::Failure;
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
-use skein_model::plan::Plan;
+use skein_model::plan::{Plan, merge};
 use skein_model::round::{EntryFacts, SourceViews};
 use skein_policy::Policy;
 use skein_protocol::readiness::{ColumnTypes, Readiness, ReadinessFacts, ReadinessTable, StoredTimes};
@@ -131,11 +131,13 @@ async fn types_under_trino_views(
 ) -> BTreeMap<TableName, Arc<ColumnTypes>> {
     let mut found = BTreeMap::new();
     for table in tables {
-        if let (Some(id), [dataset]) = (table.migration, table.datasets.as_slice())
-            && views.values().any(|view| view.trino.is_some() && view.may_read(dataset))
-            && let Some(types) = column_types(core, id, freshness).await
-        {
-            found.insert(dataset.clone(), types);
+        let Some(id) = table.migration else { continue };
+        for dataset in merge::renamable(&table.datasets) {
+            if views.values().any(|view| view.trino.is_some() && view.may_read(dataset))
+                && let Some(types) = column_types(core, id, freshness).await
+            {
+                found.insert(dataset.clone(), types);
+            }
         }
     }
     found

@@ -7,6 +7,7 @@ use skein_ledger::tasks::{Comparison, Depth};
 use skein_ledger::{Migration, Phase, State};
 use skein_model::connection::Connection;
 use skein_model::ids::{PolicyName, TableName};
+use skein_model::plan::merge::tables_were;
 use skein_model::shown;
 use skein_model::source::ViewDefinition;
 use skein_policy::ReadinessKey;
@@ -47,10 +48,7 @@ pub(super) fn unknown(cure: impl Into<String>) -> Option<Gap> {
 /// Names the table, because a list of several tables shows only the first one's cure.
 fn who_reads(table: &ReadinessTable, usage: &UsageEvidence<'_>) -> Option<String> {
     let names = usage.named_readers()?;
-    Some(match table.datasets.as_slice() {
-        [only] => format!("{only} was recently read by {names}"),
-        _ => format!("the merged tables were recently read by {names}"),
-    })
+    Some(format!("{} recently read by {names}", tables_were(&table.datasets)))
 }
 
 fn both(one: Option<Gap>, other: Option<Gap>) -> Option<Gap> {

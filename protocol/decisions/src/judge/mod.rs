@@ -291,8 +291,9 @@ fn columns(checks: &PlannedChecks, columns: &[ColumnEvidence]) -> Option<Differe
 
 /// The tables of a merge add up to the union, and each was read whole.
 fn shares(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
+    let rows_of = |table| plan.rows_of(table, evidence.source, evidence.kept, &evidence.sources);
     for table in &plan.merged {
-        let (own, _) = plan.rows_of(table, evidence);
+        let (own, _) = rows_of(table);
         if let Some(promised) = table.files.rows().filter(|rows| *rows != own.rows) {
             return Some(count(
                 &format!("rows of {} by its footers, against rows read", table.dataset),
@@ -301,7 +302,7 @@ fn shares(plan: &Plan, evidence: &TableEvidence) -> Option<Difference> {
             ));
         }
     }
-    let (read, kept): (Vec<_>, Vec<_>) = plan.sources().iter().map(|table| plan.rows_of(table, evidence)).unzip();
+    let (read, kept): (Vec<_>, Vec<_>) = plan.sources().iter().map(rows_of).unzip();
     let shown = |sum: &RowSum| format!("{} rows with sum {}", sum.rows, sum.sum);
     let pairs =
         [("read", evidence.source, read.into_iter().sum::<RowSum>()), ("kept", evidence.kept, kept.into_iter().sum())];

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use skein_ledger::State;
 use skein_model::ids::{TableName, TableUuid};
 use skein_model::plan::rejects::PlannedRejects;
-use skein_policy::{Policy, Strategy};
+use skein_policy::{Policy, Strategy, merge};
 
 /// The targets and tables of rejects of a policy.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -45,14 +45,9 @@ impl PolicyOutputs {
                 outputs.names.extend(policy.spec.rejects.iter().map(|rejects| rejects.name_for(&migration.target)));
             }
         }
-        if policy.spec.target.change_mode().is_some() || policy.spec.strategy == Strategy::Merge {
-            for source in selected {
-                let target = policy.spec.target.name.render(source);
-                if target != *source {
-                    outputs.names.extend(policy.spec.rejects.iter().map(|rejects| rejects.name_for(&target)));
-                    outputs.names.insert(target);
-                }
-            }
+        for target in merge::shared_targets(&policy.spec, selected) {
+            outputs.names.extend(policy.spec.rejects.iter().map(|rejects| rejects.name_for(&target)));
+            outputs.names.insert(target);
         }
         outputs
     }

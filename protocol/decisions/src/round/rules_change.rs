@@ -1,7 +1,6 @@
 //! Compares the approved rules of a followed table with those of a new plan, and decides which published rows must be copied again.
 
 use skein_model::ids::TableName;
-use skein_model::plan::merge::SourceContinuity;
 use skein_model::plan::{Origin, Plan, PlanTarget, TargetColumn};
 use skein_model::source::SourceColumn;
 use skein_policy::rules::projection::same_name;
@@ -49,7 +48,7 @@ pub(crate) struct RulesChange {
 /// The reason why no round can make this change.
 pub(crate) fn compare(approved: &TableRules, new: &Plan, is_complete: bool) -> Result<RulesChange, String> {
     let new = &TableRules::from_plan(new);
-    if let Some(why) = other_kind(approved, new) {
+    if let Some(why) = new.other_kind(approved) {
         return Err(why.to_owned());
     }
     if let Some(what) = fixed_change(&approved.target, &new.target) {
@@ -59,7 +58,7 @@ pub(crate) fn compare(approved: &TableRules, new: &Plan, is_complete: bool) -> R
     let after = &new.source;
     let ChangedColumns { added, new_columns, replaced } = ChangedColumns::of(approved, new);
     let has_other_format = reading::has_changed(approved, new);
-    let is_recreated = new.source_since(approved) == SourceContinuity::Recreated;
+    let is_recreated = new.is_recreated_since(approved);
     let is_rebuilt = is_recreated && before.columns == after.columns && replaced.is_empty() && !has_other_format;
     let rewrite = if is_recreated {
         Some("the source table was dropped and created again".to_owned())
@@ -155,20 +154,6 @@ fn makes_other_rows(approved: &Plan, new: &Plan, added: &[String]) -> bool {
             != (&new.rules, &new.source.connection, &new.masking.keys)
         || has_other_row_checks
         || !approved.rules.is_empty() && approved.outdated().is_some()
-}
-
-/// Why two plans are of different kinds of migration, if they are.
-fn other_kind(approved: &Plan, new: &Plan) -> Option<&'static str> {
-    let rejects = |plan: &'_ Plan| plan.rejects.as_ref().map(|rejects| rejects.target.name.clone());
-    if approved.change_mode() != new.change_mode() {
-        Some("the policy has another target.ifExists than the table was published with")
-    } else if new.source_since(approved) == SourceContinuity::OtherKind {
-        Some("the policy has got or lost the strategy merge")
-    } else if approved.rejects.is_some() && rejects(approved) != rejects(new) {
-        Some("the policy has lost its table of rejects, or names another one")
-    } else {
-        None
-    }
 }
 
 fn meaning(column: &TargetColumn) -> impl PartialEq + use<'_> {

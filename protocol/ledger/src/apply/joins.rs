@@ -1,4 +1,7 @@
-//! Tables that a merge's policy selects after the merge was published. They join its migration, and its next round copies them.
+//! Groups the tables of a merge into one migration. Tables that its policy selects after it was published join that migration,
+//! and its next round copies them.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::ids::{MigrationId, TableName};
 use skein_policy::Policy;
@@ -23,7 +26,35 @@ pub enum Joining {
     Never(MigrationId),
 }
 
+impl AppliedPolicy {
+    /// The migrations of the datasets that `wanted` accepts: each one's first dataset, its target, and all its datasets if it is a
+    /// merge.
+    #[must_use]
+    pub fn migrations(&self, wanted: impl Fn(&TableName) -> bool) -> Vec<(&TableName, &TableName, Vec<TableName>)> {
+        let (mut all, mut by_target) = (Vec::new(), BTreeMap::new());
+        for (dataset, target) in self.datasets.iter().filter(|(dataset, _)| wanted(dataset)) {
+            let position = if self.merges { *by_target.entry(target).or_insert(all.len()) } else { all.len() };
+            if position == all.len() {
+                all.push((dataset, target, Vec::new()));
+            }
+            all[position].2.extend(self.merges.then(|| dataset.clone()));
+        }
+        all
+    }
+}
+
 impl State {
+    /// The migrations that `policy` asks for as another version of `record`. A table that has settled is in no further merge.
+    pub(super) fn wanted_migrations<'a>(
+        &self,
+        record: &PolicyRecord,
+        policy: &'a AppliedPolicy,
+    ) -> Vec<(&'a TableName, &'a TableName, Vec<TableName>)> {
+        let settled = self.all_migrations_of(record).filter(|one| policy.merges && one.is_settled());
+        let settled: BTreeSet<&TableName> = settled.flat_map(Migration::datasets).collect();
+        policy.migrations(|dataset| !settled.contains(dataset))
+    }
+
     /// The merge that further tables with this target belong to, under `policy`.
     #[must_use]
     pub fn joining(&self, policy: &AppliedPolicy, target: &TableName) -> Option<Joining> {
@@ -56,6 +87,9 @@ impl State {
     /// tables, so the new one must not take its name alone.
     #[must_use]
     pub fn waits_to_join(&self, record: &PolicyRecord, target: &TableName) -> bool {
+        if !record.policy.merges {
+            return false;
+        }
         let is_its_merge =
             |one: &Migration| one.stands_for == record.generation && one.target == *target && !one.merged.is_empty();
         match self.joining(&record.policy, target) {

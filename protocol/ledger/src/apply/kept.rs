@@ -69,9 +69,7 @@ impl State {
     pub fn kept_by(&self, policy: &AppliedPolicy) -> BTreeMap<MigrationId, Kept> {
         let Some(record) = self.policies.get(&policy.name) else { return BTreeMap::new() };
         let revisions = Revisions::of(self, record, policy);
-        let settled = self.all_migrations_of(record).filter(|one| policy.merges && one.is_settled());
-        let settled: BTreeSet<&TableName> = settled.flat_map(Migration::datasets).collect();
-        let wanted = BTreeSet::from_iter(policy.migrations(|dataset| !settled.contains(dataset)));
+        let wanted = BTreeSet::from_iter(self.wanted_migrations(record, policy));
         let is_unchanged = |migration: &Migration| {
             revisions.leave(migration)
                 && wanted.contains(&(&migration.dataset, &migration.target, migration.merged.clone()))

@@ -208,7 +208,7 @@ pub(super) fn tables_found(
     let mut kept = Vec::new();
     for (dataset, target, merged) in policy.migrations(|_| true) {
         // The next search finds the tables again.
-        if policy.merges && state.waits_to_join(&state.policies[name], target) {
+        if state.waits_to_join(&state.policies[name], target) {
             continue;
         }
         match state.joining(&policy, target) {

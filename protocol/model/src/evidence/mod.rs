@@ -18,7 +18,6 @@ use testimonies::testimony::Testimony;
 
 mod changed_keys;
 mod reading;
-mod shares;
 pub(crate) mod testimonies;
 
 pub use changed_keys::ChangedKey;

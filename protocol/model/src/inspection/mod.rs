@@ -3,9 +3,9 @@
 //! In: nothing (plain types). Out: [`Inspection`], the input of `planner`. Not here: how it is found (the engine).
 
 mod adoption;
-mod sources;
 pub use adoption::{ADOPTION_RULE, Adoptability, AdoptedColumn, AdoptedLayout};
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
@@ -16,7 +16,7 @@ use crate::ids::{ConnectionName, TableName};
 use crate::note::Notes;
 use crate::omission::Omissions;
 use crate::partitioning::PartitionField;
-use crate::plan::{Plan, PlanSource, Rule};
+use crate::plan::{Plan, PlanSource, Rule, merge};
 use crate::problem::Problem;
 use crate::source::Numerals;
 
@@ -186,6 +186,12 @@ impl Inspection {
                 ..self.inputs.reading.clone()
             },
         })
+    }
+
+    /// The tables that it has read, as far as their formats are known. Only those of a union come with their files.
+    #[must_use]
+    pub fn sources(&self) -> Cow<'_, [PlanSource]> {
+        merge::source_list(&self.inputs.merged, || self.as_source_without_files())
     }
 
     /// The dropped columns and fields that are not read, because their type is not supported.

@@ -3,20 +3,24 @@
 //! Batches number the files of [`Plan::source`]. That is the only table itself, or the union of a merge's tables, in which
 //! `dt=1/a.orc` of `shop.de` is `shop.de/dt=1/a.orc`. A [`FileMapping`] leads from a table to the source in both cases.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 use super::change::ChangeMode;
-use super::{Plan, PlanSource};
+use super::{Plan, PlanSource, StrategyKind};
 use crate::ids::TableName;
 use crate::round::{Partition, PartitionFiles};
-use crate::source::{SourceColumn, SourceFile, SourceFiles, SourceFormat};
-use crate::sums::SourceEvidence;
+use crate::shown::shortened;
+use crate::source::{RuleInputs, SourceColumn, SourceFacts, SourceFile, SourceFiles, SourceFormat};
+use crate::sums::{RowSum, SourceEvidence};
 
 const SAMPLE_FILES: usize = 3;
 /// The tables of a merge differ, so its sample is larger.
 const SAMPLE_FILES_OF_MERGE: usize = 12;
+/// A summary cuts the names of a merge's tables after this many characters.
+const MERGED_CHARS: usize = 200;
 
 /// How the files and partitions of one table appear in the source of a plan.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -100,15 +104,31 @@ impl FileMapping {
     }
 }
 
-/// How a plan's source relates to that of an earlier plan.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SourceContinuity {
-    /// Further tables may have joined.
-    Same,
-    /// A table was dropped and created again.
-    Recreated,
-    /// Only one of them is a union.
-    OtherKind,
+/// The `merged` tables of a union, or else the `whole` source as a list of one.
+pub(crate) fn source_list(merged: &[PlanSource], whole: impl FnOnce() -> Option<PlanSource>) -> Cow<'_, [PlanSource]> {
+    if merged.is_empty() { whole().into_iter().collect() } else { Cow::Borrowed(merged) }
+}
+
+/// Drops the numbers from the `facts` of a table, unless their spellings must still be compared with those of other tables.
+pub fn forget_uncompared_numbers(facts: &mut SourceFacts, rules: &RuleInputs) {
+    if !rules.is_merged {
+        facts.values_mut().for_each(|facts| facts.spellings.forget_numbers());
+    }
+}
+
+/// Those source tables of one migration whose name its target can take. A table has one name, so it takes none of several.
+#[must_use]
+pub fn renamable(tables: &[TableName]) -> &[TableName] {
+    if tables.len() == 1 { tables } else { &[] }
+}
+
+/// The source tables of one migration as the subject of a sentence, with its verb: `shop.de was`.
+#[must_use]
+pub fn tables_were(tables: &[TableName]) -> String {
+    match tables {
+        [only] => format!("{only} was"),
+        _ => "the merged tables were".to_owned(),
+    }
 }
 
 impl Plan {
@@ -148,19 +168,45 @@ impl Plan {
         if self.merged.is_empty() || tables.is_empty() { None } else { Some(tables.join(", ")) }
     }
 
-    /// Only plans of a followed source can tell that it was recreated.
+    /// Why it is another kind of migration than the `approved` plan, if it is.
     #[must_use]
-    pub fn source_since(&self, earlier: &Self) -> SourceContinuity {
-        if self.merged.is_empty() != earlier.merged.is_empty() {
-            return SourceContinuity::OtherKind;
-        }
-        let (Some(was), Some(now)) = (&earlier.follow, &self.follow) else { return SourceContinuity::Same };
-        // The identity of a union has a line for each table, and further tables join at its end.
-        if was.identity == now.identity || !self.merged.is_empty() && now.identity.starts_with(&was.identity) {
-            SourceContinuity::Same
+    pub fn other_kind(&self, approved: &Self) -> Option<&'static str> {
+        let rejects = |plan: &Self| plan.rejects.as_ref().map(|rejects| rejects.target.name.clone());
+        if approved.change_mode() != self.change_mode() {
+            Some("the policy has another target.ifExists than the table was published with")
+        } else if approved.merged.is_empty() != self.merged.is_empty() {
+            Some("the policy has got or lost the strategy merge")
+        } else if approved.rejects.is_some() && rejects(approved) != rejects(self) {
+            Some("the policy has lost its table of rejects, or names another one")
         } else {
-            SourceContinuity::Recreated
+            None
         }
+    }
+
+    /// Whether a table was dropped and created again since an `earlier` plan of the [same kind](Self::other_kind). Only plans
+    /// of a followed source can tell.
+    #[must_use]
+    pub fn is_recreated_since(&self, earlier: &Self) -> bool {
+        let (Some(was), Some(now)) = (&earlier.follow, &self.follow) else { return false };
+        if self.merged.is_empty() {
+            return was.identity != now.identity;
+        }
+        // The identity of a union has a line for each table, and further tables join at its end.
+        !now.identity.starts_with(&was.identity)
+    }
+
+    /// One line on how the table comes about. A copy or a transformation needs none, because its rules say everything.
+    #[must_use]
+    pub fn strategy_summary(&self) -> Option<String> {
+        Some(match self.strategy.kind {
+            StrategyKind::Copy | StrategyKind::Transform => return None,
+            StrategyKind::Merge => {
+                let names: Vec<String> = self.sources().iter().map(|table| table.dataset.to_string()).collect();
+                format!("{} tables become one: {}", names.len(), shortened(&names.join(", "), MERGED_CHARS))
+            }
+            StrategyKind::Adopt => "uses the source's data files in place, so they must not be deleted".to_owned(),
+            StrategyKind::Compare => "compares the existing table with its source, and writes nothing".to_owned(),
+        })
     }
 
     /// The first of these source files, the last, and some between them.
@@ -213,6 +259,22 @@ impl Plan {
         for table in &self.merged {
             SourceEvidence::of(shares, &table.dataset);
         }
+    }
+
+    /// The part of one of its tables in all rows that were `read`, and in all that were `kept`.
+    #[must_use]
+    pub fn rows_of(
+        &self,
+        table: &PlanSource,
+        read: RowSum,
+        kept: RowSum,
+        shares: &[SourceEvidence],
+    ) -> (RowSum, RowSum) {
+        if self.merged.is_empty() {
+            return (read, kept);
+        }
+        let share = shares.iter().find(|share| share.dataset == table.dataset);
+        share.map(|share| (share.read, share.kept)).unwrap_or_default()
     }
 
     /// The source's files by partition.

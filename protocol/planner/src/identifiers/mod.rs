@@ -9,6 +9,7 @@ use skein_model::note::{IdentifierLoss, Notes, TargetNote};
 use skein_model::plan::{IdentifierField, SqlCheck};
 use skein_model::text::sql::quote_identifier;
 use skein_model::types::DataType;
+use skein_policy::merge::identifier_loss;
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::rules::projection::{ColumnValue, Projected};
 use skein_policy::{Policy, Strategy};
@@ -88,16 +89,5 @@ fn keeps_values_apart(from: &DataType, to: &DataType) -> bool {
         | (T::Date | T::Timestamp | T::TimestampTz, T::Timestamp | T::TimestampTz)
         | (_, T::String | T::Binary) => true,
         _ => from == to,
-    }
-}
-
-/// Why the target can have no identifier fields, whichever the source has.
-pub(super) fn identifier_loss(policy: &Policy, inspection: &Inspection) -> Option<IdentifierLoss> {
-    if inspection.inputs.existing.is_some() {
-        Some(IdentifierLoss::ExistingTable)
-    } else if policy.spec.strategy == Strategy::Merge {
-        Some(IdentifierLoss::Merged)
-    } else {
-        inspection.inputs.identifier_loss.clone()
     }
 }

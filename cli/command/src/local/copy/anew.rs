@@ -17,9 +17,10 @@ use crate::client::Client;
 use crate::commands::migrations::outcome::await_ends;
 use crate::commands::plan;
 use crate::local::advice::within_copy;
+use crate::local::merge::sources_of;
 use crate::local::node::plan_afresh;
 use crate::local::state::{LedgerFolder, RecordedSettings, Settings};
-use crate::local::tables::{act, reason_of, sources_of};
+use crate::local::tables::{act, reason_of};
 use crate::output::{self, note};
 
 /// The refusal to roll a table back before a person has answered a question about its new copy.

@@ -1,14 +1,14 @@
 //! Finds the earlier `copy` that published a table through another SOURCE and in another ledger, such as the table's own folder
 //! or its warehouse. A table stays in the ledger that published it, because its index and evidence are there.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use anyhow::Result;
 use serde_json::Value;
 use skein_model::ids::TableName;
-use skein_model::plan::Planned;
 use skein_policy::Policy;
 
+use crate::local::merge::locations_of_whole_sources;
 use crate::local::node::plan_afresh;
 use crate::local::source::is_iceberg;
 use crate::local::state::{LedgerFolder, Ledgers, Settings, are_nested, is_within};
@@ -38,14 +38,7 @@ impl Ledgers {
             return Ok(Vec::new());
         }
         // An equal name is not enough: a sync from another folder would replace the table's rows.
-        let mut locations = BTreeMap::new();
-        for one in plan_afresh(connections, policy, &[], &[])? {
-            if let Planned::Ready(plan) = &one.planned
-                && let [only] = plan.sources()
-            {
-                locations.insert(only.dataset.clone(), only.location.clone());
-            }
-        }
+        let locations = locations_of_whole_sources(&plan_afresh(connections, policy, &[], &[])?);
         let mut overlaps = Vec::new();
         for (other, ledger) in others {
             let summary = ledger.summary()?;

@@ -2,6 +2,7 @@
 
 use skein_engine_formats::text::plain::{KnownTypes, PlainSettings};
 use skein_model::note::{NameList, TextNote};
+use skein_model::plan::merge;
 use skein_model::source::{InspectionPurpose, KnownColumns, RuleInputs, SourceColumn};
 use skein_model::types::{DataType, StructField};
 
@@ -49,9 +50,7 @@ pub(super) fn inferred(
     for (name, data_type) in &columns {
         survey.fields.report(name, data_type, &mut findings.facts);
     }
-    if !rules.is_merged {
-        findings.facts.values_mut().for_each(|facts| facts.spellings.forget_numbers());
-    }
+    merge::forget_uncompared_numbers(&mut findings.facts, rules);
     if survey.is_csv() {
         for (name, _) in columns.iter().filter(|(_, data_type)| *data_type != DataType::String) {
             survey.fields.marks(name).into_iter().for_each(|mark| findings.notation(name, mark));

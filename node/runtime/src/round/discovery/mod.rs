@@ -66,7 +66,7 @@ async fn search(core: &Core, policy: &Arc<Policy>, listed: &mut BTreeMap<Connect
     };
     let found = core.ledger.read(|state| {
         let (record, mut datasets) = new_tables(core, state, policy, &selected)?;
-        datasets.retain(|(_, target)| !(record.policy.merges && state.waits_to_join(record, target)));
+        datasets.retain(|(_, target)| !state.waits_to_join(record, target));
         entry(record, policy, &selected, datasets)
     });
     let Some(entry) = found else { return };

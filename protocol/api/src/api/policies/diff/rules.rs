@@ -2,13 +2,9 @@
 
 use skein_model::partitioning::{PartitionField, Transform};
 use skein_model::plan::change::ChangeMode;
-use skein_model::plan::{OrderBy, Plan, Rule, SparkRole, StrategyKind};
-use skein_model::shown;
+use skein_model::plan::{OrderBy, Plan, Rule, SparkRole};
 
 use super::{DiffKind, DiffLine, DiffSign};
-
-/// The names of a merge's tables are cut after this many characters.
-const MERGED_CHARS: usize = 200;
 
 pub(super) fn lines(plan: &Plan) -> Vec<DiffLine> {
     let mut lines: Vec<DiffLine> = plan.rules.iter().map(|planned| of_rule(&planned.rule)).collect();
@@ -17,7 +13,7 @@ pub(super) fn lines(plan: &Plan) -> Vec<DiffLine> {
         lines.push(DiffLine::new(DiffSign::Added, DiffKind::Rows, "rejects", text));
     }
     lines.extend(plan.change_mode().and_then(of_existing_table));
-    lines.extend(strategy(plan));
+    lines.extend(plan.strategy_summary().map(|text| of_table(plan.strategy.kind.as_str(), text)));
     lines.extend(plan.strategy.spark_role().map(spark));
     if let Some(table) = plan.own_target()
         && plan.comparison.is_none()
@@ -127,19 +123,6 @@ fn of_existing_table(mode: ChangeMode) -> Option<DiffLine> {
         ChangeMode::Upsert => return None,
     };
     Some(DiffLine::new(sign, DiffKind::Rows, mode.as_str(), text))
-}
-
-fn strategy(plan: &Plan) -> Option<DiffLine> {
-    let text = match plan.strategy.kind {
-        StrategyKind::Copy | StrategyKind::Transform => return None,
-        StrategyKind::Merge => {
-            let names: Vec<String> = plan.sources().iter().map(|table| table.dataset.to_string()).collect();
-            format!("{} tables become one: {}", names.len(), shown::shortened(&names.join(", "), MERGED_CHARS))
-        }
-        StrategyKind::Adopt => "uses the source's data files in place, so they must not be deleted".to_owned(),
-        StrategyKind::Compare => "compares the existing table with its source, and writes nothing".to_owned(),
-    };
-    Some(of_table(plan.strategy.kind.as_str(), text))
 }
 
 fn spark(role: SparkRole) -> DiffLine {
