@@ -140,9 +140,30 @@ fn lookup(reference: &Reference) -> Result<String, String> {
                 Err(error) => Err(format!("{path} cannot be read: {error}")),
             }
         }
-        Reference::File(path) => match std::fs::read_to_string(path) {
-            Ok(text) => Ok(text.trim_end_matches(['\r', '\n']).to_owned()),
-            Err(error) => Err(format!("{path} cannot be read: {error}")),
-        },
+        Reference::File(path) => {
+            let bytes = std::fs::read(path).map_err(|error| format!("{path} cannot be read: {error}"))?;
+            let text = skein_model::text::decode(&bytes).map_err(|error| format!("{path} cannot be read: {error}"))?;
+            Ok(text.trim_end_matches(['\r', '\n']).to_owned())
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_was_saved_on_windows_has_the_same_value() {
+        let path = std::env::temp_dir().join(format!("skein-reference-{}", std::process::id()));
+        let value_of = |bytes: &[u8]| {
+            std::fs::write(&path, bytes).unwrap();
+            let value = lookup(&Reference::File(path.display().to_string()));
+            std::fs::remove_file(&path).unwrap();
+            value
+        };
+        assert_eq!(value_of(b"key\n").unwrap(), "key");
+        assert_eq!(value_of(b"\xef\xbb\xbfkey\r\n").unwrap(), "key");
+        assert_eq!(value_of(b"\xff\xfek\0e\0y\0\r\0\n\0").unwrap(), "key");
+        assert!(value_of(b"k\xe9y").unwrap_err().contains("save it as UTF-8"));
     }
 }
