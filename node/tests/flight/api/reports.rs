@@ -142,6 +142,13 @@ fn somebody_without_skein_unpacks_a_bundle_and_checks_it_with_its_own_script() {
     assert_eq!(check("target", "sh ../duckdb"), (true, "All 2 targets are as they were recorded.\n".to_owned()));
     let queries = std::fs::read_to_string(inside.join("queries")).unwrap();
     assert_eq!(queries.matches("FROM iceberg_scan('").count(), 2, "{queries}");
+    for (root, needs_httpfs) in [("/lake", false), ("s3://lake", true)] {
+        let edit = format!("sed -i \"s|iceberg_scan('[^']*|iceberg_scan('{root}/t.json|\" migrations/*/target.sql");
+        assert!(run(&inside, "sh", &["-c", &edit], ("A", "")).0);
+        assert!(check("target", "sh ../duckdb").0);
+        let queries = std::fs::read_to_string(inside.join("queries")).unwrap();
+        assert_eq!(queries.contains("INSTALL httpfs"), needs_httpfs, "{queries}");
+    }
     let (good, said) = check("target", "true");
     assert!(!good && said.contains("< db.a-"), "nothing was found: {said}");
     std::fs::write(inside.join("policy.yaml"), "another").unwrap();

@@ -9,8 +9,7 @@ compare() {
     shift
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT
-    { [ "$what" = source ] || echo 'INSTALL iceberg; LOAD iceberg; INSTALL httpfs; LOAD httpfs;'
-      find migrations -name "$what.sql" -exec cat {} +; } > "$work/queries.sql"
+    find migrations -name "$what.sql" -exec cat {} + > "$work/queries.sql"
     find migrations -name "$what.expected" -exec cat {} + | sort > "$work/expected"
     count=$(wc -l < "$work/expected" | tr -d ' ')
     find migrations -name missing.txt -exec grep -H "^$what.sql: " {} + | sed 's/^/Not checked: /'
@@ -21,7 +20,12 @@ compare() {
     if [ "$what" = source ]; then
         "$@" -f "$work/queries.sql" > "$work/answers"
     else
-        "$@" < "$work/queries.sql" > "$work/answers"
+        extensions='INSTALL iceberg; LOAD iceberg;'
+        # An installation needs the internet, so local tables do without httpfs.
+        if grep -q "iceberg_scan('[A-Za-z0-9]*://" "$work/queries.sql"; then
+            extensions="$extensions INSTALL httpfs; LOAD httpfs;"
+        fi
+        { echo "$extensions"; cat "$work/queries.sql"; } | "$@" > "$work/answers"
     fi
     # Programs frame their answers in different ways; a line of ours begins with the table's folder.
     tr -d '"\r' < "$work/answers" | grep -E '^[A-Za-z0-9._-]+ [0-9]+( -?[0-9]+)?$' | sort > "$work/found" || true
