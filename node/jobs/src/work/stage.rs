@@ -16,7 +16,8 @@ use skein_model::ids::TableUuid;
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::plan::{Plan, PlanTarget};
 use skein_model::problem::{Code, Problem};
-use skein_model::round::{LocationKey, Output, TargetFile, TargetHead};
+use skein_model::round::{LocationKey, Output, Ownership, TargetFile, TargetHead};
+use skein_node_runtime::planning::masks;
 
 use super::{WorkError, Worker};
 
@@ -123,9 +124,10 @@ impl Worker {
         plan: &Arc<Plan>,
         files: Vec<StagedFile>,
         uuid: TableUuid,
-        properties: BTreeMap<String, String>,
+        mut properties: BTreeMap<String, String>,
         prepared: &Prepared,
     ) -> Result<Staged, Failure> {
+        properties.extend(masks::record(&self.core, plan, &Ownership::default()));
         let request = StageRequest { properties, ..self.stage_request(plan, files, uuid, self.context.staged_at) };
         self.stage(request, prepared).await
     }
@@ -138,6 +140,7 @@ impl Worker {
     ) -> Result<Staged, Failure> {
         let SnapshotDraft { plan, base, delta, round, changes_schema, mut properties, last_written } = draft;
         properties.extend(loads::record(&plan, &base.ownership));
+        properties.extend(masks::record(&self.core, &plan, &base.ownership));
         let request = self.stage_request(&plan, delta.added.clone(), base.uuid, self.core.now());
         let base =
             SnapshotBase { head: base, removed: Arc::new(delta.removed.clone()), round, changes_schema, last_written };

@@ -1,23 +1,32 @@
 //! Inspects a policy's tables until each mask that may be skipped has found its column, and checks that a load keeps the masks of
-//! the approved table that it writes.
+//! the table that it writes.
+//!
+//! Each commit records its masks in the table, so that a load from any ledger finds them. After migration A has redacted `email`, the
+//! table has `skein.masked.A.email = [{"field":[],"with":"Redact"}]`, and a new load must redact, drop or lift that column.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use serde::{Deserialize, Serialize};
+use skein_decisions::ownership::loads;
 use skein_decisions::round::drift::purge;
 use skein_expr::resolver;
 use skein_ledger::protection::Concealment;
 use skein_ledger::{Migration, State};
 use skein_model::data_plane::{Class, Failure, InspectRequest};
 use skein_model::hash::Hash256;
-use skein_model::ids::TableName;
+use skein_model::ids::{MigrationId, TableName};
 use skein_model::inspection::Inspection;
-use skein_model::plan::{Origin, Plan, Refusal, TargetColumn};
+use skein_model::plan::{Origin, Plan, PlanKind, Refusal, TargetColumn};
 use skein_model::problem::{Code, Problem};
-use skein_model::round::PartitionScope;
+use skein_model::round::{Ownership, PartitionScope};
 use skein_model::source::DescribedBy;
 use skein_model::text::sql::quote_identifier;
+use skein_model::types::is_same_name;
+use skein_planner::name_in_rules;
+use skein_policy::rules::MaskColumn;
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::{MaskSearch, Policy, UnusedMask};
 use tokio::time::timeout;
@@ -103,23 +112,91 @@ async fn inspect(
     core.inspect_for(&policy.metadata.owner, request).await
 }
 
-/// The problem of a first copy or a round that would load clear values into a column that the team's approved table masks.
+/// The problem of a first copy or a round that would load clear values into a column that the table masks.
+///
+/// The ledger knows the masks of the team's approved tables as soon as they are approved, and also those of tables without a record.
 pub async fn missing_in_load(core: &Core, policy: &Policy, plan: &Plan) -> Result<Option<Problem>, DocumentError> {
     for (other, hash) in core.ledger.read(|state| masking_policies(core, state, policy, plan)) {
         let approved = super::drift::plan_in_force(core, hash).await?;
-        if let Some(name) = clear_column(&other, &approved, policy, plan) {
-            let why = format!(
-                "policy {} masks it in {}, and this load would write clear values, or mask less of them",
-                other.metadata.name, plan.target.name
-            );
-            let next = "add the same mask to this policy. If the source's values are masked already, state that with a rule in \
-                        schema.compute whose `sql` is only the column's name";
-            return Ok(Some(
-                Problem::new(Code::RuleInapplicable, format!("column {name}"), why, next).of(&plan.source.dataset),
-            ));
+        let origin = format!("policy {}", other.metadata.name);
+        if let Some(problem) = refusal(table_masks(&other, &approved), &origin, policy, plan) {
+            return Ok(Some(problem));
         }
     }
-    Ok(None)
+    Ok(missing_by_record(policy, plan))
+}
+
+/// A round does not ask the record, which cannot tell whether a mask is older than the round's own load.
+fn missing_by_record(policy: &Policy, plan: &Plan) -> Option<Problem> {
+    if plan.kind().is_round() {
+        return None;
+    }
+    let no_record = Ownership::default();
+    let table = plan.found_head().map_or(&no_record, |head| &head.ownership);
+    let mut others = loads::writers(table, plan.found_files()).into_iter().filter(|id| *id != plan.migration);
+    others.find_map(|id| refusal(recorded_masks(table, id), "an earlier load", policy, plan))
+}
+
+/// Refuses a load that neither has nor lifts one of the masks that `origin` has `required`.
+fn refusal(mut required: TableMasks, origin: &str, policy: &Policy, plan: &Plan) -> Option<Problem> {
+    let mut lifting = policy.spec.masks_of(&plan.source.dataset);
+    lifting.retain(MaskColumn::is_lifted);
+    for (name, masks) in &mut required {
+        let lifted = column_named(plan, name).map(|column| masks_of(&lifting, column)).unwrap_or_default();
+        masks.retain(|mask| !lifted.iter().any(|one| mask.field.starts_with(&one.field)));
+    }
+    let name = clear_column(&required, policy, plan)?;
+    let why = format!(
+        "{origin} masks it in {}, and this load would write clear values, or mask less of them",
+        plan.target.name
+    );
+    let next = "add the same mask to this policy, or one `with: none` to publish the values in clear. If the source's values are \
+                masked already, state that with a rule in schema.compute whose `sql` is only the column's name";
+    Some(Problem::new(Code::RuleInapplicable, format!("column {name}"), why, next).of(&plan.source.dataset))
+}
+
+/// The properties that a commit of `plan` sets to record its masks in `table`.
+#[must_use]
+pub fn record(core: &Core, plan: &Plan, table: &Ownership) -> BTreeMap<String, String> {
+    let policy = core.ledger.read(|state| core.parsed_version(state.version_of(state.migration(plan.migration)?)?));
+    match (plan.kind(), policy) {
+        (PlanKind::FirstCopy | PlanKind::Update(_), Some(policy)) => changed_properties(&policy, plan, table),
+        _ => BTreeMap::new(),
+    }
+}
+
+/// Each column has its own property, because catalogs limit the length of a value. A mask that has ended leaves an empty list.
+fn changed_properties(policy: &Policy, plan: &Plan, table: &Ownership) -> BTreeMap<String, String> {
+    let mut masks = table_masks(policy, plan);
+    // A rule with `ifMissing: skip` can name a column or a field that this source lacks.
+    masks.retain(|name, _| column_named(plan, name).is_some_and(|one| matches!(one.origin, Origin::Computed { .. })));
+    for column in recorded_masks(table, plan.migration).into_keys() {
+        masks.entry(column).or_default();
+    }
+    let mut properties = BTreeMap::new();
+    for (column, masks) in masks {
+        let value = serde_json::to_string(&masks).expect("a mask always has a JSON form");
+        properties.insert(property_prefix(plan.migration) + &column, value);
+    }
+    properties.retain(|name, value| table.properties.get(name) != Some(&*value));
+    properties
+}
+
+fn property_prefix(migration: MigrationId) -> String {
+    format!("skein.masked.{migration}.")
+}
+
+/// A value that cannot be read, perhaps of a later release, counts as the strongest mask.
+fn recorded_masks(table: &Ownership, migration: MigrationId) -> TableMasks {
+    let prefix = property_prefix(migration);
+    let strongest = || vec![ColumnMask { field: Vec::new(), with: Concealment::Redact }];
+    let mut masks = TableMasks::new();
+    for (name, value) in &table.properties {
+        if let Some(column) = name.strip_prefix(&prefix) {
+            masks.insert(column.to_owned(), serde_json::from_str(value).unwrap_or_else(|_| strongest()));
+        }
+    }
+    masks
 }
 
 /// The same for a round, because the table may have got a mask since the load's first copy, or the load may have lost one.
@@ -153,7 +230,7 @@ pub async fn missing_in_guests(
         let Some((loader, hash)) = guest else { continue };
         let load = super::drift::plan_in_force(core, hash).await?;
         if load.found_head().map(|head| head.uuid) == uuid
-            && let Some(column) = clear_column(policy, rules, &loader, &load)
+            && let Some(column) = clear_column(&table_masks(policy, rules), &loader, &load)
         {
             return Ok(Some(purge::unmasked_load(&rules.target.name, &load.policy, column)));
         }
@@ -183,19 +260,20 @@ fn masking_policies(core: &Core, state: &State, policy: &Policy, plan: &Plan) ->
     found
 }
 
-fn clear_column<'a>(other: &Policy, approved: &Plan, policy: &Policy, plan: &'a Plan) -> Option<&'a str> {
-    for masked in &approved.target.columns {
-        let required = masks_of(other, approved, masked);
-        if required.is_empty() {
-            continue;
-        }
-        let Some(column) = plan.target.columns.iter().find(|column| column.name == masked.name) else { continue };
+fn column_named<'a>(plan: &'a Plan, name: &str) -> Option<&'a TargetColumn> {
+    plan.target.columns.iter().find(|column| is_same_name(&column.name, name))
+}
+
+fn clear_column<'a>(masks: &TableMasks, policy: &Policy, plan: &'a Plan) -> Option<&'a str> {
+    let rules = policy.spec.schema_of(&plan.source.dataset);
+    for (name, required) in masks.iter().filter(|(_, required)| !required.is_empty()) {
+        let Some(column) = column_named(plan, name) else { continue };
         let is_harmless = match &column.origin {
             Origin::Source { .. } => false,
             Origin::Computed { replaces, .. } => {
                 let is_stated_as_masked =
                     replaces.as_ref().is_some_and(|name| is_computed_as_itself(policy, plan, name));
-                let own = masks_of(policy, plan, column);
+                let own = masks_of(&rules.mask, column);
                 is_stated_as_masked || required.iter().all(|wanted| own.iter().any(|mask| mask.covers(wanted)))
             }
             Origin::Constant { .. } | Origin::Table => true,
@@ -214,7 +292,11 @@ fn is_computed_as_itself(policy: &Policy, plan: &Plan, name: &str) -> bool {
     rule.sql.render(resolver(&[name])).is_ok_and(|sql| sql == quote_identifier(name))
 }
 
-/// A mask of a column, or of one of its fields.
+/// The masks of each masked column, by its name in the table.
+type TableMasks = BTreeMap<String, Vec<ColumnMask>>;
+
+/// A mask of a column, or of one of its fields. Tables store its JSON form.
+#[derive(Serialize, Deserialize)]
 struct ColumnMask {
     /// The path below the column, in lower case. The column itself may have another name in each policy.
     field: Vec<String>,
@@ -228,10 +310,22 @@ impl ColumnMask {
     }
 }
 
-fn masks_of(policy: &Policy, plan: &Plan, column: &TargetColumn) -> Vec<ColumnMask> {
-    let name = column.origin.source_column().unwrap_or(&column.name);
+fn table_masks(policy: &Policy, plan: &Plan) -> TableMasks {
+    let rules = policy.spec.schema_of(&plan.source.dataset);
+    let mut all = TableMasks::new();
+    for column in &plan.target.columns {
+        let masks = masks_of(&rules.mask, column);
+        if !masks.is_empty() {
+            all.insert(column.name.clone(), masks);
+        }
+    }
+    all
+}
+
+fn masks_of(rules: &[MaskColumn], column: &TargetColumn) -> Vec<ColumnMask> {
+    let name = name_in_rules(column);
     let mut masks = Vec::new();
-    for rule in &policy.spec.schema_of(&plan.source.dataset).mask {
+    for rule in rules {
         if is_part_of(&rule.column, name) {
             let field = rule.column.split('.').skip(name.split('.').count()).map(str::to_lowercase).collect();
             masks.push(ColumnMask { field, with: Concealment::of(rule) });
@@ -242,11 +336,16 @@ fn masks_of(policy: &Policy, plan: &Plan, column: &TargetColumn) -> Vec<ColumnMa
 
 #[cfg(test)]
 mod tests {
+    use skein_model::ids::{Generation, PolicyName};
     use skein_model::plan::Planned;
+    use skein_model::plan::change::{ChangeMode, PlannedChange, marker_property};
+    use skein_model::round::TargetHead;
     use skein_model::source::SourceColumn;
     use skein_planner::samples::{inspection, planned, policy, ready};
 
     use super::*;
+
+    const REDACTED: &str = "  schema: { mask: [{ column: c, with: redact }] }\n";
 
     #[test]
     fn a_load_must_mask_the_columns_that_its_table_masks() {
@@ -260,7 +359,8 @@ mod tests {
             ("", Some("c")),
         ] {
             let load = ready(&spec(rules));
-            let found = clear_column(&policy(&spec(MASK)), &ready(&spec(MASK)), &policy(&spec(rules)), &load);
+            let found =
+                clear_column(&table_masks(&policy(&spec(MASK)), &ready(&spec(MASK))), &policy(&spec(rules)), &load);
             assert_eq!(found, expected, "{rules}");
         }
     }
@@ -283,10 +383,64 @@ mod tests {
             ("c, with: keepLast, last: 4", "c, with: keepLast, last: 2", None),
             ("c, with: keepLast, last: 4", "c, with: keepLast, last: 64", Some("c")),
             ("c, with: redact", "c, with: hash", Some("c")),
+            ("c, with: redact", "c, with: none", None),
+            ("c, with: redact", "home, with: none", Some("c")),
+            ("home.street, with: hash", "home.street, with: none", None),
+            ("home.street, with: hash", "home, with: none", None),
+            ("home, with: redact", "home.zip, with: none", Some("home")),
         ] {
             let (other, approved) = with_mask(of_table);
             let (own, load) = with_mask(of_load);
-            assert_eq!(clear_column(&other, &approved, &own, &load), expected, "{of_load} into {of_table}");
+            let recorded = Ownership {
+                properties: changed_properties(&other, &approved, &Ownership::default()),
+                ..Ownership::default()
+            };
+            let refused = refusal(recorded_masks(&recorded, approved.migration), "a load", &own, &load);
+            let expected = expected.map(|name| format!("column {name}"));
+            assert_eq!(refused.map(|problem| problem.what), expected, "{of_load} into {of_table}");
+        }
+    }
+
+    #[test]
+    fn the_record_follows_the_masks_and_an_unmasked_table_has_none() {
+        let changed = |spec: &str, table: &Ownership| changed_properties(&policy(spec), &ready(spec), table);
+        let mut table = Ownership::default();
+        assert!(changed("", &table).is_empty());
+        let skipped = "  schema: { mask: [{ column: c, with: redact, ifMissing: skip }] }\n";
+        let mut lacking = ready("");
+        lacking.target.columns[2].origin = Origin::Constant { value: None };
+        assert!(changed_properties(&policy(skipped), &lacking, &table).is_empty());
+
+        table.properties = changed(REDACTED, &table);
+        let name = format!("skein.masked.{}.c", ready("").migration);
+        assert_eq!(table.properties, [(name.clone(), r#"[{"field":[],"with":"Redact"}]"#.to_owned())].into());
+        assert!(changed(REDACTED, &table).is_empty());
+        assert_eq!(changed("", &table), [(name, "[]".to_owned())].into());
+    }
+
+    #[test]
+    fn a_first_load_keeps_the_masks_of_every_load_whose_rows_are_in_the_table() {
+        let other = MigrationId::derive(&PolicyName("other".to_owned()), Generation(1), &inspection().dataset);
+        let id = other.to_string();
+        let marker = marker_property(other);
+        let hashed = r#"[{"field":[],"with":"Hash"}]"#;
+        for mode in [ChangeMode::Append, ChangeMode::ReplacePartitions, ChangeMode::Upsert] {
+            for (property, value, record, spec, is_refused) in [
+                ("skein.migration", id.as_str(), hashed, "", true),
+                ("skein.migration", id.as_str(), hashed, REDACTED, false),
+                ("skein.migration", id.as_str(), "[]", "", false),
+                ("skein.migration", id.as_str(), "unreadable", "", true),
+                (marker.as_str(), "1", hashed, "", true),
+                (marker.as_str(), "1 rolled back", hashed, "", false),
+            ] {
+                let mut base = TargetHead::default();
+                base.ownership.properties.insert(property.to_owned(), value.to_owned());
+                base.ownership.properties.insert(property_prefix(other) + "c", record.to_owned());
+                let mut load = ready(spec);
+                load.change = Some(Box::new(PlannedChange { mode, base, files: Vec::new(), table: None }));
+                let refused = missing_by_record(&policy(spec), &load);
+                assert_eq!(refused.is_some(), is_refused, "{property} = {value}, {record}, {spec}");
+            }
         }
     }
 }

@@ -64,6 +64,12 @@ pub fn guests(table: &Ownership, live: &[TargetFile]) -> Vec<MigrationId> {
     guests
 }
 
+/// The same with the migration that has created the table.
+#[must_use]
+pub fn writers(table: &Ownership, live: &[TargetFile]) -> Vec<MigrationId> {
+    creator(table).into_iter().chain(guests(table, live)).collect()
+}
+
 fn creator(table: &Ownership) -> Option<MigrationId> {
     table.properties.get("skein.migration")?.parse().ok()
 }
@@ -95,7 +101,7 @@ pub fn admit<'a>(
 }
 
 fn check_approval(state: &State, writer: WritingPolicy<'_>, plan: &Plan, table: &Ownership) -> Result<(), Problem> {
-    let marked: Vec<MigrationId> = creator(table).into_iter().chain(guests(table, &[])).collect();
+    let marked = writers(table, &[]);
     let of_source = |problem: Problem| problem.of(&plan.source.dataset);
     state.check_writer(writer, &plan.target.connection, &plan.target.name, &marked).map_err(of_source)?;
     let Some(rejects) = &plan.rejects else { return Ok(()) };

@@ -42,6 +42,27 @@ fn a_mask_outlasts_an_older_cache_and_the_loss_of_its_ledgers_configuration() {
 }
 
 #[test]
+fn a_load_finds_the_masks_of_its_table_without_the_ledger_that_wrote_it() {
+    let world = World::empty();
+    run(&world, r"for m in 1 2 3; do mkdir -p m$m/t; printf 'id,ssn\n%s,secret\n' $m > m$m/t/$m.csv; done", 0);
+    let append = |source: &str, mask: &str, code| {
+        let policy = format!("{{ target: {{ ifExists: append }}, schema: {{ mask: [{mask}] }} }}");
+        let said = run(&world, &format!("skein copy {source} --policy - <<<'{policy}'"), code);
+        said.split_whitespace().collect::<Vec<_>>().join(" ").to_lowercase()
+    };
+    append("m1/t new", "{ column: ssn, with: redact }", 0);
+    for source in ["m2/t new", "m3/t new --state elsewhere"] {
+        let said = append(source, "", 3);
+        assert!(said.contains("column ssn"), "{said}");
+        assert!(said.contains("an earlier load masks it"), "{said}");
+        assert!(said.contains("with: none"), "{said}");
+    }
+
+    append("m2/t new", "{ column: ssn, with: redact }", 0);
+    append("m3/t new --state elsewhere", "{ column: ssn, with: none }", 0);
+}
+
+#[test]
 fn a_lost_summary_keeps_the_tables_of_other_sources_apart() {
     let world = World::empty();
     run(&world, FILES, 0);
