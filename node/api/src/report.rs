@@ -140,7 +140,7 @@ async fn readers(core: &Core, migration: &Migration) -> Vec<ReaderHint> {
     let name = published_name(migration);
     let hints = |location: &str| report::readers(connection, name, location);
     if migration.first_publication().is_none()
-        && let Some(table) = migration.created_table()
+        && let Some(table) = migration.registered_metadata()
     {
         return hints(&table.metadata_location);
     }

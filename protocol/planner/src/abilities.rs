@@ -8,20 +8,15 @@ use skein_model::problem::{Code, Problem};
 use skein_model::round::HANDOVER_SNAPSHOT_PROPERTY;
 use skein_policy::Policy;
 
+use crate::existing;
+
 /// With either of these table properties, the snapshot management of S3 Tables fails.
 const RETENTION_PROPERTIES: [&str; 2] = ["history.expire.max-snapshot-age-ms", "history.expire.min-snapshots-to-keep"];
-
-/// The question about a plan's target.
-#[must_use]
-pub fn request(plan: &Plan) -> AbilitiesRequest {
-    let new_format = plan.own_target().map(|table| table.format_version);
-    AbilitiesRequest { connection: plan.target.connection.clone(), name: plan.target.name.clone(), new_format }
-}
 
 /// Refuses a plan that needs a missing ability, and notes the other missing ones.
 #[must_use]
 pub fn admit(policy: &Policy, mut plan: Box<Plan>, found: &CatalogAbilities) -> Planned {
-    let AbilitiesRequest { connection, name, new_format } = request(&plan);
+    let AbilitiesRequest { connection, name, new_format } = existing::abilities_request(&plan);
     let dataset = plan.source.dataset.clone();
     let mut problems = Vec::new();
     let mut refuse = |why: String, next: &str| {
@@ -43,7 +38,7 @@ pub fn admit(policy: &Policy, mut plan: Box<Plan>, found: &CatalogAbilities) -> 
         }
     }
     if let Ability::Missing(why) = &found.commits {
-        if new_format.is_none() || policy.spec.follow.is_some() || policy.spec.cutover.is_some() {
+        if existing::needs_commits(policy, &plan) {
             refuse(
                 format!("the catalog takes no commits: {why}"),
                 "grant the right to change tables, use another catalog, or copy into a new table without follow and cutover",
@@ -99,8 +94,7 @@ fn limits(plan: &Plan, hosted: Option<HostedCatalog>) -> Vec<Warning> {
             }
         }
         Some(HostedCatalog::Databricks) => {
-            let chosen = plan.own_target().into_iter().flat_map(|table| &table.partitioning);
-            let transformed = chosen.filter(|field| field.transform != Transform::Identity);
+            let transformed = plan.chosen_partitioning().iter().filter(|field| field.transform != Transform::Identity);
             let fields: Vec<String> =
                 transformed.map(|field| format!("{} of {}", field.transform, field.column)).collect();
             if !fields.is_empty() {

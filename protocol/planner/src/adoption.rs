@@ -13,7 +13,7 @@ use skein_model::shown;
 use skein_model::source::{SourceColumn, SourceFile, SourceFiles, SourceFormat};
 
 use super::columns::RESERVED;
-use super::stages;
+use super::{existing, stages};
 
 /// How many partitions a note names for one reason.
 const NAMED: usize = 10;
@@ -44,12 +44,9 @@ fn obstacle(plan: &Plan, inspection: &Inspection) -> Option<&'static str> {
             "the policy changes its partitioning",
         ),
         (!target.sort.is_empty(), "the policy sorts its rows"),
-        (
-            plan.strategy.kind != StrategyKind::Copy || plan.sole_source().is_none() || plan.rejects.is_some(),
-            "the policy changes its rows, or has other rows in the target",
-        ),
+        (plan.strategy.kind != StrategyKind::Copy || plan.rejects.is_some(), existing::OTHER_ROWS),
     ];
-    reasons.into_iter().find_map(|(holds, why)| holds.then_some(why))
+    reasons.into_iter().find_map(|(holds, why)| holds.then_some(why)).or(existing::obstacle_to_adoption(plan))
 }
 
 /// The partitions that are copied, by the reason.

@@ -88,7 +88,7 @@ impl Columns {
         }
         columns.check_namesakes(&all, inspection);
         columns.notes.append(&mut projection.notes);
-        columns.identifier_fields = identifiers::kept(policy, inspection, &all, &mut columns.notes);
+        columns.keep_identifiers(policy, inspection, &all);
         columns.required.extend(columns.identifier_fields.iter().map(identifiers::check));
         if let Some(name) = policy.spec.target.origin_column.clone() {
             let (data_type, doc) = (DataType::String, Some("The table that the row comes from".to_owned()));

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use skein_model::connection::AbilitiesRequest;
 use skein_model::ids::TableName;
 use skein_model::inspection::Inspection;
-use skein_model::note::TargetNote;
+use skein_model::note::{IdentifierLoss, TargetNote};
 use skein_model::plan::change::{ChangeMode, DefinedColumn, ExistingTable, PlannedChange, TableLayout, Target};
 use skein_model::plan::{Conversion, Origin, Plan, PlanSource, SqlCheck, TargetColumn};
 use skein_model::problem::{Code, Problem};
@@ -12,10 +13,12 @@ use skein_model::round::TargetFile;
 use skein_model::source::{IcebergField, SourceColumn, SourceFormat};
 use skein_model::text::sql::quote_identifier;
 use skein_model::types::DataType;
+use skein_policy::merge::identifier_loss;
+use skein_policy::rules::projection::Projected;
 use skein_policy::{Partitioning, Policy};
 
 use super::columns::{Columns, same_name};
-use super::conversion;
+use super::{conversion, identifiers};
 
 impl Columns {
     /// Gives a new table the policy's partitioning and order. An existing one keeps its columns, their types and its partitioning.
@@ -36,6 +39,15 @@ impl Columns {
         if shapes || target.format_version.is_some() {
             self.notes.push(TargetNote::LayoutOfExistingTable);
         }
+    }
+
+    /// Gives a new table the identifier fields of its source, as far as the rules keep them.
+    pub(super) fn keep_identifiers(&mut self, policy: &Policy, inspection: &Inspection, columns: &[Projected]) {
+        let loss = match inspection.inputs.existing {
+            Some(_) => Some(IdentifierLoss::ExistingTable),
+            None => identifier_loss(policy, inspection),
+        };
+        self.identifier_fields = identifiers::kept(policy, inspection, columns, loss, &mut self.notes);
     }
 
     /// Iceberg has no durations, so a column's comment is the only record of the unit in which an earlier load has counted.
@@ -196,11 +208,51 @@ pub(super) fn keep_layout(plan: &mut Plan, inspection: &Inspection) {
     table.existing = Some(layout.definition.clone());
     table.properties.clear();
     table.distinct_counts = false;
+    // A grant on the source must not open the rows of others.
+    plan.grants.clear();
 
     plan.undo = format!(
         "skein rollback {} commits the reverse of this change to {}; other commits stay",
         inspection.dataset, table.name
     );
+}
+
+/// The question to the catalog about a plan's target.
+#[must_use]
+pub fn abilities_request(plan: &Plan) -> AbilitiesRequest {
+    AbilitiesRequest {
+        connection: plan.target.connection.clone(),
+        name: plan.target.name.clone(),
+        new_format: new_format(plan),
+    }
+}
+
+fn new_format(plan: &Plan) -> Option<u8> {
+    match plan.target_kind() {
+        Target::New | Target::Placed => Some(plan.target.format_version),
+        Target::Existing(_) => None,
+    }
+}
+
+/// Whether the migration will ever commit to a table that is in the catalog already.
+pub(super) fn needs_commits(policy: &Policy, plan: &Plan) -> bool {
+    new_format(plan).is_none() || policy.spec.follow.is_some() || policy.spec.cutover.is_some()
+}
+
+/// The note for a format version that the policy chooses, and that some engines cannot read.
+pub(super) fn note_on_new_format(plan: &Plan) -> Option<TargetNote> {
+    new_format(plan).is_some_and(|version| version >= 3).then_some(TargetNote::Version3Readers)
+}
+
+/// One reason covers all targets whose rows differ from those of the source's files.
+pub(super) const OTHER_ROWS: &str = "the policy changes its rows, or has other rows in the target";
+
+/// Why the target cannot share the source's files, if its kind prevents that.
+pub(super) fn obstacle_to_adoption(plan: &Plan) -> Option<&'static str> {
+    match plan.target_kind() {
+        Target::New | Target::Placed => None,
+        Target::Existing(_) => Some(OTHER_ROWS),
+    }
 }
 
 /// Says what the kind of target means for the migration.

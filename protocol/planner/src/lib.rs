@@ -246,7 +246,7 @@ fn draft(
         change: change.map(Box::new),
     };
     // A grant on one of several tables must not open the rows of the others.
-    if plan.sole_source().is_some() {
+    if plan.merged.is_empty() {
         plan.grants.clone_from(&inspection.documentation.grants);
     }
     existing::keep_layout(&mut plan, inspection);

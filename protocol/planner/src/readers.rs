@@ -7,9 +7,7 @@ use skein_policy::Policy;
 
 pub(super) fn notes(plan: &Plan) -> Notes {
     let mut notes = Notes::default();
-    if plan.own_target().is_some_and(|table| table.format_version >= 3) {
-        notes.push(TargetNote::Version3Readers);
-    }
+    notes.extend(crate::existing::note_on_new_format(plan));
     if plan.strategy.kind == StrategyKind::Adopt {
         notes.push(TargetNote::AdoptedFilesInImpala);
         if !plan.target.partitioning.is_empty() {

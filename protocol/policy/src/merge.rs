@@ -80,12 +80,10 @@ pub fn strategy_for_any_rules(strategy: Strategy) -> Strategy {
     }
 }
 
-/// Why the target can have no identifier fields, whichever the source has.
+/// Why a new table can have no identifier fields, whichever the source has.
 #[must_use]
 pub fn identifier_loss(policy: &Policy, inspection: &Inspection) -> Option<IdentifierLoss> {
-    if inspection.inputs.existing.is_some() {
-        Some(IdentifierLoss::ExistingTable)
-    } else if policy.spec.strategy == Strategy::Merge {
+    if policy.spec.strategy == Strategy::Merge {
         Some(IdentifierLoss::Merged)
     } else {
         inspection.inputs.identifier_loss.clone()

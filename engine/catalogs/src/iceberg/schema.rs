@@ -50,7 +50,7 @@ pub struct TableShape {
     /// Version of the format.
     pub format_version: u8,
     /// Whether the table may have further columns, which its owners have added.
-    pub may_have_more_columns: bool,
+    may_have_more_columns: bool,
 }
 
 impl TableShape {
@@ -96,6 +96,13 @@ impl TableShape {
             format_version: target.format_version,
             may_have_more_columns: true,
         })
+    }
+
+    /// The fields of `table` that a commit compares with this shape. Those that its owners have added are left out.
+    pub(super) fn compared_fields(&self, table: &Schema) -> Vec<i32> {
+        let planned = self.schema.as_struct();
+        let ids = table.as_struct().fields().iter().map(|field| field.id);
+        ids.filter(|id| !self.may_have_more_columns || planned.field_by_id(*id).is_some()).collect()
     }
 
     /// Whether rows have numbers that they keep.

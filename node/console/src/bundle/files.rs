@@ -123,7 +123,7 @@ async fn target_query(core: &Core, migration: &Migration) -> Result<(String, u64
     let scan = |location: &str, more: &str| format!("iceberg_scan('{}'{more})", duckdb_path(location));
     let (version, rows) = match migration.following.as_ref().and_then(|following| following.table) {
         Some(table) => (table.version, table.rows),
-        None if let Some(table) = migration.created_table() => {
+        None if let Some(table) = migration.registered_metadata() => {
             return Ok((scan(&table.metadata_location, ""), table.rows));
         }
         None => {

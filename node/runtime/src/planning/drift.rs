@@ -150,11 +150,10 @@ pub async fn try_compare(
     }
     let rules = rules_in_force(core, &migration, first).await?;
     let keys = core.config.masking_keys_of(&policy.metadata.owner);
-    let is_shared = core.ledger.read(|state| state.guests_of(&migration).pop()).or(migration.as_guest()).is_some();
+    let limit = core.ledger.read(|state| migration.limit_of_mask(&state.guests_of(&migration)));
     let mut table = core.compute(move || rules.compare(&migration, &policy, keys)).await?;
-    if is_shared && !table.masked_late.is_empty() {
-        let warning = "the mask covers only this policy's rows: add it to the other policies that load this table";
-        table.warnings.push(warning.to_owned());
+    if !table.masked_late.is_empty() {
+        table.warnings.extend(limit.map(str::to_owned));
     }
     Ok(table)
 }

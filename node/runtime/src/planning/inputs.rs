@@ -21,6 +21,7 @@ use skein_model::plan::{Plan, PlanSource, Planned, Refusal};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::round::{ListRequest, PartitionScope, TargetFile, original_name};
 use skein_model::source::{BatchSurvey, InspectionPurpose, KnownColumns, TextScan};
+use skein_planner::existing::abilities_request;
 use skein_planner::layout::prediction;
 use skein_planner::uses::{self, EarlierColumns};
 use skein_planner::{abilities, inference, merge, trial};
@@ -515,7 +516,7 @@ pub(crate) async fn tried(
         };
         return Ok(Planned::Refused(refusal));
     }
-    let found = core.act(|plane| plane.abilities(abilities::request(&plan))).await?;
+    let found = core.act(|plane| plane.abilities(abilities_request(&plan))).await?;
     let planned = abilities::admit(&policy, plan, &found);
     let Planned::Ready(mut plan) = planned else { return Ok(planned) };
     if let Some(hub) = crate::data_catalogs::datahub::Hub::of(core) {

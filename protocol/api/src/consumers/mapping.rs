@@ -164,8 +164,8 @@ impl TableMapping {
     #[must_use]
     pub fn of(plan: &Plan) -> Vec<Self> {
         let target = &plan.target;
-        let Some(source) = plan.sole_source() else {
-            let why = format!("{} also has the rows of other tables: say which of them are meant", target.name);
+        if let Some(obstacle) = plan.obstacle_to_queries() {
+            let why = format!("{} {obstacle}", target.name);
             let mixed = plan.sources().iter().map(|one| Self {
                 location: one.location.clone(),
                 kept_rows: parts::kept_rows(plan),
@@ -173,7 +173,8 @@ impl TableMapping {
                 ..Self::of_names(one.dataset.clone(), target.name.clone(), Some(why.clone()))
             });
             return mixed.collect();
-        };
+        }
+        let source = &plan.source;
         let columns: Vec<OldColumn> = source.columns.iter().map(|column| old_column(plan, column)).collect();
         let new_columns = target.columns.iter().map(|column| NewColumn {
             name: column.name.clone(),

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::migration::history::HistoryEvent;
+use skein_ledger::migration::{LastCommit, note_on_rows};
 use skein_ledger::tasks::Comparison;
 use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
@@ -22,10 +23,13 @@ use skein_model::shown;
 pub enum TableRows {
     /// The migration has no published table: not yet, no longer, or because it only compares.
     Unpublished,
-    /// Only this migration writes the table.
-    Exact(u64),
-    /// Others write the table too. The number includes their rows, as of Skein's last commit.
-    Shared(u64),
+    /// The rows after Skein's last commit.
+    Counted {
+        /// The number.
+        rows: u64,
+        /// A caveat, if others write the table too.
+        note: Option<&'static str>,
+    },
     /// The table is cut over, and Skein does not count what its writers have done since.
     CutOver(u64),
     /// A migration has changed a table that existed, which records only the change. A later round counts the whole table.
@@ -46,16 +50,14 @@ impl TableRows {
         if published().any(is_doubted) {
             return Self::Doubted;
         }
-        let newest = published().map(LastCommit::of).max();
+        let newest = published().map(Migration::last_commit).max();
         let Some(LastCommit { at_millis, rows: Some(rows) }) = newest else { return Self::Uncounted };
         if others().any(|other| has_rolled_back_rows_of(other, at_millis)) {
             Self::Uncounted
         } else if published().any(|writer| writer.handover().is_some()) {
             Self::CutOver(rows)
-        } else if published().any(Migration::is_change) {
-            Self::Shared(rows)
         } else {
-            Self::Exact(rows)
+            Self::Counted { rows, note: note_on_rows(published()) }
         }
     }
 
@@ -63,7 +65,7 @@ impl TableRows {
     #[must_use]
     pub fn count(self) -> Option<u64> {
         match self {
-            Self::Exact(rows) | Self::Shared(rows) | Self::CutOver(rows) => Some(rows),
+            Self::Counted { rows, .. } | Self::CutOver(rows) => Some(rows),
             Self::Unpublished | Self::Uncounted | Self::Doubted => None,
         }
     }
@@ -72,29 +74,12 @@ impl TableRows {
     #[must_use]
     pub fn note(self) -> Option<&'static str> {
         match self {
-            Self::Unpublished | Self::Exact(_) => None,
-            Self::Shared(_) => Some("with other writers' rows, as of the last round"),
+            Self::Unpublished => None,
+            Self::Counted { note, .. } => note,
             Self::CutOver(_) => Some("without your jobs' writes since the cut-over"),
             Self::Uncounted => Some("the table has several writers; the next round counts it"),
             Self::Doubted => Some("the table was modified or has failed its verification"),
         }
-    }
-}
-
-/// A migration's last commit, and the rows of the whole table after it.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct LastCommit {
-    at_millis: u64,
-    rows: Option<u64>,
-}
-
-impl LastCommit {
-    fn of(migration: &Migration) -> Self {
-        if let Some(table) = migration.following.as_ref().and_then(|following| following.table) {
-            return Self { at_millis: table.at_millis, rows: Some(table.rows) };
-        }
-        let rows = migration.created_table().map(|table| table.rows);
-        Self { at_millis: migration.committed_at.unwrap_or_default(), rows }
     }
 }
 

@@ -78,7 +78,10 @@ fn a_table_that_a_later_generation_copies_again_counts_once() {
     let second = scenario.policy("p", &["a"], |policy| policy.hash = Hash256::of(b"changed"))[0];
     scenario.request(second, Request::Retry);
     scenario.commit(second);
-    assert_eq!([first, second].map(|id| rows(&scenario, id)), [TableRows::Unpublished, TableRows::Exact(10)]);
+    assert_eq!(
+        [first, second].map(|id| rows(&scenario, id)),
+        [TableRows::Unpublished, TableRows::Counted { rows: 10, note: None }]
+    );
 }
 
 #[test]
@@ -87,7 +90,8 @@ fn a_shared_table_is_unknown_until_a_round_counts_it_and_then_counts_once() {
     let guest = append(&mut scenario);
     assert_eq!(total(&scenario), "unknown in 2 published tables (2 tables not counted)");
     round(&mut scenario, guest, 25);
-    assert_eq!([creator, guest].map(|id| rows(&scenario, id)), [TableRows::Shared(25); 2]);
+    let note = Some("with other writers' rows, as of the last round");
+    assert_eq!([creator, guest].map(|id| rows(&scenario, id)), [TableRows::Counted { rows: 25, note }; 2]);
     round(&mut scenario, creator, 30);
     assert_eq!(total(&scenario), "30 in 2 published tables");
 }
@@ -97,7 +101,7 @@ fn the_rollback_of_an_append_outdates_only_a_count_that_included_it() {
     let (mut scenario, creator) = published();
     let guest = append(&mut scenario);
     roll_back(&mut scenario, guest);
-    assert_eq!(rows(&scenario, creator), TableRows::Exact(10));
+    assert_eq!(rows(&scenario, creator), TableRows::Counted { rows: 10, note: None });
 
     let (mut scenario, creator) = published();
     let guest = append(&mut scenario);
@@ -105,7 +109,7 @@ fn the_rollback_of_an_append_outdates_only_a_count_that_included_it() {
     roll_back(&mut scenario, guest);
     assert_eq!(rows(&scenario, creator), TableRows::Uncounted);
     round(&mut scenario, creator, 15);
-    assert_eq!(rows(&scenario, creator), TableRows::Exact(15));
+    assert_eq!(rows(&scenario, creator), TableRows::Counted { rows: 15, note: None });
 }
 
 #[test]

@@ -62,7 +62,7 @@ pub fn has_intended_rows(migration: MigrationId, survey: &Survey, accepted: &Acc
 /// The problem of a table that has a commit's marker but not its files. `guest` is the migration, if the table existed before.
 #[must_use]
 pub fn unconfirmed(table: &TableName, guest: Option<MigrationId>) -> Problem {
-    let property = guest.map_or_else(|| "skein.round".to_owned(), marker_property);
+    let property = super::guest::commit_property(guest);
     let why =
         format!("its property {property} marks Skein's commit, but the table does not show the rows of that commit");
     let next = "if another writer has undone or changed the commit, return to Skein's snapshot, then resume. If the table has \

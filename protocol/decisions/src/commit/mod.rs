@@ -14,14 +14,11 @@ use skein_model::ids::{MigrationId, Run, TableName};
 use skein_model::plan::change::marker_property;
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::problem::{Code, Problem};
-use skein_model::round::{HANDOVER_REVERTED, HANDOVER_SNAPSHOT_PROPERTY, HANDOVER_TAG, TargetHead, handover_property};
+use skein_model::round::TargetHead;
 
 use crate::machine::misreported::Misreported;
 use crate::machine::publishing::unreadable;
 use crate::ownership::loads::ROLLED_BACK;
-
-/// Names the guest that has set [`HANDOVER_TAG`].
-const TAGGER_PROPERTY: &str = "skein.handover-tag";
 
 /// The verdict on a staged snapshot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -171,40 +168,6 @@ pub struct Marking {
     pub properties: BTreeMap<String, String>,
     /// A tag's name and snapshot.
     pub tag: Option<(String, i64)>,
-}
-
-/// The commit by which `run` gives a table its mark; `None` once it has it, or that of a later run. `guest` is the migration, if
-/// the table existed before.
-#[must_use]
-pub fn marking(head: &TargetHead, guest: Option<MigrationId>, run: Run, mark: HandoverMark) -> Option<Marking> {
-    let table = &head.ownership;
-    let handed_over = table.handed_over(guest);
-    let mut marking = Marking { properties: BTreeMap::new(), tag: None };
-    let HandoverMark::HandedOver(snapshot) = mark else {
-        marking.properties.insert(handover_property(guest), HANDOVER_REVERTED.to_owned());
-        return handed_over.is_some_and(|marked| marked <= run).then_some(marking);
-    };
-    marking.properties.insert(handover_property(guest), handed_over.map_or(run, |marked| marked.max(run)).to_string());
-    let mut name = HANDOVER_TAG.to_owned();
-    if let Some(guest) = guest.map(|guest| guest.to_string()) {
-        // On a table that Skein created, the plain tag says that its own migration has handed it over.
-        let is_free = !table.properties.contains_key("skein.migration") && !table.refs.contains_key(HANDOVER_TAG);
-        if is_free || table.properties.get(TAGGER_PROPERTY) == Some(&guest) {
-            marking.properties.insert(TAGGER_PROPERTY.to_owned(), guest);
-        } else {
-            name = format!("{HANDOVER_TAG}-{guest}");
-        }
-    }
-    marking.tag = snapshot.filter(|snapshot| table.refs.get(&name) != Some(snapshot)).map(|snapshot| (name, snapshot));
-    let mut lacks_snapshot = marking.tag.is_some();
-    if let Some(snapshot) = snapshot.map(|id| id.to_string()) {
-        let suffix = guest.map(|guest| format!(".{guest}")).unwrap_or_default();
-        let property = format!("{HANDOVER_SNAPSHOT_PROPERTY}{suffix}");
-        // Property and tag are one commit, so a table with the property alone is in a catalog without tags.
-        lacks_snapshot &= table.properties.get(&property) != Some(&snapshot);
-        marking.properties.insert(property, snapshot);
-    }
-    (lacks_snapshot || handed_over.is_none_or(|marked| marked < run)).then_some(marking)
 }
 
 #[cfg(test)]

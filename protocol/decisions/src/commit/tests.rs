@@ -1,7 +1,8 @@
 use skein_model::data_plane::StagedTable;
 use skein_model::ids::TableUuid;
-use skein_model::round::TargetVersion;
+use skein_model::round::{HANDOVER_TAG, TargetVersion};
 
+use super::guest::marking;
 use super::*;
 use crate::fixture::{head, migration, uuid};
 

@@ -3,7 +3,7 @@
 //! An unknown outcome is never a failure and never a success: look at the name, compare, then register the *same*
 //! location again or stop.
 
-use skein_ledger::migration::{Intent, Migration, Phase, Tombstone};
+use skein_ledger::migration::{Intent, Migration, Tombstone};
 use skein_model::data_plane::{LoadedTable, StagedTable};
 use skein_model::defects::{self, Defect};
 use skein_model::ids::{Run, TableName};
@@ -27,18 +27,6 @@ pub const fn tombstone_millis(call_seconds: u64) -> u64 {
 #[must_use]
 pub fn tombstone_until(committed_at: Option<u64>, all_answered: bool, now: u64, millis: u64) -> u64 {
     committed_at.filter(|_| all_answered).map_or(now, |at| at.min(now)).saturating_add(millis)
-}
-
-/// Until when readers find an empty table where a migration's target was, milliseconds since 1970. While the target is being taken back
-/// it is what is expected.
-#[must_use]
-pub fn empty_until(migration: &Migration, now: u64, millis: u64) -> Option<u64> {
-    if let Some(standing) = migration.tombstone.as_ref().filter(|tombstone| tombstone.placed) {
-        return Some(standing.until);
-    }
-    let withdrawing =
-        migration.phase == Phase::RollingBack && migration.intent.is_some() && migration.created_table().is_some();
-    withdrawing.then(|| tombstone_until(migration.committed_at, true, now, millis)).filter(|until| *until > now)
 }
 
 /// Whether the owner of a migration in this state can have sent a drop of its target or of its table of rejects.

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::ids::Run;
 use skein_model::note::{NoteKind, RoundNote};
-use skein_model::plan::change::{ChangeMode, ExistingTable, TableLayout};
-use skein_model::plan::{Plan, PlanTarget};
+use skein_model::plan::Plan;
+use skein_model::plan::change::{ChangeMode, ExistingTable};
 use skein_model::problem::{Code, Problem};
 use skein_model::round::{
     FileGroup, GroupChange, GroupId, GroupKind, LocationKey, Partition, PartitionFiles, SourceListing, TargetFile,
@@ -98,27 +98,6 @@ impl RoundPlanner {
             return Vec::new();
         }
         replaced.flat_map(|group| &group.files).cloned().collect()
-    }
-
-    fn layout_of_owners(&self) -> Option<&TableLayout> {
-        self.existing.as_ref()?.layout.as_ref().ok()
-    }
-
-    /// Whether a round changes the schema if it writes `new`. It only adds columns to an existing table.
-    pub(super) fn changes_schema_to(&self, new: &PlanTarget) -> bool {
-        if let Some(layout) = self.layout_of_owners() {
-            return new.columns.len() > layout.columns.len();
-        }
-        let described = |table: &PlanTarget| -> Vec<_> {
-            table.columns.iter().map(|one| (one.name.clone(), one.data_type.clone(), one.doc.clone())).collect()
-        };
-        let approved = &self.index.rules.target;
-        described(approved) != described(new) || approved.identifier_fields != new.identifier_fields
-    }
-
-    /// Whether the owners of an existing table have added columns.
-    pub(super) fn has_columns_of_owners(&self) -> bool {
-        self.layout_of_owners().is_some_and(|layout| layout.columns.len() != self.index.rules.target.columns.len())
     }
 
     /// Why a round would remove or hide rows of others, if it would.

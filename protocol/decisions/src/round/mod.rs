@@ -43,6 +43,7 @@ use skein_policy::{NewColumns, Policy, Recreated, Revision, Strategy};
 
 use super::index::Known;
 use super::rules;
+use crate::commit::guest::{changes_schema, has_columns_of_owners};
 use crate::index::groups::tainted;
 use crate::index::small_files::Occasion;
 use crate::index::{CopiedPartitions, TableIndex, record, sources};
@@ -132,7 +133,7 @@ impl RoundPlanner {
         let may_copy = self.settled.as_ref().is_none_or(|settled| !settled.is_empty());
         let may_replace_all = may_copy && self.coupling().is_some_and(|coupling| coupling.is_whole_table());
         if occasion == Occasion::Following && may_replace_all
-            || self.has_columns_of_owners()
+            || has_columns_of_owners(self.existing.as_ref(), &self.index.rules.target)
             || self.index.rules.outdated().is_some()
         {
             return None;
@@ -162,7 +163,7 @@ impl RoundPlanner {
     pub fn needs_all(&self, listing: &SourceListing) -> bool {
         let policy = Revision::key(&self.policy, &self.index.rules.source.dataset);
         !self.index.rules.follow.as_ref().is_some_and(|planned| planned.describes(listing, policy))
-            || self.has_columns_of_owners()
+            || has_columns_of_owners(self.existing.as_ref(), &self.index.rules.target)
             || self.has_other_depth(listing)
             || self.is_upsert() && !self.broken.is_empty()
     }
@@ -403,7 +404,7 @@ impl RoundPlanner {
             evolve(approved, &mut new.target, self.last_rejects_field.max(approved.last_field_id()), true);
             new.target.format_version = approved.format_version;
         }
-        self.changes_schema_to(&plan.target)
+        changes_schema(self.existing.as_ref(), &approved.target, &plan.target)
     }
 
     /// The listing to plan from, and the partitions that changed between it and the inspection. `None` if a transactional table

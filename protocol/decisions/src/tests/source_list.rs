@@ -184,10 +184,13 @@ fn the_difference_between_a_table_and_a_merge_names_the_first_table_too() {
 }
 
 #[test]
-fn a_sole_source_is_not_merged() {
+fn only_a_sole_source_is_replaced_by_its_target() {
     let table = ready("");
-    assert_eq!(table.sole_source(), Some(&table.source));
-    assert_eq!(merge_of(&["plays"]).sole_source(), None);
+    assert_eq!(table.obstacle_to_rename(), None);
+    assert_eq!(table.obstacle_to_queries(), None);
+    let merge = merge_of(&["plays"]);
+    assert!(merge.obstacle_to_rename().is_some());
+    assert!(merge.obstacle_to_queries().is_some());
     assert_eq!(inspection().sources().len(), 1);
     assert_eq!(union(&["plays", "more"]).sources().len(), 2);
 }

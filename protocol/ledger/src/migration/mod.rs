@@ -28,7 +28,11 @@ use super::following::{EarlierRun, Following};
 use crate::parts::{Fence, PlanSummary, Work};
 pub use batches::{AllBatches, BatchCounts, Batches};
 pub use kind::{RoundTrigger, RunKind};
-pub use target::{Undo, claim_of_first_commit};
+pub(crate) use target::settled_guests;
+pub use target::{
+    LastCommit, Undo, account_of_displaced_rows, claim_of_first_commit, created_local_folder, has_read_all_rows,
+    note_on_rows,
+};
 
 /// History items that are kept for one migration; older ones make room. Batches are not in it (they have their
 /// own table), so this is reached only by a migration that people or failures turn over hundreds of times.

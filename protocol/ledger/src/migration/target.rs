@@ -1,13 +1,16 @@
 //! Everything in the ledger that depends on whether a migration creates its target, or is a *guest* in a table that existed before.
 
+use std::path::Path;
+
 use skein_model::data_plane::StagedTable;
 use skein_model::evidence::TableEvidence;
 use skein_model::ids::MigrationId;
+use skein_model::shown;
 
 use super::Migration;
 
 /// The way in which a whole migration is rolled back.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Undo {
     /// The table that it created leaves the catalog.
     Withdraw,
@@ -68,6 +71,50 @@ pub fn claim_of_first_commit(evidence: &TableEvidence, source: &str, counts: &st
     }
 }
 
+/// A label and a sentence for the rows that a commit has taken from their owners.
+#[must_use]
+pub fn account_of_displaced_rows(evidence: &TableEvidence) -> Option<(String, String)> {
+    let change = evidence.change.as_ref()?;
+    let [files, replaced, carried] =
+        [change.removed.len() as u64, change.replaced_rows(), change.carried_rows].map(shown::number);
+    let sentence = format!("{files} data files left it: {replaced} rows are replaced, {carried} written again");
+    Some(("The existing table".to_owned(), sentence))
+}
+
+/// Whether the commit with this evidence has read all `rows` of its table from the source. A guest's counts cannot show that.
+#[must_use]
+pub fn has_read_all_rows(evidence: &TableEvidence, rows: u64) -> bool {
+    evidence.change.is_none() && rows > 0 && evidence.kept.rows == rows
+}
+
+/// The folder on a local disk that the first commit has made for its table.
+#[must_use]
+pub fn created_local_folder(evidence: &TableEvidence) -> Option<&Path> {
+    if evidence.change.is_some() {
+        return None;
+    }
+    Path::new(evidence.metadata_location.strip_prefix("file://")?).parent()?.parent()
+}
+
+/// The caveat on the number of rows of a table that these migrations have published.
+pub fn note_on_rows<'a>(mut writers: impl Iterator<Item = &'a Migration>) -> Option<&'static str> {
+    writers.any(Migration::is_change).then_some("with other writers' rows, as of the last round")
+}
+
+/// Those of a table's `writers` that have changed it, or may be changing it, as its guests.
+pub(crate) fn settled_guests<'a>(writers: impl Iterator<Item = &'a Migration>) -> Vec<MigrationId> {
+    writers.filter(|writer| writer.is_settled()).filter_map(Migration::as_guest).collect()
+}
+
+/// A migration's last commit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct LastCommit {
+    /// Its time, milliseconds since 1970.
+    pub at_millis: u64,
+    /// The rows of the whole table after it, if they were counted.
+    pub rows: Option<u64>,
+}
+
 impl Migration {
     /// Whether it changes a table that existed before.
     #[must_use]
@@ -88,9 +135,34 @@ impl Migration {
     }
 
     /// The first metadata of the table that it creates. A guest's intent has only a snapshot, and counts only its own rows.
-    #[must_use]
-    pub fn created_table(&self) -> Option<&StagedTable> {
+    fn created_table(&self) -> Option<&StagedTable> {
         if self.is_change() { None } else { self.first_intent().map(|intent| &intent.table) }
+    }
+
+    /// The metadata file that its last recorded commit registered. The catalog writes those of all snapshot commits.
+    #[must_use]
+    pub fn registered_metadata(&self) -> Option<&StagedTable> {
+        match self.following.as_ref().and_then(|following| following.table) {
+            Some(_) => None,
+            None => self.created_table(),
+        }
+    }
+
+    /// Its last recorded commit.
+    #[must_use]
+    pub fn last_commit(&self) -> LastCommit {
+        if let Some(table) = self.following.as_ref().and_then(|following| following.table) {
+            return LastCommit { at_millis: table.at_millis, rows: Some(table.rows) };
+        }
+        let rows = self.created_table().map(|table| table.rows);
+        LastCommit { at_millis: self.committed_at.unwrap_or_default(), rows }
+    }
+
+    /// The warning for a late mask in a table that has these other `guests`.
+    #[must_use]
+    pub fn limit_of_mask(&self, guests: &[MigrationId]) -> Option<&'static str> {
+        let warning = "the mask covers only this policy's rows: add it to the other policies that load this table";
+        (self.is_change() || !guests.is_empty()).then_some(warning)
     }
 
     /// The bytes that its first copy reads. They are unknown for a guest, which also reads the table.
@@ -122,10 +194,12 @@ impl Migration {
         self.committed_at.is_some() || self.is_change()
     }
 
-    /// Whether it loads a table that `host` creates.
-    pub(crate) fn is_guest_of(&self, host: &Self) -> bool {
-        let is_same_table = (&self.target_connection, &self.target) == (&host.target_connection, &host.target);
-        is_same_table && self.is_change() && !host.is_change()
+    /// Those of the `others` that load another source into the table that it creates.
+    pub(crate) fn loaders<'a>(&self, others: impl Iterator<Item = &'a Self>) -> impl Iterator<Item = &'a Self> {
+        others.filter(|other| {
+            let is_same_table = (&self.target_connection, &self.target) == (&other.target_connection, &other.target);
+            is_same_table && other.dataset != self.dataset && other.is_change() && !self.is_change()
+        })
     }
 
     /// Those of the table's `writers` whose protection a new version of its policy must respect. A table's creator has no seniors.

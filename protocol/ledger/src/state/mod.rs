@@ -191,7 +191,7 @@ impl State {
         let same = self.with_target(&migration.target_connection, &migration.target).filter(|other| {
             other.id != migration.id && self.policies.get(&other.policy).is_some_and(|one| one.policy.changes_tables)
         });
-        same.filter(|other| other.is_settled()).filter_map(Migration::as_guest).collect()
+        crate::migration::settled_guests(same)
     }
 
     /// The migrations of `owner` in `phase` with work left, what goes first coming first: by priority, then longest first,

@@ -21,8 +21,10 @@ pub struct PurgeRequest {
     pub masked_from: Run,
     /// The sequence numbers of the snapshots that had the clear rows, whoever committed them.
     pub clear_sequences: RangeInclusive<i64>,
-    /// Whether the table existed before the migration, so that other writers' files are none of its concern.
+    /// Whether the table existed before the migration.
     pub is_guest: bool,
+    /// Whether the migration has written to the table of that name, even if the table does not name it as its creator.
+    pub has_written: bool,
     /// Whether the table adopted its source's files. Skein has then set `gc.enabled=false` itself.
     pub is_adopted: bool,
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::change::ChangeMode;
+use super::change::{ChangeMode, HAS_OTHER_ROWS, KEEPS_NAME};
 use super::{Plan, PlanSource, StrategyKind};
 use crate::ids::TableName;
 use crate::round::{Partition, PartitionFiles};
@@ -138,10 +138,26 @@ impl Plan {
         if self.merged.is_empty() { std::slice::from_ref(&self.source) } else { &self.merged }
     }
 
-    /// The only table whose rows the target has. `None` for a merge, and for a target that existed before.
+    /// Why the target cannot take the name of a source table at the cut-over.
     #[must_use]
-    pub fn sole_source(&self) -> Option<&PlanSource> {
-        (self.merged.is_empty() && self.change.is_none()).then_some(&self.source)
+    pub fn obstacle_to_rename(&self) -> Option<&'static str> {
+        if self.merged.is_empty() { self.target_kind().obstacle_to_rename() } else { Some(KEEPS_NAME) }
+    }
+
+    /// Why a query of a source table cannot simply read the target instead. The sentence follows the target's name.
+    #[must_use]
+    pub fn obstacle_to_queries(&self) -> Option<&'static str> {
+        if self.merged.is_empty() { self.target_kind().obstacle_to_queries() } else { Some(HAS_OTHER_ROWS) }
+    }
+
+    /// The most source files for which its batches report the sums of single files.
+    #[must_use]
+    pub fn max_summed_files(&self) -> usize {
+        if self.merged.is_empty() && !self.kind().is_round() {
+            self.target_kind().max_summed_files()
+        } else {
+            usize::MAX
+        }
     }
 
     /// The sources that must be checked for having the same rows as each other.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::ids::{ConnectionName, MigrationId, TableName, TableUuid};
+use crate::ids::{ConnectionName, TableName, TableUuid};
 use crate::source::ViewDefinition;
 
 /// The tag of the snapshot that was handed over.
@@ -26,12 +26,6 @@ pub fn backup_name(dataset: &TableName) -> TableName {
 #[must_use]
 pub fn original_name(table: &TableName) -> TableName {
     TableName::new(table.database.clone(), table.table.strip_suffix(BACKUP_SUFFIX).unwrap_or(&table.table))
-}
-
-/// The property that records a hand-over. In a table that existed before, each migration, the `guest`, has its own.
-#[must_use]
-pub fn handover_property(guest: Option<MigrationId>) -> String {
-    guest.map_or_else(|| HANDOVER_PROPERTY.to_owned(), |migration| format!("{HANDOVER_PROPERTY}.{migration}"))
 }
 
 /// Asks for a commit without a new snapshot, if the table's name still points at `base`.

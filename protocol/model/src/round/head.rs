@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HANDOVER_REVERTED, HANDOVER_TAG, handover_property};
-use crate::ids::{MigrationId, Run, TableUuid};
+use crate::ids::{MigrationId, TableUuid};
 
 /// The ids that decide what readers of a table see. Snapshot expiry and changed properties leave them alone.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -64,15 +63,10 @@ pub struct Ownership {
 }
 
 impl Ownership {
-    /// The run that handed it over, unless the table shows a revert. 0 if it has only the tag, as before format 8.
+    /// The migration that created the table, if Skein did.
     #[must_use]
-    pub fn handed_over(&self, guest: Option<MigrationId>) -> Option<Run> {
-        match self.properties.get(&handover_property(guest)).map(String::as_str) {
-            Some(HANDOVER_REVERTED) => None,
-            // No recorded revert is later than a run that cannot be read.
-            Some(run) => Some(Run(run.parse().unwrap_or(u32::MAX))),
-            None => (guest.is_none() && self.refs.contains_key(HANDOVER_TAG)).then_some(Run(0)),
-        }
+    pub fn creator(&self) -> Option<MigrationId> {
+        self.properties.get("skein.migration")?.parse().ok()
     }
 }
 

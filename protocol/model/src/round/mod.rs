@@ -20,8 +20,7 @@ pub use footprint::{
 };
 pub use handover::{
     BACKUP_SUFFIX, EntryChange, EntryFacts, EntryRequest, HANDOVER_PROPERTY, HANDOVER_REVERTED,
-    HANDOVER_SNAPSHOT_PROPERTY, HANDOVER_TAG, SourceEntry, SourceViews, TagRequest, backup_name, handover_property,
-    original_name,
+    HANDOVER_SNAPSHOT_PROPERTY, HANDOVER_TAG, SourceEntry, SourceViews, TagRequest, backup_name, original_name,
 };
 pub use index::{FileDigest, FileGroup, GroupChange, GroupId, GroupKind, GroupSource, Output, TargetFile};
 pub use listing::{

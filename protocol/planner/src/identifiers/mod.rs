@@ -9,16 +9,17 @@ use skein_model::note::{IdentifierLoss, Notes, TargetNote};
 use skein_model::plan::{IdentifierField, SqlCheck};
 use skein_model::text::sql::quote_identifier;
 use skein_model::types::DataType;
-use skein_policy::merge::identifier_loss;
 use skein_policy::rules::exception::is_part_of;
 use skein_policy::rules::projection::{ColumnValue, Projected};
 use skein_policy::{Policy, Strategy};
 
-/// The identifier fields of a target with these `columns`. A note says whether those of the source are kept.
+/// The identifier fields of a target with these `columns`. A note says whether those of the source are kept. `loss` is the
+/// reason why the target can have none at all.
 pub(super) fn kept(
     policy: &Policy,
     inspection: &Inspection,
     columns: &[Projected],
+    loss: Option<IdentifierLoss>,
     notes: &mut Notes,
 ) -> Vec<IdentifierField> {
     let paths = &inspection.documentation.identifier_fields;
@@ -26,7 +27,7 @@ pub(super) fn kept(
         return Vec::new();
     }
     let is_unread = |field: &str| inspection.inputs.reading.dropped.iter().any(|name| is_part_of(field, name));
-    let found: Result<Vec<IdentifierField>, IdentifierLoss> = if let Some(why) = identifier_loss(policy, inspection) {
+    let found: Result<Vec<IdentifierField>, IdentifierLoss> = if let Some(why) = loss {
         Err(why)
     } else if let Some(field) = paths.iter().map(|path| path.join(".")).find(|field| is_unread(field)) {
         Err(IdentifierLoss::Dropped { field })

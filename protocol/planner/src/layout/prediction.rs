@@ -47,21 +47,19 @@ pub fn notes(plan: &Plan, partitions: u64) -> Notes {
         rules_remove_rows: !plan.rules.is_empty(),
         grouping,
     });
-    if partitions >= MANY_PARTITIONS
-        && partition_bytes < TINY_BYTES
-        && let Some(table) = plan.own_target()
-    {
+    let chosen = plan.chosen_partitioning();
+    if partitions >= MANY_PARTITIONS && partition_bytes < TINY_BYTES && !chosen.is_empty() {
         notes.push(Warning::TinyPartitions {
             partition_bytes,
-            coarser: coarser(table, TINY_BYTES.div_ceil(partition_bytes.max(1))),
+            coarser: coarser(&plan.target, chosen, TINY_BYTES.div_ceil(partition_bytes.max(1))),
         });
     }
     notes
 }
 
 /// A partitioning, as a policy writes it, whose partitions are `factor` times as large if one field can do that.
-fn coarser(table: &PlanTarget, factor: u64) -> String {
-    let mut fields = table.partitioning.clone();
+fn coarser(table: &PlanTarget, chosen: &[PartitionField], factor: u64) -> String {
+    let mut fields = chosen.to_vec();
     match fields.iter_mut().rev().find_map(|field| Some((coarser_transform(table, field, factor)?, field))) {
         Some((transform, field)) => field.transform = transform,
         None => drop(fields.pop()),

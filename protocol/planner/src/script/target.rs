@@ -29,8 +29,8 @@ pub(super) fn write(script: &mut Script, plan: &Plan, rows: &str) -> WrittenTabl
     let target = &plan.target;
     let table = table_name(&target.connection.0, &target.name);
     script.section(&format!("The target, in an Iceberg catalog that Spark calls {}.", target.connection));
-    if let Some(own) = plan.own_target() {
-        create(script, own, &table);
+    if matches!(plan.target_kind(), Target::New | Target::Placed) {
+        create(script, target, &table);
     }
     let mut query = select(script, plan, rows);
     let upsert = plan

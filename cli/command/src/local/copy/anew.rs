@@ -1,12 +1,12 @@
 //! Rolls back tables that an earlier `copy` published, so that this one copies them from the beginning.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use anyhow::{Result, bail};
 use serde_json::Value;
 use skein_decisions::losses::{self, LossVerdict};
 use skein_ledger::Phase;
+use skein_ledger::migration::created_local_folder;
 use skein_ledger::migration::history::{HistoryEvent, RequestOutcome};
 use skein_model::ids::TableName;
 use skein_model::problem::{Code, Problem, ProblemKind};
@@ -112,11 +112,10 @@ pub(super) fn check_plans(
 /// The tables whose local folder was removed, with metadata and data.
 pub(super) fn erased(client: &Client, rows: Vec<MigrationRow>) -> Result<Vec<MigrationRow>> {
     let mut erased = Vec::new();
-    for row in rows.into_iter().filter(|row| !row.is_change && row.phase == Phase::Committed) {
+    for row in rows.into_iter().filter(|row| row.phase == Phase::Committed) {
         // After a round or a verification, only the first copy's evidence names a metadata file.
         let report: Report = client.part_of(row.id, "report")?;
-        let file = report.table.as_ref().and_then(|evidence| evidence.metadata_location.strip_prefix("file://"));
-        let folder = file.and_then(|file| Path::new(file).parent()?.parent());
+        let folder = report.table.as_ref().and_then(created_local_folder);
         if folder.is_some_and(|folder| matches!(folder.try_exists(), Ok(false))) {
             erased.push(row);
         }

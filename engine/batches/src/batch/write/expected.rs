@@ -16,9 +16,6 @@ use super::rows::{RowPassTotals, add};
 use crate::batch::failures::{OrRefused, refused};
 use crate::batch::work::Work;
 
-/// The table's owner holds the results of all batches at once, so a plain copy of more files gets no sums of single files.
-const MAX_SUMMED_FILES: usize = 10_000;
-
 /// What must be found: sums over the kept rows as they were given to the files.
 pub(crate) struct Expected {
     pub(crate) lossless: RowSum,
@@ -32,8 +29,7 @@ impl Expected {
     /// The sums by which a copy of a source file is recognised. Their digests become table properties, with which a reader could
     /// confirm a guess of a hidden value. A plan that hides values therefore gets the sums of the rows as written.
     pub(crate) fn file_sums(&self, plan: &Plan, passed: &RowPassTotals<'_>) -> Vec<(FileId, RowSum)> {
-        let is_plain_copy = plan.sole_source().is_some() && !plan.kind().is_round();
-        if is_plain_copy && plan.source.files.len() > MAX_SUMMED_FILES {
+        if plan.source.files.len() > plan.max_summed_files() {
             return Vec::new();
         }
         let sums = if plan.withholds_values() { &self.by_file } else { &passed.file_sums };

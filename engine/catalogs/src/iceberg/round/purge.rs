@@ -49,7 +49,7 @@ pub fn purge(
         remains.head = Some(parse::<Head>(location, &read(files, location)?)?.of(&loaded));
         // Another table may have the name by now. It keeps the files that it lists, but its settings are about its own files.
         let is_created = metadata.properties().get(SKEIN_MIGRATION) == Some(&request.migration.to_string());
-        let was_written = is_created || request.is_guest || !request.clear_sequences.is_empty();
+        let was_written = is_created || request.has_written;
         remains.is_gc_disabled = was_written && is_gc_disabled(metadata) && !request.is_adopted;
         for snapshot in metadata.snapshots() {
             let is_own = summary(snapshot, SKEIN_MIGRATION).is_some();
@@ -77,7 +77,7 @@ pub fn purge(
     for location in data {
         let is_needed = needed.contains(key(&location));
         if !is_staged(&location) {
-            if !is_needed && !request.is_guest && !name_of(&location).starts_with(['.', '_']) {
+            if !is_needed && !name_of(&location).starts_with(['.', '_']) {
                 remains.orphan_files.push(location);
             }
         } else if is_before_mask(request, &location) && !masked.contains(key(&location)) {
@@ -95,9 +95,7 @@ pub fn purge(
     let (metadata_files, foreign): (Vec<_>, Vec<_>) =
         metadata_files.into_iter().partition(|location| metadata_try(location).is_some());
     // Another writer's manifests have the bounds of its files.
-    if !request.is_guest {
-        remains.orphan_files.extend(foreign.into_iter().filter(|location| is_manifest(location)));
-    }
+    remains.orphan_files.extend(foreign.into_iter().filter(|location| is_manifest(location)));
     // Other runs may be waiting for their commit. While the name is free, one of them may be adopting files.
     let is_gone = |file: &String| {
         !needed.contains(key(file)) && if is_staged(file) { is_before_mask(request, file) } else { table.is_some() }

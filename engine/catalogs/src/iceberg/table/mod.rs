@@ -159,7 +159,7 @@ pub fn spelt(files: &Files, location: &str) -> String {
     table_place(location).map_or_else(|_| location.to_owned(), |place| files.published(&place))
 }
 
-/// Whether a table has the planned columns in their order, whatever their comments say, and `may_have_more` if it has others.
+/// Whether a table has the planned columns in their order, whatever their comments say.
 pub(super) fn has_columns(table: &Schema, shape: &super::schema::TableShape) -> bool {
     fn without_comments(value: &mut Value) {
         match value {
@@ -175,10 +175,9 @@ pub(super) fn has_columns(table: &Schema, shape: &super::schema::TableShape) -> 
         [table, &shape.schema].map(|schema| super::manifest::schema_value(schema)["fields"].take());
     without_comments(&mut one);
     without_comments(&mut other);
-    if shape.may_have_more_columns
-        && let (Some(found), Some(wanted)) = (one.as_array_mut(), other.as_array())
-    {
-        found.retain(|field| wanted.iter().any(|known| known["id"] == field["id"]));
+    if let Some(found) = one.as_array_mut() {
+        let compared = shape.compared_fields(table);
+        found.retain(|field| compared.iter().any(|id| field["id"] == *id));
     }
     one == other
 }

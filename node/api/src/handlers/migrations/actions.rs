@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::Json;
-use skein_decisions::machine::publishing::empty_until;
+use skein_decisions::commit::guest::empty_until;
 use skein_ledger::access::{Permission, forbidden};
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Answer, Entry, Migration};

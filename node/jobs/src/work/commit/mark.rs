@@ -1,6 +1,7 @@
 //! Records in a table who writes it.
 
-use skein_decisions::commit::{HandoverMark, Marking, marking};
+use skein_decisions::commit::guest::marking;
+use skein_decisions::commit::{HandoverMark, Marking};
 use skein_ledger::tasks::GivenUp;
 use skein_model::data_plane::Failure;
 use skein_model::problem::{Code, Problem};

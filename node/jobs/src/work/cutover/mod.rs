@@ -64,7 +64,7 @@ impl Worker {
         let is_due = self
             .cutover(migration)
             .is_some_and(|cutover| cutover.settings.rename && cutover.step == CutoverStep::Verify);
-        if !is_due || index.rules.sole_source().is_none() {
+        if !is_due || index.rules.obstacle_to_rename().is_some() {
             return Ok(None);
         }
         match self.change_entry(published, &index.rules.source.connection, EntryChange::PrepareSwap).await {

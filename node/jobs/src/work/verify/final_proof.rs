@@ -109,9 +109,8 @@ impl Worker {
         findings.checked(self.final_checks(migration, planner).await?, None);
         Box::pin(self.compare_with_second_node(published, planner, listing, findings)).await?;
         let renames = self.cutover(migration).is_some_and(|cutover| cutover.settings.rename);
-        if renames && planner.index.rules.sole_source().is_none() {
-            findings
-                .add(Comparison::Unknown, "cutover.rename: a merge, or a table that existed before, keeps its name");
+        if renames && let Some(why) = planner.index.rules.obstacle_to_rename() {
+            findings.add(Comparison::Unknown, format!("cutover.rename: {why}"));
         } else if renames {
             match self.change_entry(published, &planner.index.rules.source.connection, EntryChange::CheckSwap).await {
                 Err(Failure { problem, .. }) if problem.code == Code::CutoverFailed => {

@@ -5,8 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use skein_model::ids::TableName;
+use skein_model::plan::change::handover_property;
 use skein_model::plan::change::{ChangeMode, marker_property};
-use skein_model::round::{HANDOVER_REVERTED, handover_property};
+use skein_model::round::HANDOVER_REVERTED;
 
 use super::source::{Source, Sources};
 use super::store::Metadata;

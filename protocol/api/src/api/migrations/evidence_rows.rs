@@ -2,6 +2,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_ledger::migration::account_of_displaced_rows;
 use skein_model::evidence::{RuleCheck, TableEvidence};
 use skein_model::plan::{Plan, SparkRole};
 use skein_model::shown;
@@ -97,13 +98,5 @@ pub fn accounts(evidence: &TableEvidence) -> Vec<(String, String)> {
         .rejects
         .iter()
         .map(|one| (format!("In {}", one.table), format!("{} rejected rows", shown::number(one.rows))));
-    let change = evidence.change.iter().map(|change| {
-        let [files, replaced, carried] =
-            [change.removed.len() as u64, change.replaced_rows(), change.carried_rows].map(shown::number);
-        (
-            "The existing table".to_owned(),
-            format!("{files} data files left it: {replaced} rows are replaced, {carried} written again"),
-        )
-    });
-    sources.chain(rejects).chain(change).collect()
+    sources.chain(rejects).chain(account_of_displaced_rows(evidence)).collect()
 }

@@ -1,24 +1,32 @@
-//! Decisions about a table that existed before its migration, which is a *guest* there: whether a staged change still fits the
-//! table, and which commit takes all of the migration's rows out again.
+//! The decisions that differ for a migration whose table existed before, and which is a *guest* there: whether a staged change
+//! still fits the table, which commit takes its rows out again, and how it marks a hand-over and purges clear values.
 
 pub mod doubled_keys;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use skein_ledger::entry::RulesApproval;
-use skein_ledger::migration::Intent;
-use skein_model::data_plane::FileDelta;
+use skein_ledger::migration::{Intent, Migration, Phase};
+use skein_model::data_plane::{ClearRemains, ClearSnapshot, FileDelta, PurgeRequest};
 use skein_model::defects::{self, Defect};
 use skein_model::hash::Hash256;
-use skein_model::ids::Generation;
-use skein_model::plan::change::{ChangeEvidence, ChangeMode, ExistingTable, PlannedChange, Target};
-use skein_model::plan::{Conversion, Origin, Plan, TargetColumn};
+use skein_model::ids::{Generation, MigrationId, Run};
+use skein_model::plan::change::{
+    ChangeEvidence, ChangeMode, ExistingTable, PlannedChange, TableLayout, Target, handover_property, marker_property,
+};
+use skein_model::plan::{Conversion, Origin, Plan, PlanTarget, StrategyKind, TargetColumn};
 use skein_model::problem::{Code, Problem};
-use skein_model::round::{GroupKind, LocationKey, TargetFile, TargetHead};
+use skein_model::round::{
+    GroupKind, HANDOVER_REVERTED, HANDOVER_SNAPSHOT_PROPERTY, HANDOVER_TAG, LocationKey, Output, TargetFile, TargetHead,
+};
 use skein_planner::existing::has_deletes;
 
-use super::{CommitVerdict, GuestMarker, GuestState, commit_verdict};
+use super::{CommitVerdict, GuestMarker, GuestState, HandoverMark, Marking, commit_verdict};
 use crate::index::{RoundRecord, TableIndex, WantedSections};
+use crate::machine::publishing::tombstone_until;
+
+/// Names the guest that has set [`HANDOVER_TAG`].
+const TAGGER_PROPERTY: &str = "skein.handover-tag";
 
 /// Plans in a row that other writers may overtake before a person is asked.
 pub const MAX_REPLANS: u32 = 10;
@@ -74,6 +82,26 @@ pub(crate) fn renumbers_fields(approved: &Plan, new: &Plan) -> bool {
 pub(crate) fn is_column_of_owners(approved: &Plan, column: &TargetColumn) -> bool {
     let is_known = || approved.target.columns.iter().any(|known| known.name == column.name);
     is_guest(approved) && column.origin == (Origin::Constant { value: None }) && !is_known()
+}
+
+fn layout_of_owners(existing: Option<&ExistingTable>) -> Option<&TableLayout> {
+    existing?.layout.as_ref().ok()
+}
+
+/// Whether a round changes the schema if it writes `new`. It only adds columns to an `existing` table.
+pub(crate) fn changes_schema(existing: Option<&ExistingTable>, approved: &PlanTarget, new: &PlanTarget) -> bool {
+    if let Some(layout) = layout_of_owners(existing) {
+        return new.columns.len() > layout.columns.len();
+    }
+    let described = |table: &PlanTarget| -> Vec<_> {
+        table.columns.iter().map(|one| (one.name.clone(), one.data_type.clone(), one.doc.clone())).collect()
+    };
+    described(approved) != described(new) || approved.identifier_fields != new.identifier_fields
+}
+
+/// Whether the owners of an `existing` table have added columns.
+pub(crate) fn has_columns_of_owners(existing: Option<&ExistingTable>, approved: &PlanTarget) -> bool {
+    layout_of_owners(existing).is_some_and(|layout| layout.columns.len() != approved.columns.len())
 }
 
 /// The evidence that only the commit of a guest has.
@@ -218,6 +246,105 @@ pub fn approval(plan: &Plan) -> Option<RulesApproval> {
         question: None,
         removal: None,
     })
+}
+
+/// The property that marks the last commit of a table's creator, or of its `guest`.
+pub(super) fn commit_property(guest: Option<MigrationId>) -> String {
+    guest.map_or_else(|| "skein.round".to_owned(), marker_property)
+}
+
+/// The commit by which `run` gives a table its mark; `None` once it has it, or that of a later run. `guest` is the migration, if
+/// the table existed before.
+#[must_use]
+pub fn marking(head: &TargetHead, guest: Option<MigrationId>, run: Run, mark: HandoverMark) -> Option<Marking> {
+    let table = &head.ownership;
+    let handed_over = table.handed_over(guest);
+    let mut marking = Marking { properties: BTreeMap::new(), tag: None };
+    let HandoverMark::HandedOver(snapshot) = mark else {
+        marking.properties.insert(handover_property(guest), HANDOVER_REVERTED.to_owned());
+        return handed_over.is_some_and(|marked| marked <= run).then_some(marking);
+    };
+    marking.properties.insert(handover_property(guest), handed_over.map_or(run, |marked| marked.max(run)).to_string());
+    let mut name = HANDOVER_TAG.to_owned();
+    if let Some(guest) = guest.map(|guest| guest.to_string()) {
+        // On a table that Skein created, the plain tag says that its own migration has handed it over.
+        let is_free = !table.properties.contains_key("skein.migration") && !table.refs.contains_key(HANDOVER_TAG);
+        if is_free || table.properties.get(TAGGER_PROPERTY) == Some(&guest) {
+            marking.properties.insert(TAGGER_PROPERTY.to_owned(), guest);
+        } else {
+            name = format!("{HANDOVER_TAG}-{guest}");
+        }
+    }
+    marking.tag = snapshot.filter(|snapshot| table.refs.get(&name) != Some(snapshot)).map(|snapshot| (name, snapshot));
+    let mut lacks_snapshot = marking.tag.is_some();
+    if let Some(snapshot) = snapshot.map(|id| id.to_string()) {
+        let suffix = guest.map(|guest| format!(".{guest}")).unwrap_or_default();
+        let property = format!("{HANDOVER_SNAPSHOT_PROPERTY}{suffix}");
+        // Property and tag are one commit, so a table with the property alone is in a catalog without tags.
+        lacks_snapshot &= table.properties.get(&property) != Some(&snapshot);
+        marking.properties.insert(property, snapshot);
+    }
+    (lacks_snapshot || handed_over.is_none_or(|marked| marked < run)).then_some(marking)
+}
+
+/// Until when readers find an empty table where a migration's target was, milliseconds since 1970. While the target is being taken back
+/// it is what is expected.
+#[must_use]
+pub fn empty_until(migration: &Migration, now: u64, millis: u64) -> Option<u64> {
+    if let Some(standing) = migration.tombstone.as_ref().filter(|tombstone| tombstone.placed) {
+        return Some(standing.until);
+    }
+    let withdrawing = migration.phase == Phase::RollingBack && migration.intent.is_some() && !migration.is_change();
+    withdrawing.then(|| tombstone_until(migration.committed_at, true, now, millis)).filter(|until| *until > now)
+}
+
+/// The request to purge a table of `rules`, whose last snapshot with clear rows has the sequence number `last`.
+pub(crate) fn purge_request(
+    migration: MigrationId,
+    rules: &Plan,
+    output: Output,
+    masked_from: Run,
+    last: Option<i64>,
+) -> Option<PurgeRequest> {
+    let table = rules.table(output)?;
+    let found = if output == Output::Target { rules.found_head() } else { None };
+    let clear_sequences = found.map_or(0, |head| head.sequence) + 1..=last.unwrap_or(0);
+    Some(PurgeRequest {
+        connection: table.connection.clone(),
+        name: table.name.clone(),
+        table_location: table.location.clone(),
+        migration,
+        masked_from,
+        is_guest: found.is_some(),
+        has_written: found.is_some() || !clear_sequences.is_empty(),
+        clear_sequences,
+        is_adopted: output == Output::Target && rules.strategy.kind == StrategyKind::Adopt,
+    })
+}
+
+/// Those of the `clear` snapshots that are Skein's, and that no tag or branch needs.
+pub(crate) fn expirable_snapshots(
+    request: &PurgeRequest,
+    head: &TargetHead,
+    clear: &[ClearSnapshot],
+    is_abandoned: bool,
+) -> Vec<i64> {
+    // A rollback has dropped this copy's table. Snapshots with its id are then another ledger's, as ids before format 10 can be.
+    if is_abandoned && !request.is_guest {
+        return Vec::new();
+    }
+    let refs = &head.ownership.refs;
+    // The tag of a cut-over that was reverted serves nobody.
+    let is_stale = |name: &str| name == HANDOVER_TAG && head.ownership.handed_over(None).is_none() && !request.is_guest;
+    let is_kept =
+        |id: i64| head.version.snapshot == Some(id) || refs.iter().any(|(name, at)| *at == id && !is_stale(name));
+    let own = clear.iter().filter(|snapshot| snapshot.is_own);
+    own.map(|snapshot| snapshot.id).filter(|id| !is_kept(*id)).collect()
+}
+
+/// The orphan files that may have the migration's clear values. Other writers' files are none of a guest's concern.
+pub(crate) fn blocking_orphans<'a>(request: &PurgeRequest, remains: &'a ClearRemains) -> &'a [String] {
+    if request.is_guest { &[] } else { &remains.orphan_files }
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! Puts together what a table lacks of its source, from the plan and evidence of its first copy and from its rounds.
 
+use skein_ledger::migration::has_read_all_rows;
 use skein_model::evidence::TableEvidence;
 use skein_model::loss::{AcceptedLosses, LossAnswer, LossConsent};
 use skein_model::omission::{OmissionKind, Omissions};
@@ -77,8 +78,8 @@ pub(crate) fn add_round(index: &mut TableIndex, record: &RoundRecord) {
 
 /// Whether every row of the table comes from this round's reading of the source.
 fn has_read_everything(record: &RoundRecord) -> bool {
-    let is_copy = !record.is_rollback && record.compacted_files.is_none() && record.evidence.change.is_none();
-    is_copy && record.table.rows > 0 && record.evidence.kept.rows == record.table.rows && record.postponed == 0
+    let is_copy = !record.is_rollback && record.compacted_files.is_none();
+    is_copy && has_read_all_rows(&record.evidence, record.table.rows) && record.postponed == 0
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ use skein_model::source::{SourceFile, SourceFormat};
 use skein_planner::coupling::Coupling;
 
 use super::rows::DigestExtent;
-use super::{LoadedRows, NONE, collision, creator, guests, is_stated, overlap};
+use super::{LoadedRows, NONE, collision, guests, is_stated, overlap};
 use crate::index::TableIndex;
 
 /// Releases before stored format 10 recorded no sources. A person can state those of all such loads in this property.
@@ -73,9 +73,7 @@ fn loads_beside(plan: &Plan, table: &Ownership) -> Vec<MigrationId> {
     if !adds_rows || plan.write_mode() != ChangeMode::Append {
         return Vec::new();
     }
-    // The creator's rows are among those that the migration has found.
-    let host = plan.found_head().and(creator(table));
-    host.into_iter().chain(guests(table, plan.found_files())).collect()
+    plan.found_creator(table).into_iter().chain(guests(table, plan.found_files())).collect()
 }
 
 /// The source partitions whose rows `plan` puts into the table: those that it copies, or those that a rollback brings back.

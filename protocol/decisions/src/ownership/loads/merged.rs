@@ -13,7 +13,7 @@ use skein_model::plan::loaded_from::{self, DISJOINT};
 use skein_model::problem::Problem;
 use skein_model::round::{LocationKey, Ownership};
 
-use super::{NONE, collision, creator, guests, overlap};
+use super::{NONE, collision, guests, overlap};
 
 /// A location whose rows one source of the merge may have.
 #[derive(Debug)]
@@ -66,10 +66,10 @@ impl<'a> MergedOrigins<'a> {
                 self.stated.insert((dataset.clone(), name.clone()));
             }
         }
-        for load in creator(table).into_iter().chain(guests(table, &[])) {
+        for load in table.creator().into_iter().chain(guests(table, &[])) {
             let recorded = table.properties.get(&loaded_from::property(load));
             let Some(recorded) = recorded.filter(|recorded| *recorded != NONE) else { continue };
-            let later_load = if creator(table) == Some(load) { None } else { Some(load) };
+            let later_load = if table.creator() == Some(load) { None } else { Some(load) };
             for location in loaded_from::split(recorded).1 {
                 let location = location.to_owned();
                 self.origins.push(Origin { dataset: dataset.clone(), location, is_loaded: true, later_load });

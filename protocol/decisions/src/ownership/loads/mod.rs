@@ -67,11 +67,7 @@ pub fn guests(table: &Ownership, live: &[TargetFile]) -> Vec<MigrationId> {
 /// The same with the migration that has created the table.
 #[must_use]
 pub fn writers(table: &Ownership, live: &[TargetFile]) -> Vec<MigrationId> {
-    creator(table).into_iter().chain(guests(table, live)).collect()
-}
-
-fn creator(table: &Ownership) -> Option<MigrationId> {
-    table.properties.get("skein.migration")?.parse().ok()
+    table.creator().into_iter().chain(guests(table, live)).collect()
 }
 
 /// Checks that a first plan has the approval of each table that it writes, and that its marker is free. Returns the loads of

@@ -5,8 +5,9 @@ use skein_ledger::cutover::CutoverStep;
 use skein_ledger::migration::history::HistoryEvent;
 use skein_ledger::{Migration, State};
 use skein_model::ids::{Run, TableName};
+use skein_model::plan::change::handover_property;
 use skein_model::problem::{Code, Problem};
-use skein_model::round::{HANDOVER_REVERTED, HANDOVER_TAG, Ownership, handover_property};
+use skein_model::round::{HANDOVER_REVERTED, HANDOVER_TAG, Ownership};
 
 /// The problem of a table that shows a hand-over which the ledger does not know. Nothing may change such a table.
 #[must_use]

@@ -5,64 +5,58 @@
 //! have expired it.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 
 use skein_ledger::Migration;
 use skein_ledger::migration::history::HistoryEvent;
 use skein_model::data_plane::{ClearRemains, PurgeRequest};
 use skein_model::ids::{MigrationId, PolicyName, Run, TableName};
-use skein_model::plan::{Plan, StrategyKind};
+use skein_model::plan::Plan;
 use skein_model::problem::{Code, Problem};
 use skein_model::round::{HANDOVER_TAG, Output, TagRequest};
 use skein_model::shown;
+
+use crate::commit::guest;
 
 const POSTPONING: &str = ". `skein cancel TABLE` puts this off until the next sync";
 
 /// The requests for the tables that a migration has written under `rules`. All files of an abandoned migration have clear values.
 #[must_use]
 pub fn requests(migration: &Migration, rules: &Plan) -> Vec<PurgeRequest> {
+    let Some(masked_from) = first_masked_run(migration) else { return Vec::new() };
+    let round = migration.masking_round().filter(|_| migration.is_published());
+    let request = |output: Output| {
+        let last = match output {
+            Output::Target => round.map(|round| round.target_base),
+            Output::Rejects => round.map(|round| round.rejects_base),
+        };
+        guest::purge_request(migration.id, rules, output, masked_from, last)
+    };
+    [Output::Target, Output::Rejects].into_iter().filter_map(request).collect()
+}
+
+/// The run before which a migration's files have clear values, if any must be deleted.
+fn first_masked_run(migration: &Migration) -> Option<Run> {
     let round = migration.masking_round().filter(|_| migration.is_published());
     let was_withdrawn =
         || migration.history.iter().any(|item| matches!(item.event(), Some(HistoryEvent::Withdrawn { .. })));
-    let masked_from = match (round, migration.first_intent()) {
-        _ if migration.phase.is_abandoned() => Run(migration.run.0 + 1),
-        (Some(round), _) => round.run,
-        (None, Some(first)) if was_withdrawn() => first.run,
+    match (round, migration.first_intent()) {
+        _ if migration.phase.is_abandoned() => Some(Run(migration.run.0 + 1)),
+        (Some(round), _) => Some(round.run),
+        (None, Some(first)) if was_withdrawn() => Some(first.run),
         // It has had its masks from the start, or got them from 0.6, where nobody approved that its history goes.
-        (None, _) => return Vec::new(),
-    };
-    let before_load = rules.found_head().map(|head| head.sequence);
-    let request = |output: Output| {
-        let table = rules.table(output)?;
-        let (before_load, last) = match output {
-            Output::Target => (before_load, round.map(|round| round.target_base)),
-            Output::Rejects => (None, round.map(|round| round.rejects_base)),
-        };
-        Some(PurgeRequest {
-            connection: table.connection.clone(),
-            name: table.name.clone(),
-            table_location: table.location.clone(),
-            migration: migration.id,
-            masked_from,
-            clear_sequences: before_load.unwrap_or(0) + 1..=last.unwrap_or(0),
-            is_guest: before_load.is_some(),
-            is_adopted: output == Output::Target && rules.strategy.kind == StrategyKind::Adopt,
-        })
-    };
-    [Output::Target, Output::Rejects].into_iter().filter_map(request).collect()
+        (None, _) => None,
+    }
 }
 
 /// The requests for the tables that a migration wrote under `withdrawn` before a rollback, and that `rules` no longer name.
 #[must_use]
 pub fn requests_for_former_tables(migration: &Migration, rules: &Plan, withdrawn: &Plan) -> Vec<PurgeRequest> {
+    let Some(masked_from) = first_masked_run(migration) else { return Vec::new() };
     let present = requests(migration, rules);
-    let mut former = requests(migration, withdrawn);
-    former.retain(|old| present.iter().all(|new| new.table_location != old.table_location));
-    for request in &mut former {
-        // The masking round's sequence numbers are those of the present tables, and another table may have this name by now.
-        request.clear_sequences = RangeInclusive::new(1, 0);
-    }
-    former
+    // The masking round's sequence numbers are those of the present tables, and another table may have this name by now.
+    let request = |output| guest::purge_request(migration.id, withdrawn, output, masked_from, None);
+    let former = [Output::Target, Output::Rejects].into_iter().filter_map(request);
+    former.filter(|old| present.iter().all(|new| new.table_location != old.table_location)).collect()
 }
 
 /// The problem of a former table of rejects that its rollback has left in the catalog. Its current rows never get the mask.
@@ -107,19 +101,9 @@ pub fn of_abandoned(id: MigrationId, target: &TableName, cause: Problem) -> Prob
 /// stays while another tag or a branch points at it.
 #[must_use]
 pub fn expiry(request: &PurgeRequest, remains: &ClearRemains, is_abandoned: bool) -> Option<TagRequest> {
-    // A rollback has dropped this copy's table. Snapshots with its id are then another ledger's, as ids before format 10 can be.
-    if is_abandoned && !request.is_guest {
-        return None;
-    }
     let head = remains.head.as_ref().filter(|_| !remains.is_gc_disabled)?;
-    let refs = &head.ownership.refs;
-    // The tag of a cut-over that was reverted serves nobody.
-    let is_stale = |name: &str| name == HANDOVER_TAG && head.ownership.handed_over(None).is_none() && !request.is_guest;
-    let is_kept =
-        |id: i64| head.version.snapshot == Some(id) || refs.iter().any(|(name, at)| *at == id && !is_stale(name));
-    let own = remains.snapshots.iter().filter(|snapshot| snapshot.is_own);
-    let expired: Vec<i64> = own.map(|snapshot| snapshot.id).filter(|id| !is_kept(*id)).collect();
-    let removes_tag = refs.get(HANDOVER_TAG).is_some_and(|id| expired.contains(id));
+    let expired = guest::expirable_snapshots(request, head, &remains.snapshots, is_abandoned);
+    let removes_tag = head.ownership.refs.get(HANDOVER_TAG).is_some_and(|id| expired.contains(id));
     (!expired.is_empty()).then(|| TagRequest {
         connection: request.connection.clone(),
         name: request.name.clone(),
@@ -146,6 +130,7 @@ pub fn problem(request: &PurgeRequest, remains: &ClearRemains) -> Option<Problem
         }
     });
     let snapshots: Vec<String> = snapshots.collect();
+    let orphan_files = guest::blocking_orphans(request, remains);
     let (why, remedy) = if remains.is_gc_disabled && !(snapshots.is_empty() && remains.listed_files.is_empty()) {
         let why = format!("gc.enabled=false keeps Skein from removing its history in {}", request.table_location);
         (why, "if no other table or branch uses its files, set gc.enabled=true")
@@ -158,8 +143,8 @@ pub fn problem(request: &PurgeRequest, remains: &ClearRemains) -> Option<Problem
     } else if !remains.listed_files.is_empty() {
         let why = format!("a branch, or another table in the folder, lists {}", some(&remains.listed_files));
         (why, "drop that branch and expire its snapshots, or drop that table and delete its files")
-    } else if !remains.orphan_files.is_empty() {
-        let why = format!("another writer has left files that no snapshot lists: {}", some(&remains.orphan_files));
+    } else if !orphan_files.is_empty() {
+        let why = format!("another writer has left files that no snapshot lists: {}", some(orphan_files));
         (why, "delete them (in Spark: system.remove_orphan_files)")
     } else {
         return None;

@@ -188,8 +188,7 @@ impl State {
         let copies = self.named(&table.dataset).filter(move |other| {
             other.dataset == table.dataset && (other.policy == table.policy || has_same_target(other))
         });
-        let loads =
-            self.named(&table.target).filter(move |other| other.dataset != table.dataset && other.is_guest_of(table));
+        let loads = table.loaders(self.named(&table.target));
         copies.chain(loads).filter(|other| other.has_left_files())
     }
 }

@@ -12,7 +12,8 @@ use crate::partitioning::PartitionField;
 use crate::round::{TargetFile, TargetHead};
 use crate::source::SourceFormat;
 use crate::types::DataType;
-pub use target::{Target, is_placed, placed_location};
+pub(super) use target::{HAS_OTHER_ROWS, KEEPS_NAME};
+pub use target::{Target, handover_property, is_placed, placed_location};
 
 named_enum! {
     /// How rows get into a table that exists.

@@ -4,9 +4,15 @@
 //! to which it appends.
 
 use super::{ChangeMode, PlannedChange};
-use crate::ids::{ConnectionName, TableName};
+use crate::ids::{ConnectionName, MigrationId, Run, TableName};
+use crate::partitioning::{PartitionField, Transform};
 use crate::plan::{Plan, PlanTarget};
-use crate::round::{TargetFile, TargetHead};
+use crate::round::{HANDOVER_PROPERTY, HANDOVER_REVERTED, HANDOVER_TAG, Ownership, TargetFile, TargetHead};
+
+pub(crate) const KEEPS_NAME: &str = "a merge, or a table that existed before, keeps its name";
+pub(crate) const HAS_OTHER_ROWS: &str = "also has the rows of other tables: say which of them are meant";
+/// The table's owner holds the results of all batches at once, so a plain copy of more files gets no sums of single files.
+const MAX_SUMMED_FILES: usize = 10_000;
 
 /// The kind of a migration's target. The first plan chooses it, and every round keeps it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,6 +32,27 @@ impl Target<'_> {
         match self {
             Self::New | Self::Placed => None,
             Self::Existing(_) => Some("The rows go into a table that exists, where they may replace others."),
+        }
+    }
+
+    pub(crate) fn obstacle_to_rename(self) -> Option<&'static str> {
+        match self {
+            Self::New | Self::Placed => None,
+            Self::Existing(_) => Some(KEEPS_NAME),
+        }
+    }
+
+    pub(crate) fn obstacle_to_queries(self) -> Option<&'static str> {
+        match self {
+            Self::New | Self::Placed => None,
+            Self::Existing(_) => Some(HAS_OTHER_ROWS),
+        }
+    }
+
+    pub(crate) fn max_summed_files(self) -> usize {
+        match self {
+            Self::New | Self::Placed => MAX_SUMMED_FILES,
+            Self::Existing(_) => usize::MAX,
         }
     }
 
@@ -89,16 +116,31 @@ impl Plan {
         self.change.as_ref().map_or(&[], |change| &change.files)
     }
 
+    /// The migration that created `table`, if its rows are among those that this plan has found.
+    #[must_use]
+    pub fn found_creator(&self, table: &Ownership) -> Option<MigrationId> {
+        self.found_head().and(table.creator())
+    }
+
     /// The state that its commit builds on. The first copy into a new table has none.
     #[must_use]
     pub fn base(&self) -> Option<&TargetHead> {
         self.round().map(|round| &round.base).or(self.found_head())
     }
 
-    /// The target, if the policy decides its layout. An existing table keeps its own.
+    /// The partition fields that the policy has chosen. An existing table keeps its own.
     #[must_use]
-    pub fn own_target(&self) -> Option<&PlanTarget> {
-        self.change.is_none().then_some(&self.target)
+    pub fn chosen_partitioning(&self) -> &[PartitionField] {
+        if self.change.is_none() { &self.target.partitioning } else { &[] }
+    }
+
+    /// The partitioning that it gives the target, unless that is by the source's partition columns.
+    #[must_use]
+    pub fn repartitioning(&self) -> Option<&[PartitionField]> {
+        let keys = self.source.columns.iter().filter(|column| column.partition);
+        let before = keys.map(|column| (&column.name, Transform::Identity));
+        let after = self.target.partitioning.iter().map(|field| (&field.column, field.transform));
+        (self.change.is_none() && !before.eq(after)).then_some(self.target.partitioning.as_slice())
     }
 
     /// The [written tables](Self::written_tables) that its migration creates.
@@ -136,6 +178,25 @@ impl Plan {
     #[must_use]
     pub fn is_rewrite(&self) -> bool {
         self.target.existing.is_some() && self.change.is_none()
+    }
+}
+
+/// The property that records a hand-over. In a table that existed before, each migration, the `guest`, has its own.
+#[must_use]
+pub fn handover_property(guest: Option<MigrationId>) -> String {
+    guest.map_or_else(|| HANDOVER_PROPERTY.to_owned(), |migration| format!("{HANDOVER_PROPERTY}.{migration}"))
+}
+
+impl Ownership {
+    /// The run that handed it over, unless the table shows a revert. 0 if it has only the tag, as before format 8.
+    #[must_use]
+    pub fn handed_over(&self, guest: Option<MigrationId>) -> Option<Run> {
+        match self.properties.get(&handover_property(guest)).map(String::as_str) {
+            Some(HANDOVER_REVERTED) => None,
+            // No recorded revert is later than a run that cannot be read.
+            Some(run) => Some(Run(run.parse().unwrap_or(u32::MAX))),
+            None => (guest.is_none() && self.refs.contains_key(HANDOVER_TAG)).then_some(Run(0)),
+        }
     }
 }
 

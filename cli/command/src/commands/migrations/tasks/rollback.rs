@@ -1,5 +1,7 @@
 //! `rollback`: whole tables, or a part of one. Either is shown before it is done.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Result, bail};
 use skein_ledger::migration::Undo;
 use skein_model::shown::partitions;
@@ -39,19 +41,13 @@ pub(crate) fn run(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {
 }
 
 fn targets(rows: &[MigrationRow]) -> String {
-    let mut text = String::new();
-    for undo in [Undo::Withdraw, Undo::Reverse] {
-        let mut listed = rows.iter().filter(|row| Undo::of(row.is_change) == undo).peekable();
-        if listed.peek().is_none() {
-            continue;
-        }
-        let mut table = Table::new(&[undo.heading(), ">ROWS", "?SOURCE"]);
-        for row in listed {
-            table.row(&[&row.target, &row.rows_cell(), &row.dataset]);
-        }
-        text += &table.render();
+    let mut tables = BTreeMap::new();
+    for row in rows {
+        let undo = Undo::of(row.is_change);
+        let table = tables.entry(undo).or_insert_with(|| Table::new(&[undo.heading(), ">ROWS", "?SOURCE"]));
+        table.row(&[&row.target, &row.rows_cell(), &row.dataset]);
     }
-    text
+    tables.values().map(Table::render).collect()
 }
 
 fn partly(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {

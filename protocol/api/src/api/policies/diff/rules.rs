@@ -15,12 +15,10 @@ pub(super) fn lines(plan: &Plan) -> Vec<DiffLine> {
     lines.extend(plan.change_mode().and_then(of_existing_table));
     lines.extend(plan.strategy_summary().map(|text| of_table(plan.strategy.kind.as_str(), text)));
     lines.extend(plan.strategy.spark_role().map(spark));
-    if let Some(table) = plan.own_target()
-        && plan.comparison.is_none()
-    {
-        lines.extend(partitioning(plan));
-        if !table.sort.is_empty() {
-            lines.push(of_table("sortBy", order(&table.sort)));
+    if plan.comparison.is_none() {
+        lines.extend(plan.repartitioning().map(|fields| partitioning(plan, fields)));
+        if !plan.target.sort.is_empty() {
+            lines.push(of_table("sortBy", order(&plan.target.sort)));
         }
     }
     for (checks, subject) in [(&plan.checks.rows, "each row"), (&plan.checks.sql, "the table")] {
@@ -130,19 +128,15 @@ fn spark(role: SparkRole) -> DiffLine {
     DiffLine::new(sign, DiffKind::Table, "spark", role.description())
 }
 
-/// `None` if the target is partitioned by the source's partition columns.
-fn partitioning(plan: &Plan) -> Option<DiffLine> {
+fn partitioning(plan: &Plan, fields: &[PartitionField]) -> DiffLine {
     let field = |field: &PartitionField| match field.transform {
         Transform::Identity => field.column.clone(),
         transform => format!("{transform}({})", field.column),
     };
-    let after: Vec<String> = plan.target.partitioning.iter().map(field).collect();
+    let after: Vec<String> = fields.iter().map(field).collect();
     let before: Vec<&str> =
         plan.source.columns.iter().filter(|column| column.partition).map(|column| column.name.as_str()).collect();
-    if after == before {
-        return None;
-    }
     let after = if after.is_empty() { "none".to_owned() } else { after.join(", ") };
     let text = if before.is_empty() { after } else { format!("{} -> {after}", before.join(", ")) };
-    Some(of_table("partitioning", text))
+    of_table("partitioning", text)
 }
