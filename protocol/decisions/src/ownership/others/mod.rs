@@ -210,17 +210,10 @@ impl<'a> Changes<'a> {
         let mut of_others: Vec<&TargetFile> = Vec::new();
         let mut balance = RowChanges::default();
         for rewrite in &self.rewrites {
-            let verdict = match &rewrite.found {
-                _ if is_open && rewrite.groups.is_empty() => Ok((None, rewrite.new.clone())),
-                Some(Err(why)) => match rewrite.compacted_apart(readings, next) {
-                    Some((group, rest)) => Ok((Some(group), rest)),
-                    None => Err(format!("{} was rewritten, and cannot be compared: {why}", rewrite.place())),
-                },
-                Some(Ok(matches)) => rewrite.mixed(matches, next).map(|(group, rest)| (Some(group), rest)),
-                None => rewrite
-                    .compacted_sum(readings)
-                    .map(|sum| rewrite.without_their_files(rewrite.group(next, &rewrite.new, Some(sum)), readings))
-                    .map(|(group, rest)| (Some(group), rest)),
+            let verdict = if is_open && rewrite.groups.is_empty() {
+                Ok((None, rewrite.new.clone()))
+            } else {
+                self.regroup(rewrite, readings, next).map(|(group, rest)| (Some(group), rest))
             };
             match verdict {
                 Ok((group, rest)) => {
@@ -275,6 +268,31 @@ impl<'a> Changes<'a> {
         accepted.change.added.extend(groups::one_for_each(next, GroupKind::Others, of_others));
         accepted.has_other_rows = balance.0.values().any(|rows| *rows != 0);
         accepted
+    }
+
+    /// The group that has Skein's rows after a rewrite, and the new files that have none of them.
+    fn regroup(
+        &self,
+        rewrite: &Rewrite<'a>,
+        readings: &FileReadings,
+        id: GroupId,
+    ) -> Result<(FileGroup, Vec<&'a TargetFile>), String> {
+        let place = rewrite.place();
+        let (group, rest) = match &rewrite.found {
+            Some(Err(why)) => rewrite
+                .compacted_apart(readings, id)
+                .ok_or_else(|| format!("{place} was rewritten, and cannot be compared: {why}"))?,
+            Some(Ok(matches)) => rewrite.mixed(matches, id)?,
+            None => {
+                let sum = rewrite.compacted_sum(readings)?;
+                rewrite.without_their_files(rewrite.group(id, &rewrite.new, Some(sum)), readings)
+            }
+        };
+        // A load compacts only its own rows. Its file is no compaction of ours, and a rollback or a round must not remove it.
+        if !group.is_mixed() && group.files.iter().any(|file| self.is_of_guest(file)) {
+            return Err(format!("another load has replaced rows of {place} by equal ones"));
+        }
+        Ok((group, rest))
     }
 
     fn is_of_unknown_origin(&self, file: &TargetFile) -> bool {

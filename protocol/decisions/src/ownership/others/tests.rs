@@ -123,6 +123,33 @@ fn checksums_tell_a_compaction_from_an_insert_when_the_replaced_files_are_gone()
 }
 
 #[test]
+fn equal_rows_that_another_load_has_written_stay_its_own() {
+    let index = index(Some(ChangeMode::Upsert), &[(Copied, "a1")]);
+    let source = &index.rules.source.dataset;
+    let guest = MigrationId::derive(&"other".into(), skein_model::ids::Generation(1), source);
+    let theirs = TargetFile { location: format!("/t/data/{guest}/1/1-0.0-1-0.parquet"), ..files("a2").remove(0) };
+    let equal = RowSum { rows: 10, sum: Sum128(7) };
+    let guests = [guest];
+    // Without further rows, the sums decide. With them, a search does.
+    for further in ["", "a3"] {
+        let unknown = [vec![theirs.clone()], files(further)].concat();
+        let survey = Survey { missing: vec![files("a1").remove(0).location], unknown, ..Survey::default() };
+        let mut changes = Changes::of(JudgedTable { index: &index, output: Output::Target, guests: &guests }, &survey);
+        let reading = FileReading::Read { stamp: String::new(), rows: Some(equal) };
+        let readings = [(theirs.location.clone(), reading)].into_iter().collect();
+        for search in changes.searches(&readings) {
+            let found = |file: &TargetFile| if *file == theirs { equal } else { RowSum::default() };
+            let matches = search.candidates.iter().map(|file| FileMatch { all: equal, found: found(file) });
+            changes.found(search.number, Ok(matches.collect()));
+        }
+        let accepted = changes.conclude(&readings, Run(2));
+        assert!(accepted.refusal.unwrap().contains("another load"), "{further}");
+        assert!(accepted.against_repair.is_some(), "{further}");
+        assert_eq!(accepted.change.removed, [], "{further}");
+    }
+}
+
+#[test]
 fn a_group_is_skeins_alone_again_when_the_compaction_that_mixed_it_is_undone() {
     let mut index = index(Some(ChangeMode::Append), &[(Copied, "a2")]);
     index.groups[0].mixed_in.insert(files("a").remove(0).partition, RowSum { rows: 10, sum: Sum128(3) });
