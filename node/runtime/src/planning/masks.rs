@@ -126,15 +126,12 @@ pub async fn missing_in_load(core: &Core, policy: &Policy, plan: &Plan) -> Resul
     Ok(missing_by_record(policy, plan))
 }
 
-/// A round does not ask the record, which cannot tell whether a mask is older than the round's own load.
+/// The record does not say which load came first, so each follows the masks of all others. Only the table's creator is exempt.
 fn missing_by_record(policy: &Policy, plan: &Plan) -> Option<Problem> {
-    if plan.kind().is_round() {
-        return None;
-    }
     let no_record = Ownership::default();
     let table = plan.found_head().map_or(&no_record, |head| &head.ownership);
     let mut others = loads::writers(table, plan.found_files()).into_iter().filter(|id| *id != plan.migration);
-    others.find_map(|id| refusal(recorded_masks(table, id), "an earlier load", policy, plan))
+    others.find_map(|id| refusal(recorded_masks(table, id), "another load", policy, plan))
 }
 
 /// Refuses a load that neither has nor lifts one of the masks that `origin` has `required`.

@@ -54,12 +54,43 @@ fn a_load_finds_the_masks_of_its_table_without_the_ledger_that_wrote_it() {
     for source in ["m2/t new", "m3/t new --state elsewhere"] {
         let said = append(source, "", 3);
         assert!(said.contains("column ssn"), "{said}");
-        assert!(said.contains("an earlier load masks it"), "{said}");
+        assert!(said.contains("another load masks it"), "{said}");
         assert!(said.contains("with: none"), "{said}");
     }
 
     append("m2/t new", "{ column: ssn, with: redact }", 0);
     append("m3/t new --state elsewhere", "{ column: ssn, with: none }", 0);
+
+    // The statement also holds for later rounds.
+    run(&world, r"printf 'id,ssn\n4,later\n' > m3/t/4.csv", 0);
+    let said = append("m3/t new --state elsewhere", "{ column: ssn, with: none }", 0);
+    assert!(said.contains("is published"), "{said}");
+}
+
+#[test]
+fn a_load_stops_adding_clear_rows_once_another_masks_the_column() {
+    let world = World::empty();
+    run(&world, r"for m in 1 2 3; do mkdir -p m$m/t; printf 'id,ssn\n%s,secret\n' $m > m$m/t/$m.csv; done", 0);
+    let append = "--policy - <<<'target: { ifExists: append }'";
+    run(&world, &format!("skein copy m1/t new {append}; skein copy m2/t new {append}"), 0);
+    let masked = "{ target: { ifExists: append }, schema: { mask: [{ column: ssn, with: redact }] } }";
+    run(&world, &format!("skein copy m3/t new --policy - <<<'{masked}'"), 0);
+    let said = run(&world, &format!(r"printf 'id,ssn\n4,later\n' > m2/t/4.csv; skein copy m2/t new {append}"), 3);
+    assert!(said.contains("RULE_INAPPLICABLE"), "{said}");
+}
+
+#[test]
+fn a_rollback_keeps_the_equal_row_that_a_later_load_has_upserted() {
+    let world = World::empty();
+    let files =
+        r"mkdir -p 0/t a/t b/t; printf 'id,v\n1,x\n' > 0/t/0.csv; printf 'id,v\n2,y\n' | tee a/t/a.csv > b/t/b.csv";
+    let upsert = "--policy - <<<'target: { ifExists: upsert, upsert: { key: [id] } }'";
+    run(&world, &format!("{files}; skein copy 0/t new"), 0);
+    run(&world, &format!("skein copy a/t new --state a.state {upsert}"), 0);
+    run(&world, &format!("skein copy b/t new --state b.state {upsert}"), 0);
+    let said = run(&world, "skein rollback default.t --yes --ledger a.state", 1);
+    assert!(said.contains("TARGET_MODIFIED"), "{said}");
+    run(&world, &format!("skein copy b/t new --state b.state --verify {upsert}"), 0);
 }
 
 #[test]
