@@ -14,6 +14,7 @@ use skein_model::sums::Sum128;
 
 use super::RoundPlanner;
 use crate::index::groups::{FIRST_UNMIXED, one_for_each, tainted_context};
+use crate::ownership::loads::has_file_of_another;
 
 impl RoundPlanner {
     /// Whether it upserts into a table that existed before.
@@ -114,6 +115,18 @@ impl RoundPlanner {
             self.regrouped.added.iter().any(|group| group.kind == GroupKind::Lost && group.files.is_empty());
         let is_mixed =
             self.index.groups.with_other_kinds().iter().any(|group| group.is_mixed() && replaced.contains(&group.id));
+        let mut leaving = self
+            .index
+            .groups
+            .loaded()
+            .iter()
+            .filter(|group| group.kind == GroupKind::Copied && replaced.contains(&group.id));
+        if !is_mixed && leaving.any(|group| has_file_of_another(&self.base.ownership, plan.migration, &group.files)) {
+            return problem(
+                "another load has replaced rows that Skein must replace",
+                "roll that load back, then resume",
+            );
+        }
         if is_mixed || is_unmixed && is_rewritten {
             return problem(
                 "rows that Skein must replace are in files that others have compacted together with rows of their own",

@@ -24,6 +24,7 @@ use skein_planner::existing::has_deletes;
 use super::{CommitVerdict, GuestMarker, GuestState, HandoverMark, Marking, commit_verdict};
 use crate::index::{RoundRecord, TableIndex, WantedSections};
 use crate::machine::publishing::tombstone_until;
+use crate::ownership::loads::has_file_of_another;
 
 /// Names the guest that has set [`HANDOVER_TAG`].
 const TAGGER_PROPERTY: &str = "skein.handover-tag";
@@ -195,6 +196,9 @@ pub fn undo(index: &TableIndex, table: &ExistingTable) -> Result<FileDelta, Stri
     if removed.len() != own.len() {
         let gone = own.len().abs_diff(removed.len());
         return Err(format!("others have rewritten or removed {gone} of its {} data files", own.len()));
+    }
+    if has_file_of_another(&table.head.ownership, index.rules.migration, &removed) {
+        return Err("another load has replaced some of its rows by equal ones".to_owned());
     }
     let is_unknown = |file: &&TargetFile| file.is_written_by(index.rules.migration) && !own.contains(&file.key());
     if let Some(file) = table.files.iter().find(is_unknown) {

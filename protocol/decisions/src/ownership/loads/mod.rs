@@ -64,7 +64,14 @@ pub fn guests(table: &Ownership, live: &[TargetFile]) -> Vec<MigrationId> {
     guests
 }
 
-/// The same with the migration that has created the table.
+/// Whether another load has written one of the `files` that `own` takes for its own, as an index of release 0.6 can.
+#[must_use]
+pub fn has_file_of_another(table: &Ownership, own: MigrationId, files: &[TargetFile]) -> bool {
+    let mut others = guests(table, files).into_iter().filter(|guest| *guest != own);
+    others.any(|guest| files.iter().any(|file| file.is_written_by(guest)))
+}
+
+/// The [`guests`] with the migration that has created the table.
 #[must_use]
 pub fn writers(table: &Ownership, live: &[TargetFile]) -> Vec<MigrationId> {
     table.creator().into_iter().chain(guests(table, live)).collect()

@@ -288,9 +288,14 @@ impl<'a> Changes<'a> {
                 rewrite.without_their_files(rewrite.group(id, &rewrite.new, Some(sum)), readings)
             }
         };
-        // A load compacts only its own rows. Its file is no compaction of ours, and a rollback or a round must not remove it.
+        // Equal rows do not make a file ours if another load wrote it, or if we displaced it. A rollback would remove it.
+        let displaced: BTreeSet<_> =
+            self.table.index.files_of_kind(GroupKind::Displaced).map(TargetFile::key).collect();
+        if group.files.iter().any(|file| displaced.contains(&file.key())) {
+            return Err(format!("{place} has the files again that Skein had replaced"));
+        }
         if !group.is_mixed() && group.files.iter().any(|file| self.is_of_guest(file)) {
-            return Err(format!("another load has replaced rows of {place} by equal ones"));
+            return Err(format!("another load has replaced rows of {place} by equal ones; roll that load back first"));
         }
         Ok((group, rest))
     }

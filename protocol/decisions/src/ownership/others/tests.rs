@@ -150,6 +150,17 @@ fn equal_rows_that_another_load_has_written_stay_its_own() {
 }
 
 #[test]
+fn a_displaced_file_that_returns_is_no_compaction_even_if_its_rows_are_equal() {
+    let index = index(Some(ChangeMode::Upsert), &[(Copied, "a1"), (GroupKind::Displaced, "a0")]);
+    let survey = Survey { missing: vec![files("a1").remove(0).location], unknown: files("a0"), ..Survey::default() };
+    let changes = Changes::of(JudgedTable { index: &index, output: Output::Target, guests: &[] }, &survey);
+    let reading = FileReading::Read { stamp: String::new(), rows: Some(RowSum { rows: 10, sum: Sum128(7) }) };
+    let accepted = changes.conclude(&[(files("a0").remove(0).location, reading)].into_iter().collect(), Run(2));
+    assert!(accepted.refusal.unwrap().contains("that Skein had replaced"));
+    assert!(accepted.change.added.iter().all(|group| group.kind != Copied));
+}
+
+#[test]
 fn a_group_is_skeins_alone_again_when_the_compaction_that_mixed_it_is_undone() {
     let mut index = index(Some(ChangeMode::Append), &[(Copied, "a2")]);
     index.groups[0].mixed_in.insert(files("a").remove(0).partition, RowSum { rows: 10, sum: Sum128(3) });
