@@ -131,7 +131,12 @@ fn missing_by_record(policy: &Policy, plan: &Plan) -> Option<Problem> {
     let no_record = Ownership::default();
     let table = plan.found_head().map_or(&no_record, |head| &head.ownership);
     let mut others = loads::writers(table, plan.found_files()).into_iter().filter(|id| *id != plan.migration);
-    others.find_map(|id| refusal(recorded_masks(table, id), "another load", policy, plan))
+    others.find_map(|id| {
+        let mut problem = refusal(recorded_masks(table, id), "another load", policy, plan)?;
+        // Two loads that change to the same weaker mask would otherwise wait for each other.
+        problem.next += &format!(". To change the mask of all loads, first unset the table's {}*", property_prefix(id));
+        Some(problem)
+    })
 }
 
 /// Refuses a load that neither has nor lifts one of the masks that `origin` has `required`.
