@@ -9,7 +9,10 @@ pub(super) const ANEW: &str =
 pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
     problem.next = problem.next.replace(Problem::SEE_ROW, "");
     let given = &problem.next;
-    let is_about_rows = matches!(problem.kind(), Some(ProblemKind::NullKeys | ProblemKind::ColumnFails { .. }));
+    let has_own_cure = matches!(
+        problem.kind(),
+        Some(ProblemKind::NullKeys | ProblemKind::ColumnFails { .. } | ProblemKind::UnmaskedLoad)
+    );
     problem.next = match problem.code {
         Code::TargetExists => "Skein overwrites nothing. `skein compare SOURCE TARGET` tells whether that table equals the source. \
             If an earlier copy published it, pass the --state of that copy, or use the node that has taken it over. Otherwise leave it out with --include, or name another TARGET"
@@ -29,7 +32,7 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
         Code::TargetNameInvalid => "Rename its folder, or set target.name in --policy FILE".to_owned(),
         Code::NoSchema if !given.contains("--") => format!("{given} (--description FILE; `skein docs table-description`)"),
         Code::SourceChanged => "Run the same command again when nothing writes the source".to_owned(),
-        Code::RuleInapplicable if is_published && !is_about_rows => format!("Undo the change of the source or the rules, and run the same command again. If the change is meant, {ANEW}"),
+        Code::RuleInapplicable if is_published && !has_own_cure => format!("Undo the change of the source or the rules, and run the same command again. If the change is meant, {ANEW}"),
         Code::AttemptsExhausted if is_published && problem.kind() == Some(ProblemKind::Exhausted { last: Code::SourceUnreadable }) => {
             "The published table stays. If its source is gone, or has another name in this layout, select the others with --include".to_owned()
         }

@@ -20,7 +20,7 @@ use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::inspection::Inspection;
 use skein_model::plan::{Origin, Plan, PlanKind, Refusal, TargetColumn};
-use skein_model::problem::{Code, Problem};
+use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::round::{Ownership, PartitionScope};
 use skein_model::source::DescribedBy;
 use skein_model::text::sql::quote_identifier;
@@ -154,7 +154,8 @@ fn refusal(mut required: TableMasks, origin: &str, policy: &Policy, plan: &Plan)
     );
     let next = "add the same mask to this policy, or one `with: none` to publish the values in clear. If the source's values are \
                 masked already, state that with a rule in schema.compute whose `sql` is only the column's name";
-    Some(Problem::new(Code::RuleInapplicable, format!("column {name}"), why, next).of(&plan.source.dataset))
+    let problem = Problem::new(Code::RuleInapplicable, format!("column {name}"), why, next);
+    Some(problem.with_kind(ProblemKind::UnmaskedLoad).of(&plan.source.dataset))
 }
 
 /// The properties that a commit of `plan` sets to record its masks in `table`.

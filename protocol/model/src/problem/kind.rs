@@ -72,6 +72,8 @@ pub enum ProblemKind {
     NullKeys,
     /// A policy was changed or created after the version that an edit began from. `newest` is its version now.
     StaleBase { newest: u32 },
+    /// A load would write clear values into a column that its table masks.
+    UnmaskedLoad,
 }
 
 impl ProblemKind {
@@ -105,6 +107,7 @@ impl ProblemKind {
             | Self::PoolFull
             | Self::NullKeys
             | Self::StaleBase { .. }
+            | Self::UnmaskedLoad
             | Self::Losses { .. } => None,
         }
     }

@@ -77,6 +77,7 @@ fn a_load_stops_adding_clear_rows_once_another_masks_the_column() {
     run(&world, &format!("skein copy m3/t new --policy - <<<'{masked}'"), 0);
     let said = run(&world, &format!(r"printf 'id,ssn\n4,later\n' > m2/t/4.csv; skein copy m2/t new {append}"), 3);
     assert!(said.contains("RULE_INAPPLICABLE"), "{said}");
+    assert!(said.contains("schema.compute"), "the cure is kept: {said}");
 }
 
 #[test]
