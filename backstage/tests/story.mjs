@@ -34,7 +34,7 @@ function step(name, run) {
       await browser
         .contexts()[0]
         ?.pages()[0]
-        .screenshot({ path: `${process.env.SKEIN_TEST_SCREENSHOTS}/failure.png` });
+        ?.screenshot({ path: `${process.env.SKEIN_TEST_SCREENSHOTS}/failure.png` });
       throw error;
     }
   });
