@@ -18,6 +18,7 @@ use skein_model::plan::trial::Trial;
 use skein_model::problem::{Code, Problem};
 use skein_model::round::{LocationKey, PartitionScope, TargetFile, TargetHead};
 use skein_node_runtime::planning::inputs::inspect_files;
+use skein_node_runtime::planning::masks::missing_in_commit;
 use skein_node_runtime::published::others::{WriteStep, refusal_to_write};
 use skein_planner::existing;
 
@@ -101,7 +102,7 @@ impl Worker {
         rows: &LoadedRows,
     ) -> Result<(), WorkError> {
         let refusal = Box::pin(refusal_to_write(&self.core, plan, WriteStep::Commit { head, rows })).await?;
-        let Some(problem) = refusal else { return Ok(()) };
+        let Some(problem) = refusal.or_else(|| missing_in_commit(&self.core, plan, head)) else { return Ok(()) };
         match self.context.kind {
             RunKind::Task(Task::Restore(_)) if self.context.intent.is_none() => Err(Halt::TaskRefused(problem).into()),
             _ => Err(Halt::Paused(problem).into()),

@@ -21,7 +21,7 @@ use skein_model::ids::{MigrationId, TableName};
 use skein_model::inspection::Inspection;
 use skein_model::plan::{Origin, Plan, PlanKind, Refusal, TargetColumn};
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::round::{Ownership, PartitionScope};
+use skein_model::round::{Ownership, PartitionScope, TargetHead};
 use skein_model::source::DescribedBy;
 use skein_model::text::sql::quote_identifier;
 use skein_model::types::is_same_name;
@@ -123,13 +123,29 @@ pub async fn missing_in_load(core: &Core, policy: &Policy, plan: &Plan) -> Resul
             return Ok(Some(problem));
         }
     }
-    Ok(missing_by_record(policy, plan))
+    Ok(missing_by_record(policy, plan, plan.found_head()))
+}
+
+/// The same for the commit on `head`, because another load can record a mask while a plan waits for its approval or runs.
+#[must_use]
+pub fn missing_in_commit(core: &Core, plan: &Plan, head: Option<&TargetHead>) -> Option<Problem> {
+    let policy = policy_of_rows(core, plan).filter(|_| !plan.source.files.is_empty())?;
+    missing_by_record(&policy, plan, head)
+}
+
+/// The policy under which `plan` copies rows of its source. Other plans, such as rollbacks, bring no new values.
+fn policy_of_rows(core: &Core, plan: &Plan) -> Option<Arc<Policy>> {
+    if !matches!(plan.kind(), PlanKind::FirstCopy | PlanKind::Update(_)) {
+        return None;
+    }
+    core.ledger.read(|state| core.parsed_version(state.version_of(state.migration(plan.migration)?)?))
 }
 
 /// The record does not say which load came first, so each follows the masks of all others. Only the table's creator is exempt.
-fn missing_by_record(policy: &Policy, plan: &Plan) -> Option<Problem> {
+fn missing_by_record(policy: &Policy, plan: &Plan, head: Option<&TargetHead>) -> Option<Problem> {
     let no_record = Ownership::default();
-    let table = plan.found_head().map_or(&no_record, |head| &head.ownership);
+    let table = head.map(|head| &head.ownership).filter(|table| table.creator() != Some(plan.migration));
+    let table = table.unwrap_or(&no_record);
     let mut others = loads::writers(table, plan.found_files()).into_iter().filter(|id| *id != plan.migration);
     others.find_map(|id| {
         let mut problem = refusal(recorded_masks(table, id), "another load", policy, plan)?;
@@ -161,11 +177,7 @@ fn refusal(mut required: TableMasks, origin: &str, policy: &Policy, plan: &Plan)
 /// The properties that a commit of `plan` sets to record its masks in `table`.
 #[must_use]
 pub fn record(core: &Core, plan: &Plan, table: &Ownership) -> BTreeMap<String, String> {
-    let policy = core.ledger.read(|state| core.parsed_version(state.version_of(state.migration(plan.migration)?)?));
-    match (plan.kind(), policy) {
-        (PlanKind::FirstCopy | PlanKind::Update(_), Some(policy)) => changed_properties(&policy, plan, table),
-        _ => BTreeMap::new(),
-    }
+    policy_of_rows(core, plan).map(|policy| changed_properties(&policy, plan, table)).unwrap_or_default()
 }
 
 /// Each column has its own property, because catalogs limit the length of a value. A mask that has ended leaves an empty list.
@@ -342,7 +354,6 @@ mod tests {
     use skein_model::ids::{Generation, PolicyName};
     use skein_model::plan::Planned;
     use skein_model::plan::change::{ChangeMode, PlannedChange, marker_property};
-    use skein_model::round::TargetHead;
     use skein_model::source::SourceColumn;
     use skein_planner::samples::{inspection, planned, policy, ready};
 
@@ -441,7 +452,7 @@ mod tests {
                 base.ownership.properties.insert(property_prefix(other) + "c", record.to_owned());
                 let mut load = ready(spec);
                 load.change = Some(Box::new(PlannedChange { mode, base, files: Vec::new(), table: None }));
-                let refused = missing_by_record(&policy(spec), &load);
+                let refused = missing_by_record(&policy(spec), &load, load.found_head());
                 assert_eq!(refused.is_some(), is_refused, "{property} = {value}, {record}, {spec}");
             }
         }

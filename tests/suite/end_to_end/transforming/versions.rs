@@ -143,3 +143,33 @@ fn a_load_stops_syncing_clear_values_once_its_table_has_a_mask() {
     assert_eq!(rows(&world, TABLE).len(), 3);
     assert_eq!(clear_rows(), 0);
 }
+
+#[test]
+fn a_plan_that_waited_commits_no_clear_values_after_another_load_has_masked_them() {
+    let other = "SELECT 2 AS id, 'other' AS email";
+    let world = World::with(&[
+        ("crm.db/people/day=1/a", other),
+        ("crm.db/news/day=2/a", PERSON),
+        ("crm.db/leads/day=3/a", other),
+    ]);
+    let node = world.start();
+    let cli = &node.cli;
+    let load = |name: &str, rules: &str| {
+        policy(name, &format!("crm.{name}"), rules)
+            .replace("connection: lake", "connection: lake, name: crm.people, ifExists: append")
+    };
+    cli.migrate(&policy("crm", TABLE, ""));
+    cli.apply(&load("news", "approval: { required: true }"));
+    cli.rest();
+    assert_eq!(cli.phase("crm.news"), "approval");
+    cli.migrate(&load("leads", MASK));
+
+    cli.approve("crm.news");
+    cli.expect("crm.news", "paused", "RULE_INAPPLICABLE");
+    let has_clear_row = || rows(&world, TABLE).iter().any(|row| row[1] == "secret");
+    assert!(!has_clear_row());
+
+    cli.migrate(&load("news", MASK));
+    assert_eq!(rows(&world, TABLE).len(), 3);
+    assert!(!has_clear_row());
+}
