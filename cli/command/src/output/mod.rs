@@ -2,11 +2,11 @@
 
 mod code;
 pub(crate) mod diff;
+mod groups;
 mod losses;
 mod markdown;
 mod next;
 mod omissions;
-mod reasons;
 pub(crate) mod removals;
 mod table;
 mod verdict;
@@ -27,13 +27,15 @@ use skein_protocol::api::{MigrationRow, NodeRow};
 use skein_terminal::{Stream, escaped_json, is_control, quoting_arguments};
 
 pub(crate) use code::{reader, shell, sql};
+pub(crate) use groups::{
+    by_cause, by_cause_within, explained, findings, largest_first, limited, some_of, with_windows,
+};
 pub(crate) use losses::{losses_of_copy, losses_of_policies};
 pub(crate) use markdown::page;
 pub(crate) use next::{
     end_of_page, next, next_within, none, quoted, quoted_path, repeat_options, repeated_options, suggest_first,
 };
 pub(crate) use omissions::{notes_by_table, omissions};
-pub(crate) use reasons::{all_by_cause, by_cause, explained, some_of, with_windows};
 pub(crate) use skein_model::shown::{bytes, counted, counted_as, number, seconds, shortened, time};
 pub(crate) use skein_terminal::{one_line, tell};
 pub(crate) use table::Table;

@@ -5,7 +5,7 @@ use std::fmt::Display;
 use itertools::Itertools;
 
 use super::wrap::{self, columns};
-use super::{bold, one_line};
+use super::{bold, limited, one_line};
 
 /// Between two columns.
 const GAP: &str = "  ";
@@ -61,13 +61,24 @@ impl Table {
         self.render_within(wrap::width())
     }
 
+    /// The head and the first rows that fit into `lines`, with a count of the other `things`: "tables".
+    pub(crate) fn limited(&self, lines: usize, things: &str) -> String {
+        limited(lines, things, self.entries(wrap::width()))
+    }
+
     pub(super) fn render_within(&self, width: usize) -> String {
-        if self.rows.is_empty() {
-            return String::new();
-        }
+        self.entries(width).concat()
+    }
+
+    /// The text of each row. The first begins with the head.
+    fn entries(&self, width: usize) -> Vec<String> {
         let Some(layout) = self.layout(width) else { return self.blocks(width) };
-        let heads: Vec<String> = self.heads.iter().map(|head| bold(&head.text)).collect();
-        std::iter::once(&heads).chain(&self.rows).map(|row| self.row_text(row, &layout)).collect()
+        let mut entries: Vec<String> = self.rows.iter().map(|row| self.row_text(row, &layout)).collect();
+        if let Some(first) = entries.first_mut() {
+            let heads: Vec<String> = self.heads.iter().map(|head| bold(&head.text)).collect();
+            first.insert_str(0, &self.row_text(&heads, &layout));
+        }
+        entries
     }
 
     fn cells(&self, column: usize) -> impl Iterator<Item = &str> {
@@ -121,13 +132,15 @@ impl Table {
         text
     }
 
-    fn blocks(&self, width: usize) -> String {
+    fn blocks(&self, width: usize) -> Vec<String> {
         let keys = self.heads.iter().map(|head| columns(&head.text)).max().unwrap_or(0) + GAP.len();
         let block = |row: &Vec<String>| {
             let filled = self.heads.iter().zip(row).filter(|(_, cell)| !cell.is_empty());
             filled.map(|(head, cell)| wrap::hanging_within(&format!("{:<keys$}", head.text), cell, width)).collect()
         };
-        self.rows.iter().map(block).collect::<Vec<String>>().join("\n")
+        let mut blocks: Vec<String> = self.rows.iter().map(block).collect();
+        blocks.iter_mut().skip(1).for_each(|block| block.insert(0, '\n'));
+        blocks
     }
 }
 

@@ -168,7 +168,7 @@ pub(crate) fn finish(
 /// Refusals with each cause once, and the name of every table.
 pub(crate) fn refusals(refused: &[RefusedAction]) -> String {
     let name = |one: &RefusedAction| one.problem.dataset.clone().unwrap_or_else(|| one.migration.to_string());
-    output::all_by_cause("refused", refused.iter().map(|one| (name(one), &one.problem)))
+    output::by_cause("refused", refused.iter().map(|one| (name(one), &one.problem)))
 }
 
 /// Asks the node in which phases it allows `action`, whatever else is true of a migration.

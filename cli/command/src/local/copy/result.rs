@@ -246,7 +246,7 @@ fn tell_failures(stopped: &[&CopiedTable]) {
     output::tell(&output::losses_of_copy(named));
     problems.retain(|(_, problem)| problem.code != Code::LossNotAccepted);
     let named = problems.iter().map(|(name, problem)| (name, problem));
-    output::tell(&output::section(&output::all_by_cause("stopped", named)));
+    output::tell(&output::section(&output::by_cause("stopped", named)));
     let names_row =
         |table: &&&CopiedTable| table.report.migration.problem.as_ref().and_then(Scan::of_problem).is_some();
     if let Some(table) = stopped.iter().find(names_row) {

@@ -76,7 +76,7 @@ pub(super) fn run(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         } else {
             let open = if open.is_empty() { "none" } else { &open };
             note!("revert: it has failed, so do not move the writers. Still cut over: {}", output::one_line(open));
-            output::tell(&output::all_by_cause("refused", refused));
+            output::tell(&output::by_cause("refused", refused));
         }
     }
     Ok(Exit::Failure.unless(is_back))

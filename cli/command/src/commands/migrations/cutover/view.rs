@@ -100,8 +100,8 @@ pub(super) fn text(cutover: &CutoverView, with_steps: bool) -> String {
     let scans = cutover.scans.iter().map(|scan| format!("scanned: {}\n", output::one_line(&scan.summary)));
     let parts = [
         own.unwrap_or_default(),
-        output::all_by_cause("held up", of_tables),
-        output::all_by_cause("left out", skipped),
+        output::by_cause("held up", of_tables),
+        output::by_cause("left out", skipped),
         writers.chain(scans).collect(),
         tables(cutover),
         readiness_table(&cutover.readiness),
