@@ -44,7 +44,7 @@ impl Others {
             return Some(problem);
         }
         let rules = &planner.index.rules;
-        let of_target = self.target.accepted.refusal.as_ref().map(|why| target_modified(&rules.target.name, why));
+        let of_target = self.target.accepted.problem(&rules.target.name);
         of_target.or_else(|| Some(target_modified(&rules.table(Output::Rejects)?.name, self.rejects.refusal()?)))
     }
 }

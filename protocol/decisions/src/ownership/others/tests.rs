@@ -143,7 +143,10 @@ fn equal_rows_that_another_load_has_written_stay_its_own() {
             changes.found(search.number, Ok(matches.collect()));
         }
         let accepted = changes.conclude(&readings, Run(2));
-        assert!(accepted.refusal.unwrap().contains("another load"), "{further}");
+        let skein_model::problem::Problem { why, next, .. } = accepted.problem(&index.rules.target.name).unwrap();
+        assert!(why.contains("another load"), "{further}");
+        assert!(next.contains("`skein rollback`"), "{next}");
+        assert!(!next.contains("--repair"), "{next}");
         assert!(accepted.against_repair.is_some(), "{further}");
         assert_eq!(accepted.change.removed, [], "{further}");
     }
