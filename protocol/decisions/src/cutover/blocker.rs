@@ -44,7 +44,7 @@ impl Blocker {
             Some(cutover) if cutover.step == CutoverStep::HandOver => return outage(),
             Some(cutover) if cutover.step > CutoverStep::HandOver => return None,
             Some(cutover) => needs_person(table, cutover),
-            None => state.allows_cutover(table).err(),
+            None => state.allows_cutover(table).err().map(|refusal| table.explain(refusal)),
         };
         if let Some(problem) = stopped {
             return Some(blocker(BlockerKind::NeedsPerson, problem));

@@ -207,6 +207,28 @@ impl State {
     }
 }
 
+impl Migration {
+    /// Gives a refusal for the wrong phase its cause and cure. The ledger's own answers are stored, so their words cannot change.
+    #[must_use]
+    pub fn explain(&self, refusal: Problem) -> Problem {
+        if refusal.next != Problem::WRONG_PHASE_ADVICE {
+            return refusal;
+        }
+        let state = format!("it is {}", self.phase.label());
+        let (why, next) = match (self.phase, &self.problem) {
+            (_, Some(problem)) if self.is_stuck() => {
+                (format!("{state} with {}", problem.code), "`skein show TABLE` has the problem and its cure")
+            }
+            (Phase::Paused, _) => (state, "`skein resume` ends the pause"),
+            (Phase::Approval, _) => (state, "approve or reject its plan, which `skein approvals` lists"),
+            (Phase::Cancelled | Phase::RolledBack, _) => (state, "`skein retry` migrates it again"),
+            (phase, _) if phase.is_end() => (state, "`skein show TABLE` has its next step"),
+            _ => (format!("it is still in progress ({})", self.phase.label()), "`skein wait` waits for it"),
+        };
+        Problem { why, next: next.to_owned(), ..refusal }
+    }
+}
+
 fn another(migration: &Migration, why: String) -> Problem {
     forbidden("approval of a plan", why, "let another approver look at it").of(&migration.dataset)
 }
@@ -326,6 +348,22 @@ mod tests {
             }
         }
         assert!(done >= 15 && refused >= 15, "{done} were done, {refused} refused");
+    }
+
+    #[test]
+    fn a_refusal_for_the_phase_is_explained_by_the_state_of_the_table() {
+        let mut causes = std::collections::BTreeSet::new();
+        for (scenario, id) in everywhere() {
+            let table = scenario.migration(id);
+            if let Err(refusal) = scenario.state.allows_cutover(table) {
+                let explained = table.explain(refusal);
+                assert_ne!(explained.next, Problem::WRONG_PHASE_ADVICE);
+                causes.insert(explained.why);
+            }
+        }
+        for cause in ["it is awaiting approval", "it is paused", "it is still in progress (copying)"] {
+            assert!(causes.contains(cause), "{causes:?}");
+        }
     }
 
     #[test]
