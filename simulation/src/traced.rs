@@ -94,6 +94,10 @@ impl Fabric for Traced {
         self.inner.fault(to, expected)
     }
 
+    fn round_trip(&self, to: SocketAddr) -> Option<Duration> {
+        self.inner.round_trip(to)
+    }
+
     fn forget(&self, node: NodeId) {
         self.inner.forget(node);
     }

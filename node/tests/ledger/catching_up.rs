@@ -48,6 +48,10 @@ impl Fabric for Link {
         None
     }
 
+    fn round_trip(&self, _: SocketAddr) -> Option<Duration> {
+        None
+    }
+
     fn forget(&self, _: NodeId) {}
 
     async fn close(&self) {}

@@ -81,6 +81,9 @@ pub trait Fabric: Debug + Send + Sync + 'static {
     /// tried lately.
     fn fault(&self, to: SocketAddr, expected: Option<NodeId>) -> Option<DialFault>;
 
+    /// The time that packets currently take to `to` and back. None without a connection.
+    fn round_trip(&self, to: SocketAddr) -> Option<Duration>;
+
     /// Closes the connections of a node that was removed; new ones are refused by [`Answering::admits`].
     fn forget(&self, node: NodeId);
 

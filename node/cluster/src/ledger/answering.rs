@@ -4,7 +4,6 @@
 //! lead: the caller asks again. Not here: who may call (the node), the way there (`peers`).
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use openraft::LogIdOptionExt;
 use openraft::error::{InstallSnapshotError, RaftError};
@@ -20,9 +19,6 @@ use super::envelope::RaftEnvelope;
 use super::proposals::funnel::Missed;
 use super::raft::{Batch, Continuity, SnapshotAnswer, Types, contradicts};
 use super::{Ledger, LedgerError};
-
-/// A leader that cannot reach its quorum says so after this time.
-const QUORUM_DEADLINE: Duration = Duration::from_secs(5);
 
 impl<F: Fold> Ledger<F> {
     /// Answers a peer's call of one of the ledger's kinds; `None` for other kinds.
@@ -82,12 +78,12 @@ impl<F: Fold> Ledger<F> {
         if continuity != Continuity::Whole {
             return Err(unavailable(&"the request skips entries of the log"));
         }
-        encode(frame, &self.0.raft.append_entries(request).await.map_err(|error| unavailable(&error))?)
+        encode(frame, &self.0.raft.append_entries(request).await.map_err(stopped)?)
     }
 
     async fn vote(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
         let request: VoteRequest<u64> = decode(Kind::RaftVote, frame)?;
-        encode(frame, &self.0.raft.vote(request).await.map_err(|error| unavailable(&error))?)
+        encode(frame, &self.0.raft.vote(request).await.map_err(stopped)?)
     }
 
     async fn install(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
@@ -97,7 +93,7 @@ impl<F: Fold> Ledger<F> {
             Err(RaftError::APIError(InstallSnapshotError::SnapshotMismatch(mismatch))) => {
                 encode(frame, &SnapshotAnswer::Mismatch(mismatch))
             }
-            Err(RaftError::Fatal(error)) => Err(unavailable(&error)),
+            Err(error) => Err(stopped(error)),
         }
     }
 
@@ -112,12 +108,7 @@ impl<F: Fold> Ledger<F> {
 
     /// The index up to which a reader must have applied to see everything that was acknowledged before.
     async fn read_index(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
-        let current = tokio::time::timeout(QUORUM_DEADLINE, self.0.raft.ensure_linearizable()).await;
-        match current {
-            Ok(Ok(_)) => encode(frame, &self.read_at(|index, _| index)),
-            Ok(Err(error)) => Err(unavailable(&error)),
-            Err(_) => Err(unavailable(&"no quorum in time")),
-        }
+        encode(frame, &self.confirmed_index().await?)
     }
 
     async fn put_for(&self, frame: &[u8]) -> Result<Vec<u8>, Problem> {
@@ -162,6 +153,10 @@ pub fn malformed(error: &WireError) -> Problem {
 /// The frame of an answer to the call in `question`.
 pub fn encode<T: Serialize>(question: &[u8], answer: &T) -> Result<Vec<u8>, Problem> {
     skein_wire::answer(question, answer).map_err(|error| malformed(&error))
+}
+
+fn stopped<E>(error: RaftError<u64, E>) -> Problem {
+    unavailable(&LedgerError::of_raft(error, "the call was refused"))
 }
 
 fn unavailable(why: &dyn std::fmt::Display) -> Problem {

@@ -1,10 +1,14 @@
 //! What can go wrong with a ledger, and whether a proposal may have become a fact.
 
+use std::error::Error as _;
+
+use openraft::error::{Fatal, RaftError};
 use skein_model::data_plane::Outcome;
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 use skein_wire::{Kind, WireError};
 
+use super::delay::SlowNetwork;
 use crate::host::BlockingError;
 
 /// A ledger that does not open, or a proposal, read or blob that failed.
@@ -94,6 +98,14 @@ pub enum LedgerError {
         /// Why.
         why: String,
     },
+    /// The quorum was missing while a voter was far away.
+    #[error("{error}; {network}")]
+    SlowNetwork {
+        /// The failure itself.
+        error: Box<Self>,
+        /// The measurement.
+        network: SlowNetwork,
+    },
 }
 
 impl LedgerError {
@@ -102,6 +114,7 @@ impl LedgerError {
     pub fn outcome(&self) -> Outcome {
         match self {
             Self::Unknown { .. } | Self::Storage { .. } => Outcome::Unknown,
+            Self::SlowNetwork { error, .. } => error.outcome(),
             _ => Outcome::NotDone,
         }
     }
@@ -151,8 +164,9 @@ impl LedgerError {
             }
             Self::NotStorable { .. } => "make it smaller, or report a defect",
             Self::Stopping => "ask another node, or wait until this one has started again",
-            Self::Unavailable { .. } => "try again; look at the node's health",
+            Self::Unavailable { .. } => "try again; `skein fleet show` says what the fleet lacks",
             Self::Unknown { .. } => "look at the state before trying again",
+            Self::SlowNetwork { error, .. } => &format!("{}; then {}", SlowNetwork::ADVICE, error.problem().next),
         };
         Problem::new(self.code(), "the ledger", self.to_string(), next)
     }
@@ -167,8 +181,40 @@ impl LedgerError {
         Self::Unavailable { why: why.to_string() }
     }
 
+    /// Adds the slow network, if there is one, to a failure that it can explain.
+    pub(super) fn explained_by(self, network: Option<SlowNetwork>) -> Self {
+        match (&self, network) {
+            (Self::Unavailable { .. } | Self::Unknown { .. }, Some(network)) => {
+                Self::SlowNetwork { error: Box::new(self), network }
+            }
+            _ => self,
+        }
+    }
+
+    /// Says `why` in place of openraft's refusal, whose text is made of Raft's internals.
+    pub(super) fn of_raft<E>(error: RaftError<u64, E>, why: &str) -> Self {
+        match error {
+            RaftError::Fatal(fatal) => fatal.into(),
+            RaftError::APIError(_) => Self::unavailable(why),
+        }
+    }
+
     pub(crate) fn damaged(what: &str, source: WireError) -> Self {
         Self::Damaged { what: what.to_owned(), source }
+    }
+}
+
+impl From<Fatal<u64>> for LedgerError {
+    fn from(error: Fatal<u64>) -> Self {
+        match error {
+            Fatal::Stopped => Self::Stopping,
+            Fatal::Panicked => Self::storage("the consensus task panicked"),
+            Fatal::StorageError(error) => {
+                // openraft keeps only the text of the store's error, and puts its own before it.
+                let text = error.source().map_or_else(|| error.to_string(), ToString::to_string);
+                Self::storage(text.rsplit("the ledger's storage failed: ").next().unwrap_or_default())
+            }
+        }
     }
 }
 
@@ -190,6 +236,13 @@ impl From<LedgerError> for Problem {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_failed_write_is_told_without_the_words_of_openraft() {
+        let full = openraft::AnyError::error(LedgerError::storage("No space left on device"));
+        let fatal = Fatal::StorageError(openraft::StorageIOError::write_logs(full).into());
+        assert_eq!(LedgerError::from(fatal).to_string(), "the ledger's storage failed: No space left on device");
+    }
 
     #[test]
     fn the_ledger_of_a_later_release_is_not_lost() {

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use openraft::error::{CheckIsLeaderError, ClientWriteError, RaftError};
+use openraft::error::{ClientWriteError, RaftError};
 use openraft::{BasicNode, ChangeMembers};
 use skein_ledger::fold::Fold;
 use skein_model::defects::{self, Defect};
@@ -14,10 +14,13 @@ use skein_model::ids::NodeId;
 use skein_wire::Kind;
 use tokio::time::timeout;
 
-use super::{Ledger, LedgerError};
+use super::{Ledger, LedgerError, SlowNetwork};
+use crate::fabric::CallError;
 
 /// A current read waits so long for a quorum and for this node.
 const READ_DEADLINE: Duration = Duration::from_secs(10);
+/// A leader that cannot reach its quorum says so after this time.
+const QUORUM_DEADLINE: Duration = Duration::from_secs(5);
 /// A change of the membership takes at most so long; the leader completes one that stopped half-way.
 const CHANGE_DEADLINE: Duration = Duration::from_secs(10);
 /// Entries with documents wait at most this long for a change of voters to begin. Then the change is prepared again.
@@ -118,8 +121,7 @@ impl<F: Fold> Ledger<F> {
     /// # Errors
     /// When there is no leader with a quorum, or this node does not get there in time.
     pub async fn catch_up(&self) -> Result<(), LedgerError> {
-        let within = timeout(READ_DEADLINE, self.current_index()).await;
-        let index = within.map_err(|_| LedgerError::unavailable("no quorum in time"))??;
+        let index = self.current_index().await.map_err(|error| error.explained_by(self.slow_network()))?;
         let mut applied = self.watch();
         match timeout(READ_DEADLINE, applied.wait_for(|applied| *applied >= index)).await {
             Ok(Ok(_)) => Ok(()),
@@ -131,18 +133,28 @@ impl<F: Fold> Ledger<F> {
     async fn current_index(&self) -> Result<u64, LedgerError> {
         match self.leader() {
             None => Err(LedgerError::unavailable("the ledger has no leader")),
-            Some(leader) if leader == self.0.boot.node => match self.0.raft.ensure_linearizable().await {
-                Ok(_) => Ok(self.read_at(|index, _| index)),
-                Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
-                    Err(LedgerError::unavailable("the leader changed meanwhile"))
-                }
+            Some(leader) if leader == self.0.boot.node => self.confirmed_index().await,
+            Some(leader) => match self.0.peers.call(leader, Kind::ReadIndex, &(), READ_DEADLINE).await {
+                Ok(index) => Ok(index),
+                Err(CallError::Refused(_)) => Err(LedgerError::unavailable("the leader has no quorum")),
                 Err(error) => Err(LedgerError::unavailable(error)),
             },
-            Some(leader) => {
-                let asked = self.0.peers.call(leader, Kind::ReadIndex, &(), READ_DEADLINE).await;
-                asked.map_err(LedgerError::unavailable)
-            }
         }
+    }
+
+    /// The index of the last acknowledged proposal, once a quorum has confirmed that this node leads.
+    pub(super) async fn confirmed_index(&self) -> Result<u64, LedgerError> {
+        let why = "no quorum has confirmed the leader in time";
+        let confirmed = timeout(QUORUM_DEADLINE, self.0.raft.ensure_linearizable()).await;
+        confirmed.map_err(|_| LedgerError::unavailable(why))?.map_err(|error| LedgerError::of_raft(error, why))?;
+        Ok(self.read_at(|index, _| index))
+    }
+
+    /// The voter that is too far from this node, if there is one.
+    #[must_use]
+    pub fn slow_network(&self) -> Option<SlowNetwork> {
+        let voters = self.raft_view().voters.into_iter().filter(|voter| *voter != self.0.boot.node);
+        SlowNetwork::among(voters.filter_map(|voter| Some((voter, self.0.peers.round_trip(voter)?))))
     }
 
     /// Lets a node learn the log. Only a leader can.
@@ -264,7 +276,7 @@ async fn changed<T>(
 ) -> Result<(), LedgerError> {
     match timeout(CHANGE_DEADLINE, change).await {
         Ok(Ok(_)) => Ok(()),
-        Ok(Err(error)) => Err(LedgerError::unavailable(error)),
+        Ok(Err(error)) => Err(LedgerError::of_raft(error, "this node does not lead, or the voters are being changed")),
         Err(_) => Err(LedgerError::Unknown { why: "the change takes longer".to_owned() }),
     }
 }

@@ -10,6 +10,7 @@
 mod answering;
 mod blobs;
 mod boot;
+mod delay;
 mod envelope;
 mod error;
 mod format;
@@ -40,6 +41,7 @@ pub use answering::{decode as decode_call, encode as encode_answer, malformed};
 pub use blobs::HOLDERS;
 pub use blobs::{Blobs, is_part};
 pub use boot::{BOOT_FILE, Boot};
+pub use delay::{ROUND_TRIP_LIMIT, SlowNetwork};
 use envelope::Envelopes;
 pub use error::LedgerError;
 pub use format::FormatInUse;
@@ -166,7 +168,8 @@ impl<F: Fold> Ledger<F> {
             self.require_upgrade().await?;
         }
         F::shorten(&mut entry);
-        self.0.proposer.propose(entry, actor, self.now(), traffic).await
+        let proposed = self.0.proposer.propose(entry, actor, self.now(), traffic).await;
+        proposed.map_err(|error| error.explained_by(self.slow_network()))
     }
 
     /// Lets each commit wait a few milliseconds, so that more writes share its sync. That pays only while other work keeps the cores busy.
@@ -263,7 +266,7 @@ impl<F: Fold> Ledger<F> {
         let mut metrics = self.0.raft.metrics();
         loop {
             if let Err(fatal) = &metrics.borrow_and_update().running_state {
-                return opening::fatal(fatal);
+                return fatal.clone().into();
             }
             if metrics.changed().await.is_err() {
                 return LedgerError::Stopping;

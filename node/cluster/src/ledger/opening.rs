@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use openraft::error::{Fatal, InitializeError, RaftError};
+use openraft::error::{InitializeError, RaftError};
 use openraft::{BasicNode, Config, Raft, SnapshotPolicy};
 use serde::{Deserialize, Serialize};
 use skein_ledger::fold::Fold;
@@ -26,7 +26,7 @@ use super::store::{Store, Stored, Write};
 use super::{Blobs, Boot, FormatInUse, Inner, LedgerConfig, LedgerError, LedgerMetrics, Peers, Witness};
 use crate::env::Env;
 
-/// A leader tells its peers that it lives this often. openraft also gives an append so long: a slow sync must fit in.
+/// A leader tells its peers that it lives this often.
 const HEARTBEAT: Duration = Duration::from_millis(300);
 /// Without a word for this long a peer wants to lead; two heartbeats may be lost.
 const ELECTION_FROM: Duration = Duration::from_millis(800);
@@ -91,8 +91,7 @@ async fn start<F: Fold>(
     }
     let envelopes = Arc::new(Envelopes::new(boot.node, peers.clone(), store.clone(), env.clock.clone()));
     let network = Network(envelopes.clone());
-    let raft = Raft::new(boot.node.0, raft_config(config)?, network, log, machine).await;
-    let raft = raft.map_err(|error| fatal(&error))?;
+    let raft = Raft::new(boot.node.0, raft_config(config)?, network, log, machine).await?;
     envelopes.connect(raft.metrics());
     if let Err(error) = begin(&raft, &boot, replayed_to).await {
         // As above: the reason is worth more.
@@ -217,21 +216,21 @@ fn raft_config(config: &LedgerConfig) -> Result<Arc<Config>, LedgerError> {
 /// is not kept waiting for the others.
 async fn begin<F: Fold>(raft: &Raft<Types<F>>, boot: &Boot, replayed_to: Option<u64>) -> Result<(), LedgerError> {
     let node = boot.node.0;
-    let initialized = raft.is_initialized().await.map_err(|error| fatal(&error))?;
+    let initialized = raft.is_initialized().await?;
     if initialized {
         let voters: Vec<u64> = raft.metrics().borrow().membership_config.voter_ids().collect();
         if voters != [node] {
             return Ok(());
         }
         // The only voter need not wait for its own election timeout. A leader ignores this.
-        raft.trigger().elect().await.map_err(|error| fatal(&error))?;
+        raft.trigger().elect().await?;
     } else if boot.joined {
         return Ok(());
     } else {
         match raft.initialize(BTreeMap::from([(node, BasicNode::default())])).await {
             Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {}
-            Err(RaftError::Fatal(error)) => return Err(fatal(&error)),
-            Err(RaftError::APIError(error)) => return Err(LedgerError::unavailable(error)),
+            Err(RaftError::Fatal(error)) => return Err(error.into()),
+            Err(RaftError::APIError(_)) => return Err(LedgerError::unavailable("this node cannot found a ledger")),
         }
     }
     lead(raft, node, replayed_to).await
@@ -245,7 +244,7 @@ async fn lead<F: Fold>(raft: &Raft<Types<F>>, node: u64, replayed_to: Option<u64
         {
             let seen = metrics.borrow_and_update();
             if let Err(error) = &seen.running_state {
-                return Err(fatal(error));
+                return Err(error.clone().into());
             }
             let applied = seen.last_applied.map(|id| id.index);
             // The leader's own first entry comes after everything that was there before.
@@ -257,16 +256,7 @@ async fn lead<F: Fold>(raft: &Raft<Types<F>>, node: u64, replayed_to: Option<u64
         match changed {
             Ok(Ok(())) => {}
             Ok(Err(_)) => return Err(LedgerError::Stopping),
-            Err(_) => return Err(LedgerError::Unavailable { why: metrics.borrow().to_string() }),
+            Err(_) => return Err(LedgerError::unavailable("this node has not applied its log in time")),
         }
-    }
-}
-
-/// Why openraft stopped.
-pub(super) fn fatal(error: &Fatal<u64>) -> LedgerError {
-    match error {
-        Fatal::Stopped => LedgerError::Stopping,
-        Fatal::StorageError(error) => LedgerError::storage(error),
-        Fatal::Panicked => LedgerError::storage("the consensus task panicked"),
     }
 }

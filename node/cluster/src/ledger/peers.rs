@@ -117,6 +117,12 @@ impl Peers {
         unresolved.or(Some(fault))
     }
 
+    /// The measured round trip to a node, if this node is connected to it.
+    #[must_use]
+    pub fn round_trip(&self, node: NodeId) -> Option<Duration> {
+        self.fabric.get()?.round_trip(self.address(node)?)
+    }
+
     /// Every node whose address or DNS name is known.
     #[must_use]
     pub fn known(&self) -> Vec<NodeId> {

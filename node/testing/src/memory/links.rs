@@ -150,6 +150,13 @@ impl Links {
         self.lock().latency = (least, most.max(least));
     }
 
+    /// The mean time of a frame and its answer in fair weather.
+    #[must_use]
+    pub fn round_trip(&self) -> Duration {
+        let (least, most) = self.lock().latency;
+        least + most
+    }
+
     /// The weather of all links that have none of their own.
     pub fn set_weather(&self, weather: Weather) {
         self.lock().weather = weather;

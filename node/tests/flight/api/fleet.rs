@@ -1,5 +1,7 @@
 //! What the API says of the fleet, of a node that is alone; and how current its answers are.
 
+use std::time::Duration;
+
 use axum::body::Body;
 use axum::http::{Method, Request, StatusCode};
 use serde_json::json;
@@ -57,6 +59,54 @@ fn a_drained_node_hands_over_what_waits_for_people() {
         let drained = site.node.read(|state| state.in_phase(Phase::Approval).next().unwrap().owner);
         site.post(&format!("/v1/nodes/{drained}/drain"), json!({ "reason": "a new disk" }).to_string()).await;
         site.until("it owns nothing", move |state| state.migrations().values().all(|one| one.owner != drained)).await;
+    });
+}
+
+/// Three voters with the default session, which have had this round trip between them for a while.
+async fn distant_company(round_trip_millis: u64) -> Company {
+    let company = Company::with(3, |_, config| config.fleet.as_mut().unwrap().session_millis = 5_000).await;
+    add_tables(&company.world, &["a", "b", "c"], 1, 1);
+    let one_way = Duration::from_millis(round_trip_millis / 2);
+    company.fabric.links().set_latency(one_way, one_way);
+    tokio::time::sleep(Duration::from_secs(20)).await;
+    company
+}
+
+#[test]
+fn a_fleet_works_with_a_round_trip_that_is_longer_than_a_heartbeat() {
+    for round_trip_millis in [350, 600] {
+        simulate(async {
+            let company = distant_company(round_trip_millis).await;
+            company.sites[1].apply(&policy("")).await;
+            for site in &company.sites {
+                site.until("all are published", |state| state.count(Phase::Committed) == 3).await;
+                let view = site.get("/v1/fleet?current=true").await;
+                assert_eq!(view["quorum"], true, "{view}");
+                assert_eq!(view.get("causes"), None, "{view}");
+            }
+        });
+    }
+}
+
+#[test]
+fn a_network_that_is_too_slow_for_the_quorum_is_named_until_it_recovers() {
+    simulate(async {
+        let company = distant_company(1_000).await;
+        for site in &company.sites {
+            let (status, refusal) = site.call(Method::POST, "/v1/policies", policy("")).await;
+            assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE, "{refusal}");
+            let trouble = site.get("/v1/status").await["trouble"].to_string();
+            let cause = site.get("/v1/fleet").await["causes"].to_string();
+            for said in [refusal, trouble, cause] {
+                for part in ["the network is too slow", "takes 1000 ms", "the limit is 750 ms", "in one region"] {
+                    assert!(said.contains(part), "{part}: {said}");
+                }
+            }
+        }
+        company.fabric.links().set_latency(Duration::from_millis(1), Duration::from_millis(1));
+        tokio::time::sleep(Duration::from_secs(20)).await;
+        company.sites[0].apply(&policy("")).await;
+        company.sites[0].until("all are published", |state| state.count(Phase::Committed) == 3).await;
     });
 }
 

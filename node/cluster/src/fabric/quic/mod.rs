@@ -189,6 +189,10 @@ impl Fabric for QuicFabric {
         self.shared.pool.fault(to, expected)
     }
 
+    fn round_trip(&self, to: SocketAddr) -> Option<Duration> {
+        self.shared.pool.round_trip(to)
+    }
+
     fn forget(&self, node: NodeId) {
         for connection in self.shared.accepted.lock().values().filter(|accepted| accepted.node == Some(node)) {
             connection.connection.close(codes::REMOVED, b"this node was removed from the fleet");

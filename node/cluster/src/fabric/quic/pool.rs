@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::{BoxFuture, Shared as SharedFuture};
@@ -97,6 +98,13 @@ impl Pool {
             Some(error) => codes::fault(&error),
             None => expected.is_some_and(|node| node != dialled.node).then_some(DialFault::OtherNode),
         }
+    }
+
+    /// QUIC's estimate, which also exists while every call misses its deadline.
+    pub(super) fn round_trip(&self, to: SocketAddr) -> Option<Duration> {
+        let link = self.links.lock().get(&to)?.clone();
+        let connection = link.state.lock().dialled.as_ref()?.connection.clone();
+        connection.close_reason().is_none().then(|| connection.rtt())
     }
 
     /// Closes the connections to `node`.

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use openraft::Raft;
-use openraft::error::{ClientWriteError, RaftError};
+use openraft::error::RaftError;
 use parking_lot::Mutex;
 use skein_ledger::fold::{Fold, Folding};
 use skein_model::hash::Hash256;
@@ -19,6 +19,7 @@ use tokio::time::timeout;
 
 use super::gate::{Admission, DocumentGate};
 use super::gather::{Most, Weighed, gather};
+use crate::ledger::LedgerError;
 use crate::ledger::raft::{Batch, Group, Types};
 
 /// After this many bytes of proposals a snapshot is due, however few entries they were in: bounds the log on the
@@ -139,9 +140,9 @@ async fn run<F: Fold>(raft: Raft<Types<F>>, mut queued: mpsc::UnboundedReceiver<
 async fn write<F: Fold>(raft: &Raft<Types<F>>, group: Group<F::Entry>) -> Result<Vec<Vec<Folding<F::Answer>>>, Missed> {
     match timeout(WRITE_DEADLINE, raft.client_write(Arc::new(group))).await {
         Ok(Ok(response)) => Ok(response.data),
-        Ok(Err(RaftError::Fatal(fatal))) => Err(Missed::Fatal(fatal.to_string())),
-        Ok(Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_)))) => Err(Missed::NotLeader),
-        Ok(Err(RaftError::APIError(error))) => Err(Missed::Unknown(error.to_string())),
+        Ok(Err(RaftError::Fatal(fatal))) => Err(Missed::Fatal(LedgerError::from(fatal).to_string())),
+        // The only other refusal concerns changes of the voters.
+        Ok(Err(RaftError::APIError(_))) => Err(Missed::NotLeader),
         Err(_) => Err(Missed::Unknown("no quorum in time".to_owned())),
     }
 }

@@ -180,7 +180,7 @@ impl<F: Fold> RaftLogReader<Types<F>> for LogStore<F> {
     ) -> Result<Vec<Entry<F>>, StorageError> {
         let (start, end) = bounds(&range);
         let read = self.entries(start, end).await;
-        read.map_err(|error| StorageIOError::read_logs(AnyError::new(&error)).into())
+        read.map_err(|error| StorageIOError::read_logs(AnyError::error(error)).into())
     }
 }
 
@@ -214,7 +214,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
         self.head.lock().committed = committed;
         if let Some(position) = committed {
             let frame = self.format.get().encode(Kind::LogPosition, &position);
-            self.store.note_committed(frame.map_err(|error| StorageIOError::write(AnyError::new(&error)))?);
+            self.store.note_committed(frame.map_err(|error| StorageIOError::write(AnyError::error(error)))?);
         }
         Ok(())
     }
@@ -237,7 +237,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
             for entry in entries {
                 let id = *entry.get_log_id();
                 let frame = self.format.get().encode(Kind::LogEntry, &entry);
-                let frame = frame.map_err(|error| StorageIOError::write_log_entry(id, AnyError::new(&error)))?;
+                let frame = frame.map_err(|error| StorageIOError::write_log_entry(id, AnyError::error(error)))?;
                 last = id.index;
                 head.remember(entry, frame.len());
                 frames.push((id.index, frame));
@@ -260,7 +260,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
         let last = match from.index.checked_sub(1) {
             Some(before) if purged.is_none_or(|purged| purged.index < before) => {
                 let read = self.entries(before, before + 1).await;
-                let read = read.map_err(|error| StorageIOError::read_logs(AnyError::new(&error)))?;
+                let read = read.map_err(|error| StorageIOError::read_logs(AnyError::error(error)))?;
                 read.first().map(|entry| *entry.get_log_id())
             }
             _ => purged,
@@ -275,7 +275,7 @@ impl<F: Fold> RaftLogStorage<Types<F>> for LogStore<F> {
             return Ok(());
         }
         let written = self.store.write(Write::Truncate { from: from.index }).await;
-        written.map_err(|error| StorageIOError::write_logs(AnyError::new(&error)).into())
+        written.map_err(|error| StorageIOError::write_logs(AnyError::error(error)).into())
     }
 
     async fn purge(&mut self, upto: LogId) -> Result<(), StorageError> {

@@ -9,6 +9,7 @@ mod coverage;
 mod log;
 mod machine;
 mod network;
+mod runtime;
 mod snapshot_data;
 mod snapshots;
 mod types;

@@ -22,9 +22,10 @@ use skein_wire::{Format, Kind, WireError};
 
 use super::Types;
 use crate::fabric::CallError;
+use crate::ledger::delay::ROUND_TRIP_LIMIT;
 use crate::ledger::envelope::Envelopes;
 
-/// openraft gives an append only one heartbeat, and then sends the same entries again. More than this might never arrive.
+/// An append that misses [`ROUND_TRIP_LIMIT`] is sent again with the same entries. More than this might never arrive.
 const APPEND_BYTES: usize = 1 << 20;
 
 /// What a peer answers to a piece of a snapshot.
@@ -75,7 +76,7 @@ impl Link {
         frame: Vec<u8>,
         option: &RPCOption,
     ) -> Result<A, CallError> {
-        self.envelopes.call(NodeId(self.target), kind, frame, option.hard_ttl()).await
+        self.envelopes.call(NodeId(self.target), kind, frame, option.hard_ttl().max(ROUND_TRIP_LIMIT)).await
     }
 }
 

@@ -8,10 +8,11 @@ use std::marker::PhantomData;
 use std::sync::Arc;
 
 use openraft::raft::responder::OneshotResponder;
-use openraft::{BasicNode, RaftTypeConfig, TokioRuntime};
+use openraft::{BasicNode, RaftTypeConfig};
 use serde::{Deserialize, Serialize};
 use skein_ledger::fold::{Fold, Folding, Proposal, ProposalPiece};
 
+use super::runtime::PatientRuntime;
 use super::snapshot_data::SnapshotData;
 
 /// Proposals of one session that enter the log together.
@@ -60,7 +61,7 @@ impl<F: Fold> RaftTypeConfig for Types<F> {
     type Node = BasicNode;
     type Entry = Entry<F>;
     type SnapshotData = SnapshotData;
-    type AsyncRuntime = TokioRuntime;
+    type AsyncRuntime = PatientRuntime;
     type Responder = OneshotResponder<Self>;
 }
 

@@ -18,6 +18,7 @@ use skein_ledger::{Answer, Entry, Standing};
 use skein_model::defects::{self, Defect};
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::host::FileMode;
+use skein_node_cluster::ledger::ROUND_TRIP_LIMIT;
 use skein_rpc::calls::{Heartbeat, Pulse};
 use skein_wire::Kind;
 use tokio::time::sleep;
@@ -135,10 +136,11 @@ async fn pulse_and_pause(core: &Core, interval: Duration) {
     let Some(number) = session.number() else { return };
     let sent = core.monotonic();
     let heartbeat = Heartbeat { node: core.node, session: number, condition: condition(core) };
+    let deadline = interval.max(ROUND_TRIP_LIMIT);
     let pulse = match core.ledger.leader() {
         None => None,
         Some(leader) if leader == core.node => may_answer(core).then(|| beat(core, &heartbeat)),
-        Some(leader) => match core.fleet.peers.call(leader, Kind::Heartbeat, &heartbeat, interval).await {
+        Some(leader) => match core.fleet.peers.call(leader, Kind::Heartbeat, &heartbeat, deadline).await {
             Ok(pulse) => Some(pulse),
             Err(error) => {
                 tracing::debug!(%error, %leader, "heartbeat");

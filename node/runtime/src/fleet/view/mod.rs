@@ -11,7 +11,7 @@ use skein_decisions::fleet::load::PeerLoad;
 use skein_ledger::fold::Fold;
 use skein_ledger::{Member, Phase, State};
 use skein_model::ids::NodeId;
-use skein_node_cluster::ledger::RaftView;
+use skein_node_cluster::ledger::{RaftView, SlowNetwork};
 use skein_protocol::api::{FleetCause, FleetCauseKind, FleetView, NodeRole, NodeRow};
 
 use crate::core::Core;
@@ -71,6 +71,12 @@ pub fn view(core: &Core) -> FleetView {
     });
     if !found.iter().any(|cause| cause.kind == FleetCauseKind::Clock) {
         found.extend(FleetCause::of_fleet_time(core.now().abs_diff(core.env.clock.wall_millis())));
+    }
+    if !view.quorum
+        && let Some(slow) = core.ledger.slow_network()
+    {
+        let summary = core.ledger.read(|state| state.with_node_names(&format!("{slow}; {}", SlowNetwork::ADVICE)));
+        found.push(FleetCause { kind: FleetCauseKind::NoQuorum, node: None, summary });
     }
     let of_certificate = |summary| FleetCause { kind: FleetCauseKind::Certificate, node: None, summary };
     found.extend(certificates::warnings(core).into_iter().map(of_certificate));

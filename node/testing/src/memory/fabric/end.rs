@@ -132,6 +132,10 @@ impl Fabric for MemoryEnd {
         None
     }
 
+    fn round_trip(&self, _to: SocketAddr) -> Option<Duration> {
+        Some(self.fabric.links.round_trip())
+    }
+
     fn forget(&self, node: NodeId) {
         self.fabric.disconnect(self.address, node);
     }
