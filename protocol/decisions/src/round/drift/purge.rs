@@ -141,8 +141,12 @@ pub fn problem(request: &PurgeRequest, remains: &ClearRemains) -> Option<Problem
             "drop their tags and branches, and expire the other writers' snapshots (in Spark: system.expire_snapshots)",
         )
     } else if !remains.listed_files.is_empty() {
-        let why = format!("a branch, or another table in the folder, lists {}", some(&remains.listed_files));
-        (why, "drop that branch and expire its snapshots, or drop that table and delete its files")
+        let why = format!("this table, or another table in its folder, still lists {}", some(&remains.listed_files));
+        (
+            why,
+            "if they are from another load of this table, add the mask to its policy; otherwise drop the branch or table that lists \
+             them, and expire its snapshots",
+        )
     } else if !orphan_files.is_empty() {
         let why = format!("another writer has left files that no snapshot lists: {}", some(orphan_files));
         (why, "delete them (in Spark: system.remove_orphan_files)")
