@@ -13,8 +13,8 @@ use skein_protocol::api::{
     Action, BatchRow, FollowStatus, MigrationDetail, MigrationRow, MissingRows, PolicyRow, table_rejection,
 };
 use skein_protocol::course;
+use skein_protocol::judgement::{Judge, Judgement};
 use skein_protocol::lake::TableRows;
-use skein_protocol::stage::PolicyScans;
 
 /// Most batches in one migration's detail.
 const MAX_BATCHES: usize = 1000;
@@ -27,7 +27,13 @@ pub(super) fn listed_code(state: &State, migration: &Migration) -> Option<Code> 
         .or_else(|| Some(state.stranded(migration)?.code))
 }
 
-pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
+/// The row of a table that waits for an approval or is quarantined, as of the moment when it stopped.
+pub(crate) fn stopped_row(state: &State, migration: &Migration) -> MigrationRow {
+    migration_row(&Judge::new(state, migration.changed_at).table(migration))
+}
+
+pub fn migration_row(judged: &Judgement<'_>) -> MigrationRow {
+    let Judgement { state, table: migration, .. } = *judged;
     let problem = listed_code(state, migration);
     let rows = TableRows::of(state, migration);
     let (follow, run, migration) = (FollowStatus::of(state, migration), migration.run, &*migration.as_published());
@@ -53,7 +59,8 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
         owner: migration.owner,
         run,
         phase: migration.phase,
-        stage: PolicyScans::of(state, &migration.policy).stage(migration),
+        condition: judged.condition,
+        stage: judged.policy.scans.stage(migration),
         from: migration.from,
         problem,
         strategy: plan.map(|plan| plan.strategy.clone()),
@@ -80,7 +87,8 @@ pub fn migration_row(state: &State, migration: &Migration) -> MigrationRow {
 
 /// A migration of `state`, or one that was, at this time (milliseconds since 1970).
 pub fn migration_detail(state: &State, config: &Config, migration: &Migration, now: u64) -> MigrationDetail {
-    let row = migration_row(state, migration);
+    let judged = Judge::new(state, now).table(migration);
+    let row = migration_row(&judged);
     let allowed = Action::ALL.into_iter().filter(|it| state.allows(migration, (*it).into()).is_ok()).collect();
     let problem = migration.problem.as_deref().cloned().or_else(|| state.documents_problem(migration));
     let problem =
@@ -101,6 +109,7 @@ pub fn migration_detail(state: &State, config: &Config, migration: &Migration, n
         row,
         owner: migration.owner,
         epoch: migration.epoch,
+        actor: judged.actor(),
         waits_for,
         allowed,
         pace: course::pace(migration, now),

@@ -9,6 +9,7 @@ pub mod bottleneck;
 pub mod consumers;
 pub mod course;
 pub mod events;
+pub mod judgement;
 pub mod lake;
 pub mod lineage;
 pub mod messages;

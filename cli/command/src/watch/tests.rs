@@ -59,6 +59,7 @@ fn problem(number: u64) -> MigrationRow {
         owner: NodeId(1),
         run: Run(1),
         phase: Phase::Quarantined,
+        condition: skein_protocol::api::Condition::Quarantined,
         from: Some(Phase::Execution),
         problem: Some(Code::FileDamaged),
         strategy: None,

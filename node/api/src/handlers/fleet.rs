@@ -17,6 +17,7 @@ use skein_protocol::api::{
     DEFAULT_TOKEN_SECONDS, Digest, DrainRequest, FleetDemand, FleetHistory, FleetView, HistoryQuery, JoinToken,
     MAX_TOKEN_SECONDS, NodeDetail, NodeRow, RemoveQuery, RevokeQuery, RevokedToken, TokenRequest, TokenRow,
 };
+use skein_protocol::judgement::Judge;
 
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
@@ -56,7 +57,8 @@ pub fn detail(api: &Api, rights: &Rights, name: &str) -> Result<NodeDetail, ApiE
         let phases: BTreeMap<Phase, u32> = counts.filter(|(_, count)| *count > 0).collect();
         let under_way = [Phase::Execution, Phase::Validation, Phase::Commit].map(|phase| state.in_phase(phase));
         let shown = under_way.into_iter().flatten().filter(|one| one.owner == node && sees(state, rights, one));
-        (phases, shown.take(SHOWN_RUNNING).map(|migration| migration_row(state, migration)).collect())
+        let judge = Judge::new(state, api.core.now());
+        (phases, shown.take(SHOWN_RUNNING).map(|migration| migration_row(&judge.table(migration))).collect())
     });
     Ok(NodeDetail { row, phases, running })
 }

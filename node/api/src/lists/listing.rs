@@ -10,6 +10,7 @@ use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
 use skein_protocol::api::{Facets, Filter, Page, Sort, SortKey};
+use skein_protocol::judgement::{Judge, Judgement};
 
 use super::counting::Counts;
 use super::matching::Conditions;
@@ -67,7 +68,7 @@ impl Wanted {
     }
 
     /// The page that is wanted, each item in the form that `row` gives it.
-    pub(crate) fn page<R>(&self, api: &Api, row: impl Fn(&State, &Migration) -> R) -> Result<Page<R>, ApiError> {
+    pub(crate) fn page<R>(&self, api: &Api, row: impl Fn(&Judgement<'_>) -> R) -> Result<Page<R>, ApiError> {
         api.core.ledger.read_at(|index, state| match self.conditions.plain() {
             // Nothing but a policy is asked for: then no migration need be looked at that is not shown.
             Some(policy) if self.sort == Sort::default() => {
@@ -76,10 +77,11 @@ impl Wanted {
                 let more = page.len() > self.limit;
                 page.truncate(self.limit);
                 let next = page.last().filter(|_| more).map(|last| After { sort: self.sort, value: 0, id: last.id });
-                let items = page.into_iter().map(|migration| row(state, migration)).collect();
+                let judge = Judge::new(state, api.core.now());
+                let items = page.into_iter().map(|migration| row(&judge.table(migration))).collect();
                 Ok(Page { items, total: merging::count(state, policy), next: next.map(After::cursor) })
             }
-            _ => self.look(&api.roster.at(index, state), state).page(self, row),
+            _ => self.look(&api.roster.at(index, state), state).page(self, api.core.now(), row),
         })
     }
 
@@ -87,13 +89,13 @@ impl Wanted {
     pub fn page_with_facets<R>(
         &self,
         api: &Api,
-        row: impl Fn(&State, &Migration) -> R,
+        row: impl Fn(&Judgement<'_>) -> R,
     ) -> Result<(Page<R>, Facets), ApiError> {
         api.core.ledger.read_at(|index, state| {
             let rows = api.roster.at(index, state);
             let found = self.look(&rows, state);
             let facets = found.counts.facets(&rows, &self.conditions);
-            Ok((found.page(self, row)?, facets))
+            Ok((found.page(self, api.core.now(), row)?, facets))
         })
     }
 
@@ -130,7 +132,7 @@ impl Wanted {
 }
 
 impl Found<'_> {
-    fn page<R>(mut self, wanted: &Wanted, row: impl Fn(&State, &Migration) -> R) -> Result<Page<R>, ApiError> {
+    fn page<R>(mut self, wanted: &Wanted, time: u64, row: impl Fn(&Judgement<'_>) -> R) -> Result<Page<R>, ApiError> {
         let total = self.matching.len() as u64;
         if let Some(after) = wanted.after {
             let last = self.rows.row(after.id).filter(|_| after.sort == wanted.sort).ok_or_else(paging::foreign)?;
@@ -148,7 +150,8 @@ impl Found<'_> {
         let next = self.matching.last().filter(|_| more);
         let next = next.map(|last| After { sort: wanted.sort, value: last.0, id: id(last) }.cursor());
         let items = self.matching.iter().filter_map(|place| self.state.migration(id(place)));
-        Ok(Page { items: items.map(|migration| row(self.state, migration)).collect(), total, next })
+        let judge = Judge::new(self.state, time);
+        Ok(Page { items: items.map(|migration| row(&judge.table(migration))).collect(), total, next })
     }
 }
 

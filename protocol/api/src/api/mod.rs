@@ -62,6 +62,7 @@ pub use listing::{
 pub use logs::{DEFAULT_LOG_LINES, LogQuery, MAX_LOG_LINES, MigrationLog, NodeLogLine, SilentNode};
 pub use messages::{MessageTest, MessageTests, ReceiverTest};
 pub use migrations::anomalies::{Anomalies, AnomalyCause, AnomalyRow, ExpectRequest, ScoredRun};
+pub use migrations::condition::{Actor, Condition, ConditionGroup, WorkOutcome};
 pub use migrations::cutover::{
     CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverTable, CutoverView, HandoverRequest,
     HandoverStatus, RetirementQuery,

@@ -6,8 +6,8 @@ use skein_ledger::cutover::{CutoverSettings, CutoverStep};
 use skein_ledger::{Migration, State};
 use skein_model::shown;
 
-use super::need::cutover_rules;
 use crate::api::{BulkAction, NextKind};
+use crate::judgement::cutover_rules;
 use crate::usage::UsageEvidence;
 
 /// Questions that the confirmation of an approval quotes.

@@ -17,9 +17,9 @@ use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
 
 use crate::api::{NextStep, PendingVersion};
+pub use crate::judgement::OpenFixes;
 pub use confirmations::{confirmation, effect};
 pub(crate) use names::name_tables;
-pub use need::OpenFixes;
 use need::{Need, PolicyNeeds};
 use wording::{Scope, StepSubject};
 pub(crate) use wording::{of_pending_version, of_proposal};

@@ -1,19 +1,16 @@
 //! Decides what one table needs next.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
 
-use serde::Deserialize;
 use skein_decisions::cutover::blocker::{Blocker, BlockerKind};
 use skein_ledger::entry::Request;
 use skein_ledger::policies::PolicyRecord;
-use skein_ledger::proposals::{ProposalEffect, ProposalState};
 use skein_ledger::tasks::{Comparison, Depth, Handover, Task};
 use skein_ledger::{Migration, Phase, State};
-use skein_model::ids::MigrationId;
 use skein_model::problem::Code;
-use skein_policy::{CutoverRules, Policy, ReadinessKey};
+use skein_policy::{CutoverRules, ReadinessKey};
 
+use crate::judgement::{OpenFixes, cutover_rules};
 use crate::stage::{PolicyScans, is_in_step};
 use crate::usage::UsageEvidence;
 
@@ -49,75 +46,6 @@ pub(super) enum Need {
     CutoverRequest,
     Probation,
     Nothing,
-}
-
-/// The agent's answer about a stuck table.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct OpenFix<'a> {
-    /// `None` if the agent has found no change.
-    pub(super) effect: Option<ProposalEffect>,
-    pub(super) number: u64,
-    pub(super) summary: &'a str,
-}
-
-/// The least harmful fix of each stuck table. They are indexed at the first question, so keep one for a whole answer.
-#[derive(Debug)]
-pub struct OpenFixes<'a> {
-    pub(super) state: &'a State,
-    by_table: OnceCell<BTreeMap<MigrationId, OpenFix<'a>>>,
-}
-
-impl<'a> OpenFixes<'a> {
-    /// The fixes in this state.
-    #[must_use]
-    pub fn of(state: &'a State) -> Self {
-        Self { state, by_table: OnceCell::new() }
-    }
-
-    /// The number of the proposal that fixes a table without dropping anything.
-    #[must_use]
-    pub fn ready_for(&self, table: &Migration) -> Option<u64> {
-        let fix = self.for_table(table)?;
-        fix.effect.is_some_and(|effect| effect != ProposalEffect::Loses).then_some(fix.number)
-    }
-
-    pub(super) fn for_table(&self, table: &Migration) -> Option<OpenFix<'a>> {
-        if !table.is_stuck() {
-            return None;
-        }
-        self.by_table.get_or_init(|| self.index()).get(&table.id).copied()
-    }
-
-    fn index(&self) -> BTreeMap<MigrationId, OpenFix<'a>> {
-        let mut by_table = BTreeMap::new();
-        let open = self.state.proposals().iter().filter(|(_, one)| one.state(self.state) == ProposalState::Open);
-        for (number, proposal) in open {
-            let fix = OpenFix { effect: proposal.made.effect, number: *number, summary: &proposal.made.summary };
-            for (id, _) in &proposal.made.runs {
-                let best = by_table.entry(*id).or_insert(fix);
-                *best = std::cmp::min_by_key(*best, fix, |one| (one.effect.is_none(), one.effect));
-            }
-        }
-        by_table
-    }
-}
-
-/// The policy's `spec.cutover`, or `None` if this release cannot read it.
-pub(super) fn cutover_rules(record: &PolicyRecord) -> Option<CutoverRules> {
-    #[derive(Deserialize)]
-    struct Document {
-        spec: Option<Spec>,
-    }
-    #[derive(Deserialize)]
-    struct Spec {
-        cutover: Option<CutoverRules>,
-    }
-    let document: Document = serde_json::from_str(&record.policy.document).ok()?;
-    let mut rules = document.spec.and_then(|spec| spec.cutover).unwrap_or_default();
-    if let Ok(policy) = serde_json::from_str::<Policy>(&record.policy.document) {
-        rules.require = Some(policy.spec.cutover_gates());
-    }
-    Some(rules)
 }
 
 /// Judges the tables of one policy.

@@ -14,9 +14,10 @@ use skein_model::shown;
 
 use super::confirmations::{confirmation, recent_readers, subject};
 use super::duties;
-use super::need::{Need, OpenFix, is_paused_by_request, predates_policy};
+use super::need::{Need, is_paused_by_request, predates_policy};
 use crate::api::{CutoverView, NextKind, NextStep, PendingVersion, version_summary};
 use crate::course;
+use crate::judgement::OpenFix;
 use crate::usage::UsageEvidence;
 
 /// The most tables that a command names. The others get their turn in the step after it.

@@ -1,11 +1,8 @@
-//! Counts the tables that `spec.run.after` keeps from starting, and says how to release them.
-
-use std::collections::{BTreeMap, BTreeSet};
+//! Says how to release the tables that `spec.run.after` keeps from starting.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_ledger::{Migration, Phase, State};
-use skein_model::ids::PolicyName;
+use skein_ledger::{Migration, Phase};
 
 /// The tables that cannot start until an item of the inbox is resolved.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -14,42 +11,6 @@ pub struct BlockedTables {
     pub tables: u64,
     /// How to release them, in sentences. Commands are in backticks.
     pub advice: String,
-}
-
-/// For each unfinished policy, the policies that wait for it directly, each with its number of waiting tables.
-pub(super) struct Dependants<'a>(BTreeMap<&'a PolicyName, Vec<(&'a PolicyName, u64)>>);
-
-impl<'a> Dependants<'a> {
-    pub(super) fn of(state: &'a State) -> Self {
-        let mut direct: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for name in state.policies().keys() {
-            let tables = state.count_unstarted(name);
-            if tables > 0 {
-                for awaited in state.awaited_by(name) {
-                    direct.entry(awaited).or_default().push((name, tables));
-                }
-            }
-        }
-        Self(direct)
-    }
-
-    pub(super) fn wait_for(&self, policy: &PolicyName) -> bool {
-        self.0.contains_key(policy)
-    }
-
-    /// The number of tables that wait for `policy`. One that waits along several paths counts once.
-    pub(super) fn tables_behind(&self, policy: &PolicyName) -> u64 {
-        let mut total = 0;
-        let mut seen = BTreeSet::new();
-        let mut open = self.0.get(policy).cloned().unwrap_or_default();
-        while let Some((name, tables)) = open.pop() {
-            if seen.insert(name) {
-                total += tables;
-                open.extend(self.0.get(name).into_iter().flatten().copied());
-            }
-        }
-        total
-    }
 }
 
 /// The ways past an unfinished table.

@@ -16,9 +16,10 @@ use skein_model::loss::{LossKind, LossQuestion};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
-use super::blocking::{self, BlockedTables, Dependants};
+use super::blocking::{self, BlockedTables};
 use super::tables_of;
 use crate::api::{Filter, MissingRows, NextStep, PendingVersion, policy_rejection};
+use crate::judgement::Dependants;
 use crate::next_step::{self, OpenFixes};
 use crate::stage::{PolicyScans, is_counted};
 

@@ -29,7 +29,7 @@ use crate::request::auth::Caller;
 use crate::request::extract::{Call, Params};
 use crate::request::visibility::{awaits, sees_policy, visible_policy};
 use crate::request::{deciders, paging};
-use crate::rows::migration_row;
+use crate::rows::stopped_row;
 
 /// The waiting plans of one policy.
 pub struct Waiting<'a> {
@@ -149,7 +149,7 @@ pub fn row(
     let hash = plan.map(|plan| plan.hash).unwrap_or_default();
     let given = state.approvals_of(migration, &hash);
     ApprovalRow {
-        row: migration_row(state, migration),
+        row: stopped_row(state, migration),
         team: waiting.record.policy.owner.clone(),
         submitted_by: waiting.record.submitter().to_owned(),
         wanted: waiting.rule.count,

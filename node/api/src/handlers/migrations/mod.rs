@@ -44,8 +44,8 @@ use crate::request::visibility::{awaits, reviews, sees};
 use crate::rows::{migration_detail, migration_row};
 
 pub(crate) async fn list(Call(api, caller): Call, Params(filter): Params<Filter>) -> JsonResult<Page<MigrationRow>> {
-    let mut page = Wanted::new(filter, &caller.rights)?
-        .page(&api, |state, migration| api.core.poll_times.refresh(migration_row(state, migration)))?;
+    let mut page =
+        Wanted::new(filter, &caller.rights)?.page(&api, |judged| api.core.poll_times.refresh(migration_row(judged)))?;
     for row in &mut page.items {
         drift::annotate(&api.core, row).await;
     }

@@ -23,7 +23,7 @@ use crate::lists::in_phase::InPhase;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody, Params, reason};
 use crate::request::visibility::sort_out;
-use crate::rows::{batches, migration_row};
+use crate::rows::{batches, stopped_row};
 
 pub(crate) async fn list(
     Call(api, caller): Call,
@@ -184,7 +184,7 @@ pub fn row(state: &LedgerState, migration: &Migration) -> QuarantineRow {
         blobs.into_iter().filter_map(|(what, hash)| Some(EvidenceBlob { what: what.to_owned(), hash: hash? }));
     let skipped = migration.history.len().saturating_sub(SHOWN_HISTORY);
     QuarantineRow {
-        row: migration_row(state, migration),
+        row: stopped_row(state, migration),
         problem: problem(migration),
         epoch: migration.epoch,
         attempts: migration.attempts,

@@ -5,7 +5,6 @@
 pub(crate) mod filters;
 
 use maud::{Markup, html};
-use skein_ledger::{Migration, State as LedgerState};
 use skein_model::ids::PolicyName;
 use skein_model::shown::{self, counted};
 use skein_node_api::Api;
@@ -17,7 +16,7 @@ use skein_node_runtime::planning::drift;
 use skein_protocol::api::{
     FacetName, Facets, Filter, ListState, MigrationRow, Page as Rows, Sort, SortKey, split_values,
 };
-use skein_protocol::next_step::OpenFixes;
+use skein_protocol::judgement::{Judgement, OpenFixes};
 
 use super::bulk;
 use crate::live::{About, live};
@@ -45,7 +44,7 @@ struct Line {
 pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Filter>) -> Page {
     let filter = Filter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let wanted = Wanted::new(filter.clone(), &visitor.caller.rights)?;
-    let (mut rows, facets) = wanted.page_with_facets(&api, |state, migration| line(&api, state, migration))?;
+    let (mut rows, facets) = wanted.page_with_facets(&api, |judged| line(&api, judged))?;
     for line in &mut rows.items {
         drift::annotate(&api.core, &mut line.row).await;
     }
@@ -74,13 +73,14 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Filt
     Ok(inside(&visitor, "/console/migrations", "Migrations", content))
 }
 
-fn line(api: &Api, state: &LedgerState, migration: &Migration) -> Line {
+fn line(api: &Api, judged: &Judgement<'_>) -> Line {
+    let Judgement { state, table: migration, .. } = *judged;
     let outage = state
         .outage_of(migration)
         .map(|outage| state.with_node_names(&format!("{}: {}", outage.cause.resource, outage.cause.problem.why)));
     let why = migration.problem.as_ref().map(|problem| &problem.why).or(outage.as_ref());
     let why = why.map(|why| shown::shortened(why, PROBLEM_CHARS));
-    Line { row: api.core.poll_times.refresh(migration_row(state, migration)), why, fix: None }
+    Line { row: api.core.poll_times.refresh(migration_row(judged)), why, fix: None }
 }
 
 struct Tab {

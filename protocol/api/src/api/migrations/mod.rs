@@ -1,6 +1,7 @@
 //! Migrations: a row of a list, one of them whole, its report.
 
 pub(super) mod anomalies;
+pub(super) mod condition;
 pub(super) mod cutover;
 pub(super) mod evidence_rows;
 pub(super) mod missing_rows;
@@ -48,6 +49,8 @@ pub struct MigrationRow {
     pub run: Run,
     /// Its phase.
     pub phase: Phase,
+    /// Its most urgent condition.
+    pub condition: super::Condition,
     /// Its stage in the programme; null if it was cancelled or superseded.
     pub stage: Option<TableStage>,
     /// Its phase before it was paused or quarantined.
@@ -143,6 +146,8 @@ pub struct MigrationDetail {
     pub owner: NodeId,
     /// The owner's epoch.
     pub epoch: Epoch,
+    /// Who must act for it to go on.
+    pub actor: super::Actor,
     /// The end of the sentence "It waits for …"; absent while it runs and after its end.
     pub waits_for: Option<String>,
     /// The actions that its phase allows, whatever the caller's rights.
