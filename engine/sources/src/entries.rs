@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use skein_model::data_plane::Failure;
+use skein_model::glob::DatabaseScope;
 use skein_model::ids::TableName;
 use skein_model::round::{EntryFacts, SourceViews};
 
@@ -20,12 +21,14 @@ impl Source {
         }
     }
 
-    /// All views. Those of an Iceberg catalog are not read.
-    pub fn views(&self) -> Result<SourceViews, Failure> {
+    /// At least the views of these databases. Those of an Iceberg catalog are not read.
+    pub fn views(&self, databases: &DatabaseScope) -> Result<SourceViews, Failure> {
         let Self::Hive(source) = self else { return Ok(SourceViews::new()) };
         let description = match &source.origin {
             Origin::Files { config, cached } => description_file(&source.places, config, cached)?.unwrap_or_default(),
-            Origin::Metastore(metastore) => Arc::new(metastore.without_partitions(&metastore.possible_views()?)?),
+            Origin::Metastore(metastore) => {
+                Arc::new(metastore.without_partitions(&metastore.possible_views(databases)?)?)
+            }
         };
         let all = description.tables.iter().filter(|(_, table)| views::reads_tables(table));
         Ok(all.map(|(name, view)| (name.clone(), views::definition(name, view))).collect())

@@ -11,9 +11,10 @@ use skein_model::connection::{Connection, IcebergTarget};
 use skein_model::data_plane::SelectRequest;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::problem::{Code, Problem};
+use skein_model::shown;
 use skein_node_config::Config;
 use skein_node_runtime::core::Core;
-use skein_node_runtime::round::discovery::selection::without_outputs;
+use skein_node_runtime::round::discovery::selection;
 use skein_policy::{Policy, merge};
 
 /// Kinds of connections that datasets come from.
@@ -66,8 +67,12 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
             }),
         ));
     }
-    let selected = without_outputs(core, policy, selected, &BTreeSet::new()).await?;
+    let selected = selection::sources(core, policy, selected, &BTreeSet::new()).await?;
     if selected.is_empty() {
+        if let Some(view) = selection::views(core, policy).await?.keys().next() {
+            let why = format!("its patterns match only views, such as {view}, and a view has no rows to copy");
+            return Err(nothing_selected(policy, why, "include the tables that the views read"));
+        }
         return Err(nothing_selected(
             policy,
             "its patterns match only tables that the policy itself writes",
@@ -97,6 +102,25 @@ pub(super) async fn targets(core: &Core, policy: &Policy) -> Result<Vec<(TableNa
         targets.push((dataset, name));
     }
     Ok(targets)
+}
+
+/// A warning for the views that the policy names without a wildcard, since its author expects something to happen to them.
+pub(crate) async fn named_views(core: &Core, policy: &Policy) -> Result<Option<String>, Problem> {
+    let exact: Vec<_> = policy.spec.source.include.iter().filter(|pattern| pattern.is_exact()).collect();
+    if exact.is_empty() {
+        return Ok(None);
+    }
+    let views = selection::views(core, policy).await?;
+    let named = views.keys().filter(|view| exact.iter().any(|pattern| pattern.matches(view)));
+    let names: Vec<String> = named.map(ToString::to_string).collect();
+    if names.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(format!(
+        "views get no migration: {}. If one needs an edit, `skein consumers views --policy {}` prints its statement",
+        shown::shortened(&names.join(", "), 200),
+        policy.metadata.name
+    )))
 }
 
 fn nothing_selected(policy: &Policy, why: impl Into<String>, next: impl Into<String>) -> Problem {

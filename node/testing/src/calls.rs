@@ -56,7 +56,7 @@ signatures! { $
     inspect_alone(connection: ConnectionName, dataset: TableName) -> Inspection;
     documentation(connection: ConnectionName, tables: Vec<TableName>) -> Vec<Documentation>;
     entries(connection: ConnectionName, tables: Vec<TableName>) -> Vec<EntryFacts>;
-    views(connection: ConnectionName) -> SourceViews;
+    views(request: SelectRequest) -> SourceViews;
     list_source(plan: Arc<Plan>) -> SourceFiles;
     list_partitions(request: ListRequest) -> SourceListing;
     witness(request: WitnessRequest) -> Answer;

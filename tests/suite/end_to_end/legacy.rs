@@ -27,7 +27,6 @@ const MIGRATED: [&str; 17] = [
     "silence",
     "towns",
 ];
-const REFUSED: [(&str, &str); 1] = [("loud", "NOT_A_TABLE")];
 
 fn fixture() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("data/legacy")
@@ -47,7 +46,7 @@ fn copied() -> World {
 }
 
 #[test]
-fn tables_of_hive_and_spark_migrate_and_equal_what_spark_counted_and_others_are_refused_by_name() {
+fn tables_of_hive_and_spark_migrate_and_equal_what_spark_counted() {
     let world = copied();
     let (warehouse, description) = (world.warehouse(), world.root().join("legacy/metastore.json"));
     let legacy =
@@ -57,9 +56,7 @@ fn tables_of_hive_and_spark_migrate_and_equal_what_spark_counted_and_others_are_
     for name in MIGRATED {
         node.cli.expect(&format!("{DATABASE}.{name}"), "committed", "");
     }
-    for (name, code) in REFUSED {
-        node.cli.expect(&format!("{DATABASE}.{name}"), "quarantined", code);
-    }
+    assert_eq!(node.cli.document(&["list"])["total"], MIGRATED.len(), "the view has no migration");
     let visible = MIGRATED.map(|name| format!("{DATABASE}.{name}"));
     assert_eq!(world.names(), visible);
 

@@ -45,7 +45,7 @@ const FORMATS: [(&str, &str); 7] = [
     ("SequenceFile", "STORED AS SEQUENCEFILE"),
 ];
 /// Tables of other kinds that the metastore of the tests has, and what they are called on the page.
-const KINDS: [(&str, &str); 14] = [
+const KINDS: [(&str, &str); 13] = [
     ("plays", "partitions with null, escaped and zero-padded values, and at places of their own"),
     ("notes", "text with columns that were added later"),
     ("widened", "Parquet with a column that has become wider"),
@@ -58,7 +58,6 @@ const KINDS: [(&str, &str); 14] = [
     ("mixed", "partitions in other formats, and with other separators, than their table"),
     ("drifting", "text, with a partition of another type"),
     ("merging", "transactional (ACID) in Hive 2; those of Hive 3 and 4 migrate"),
-    ("loud", "a view"),
     ("spark_csv", "CSV of Spark's own"),
 ];
 const DATABASE: &str = "matrix";
@@ -162,7 +161,7 @@ fn page(written: &BTreeMap<(usize, usize), bool>, seen: &Seen) -> String {
         "# Hive types and formats\n\n\
          `tests/suite/metastore/compatibility.rs` generates this page from real migrations of tables that Spark wrote.\n\
          \"works\" means that Skein published the table after its proof. In the first catalog, Spark was also a witness.\n\
-         A code such as `NOT_A_TABLE` is the error with which Skein refuses the table.\n\n\
+         A code such as `LAYOUT_UNSUPPORTED` is the error with which Skein refuses the table.\n\n\
          Catalogs: ",
     );
     let names: Vec<&str> = CATALOGS.iter().map(|(_, name)| *name).collect();

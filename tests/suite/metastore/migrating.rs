@@ -27,8 +27,7 @@ const MIGRATED: [&str; 20] = [
     "spark_csv",
     "widened",
 ];
-const REFUSED: [(&str, &str); 3] =
-    [("forbidden", "LOCATION_FORBIDDEN"), ("loud", "NOT_A_TABLE"), ("merging", "LAYOUT_UNSUPPORTED")];
+const REFUSED: [(&str, &str); 2] = [("forbidden", "LOCATION_FORBIDDEN"), ("merging", "LAYOUT_UNSUPPORTED")];
 
 /// The notes of a migration's plan.
 fn notes(node: &Node, dataset: &str) -> Vec<String> {
@@ -64,9 +63,7 @@ fn what_the_metastore_knows_migrates_as_spark_counts_it_and_the_rest_is_refused_
     told(&plays, "Files or folders that are not migrated (they belong to no partition of the metastore");
     told(&notes(&node, "hub.notes"), "1 partitions have only the first of the table's columns");
     told(&notes(&node, "hub.many"), "1188 partitions have no folder");
-    let view = node.cli.show("hub.loud");
-    let why = view["problem"]["why"].as_str().unwrap_or_default();
-    assert!(why.contains("SELECT id FROM plays WHERE fee > 20"), "{view:#}");
+    assert_eq!(node.cli.document(&["list"])["total"], MIGRATED.len() + REFUSED.len(), "the view has no migration");
 }
 
 #[test]

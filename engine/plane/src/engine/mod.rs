@@ -392,9 +392,9 @@ impl SourceReader for Engine {
         in_source("reading the entries of tables", move |_| source.entries(&tables)).await
     }
 
-    async fn views(&self, connection: ConnectionName) -> Result<SourceViews, Failure> {
-        let source = self.source(&connection)?;
-        in_source("reading views", move |_| source.views()).await
+    async fn views(&self, request: SelectRequest) -> Result<SourceViews, Failure> {
+        let source = self.source(&request.connection)?;
+        in_source("reading views", move |_| source.views(&request.databases)).await
     }
 
     async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure> {

@@ -1,4 +1,4 @@
-//! Views hold no rows, so they are refused here. `skein consumers views` creates them over the new tables.
+//! Reads the definitions of views. No policy selects a view for migration: `skein consumers views` creates it over the new tables.
 
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -55,29 +55,10 @@ pub(crate) fn reads_tables(entry: &TableDescription) -> bool {
     entry.kind.to_ascii_uppercase().contains("VIEW") || EncodedView::encoded(entry).is_some()
 }
 
-/// Refuses a view.
-pub(crate) fn refuse(dataset: &TableName, view: &TableDescription, findings: &mut Findings) {
-    let kind = view.kind.to_ascii_lowercase().replace('_', " ");
-    if kind.contains("index") {
-        return findings.problem(
-            Code::NotATable,
-            "It is an index of another table",
-            "it holds nothing that its table does not",
-            "Leave it out",
-        );
-    }
-    let ViewDefinition { reads: read, query, .. } = definition(dataset, view);
-    let mut why = "it has no files of its own".to_owned();
-    let mut next = "Migrate the tables that it reads, then run `skein consumers views`".to_owned();
-    if !read.is_empty() {
-        let names = read.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        why.push_str(&format!("; it reads {names}"));
-        next = format!("Migrate {names} first, then run `skein consumers views`");
-    }
-    if !query.is_empty() {
-        why.push_str(&format!("; its query is: {query}"));
-    }
-    findings.problem(Code::NotATable, format!("It is a {kind}"), why, next);
+/// Refuses an index, or a view that has replaced a selected table.
+pub(crate) fn refuse(entry: &TableDescription, findings: &mut Findings) {
+    let what = if reads_tables(entry) { "It is a view" } else { "It is an index of another table" };
+    findings.problem(Code::NotATable, what, "it has no rows of its own", "Leave it out with source.exclude");
 }
 
 pub(crate) fn definition(dataset: &TableName, view: &TableDescription) -> ViewDefinition {
@@ -182,13 +163,8 @@ impl Visitor for Relations {
 mod tests {
     use super::*;
 
-    fn refused(view: TableDescription) -> (String, String) {
-        let dataset: TableName = "music.loud".parse().unwrap();
-        let mut findings = Findings::new(&dataset);
-        refuse(&dataset, &view, &mut findings);
-        let (problems, _) = findings.finish();
-        assert_eq!((problems.len(), problems[0].code), (1, Code::NotATable));
-        (problems[0].why.clone(), problems[0].next.clone())
+    fn reads(view: &TableDescription) -> Vec<String> {
+        definition(&TableName::new("music", "loud"), view).reads.iter().map(ToString::to_string).collect()
     }
 
     fn view(query: &str) -> TableDescription {
@@ -196,24 +172,22 @@ mod tests {
     }
 
     #[test]
-    fn a_view_is_refused_with_its_query_and_what_it_reads() {
+    fn a_view_reads_the_tables_that_its_query_names() {
         let query = "WITH w AS (SELECT id FROM Plays) SELECT w.id FROM w JOIN `Other`.`Towns` t ON t.id = w.id";
-        let (why, next) = refused(view(query));
-        assert!(why.contains("it reads music.plays, other.towns; its query is: WITH w"), "{why}");
-        assert!(next.starts_with("Migrate music.plays, other.towns first"), "{next}");
+        assert_eq!(reads(&view(query)), ["music.plays", "other.towns"]);
     }
 
     #[test]
     fn a_table_is_found_behind_a_definition_of_its_own_name() {
         let query = "WITH plays AS (SELECT * FROM plays), b AS (SELECT * FROM plays) SELECT * FROM b, c.d.e";
-        assert!(refused(view(query)).0.contains("it reads d.e, music.plays;"));
+        assert_eq!(reads(&view(query)), ["d.e", "music.plays"]);
     }
 
     #[test]
     fn names_without_a_database_belong_to_the_one_that_was_current() {
         let mut view = view("SELECT * FROM plays LATERAL VIEW explode(tags) t AS tag");
         view.properties.insert(SPARK_DATABASE.to_owned(), "Radio".to_owned());
-        assert!(refused(view).0.contains("it reads radio.plays;"));
+        assert_eq!(reads(&view), ["radio.plays"]);
     }
 
     #[test]
@@ -244,11 +218,15 @@ mod tests {
     }
 
     #[test]
-    fn a_query_that_cannot_be_read_is_shown_all_the_same() {
-        let (why, next) = refused(view("SELECT ((("));
-        assert!(why.ends_with("no files of its own; its query is: SELECT ((("), "{why}");
-        assert!(next.starts_with("Migrate the tables that it reads"), "{next}");
+    fn a_refusal_tells_a_view_from_an_index() {
         let index = TableDescription { kind: "INDEX_TABLE".to_owned(), ..Default::default() };
-        assert_eq!(refused(index).1, "Leave it out");
+        for (entry, what) in [(view("SELECT ((("), "It is a view"), (index, "It is an index of another table")] {
+            let dataset = TableName::new("music", "loud");
+            let mut findings = Findings::new(&dataset);
+            refuse(&entry, &mut findings);
+            let (problems, _) = findings.finish();
+            assert_eq!(problems[0].code, Code::NotATable);
+            assert!(problems[0].what.contains(what), "{problems:?}");
+        }
     }
 }

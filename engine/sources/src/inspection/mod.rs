@@ -104,7 +104,7 @@ impl Inspector<'_> {
 
     fn at_described(&self, table: &TableDescription, seen: &mut Seen, findings: &mut Findings) {
         if table.is_view() {
-            return views::refuse(self.dataset, table, findings);
+            return views::refuse(table, findings);
         }
         if let Some((keeper, told)) = ManagedFormat::of_table(table).filter(|_| table.acid.is_none()) {
             // The folder tells whether the entry is a table that a policy has written.

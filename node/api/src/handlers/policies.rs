@@ -32,7 +32,7 @@ use crate::request::extract::{Call, JsonBody, Params, idempotency_key, reason, t
 use crate::request::visibility::{hidden_tables, seen_policy, sees_policy};
 use crate::request::{deciders, paging};
 use crate::rows::policy_row;
-use crate::selecting::{applied, targets};
+use crate::selecting::{applied, named_views, targets};
 
 pub(crate) async fn lint(body: Body) -> JsonResult<LintAnswer> {
     Ok(Json(LintAnswer::of(&text(body, MAX_DOCUMENT_BYTES).await?)))
@@ -79,6 +79,7 @@ pub async fn apply_for(
     may_apply(core, caller, policy)?;
     let applied = select(core, caller, policy).await?;
     let unused_masks = masks::unused(core, policy, &applied.datasets).await?;
+    let named_views = named_views(core, policy).await?;
     // A stale edit goes to the ledger too, because it may repeat a request that has taken effect.
     let base = edits::check(core, caller, policy).unwrap_or(policy.metadata.base_version.map(Generation));
     let entry = Entry::PolicyApplied { policy: applied, owner: core.node, key, reason, accepts: None, base };
@@ -93,7 +94,7 @@ pub async fn apply_for(
         }
         answer => answer?,
     };
-    answer.warnings.extend(unused_masks.iter().map(UnusedMask::warning));
+    answer.warnings.extend(unused_masks.iter().map(UnusedMask::warning).chain(named_views));
     Ok(ApplyAnswer { unused_masks, ..answer })
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::stream::{self, StreamExt};
 use skein_model::connection::{AbilitiesRequest, Ability};
-use skein_model::data_plane::Failure;
+use skein_model::data_plane::{Failure, SelectRequest};
 use skein_model::hash::Hash256;
 use skein_model::ids::{ConnectionName, MigrationId, TableName};
 use skein_model::plan::{Plan, merge};
@@ -51,7 +51,8 @@ pub async fn views(core: &Core, connection: &ConnectionName, freshness: Freshnes
     if let Some((_, views)) = known.filter(|(at, _)| freshness == Freshness::Recent && now < *at + FACTS_KEPT) {
         return Ok(views);
     }
-    let views = Arc::new(freshness.ask(core.act(|plane| plane.views(connection.clone()))).await?);
+    let request = SelectRequest::all(connection.clone());
+    let views = Arc::new(freshness.ask(core.act(|plane| plane.views(request))).await?);
     core.readiness.lock().views.insert(connection.clone(), (now, views.clone()));
     Ok(views)
 }

@@ -8,6 +8,7 @@ use skein_decisions::retire::{Inventory, RetirementRecord};
 use skein_ledger::Migration;
 use skein_ledger::definitions::Shared;
 use skein_model::connection::Connection;
+use skein_model::data_plane::SelectRequest;
 use skein_model::ids::MigrationId;
 
 use crate::core::Core;
@@ -69,7 +70,7 @@ async fn read(core: &Core) -> Inventory {
             inventory.connections.insert(name.clone(), tables.map_err(|failure| failure.problem));
         }
         if !matches!(connection, Connection::HiveServer2(_) | Connection::Iceberg(_)) {
-            let views = core.act(|plane| plane.views(name.clone())).await;
+            let views = core.act(|plane| plane.views(SelectRequest::all(name.clone()))).await;
             inventory.views.insert(name.clone(), views.map_err(|failure| failure.problem));
         }
     }

@@ -216,7 +216,7 @@ impl<P: DataPlane> SourceReader for Faulty<P> {
         inspect_alone: Inspect,
         documentation: Inspect,
         entries: Inspect,
-        views: Inspect,
+        views: Select,
         list_source: ListSource.source.dataset,
         list_partitions: ListSource.dataset,
         witness: Inspect,

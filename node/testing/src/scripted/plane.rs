@@ -262,7 +262,7 @@ impl SourceReader for ScriptedPlane {
         Ok(vec![EntryFacts { can_rename: Some(true), has_grants: Some(false) }; tables.len()])
     }
 
-    async fn views(&self, _: ConnectionName) -> Result<SourceViews, Failure> {
+    async fn views(&self, _: SelectRequest) -> Result<SourceViews, Failure> {
         Ok(SourceViews::new())
     }
 

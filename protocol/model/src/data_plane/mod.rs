@@ -128,6 +128,12 @@ pub struct SelectRequest {
 }
 
 impl SelectRequest {
+    /// Asks for all databases, and fails if one of them denies access.
+    #[must_use]
+    pub fn all(connection: ConnectionName) -> Self {
+        Self { connection, databases: DatabaseScope::All }
+    }
+
     /// Asks for the tables of all databases that the connection may read.
     #[must_use]
     pub fn readable(connection: ConnectionName) -> Self {

@@ -54,8 +54,8 @@ pub trait SourceReader: Send + Sync + 'static {
     /// The entry of each table, as far as a cut-over depends on it.
     async fn entries(&self, connection: ConnectionName, tables: Vec<TableName>) -> Result<Vec<EntryFacts>, Failure>;
 
-    /// All views that a connection's metastore or description has.
-    async fn views(&self, connection: ConnectionName) -> Result<SourceViews, Failure>;
+    /// At least the views that a connection's metastore or description has in these databases.
+    async fn views(&self, request: SelectRequest) -> Result<SourceViews, Failure>;
 
     /// Lists the source's files again, in the form of the plan's fingerprint (row counts may be absent).
     async fn list_source(&self, plan: Arc<Plan>) -> Result<SourceFiles, Failure>;

@@ -129,12 +129,12 @@ impl MetastoreTables {
         Ok(found)
     }
 
-    /// The names of all views. They are those of all tables where the metastore cannot tell them apart.
-    pub(crate) fn possible_views(&self) -> Result<Vec<TableName>, Failure> {
+    /// The names of the views in these databases. They are those of all tables where the metastore cannot tell them apart.
+    pub(crate) fn possible_views(&self, databases: &DatabaseScope) -> Result<Vec<TableName>, Failure> {
         if self.glue.is_some() {
-            return Ok(self.names()?.into_iter().collect());
+            return Ok(self.names_in(databases)?.into_iter().collect());
         }
-        let names = self.read_names(self.session()?, &DatabaseScope::All, Session::possible_views)?;
+        let names = self.read_names(self.session()?, databases, Session::possible_views)?;
         Ok(names.into_iter().collect())
     }
 

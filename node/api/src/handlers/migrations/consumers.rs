@@ -4,15 +4,18 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use axum::extract::Path;
-use futures::stream::{self, StreamExt};
+use futures::stream::{self, StreamExt, TryStreamExt};
 use skein_ledger::access::Permission;
 use skein_ledger::consumers::{ConsumersReport, ScannedRepository};
 use skein_ledger::{Answer, Entry, Migration, State};
-use skein_model::ids::{ConnectionName, PolicyName, TableName};
-use skein_model::problem::{Code, Problem};
+use skein_model::ids::{PolicyName, TableName};
+use skein_model::problem::Problem;
+use skein_model::source::ViewDefinition;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::cutover::readiness::{self, Freshness};
 use skein_node_runtime::planning::drift;
+use skein_node_runtime::planning::matching::matching;
+use skein_node_runtime::round::discovery::selection;
 use skein_policy::Policy;
 use skein_protocol::consumers::{Mapping, RewriteQuestion, RewriteReply, TableMapping, ViewMapping};
 
@@ -61,12 +64,13 @@ pub(crate) async fn mapping(Call(api, caller): Call, Path(name): Path<String>) -
         records_views: true,
         ..known
     };
-    let each = stream::iter(migrations).map(|migration| mapped(core, &spec.source.connection, migration));
-    let mut each = each.buffered(READ_AT_ONCE);
-    while let Some(found) = each.next().await {
-        let (tables, view) = found?;
-        mapping.tables.extend(tables);
-        mapping.views.extend(view);
+    let views = selection::views(core, &policy).await?;
+    // Before 0.7, a view got a migration.
+    let tables = migrations.into_iter().filter(|one| one.is_published() || !views.contains_key(&one.dataset));
+    let each = stream::iter(tables).map(|migration| mapped(core, migration));
+    mapping.tables = each.buffered(READ_AT_ONCE).try_concat().await?;
+    for name in matching(core, &policy, views.keys().cloned().collect()).await? {
+        mapping.views.push(view_mapping(&policy, &name, &views[&name]));
     }
     mapping.other_views = other_views(core, &policy, &mapping).await;
     Ok(Json(mapping))
@@ -87,32 +91,20 @@ async fn other_views(core: &Core, policy: &Policy, mapping: &Mapping) -> Option<
             && mapping.views.iter().all(|selected| selected.old != **name)
             && (view.is_unreadable || mapping.tables.iter().any(|table| view.may_read(&table.old)))
     });
-    let mapped = others.map(|(name, view)| ViewMapping {
-        old: name.clone(),
-        new: policy.spec.target.name.render(name),
-        definition: view.clone(),
-    });
-    Some(mapped.collect())
+    Some(others.map(|(name, view)| view_mapping(policy, name, view)).collect())
 }
 
-async fn mapped(
-    core: &Core,
-    source: &ConnectionName,
-    migration: Migration,
-) -> Result<(Vec<TableMapping>, Option<ViewMapping>), ApiError> {
+fn view_mapping(policy: &Policy, name: &TableName, view: &ViewDefinition) -> ViewMapping {
+    ViewMapping { old: name.clone(), new: policy.spec.target.name.render(name), definition: view.clone() }
+}
+
+async fn mapped(core: &Core, migration: Migration) -> Result<Vec<TableMapping>, ApiError> {
     if let Some(summary) = migration.table_plan().or(migration.first_publication().map(|first| &first.plan)) {
-        return Ok((TableMapping::of(&drift::plan_in_force(core, summary.hash).await?), None));
+        return Ok(TableMapping::of(&drift::plan_in_force(core, summary.hash).await?));
     }
-    let (old, new) = (migration.dataset.clone(), migration.target.clone());
-    if migration.has_problem(Code::NotATable) {
-        let inspection = core.act(|plane| plane.inspect_alone(source.clone(), old.clone())).await;
-        if let Some(definition) = inspection.map_err(|failure| failure.problem)?.view {
-            return Ok((Vec::new(), Some(ViewMapping { old, new, definition })));
-        }
-    }
-    let why = format!("{old} has no plan, so its new columns are not known; `skein show` says why");
-    let unplanned = migration.datasets().map(|old| TableMapping::of_names(old.clone(), new.clone(), Some(why.clone())));
-    Ok((unplanned.collect(), None))
+    let why = format!("{} has no plan, so its new columns are not known; `skein show` says why", migration.dataset);
+    let unplanned = |old: &TableName| TableMapping::of_names(old.clone(), migration.target.clone(), Some(why.clone()));
+    Ok(migration.datasets().map(unplanned).collect())
 }
 
 pub(crate) async fn of_policy(Call(api, caller): Call, Path(name): Path<String>) -> JsonResult<Vec<ScannedRepository>> {

@@ -22,7 +22,7 @@ pub(super) fn answer(
     query: &PlanQuery,
 ) -> impl Stream<Item = PlanLine> + Send + use<> {
     let Planning { settled, unchanged, revises, .. } = planning;
-    let mut warnings = planning.policy.spec.warnings();
+    let mut warnings = planning.warnings.clone();
     warnings.extend(unused_masks.iter().map(UnusedMask::warning));
     let selected = PlanLine::Selected {
         datasets: planning.selected(),

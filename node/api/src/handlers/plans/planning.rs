@@ -21,6 +21,7 @@ use super::dataset;
 use crate::error::ApiError;
 use crate::handlers::policies::{may_apply, select};
 use crate::request::auth::Caller;
+use crate::selecting::named_views;
 
 /// Inspections at once for each slot: they mostly wait for the disk.
 const INSPECTIONS_PER_SLOT: usize = 2;
@@ -29,6 +30,8 @@ const INSPECTIONS_PER_SLOT: usize = 2;
 pub struct Planning {
     core: Arc<Core>,
     pub(super) policy: Arc<Policy>,
+    /// The warnings about the document, and about the views that it names.
+    pub warnings: Vec<String>,
     generation: Generation,
     /// Whether it is a new version of an applied policy.
     pub(super) revises: bool,
@@ -60,6 +63,8 @@ impl Planning {
             let in_force = &state.policies().get(&applied.name)?.policy;
             state.would_wait(&applied).then(|| PlanDiff::of_versions(&in_force.document, &applied.document))
         });
+        let mut warnings = policy.spec.warnings();
+        warnings.extend(named_views(core, &policy).await?);
 
         let mut open = Vec::new();
         let mut merged = BTreeMap::new();
@@ -73,6 +78,7 @@ impl Planning {
         Ok(Self {
             core: core.clone(),
             policy: Arc::new(policy),
+            warnings,
             generation,
             revises,
             pending,

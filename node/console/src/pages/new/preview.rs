@@ -165,7 +165,7 @@ pub(super) async fn advance(
     let planning = Planning::of(&api.core, &visitor.caller, policy.clone()).await?;
     let mut found = Found::of(fields, Hash256::of(sheet.text.as_bytes()));
     if found.last.is_none() {
-        found.warnings = [policy.spec.warnings(), published_warnings(&planning).await].concat();
+        found.warnings = [planning.warnings.clone(), published_warnings(&planning).await].concat();
         found.warnings.extend(planning.unused_masks().await?.iter().map(skein_policy::UnusedMask::warning));
     }
     found.pending.clone_from(&planning.pending);

@@ -121,7 +121,7 @@ async fn selected(core: &Core, policy: &Policy, all: &[TableName]) -> Result<Vec
     let known = core.ledger.read(|state| {
         state.policies().get(&policy.metadata.name).map(|record| state.datasets_of(record)).unwrap_or_default()
     });
-    let sources = selection::without_outputs(core, policy, allowed, &known).await?;
+    let sources = selection::sources(core, policy, allowed, &known).await?;
     let (mut selected, new): (Vec<_>, Vec<_>) = sources.into_iter().partition(|table| known.contains(table));
     selected.extend(crate::planning::matching::matching(core, policy, new).await?);
     selected.sort();

@@ -5,23 +5,39 @@ use std::collections::BTreeSet;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use skein_decisions::ownership::outputs::PolicyOutputs;
 use skein_model::connection::Connection;
-use skein_model::data_plane::{Class, Failure};
+use skein_model::data_plane::{Class, Failure, SelectRequest};
 use skein_model::ids::{ConnectionName, TableName, TableUuid};
 use skein_model::problem::{Code, Problem, ProblemKind};
-use skein_model::round::LocationKey;
+use skein_model::round::{LocationKey, SourceViews};
 use skein_policy::Policy;
 
 use crate::core::Core;
 
 const LOADED_AT_ONCE: usize = 8;
 
-/// The tables of `included` that are not the policy's own outputs. Those in `known` are taken as sources without a question.
-pub async fn without_outputs(
+/// The views that the policy's patterns match, and that its team may read.
+pub async fn views(core: &Core, policy: &Policy) -> Result<SourceViews, Problem> {
+    let source = &policy.spec.source;
+    let request = SelectRequest { connection: source.connection.clone(), databases: source.databases() };
+    let found = readable(core.act(|plane| plane.views(request)).await).map_err(|failure| failure.problem)?;
+    let rules = core.config.rules_of(&source.connection);
+    let mut views = found.unwrap_or_default();
+    views.retain(|name, _| source.selects(name) && rules.allow(&policy.metadata.owner, name));
+    Ok(views)
+}
+
+/// The tables of `included` that are neither views nor the policy's own outputs. Those in `known` are taken as sources without
+/// a question.
+pub async fn sources(
     core: &Core,
     policy: &Policy,
-    included: Vec<TableName>,
+    mut included: Vec<TableName>,
     known: &BTreeSet<TableName>,
 ) -> Result<Vec<TableName>, Problem> {
+    if included.iter().any(|table| !known.contains(table)) {
+        let views = views(core, policy).await?;
+        included.retain(|table| known.contains(table) || !views.contains_key(table));
+    }
     // The guard keeps outputs out of a warehouse of folders.
     if matches!(core.config.connections.get(&policy.spec.source.connection), Some(Connection::HiveFiles(_))) {
         return Ok(included);
