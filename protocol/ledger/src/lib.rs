@@ -27,13 +27,12 @@ pub mod policies;
 pub mod proposals;
 mod protected;
 pub mod protection;
-#[doc(hidden)]
-pub mod scenario;
 pub mod state;
 pub mod usage;
 pub mod views;
 
 mod apply;
+mod testing;
 mod changes;
 mod due;
 mod migrations;
@@ -49,3 +48,5 @@ pub use members::{Member, Seat, Standing};
 pub use migration::{BatchCounts, BatchState, Batches, Migration, Phase, following, late_files, outage, tasks};
 pub use migrations::Migrations;
 pub use state::State;
+#[doc(hidden)]
+pub use testing::scenario;

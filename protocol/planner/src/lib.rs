@@ -22,11 +22,10 @@ mod readers;
 mod rejects;
 pub mod revised;
 mod rules;
-#[doc(hidden)]
-pub mod samples;
 pub mod script;
 pub mod spark;
 mod stages;
+mod testing;
 #[cfg(test)]
 mod tests;
 pub mod trial;
@@ -35,6 +34,8 @@ mod window;
 pub mod withheld;
 mod witness;
 
+#[doc(hidden)]
+pub use testing::samples;
 use std::collections::BTreeMap;
 
 use skein_expr::Expression;

@@ -14,8 +14,6 @@ mod delay;
 mod envelope;
 mod error;
 mod format;
-#[cfg(test)]
-mod formats;
 mod membership;
 mod metrics;
 mod opening;
@@ -25,6 +23,8 @@ mod raft;
 mod recovery;
 mod store;
 mod subscription;
+#[cfg(test)]
+mod tests;
 mod upgrade;
 mod witness;
 

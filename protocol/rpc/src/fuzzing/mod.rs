@@ -5,9 +5,7 @@
 //! its own frame. Holds: one function a target of `fuzz/`. Not here: decoders (`wire`), the bytes (`fuzz/corpus`).
 
 #[cfg(test)]
-mod corpus;
-#[cfg(test)]
-mod network_types;
+mod tests;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

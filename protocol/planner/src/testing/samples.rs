@@ -7,7 +7,7 @@ use skein_model::plan::{Plan, Planned};
 use skein_model::source::{DescribedBy, RecordedReading, SourceColumn, SourceFile, SourceFormat};
 use skein_policy::Policy;
 
-use super::target_name;
+use crate::target_name;
 
 /// A policy for the database `music`, with these lines in its `spec`.
 pub fn policy(spec: &str) -> Policy {
@@ -96,7 +96,7 @@ pub fn comparison(spec: &str, change: impl FnOnce(&mut Inspection)) -> Planned {
         column.partition = false;
     }
     change(&mut table);
-    super::comparison::plan(Planned::Ready(Box::new(ready(spec))), &inspection(), table, None)
+    crate::comparison::plan(Planned::Ready(Box::new(ready(spec))), &inspection(), table, None)
 }
 
 /// The plan of a [`comparison`] without rules.

@@ -30,9 +30,9 @@ use skein_rpc::calls::{BatchAnswer, BatchCall, Heartbeat, LogCall, Pulse, StealA
 use skein_rpc::peer::{ApiSignRequest, Gossip, JoinRequest, Joined, RenewRequest, SignRequest, Signed};
 use skein_wire::{Format, Kind};
 
-use super::envelope::RaftEnvelope;
-use super::opening::Identity;
-use super::raft::{self, Batch, LogId, SnapshotAnswer, Types};
+use crate::ledger::envelope::RaftEnvelope;
+use crate::ledger::opening::Identity;
+use crate::ledger::raft::{self, Batch, LogId, SnapshotAnswer, Types};
 
 macro_rules! frames {
     ($tracer:ident, $samples:ident, $($name:expr => $type:ty,)*) => {

@@ -1,0 +1,3 @@
+//! Tests that need the private types of the ledger.
+
+mod formats;

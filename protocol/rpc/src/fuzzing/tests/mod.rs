@@ -1,0 +1,4 @@
+//! Runs the decoders on the kept corpus and on generated values.
+
+mod corpus;
+mod network_types;
