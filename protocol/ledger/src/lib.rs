@@ -32,11 +32,11 @@ pub mod usage;
 pub mod views;
 
 mod apply;
-mod testing;
 mod changes;
 mod due;
 mod migrations;
 mod tally;
+mod testing;
 #[cfg(test)]
 mod tests;
 

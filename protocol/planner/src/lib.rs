@@ -34,9 +34,9 @@ mod window;
 pub mod withheld;
 mod witness;
 
+use std::collections::BTreeMap;
 #[doc(hidden)]
 pub use testing::samples;
-use std::collections::BTreeMap;
 
 use skein_expr::Expression;
 use skein_expr::typed::NotPlanned;

@@ -32,7 +32,7 @@ pub use topics::warning::Warning;
 pub use topics::work::{FileGrouping, TrialNote, WorkNote};
 
 /// The facts of a note, by topic.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, derive_more::From)]
 #[serde(tag = "topic", rename_all = "camelCase")]
 pub enum NoteKind {
     /// How a source table is described and read.
@@ -70,6 +70,7 @@ pub enum NoteKind {
     /// A risk that an approver must not miss.
     Warning(Warning),
     /// A note on one table of a merge.
+    #[from(skip)]
     MergedTable {
         /// That table.
         table: TableName,
@@ -77,12 +78,14 @@ pub enum NoteKind {
         note: Box<NoteKind>,
     },
     /// A sentence that was stored without its kind, and that `skein_older` has no parser for.
+    #[from(skip)]
     LegacyText {
         /// The sentence.
         text: String,
     },
     /// A kind of a later release, or one that this release no longer makes. Its JSON is kept, so that its document keeps its hash.
     #[serde(untagged)]
+    #[from(skip)]
     Unknown(Value),
 }
 
@@ -152,36 +155,6 @@ impl NoteKind {
         }
     }
 }
-
-macro_rules! from_topics {
-    ($($variant:ident($topic:ty)),+ $(,)?) => {$(
-        impl From<$topic> for NoteKind {
-            fn from(note: $topic) -> Self {
-                Self::$variant(note)
-            }
-        }
-    )+};
-}
-
-from_topics!(
-    Source(SourceNote),
-    Iceberg(IcebergNote),
-    Delta(DeltaNote),
-    Listing(ListingNote),
-    Columns(ColumnNote),
-    Timestamps(TimestampNote),
-    Text(TextNote),
-    Omission(Omission),
-    Rule(RuleNote),
-    Merge(MergeNote),
-    Target(TargetNote),
-    Work(WorkNote),
-    Trial(TrialNote),
-    Round(RoundNote),
-    Comparison(ComparisonNote),
-    Retirement(RetirementNote),
-    Warning(Warning),
-);
 
 /// A note's facts with its sentence, which `Display` shows.
 ///

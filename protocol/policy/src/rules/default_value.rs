@@ -4,6 +4,7 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_model::time::civil;
 use skein_model::types::DataType;
 
 use crate::error::PolicyCode;
@@ -184,13 +185,7 @@ fn is_date(text: &str) -> bool {
     let parts: Vec<&str> = text.split('-').collect();
     let [year, month, day] = parts.as_slice() else { return false };
     let (Some(year), Some(month)) = (number(year, 4, 1..=9999), number(month, 2, 1..=12)) else { return false };
-    let leap = year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400));
-    let days = match month {
-        2 => 28 + u32::from(leap),
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    };
-    number(day, 2, 1..=days).is_some()
+    number(day, 2, 1..=31).is_some_and(|day| civil::is_date(year.into(), month.into(), day.into()))
 }
 
 /// `YYYY-MM-DD`, `T` or a space, `hh:mm:ss`, and at most six digits of a fraction; with a `T` then.
