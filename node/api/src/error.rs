@@ -1,6 +1,6 @@
 //! Errors as problem documents (RFC 9457) with a stable code.
 
-use axum::Json;
+use axum::{Extension, Json};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use skein_model::problem::{Code, Problem};
@@ -105,6 +105,8 @@ impl From<DocumentError> for ApiError {
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
         let Self { status, problem, errors, conflict } = self;
+        // The console shows the same problem as a page.
+        let original = Extension(problem.clone());
         let document = ProblemDocument {
             kind: format!("docs/errors/{}.md", problem.code),
             title: problem.what,
@@ -116,7 +118,7 @@ impl IntoResponse for ApiError {
             errors,
             conflict,
         };
-        let mut response = (status, Json(document)).into_response();
+        let mut response = (status, original, Json(document)).into_response();
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(PROBLEM_MEDIA_TYPE));
         if status == StatusCode::UNAUTHORIZED {
@@ -127,7 +129,7 @@ impl IntoResponse for ApiError {
 }
 
 /// Turns what the router itself refuses (no such route or method, a path that is no text) into a problem document.
-pub(super) fn explain(response: Response) -> Response {
+pub fn explain(response: Response) -> Response {
     let status = response.status();
     // The console explains itself in pages.
     let says = |kind: &HeaderValue| kind == PROBLEM_MEDIA_TYPE || kind.as_bytes().starts_with(b"text/html");

@@ -13,7 +13,7 @@ mod session;
 
 use std::sync::Arc;
 
-use axum::middleware::{from_fn, from_fn_with_state};
+use axum::middleware::{from_fn, from_fn_with_state, map_response};
 use axum::{Extension, Router};
 use maud::Markup;
 use skein_ledger::access::{Permission, Rights};
@@ -132,6 +132,7 @@ fn page_routes() -> Vec<Route> {
 fn router(api: &Arc<Api>) -> Router<Arc<Api>> {
     let mut all = Router::new();
     for (place, handler) in routes::all() {
+        let handler: routes::Handler = handler.layer(map_response(parts::page::refusal_as_page));
         let handler = match place.needs {
             Needs::Nothing => handler,
             Needs::SignedIn(_) => handler

@@ -19,6 +19,7 @@ pub mod programme;
 pub mod readiness;
 pub mod redaction;
 pub mod report;
+pub mod search;
 pub mod stage;
 #[cfg(test)]
 mod tests;

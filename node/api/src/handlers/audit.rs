@@ -21,6 +21,7 @@ use skein_ledger::audit::{Action, Head, Record, SEALED_AT_ONCE, Sealed, abridged
 use skein_ledger::members::names::with_labels;
 use skein_model::ids::{NodeId, PolicyName};
 use skein_node_runtime::core::Core;
+use skein_protocol::search::Search;
 use skein_protocol::api::{AuditFilter, AuditHeadQuery, AuditPage};
 use skein_protocol::report::period;
 
@@ -42,7 +43,7 @@ const BLOB: &str = "a part of the audit log";
 pub struct Wanted {
     actor: Option<String>,
     actions: Option<BTreeSet<Action>>,
-    text: Option<String>,
+    text: Option<Search>,
     /// From when until before when, milliseconds since 1970.
     times: Range<u64>,
     oldest_first: bool,
@@ -60,7 +61,7 @@ impl Wanted {
         Ok(Self {
             actor: paging::text(filter.actor),
             actions,
-            text: paging::text(filter.text),
+            text: filter.text.as_deref().map(Search::new),
             times: since.unwrap_or(0)..until.unwrap_or(u64::MAX),
             oldest_first: filter.oldest_first.unwrap_or(false),
             limit: paging::limit(filter.limit)?,
@@ -80,10 +81,10 @@ impl Wanted {
     }
 
     fn matches(&self, record: &Record, sight: &AuditScope) -> bool {
-        let has = |text: &String| {
+        let has = |search: &Search| {
             let shown = with_labels(&record.subject, |node| sight.nodes.get(&node).cloned().unwrap_or_default());
-            [&record.subject, &shown, &record.reason].iter().any(|part| part.to_lowercase().contains(text))
-                || record.names_with(text).next().is_some()
+            [&record.subject, &shown, &record.reason].iter().any(|part| search.finds(part))
+                || search.names_in(record).next().is_some()
         };
         self.is_ahead(record.sequence)
             && self.times.contains(&record.at_millis)

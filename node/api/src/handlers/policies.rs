@@ -18,6 +18,7 @@ use skein_node_runtime::core::Core;
 use skein_node_runtime::planning::masks;
 use skein_node_runtime::policies;
 use skein_policy::{MAX_DOCUMENT_BYTES, Policy, UnusedMask};
+use skein_protocol::search::Search;
 use skein_protocol::api::{
     AcceptLossRequest, ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow,
     policy_rejection,
@@ -157,14 +158,13 @@ pub(crate) async fn list(Call(api, caller): Call, Params(filter): Params<PolicyF
 pub fn page(core: &Core, rights: &Rights, filter: PolicyFilter) -> Result<Page<PolicyRow>, ApiError> {
     let limit = paging::limit(filter.limit)?;
     let labels = paging::labels(filter.label.as_deref())?;
-    let text = paging::text(filter.text);
+    let search = Search::new(&filter.text.unwrap_or_default());
     let after = paging::place(filter.cursor.as_deref(), |place| Some(PolicyName(place.to_owned())))?;
     let wanted = |record: &&PolicyRecord| {
         let policy = &record.policy;
-        let has = |part: &str, text: &String| part.to_lowercase().contains(text);
         sees_policy(rights, record)
             && labels.iter().all(|label| policy.labels.contains(label))
-            && text.as_ref().is_none_or(|text| has(&policy.name.0, text) || has(&policy.owner, text))
+            && (search.finds(&policy.name.0) || search.finds(&policy.owner))
     };
     Ok(core.ledger.read(|state| {
         let mut page = Page { items: Vec::new(), total: 0, next: None };

@@ -11,6 +11,7 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{Generation, MigrationId, PolicyName, TableName};
 use skein_model::problem::Code;
+use skein_protocol::search::Search;
 use skein_protocol::api::{ApprovalFilter, Page, QuarantineFilter};
 
 use super::merging::key;
@@ -27,7 +28,7 @@ pub struct InPhase {
     phase: Phase,
     policy: Option<PolicyName>,
     labels: Vec<(String, String)>,
-    words: Vec<String>,
+    words: Vec<Search>,
     codes: BTreeSet<Code>,
     /// The key of a cause.
     cause: Option<String>,
@@ -48,12 +49,11 @@ impl InPhase {
     /// What failed for good.
     pub fn quarantined(filter: &QuarantineFilter, rights: &Rights) -> Result<Self, ApiError> {
         let codes = filter.code.as_deref().unwrap_or_default().split(',').map(str::trim);
-        let text = filter.text.as_deref().unwrap_or_default().to_lowercase();
         Ok(Self {
             phase: Phase::Quarantined,
             policy: filter.policy.clone(),
             labels: paging::labels(filter.label.as_deref())?,
-            words: text.split_whitespace().map(str::to_owned).collect(),
+            words: Search::words(filter.text.as_deref()),
             codes: codes.filter(|text| !text.is_empty()).map(code).collect::<Result<_, _>>()?,
             cause: filter.cause.clone().filter(|cause| !cause.is_empty()),
             limit: paging::limit(filter.limit)?,
@@ -96,12 +96,11 @@ impl InPhase {
 }
 
 /// Whether a word is in one of a migration's names or in its problem's code.
-fn names(migration: &Migration, word: &str) -> bool {
-    let has = |part: &str| part.to_lowercase().contains(word);
-    has(&migration.dataset.to_string())
-        || has(&migration.target.to_string())
-        || has(&migration.policy.0)
-        || migration.problem.as_ref().is_some_and(|problem| has(problem.code.as_str()))
+fn names(migration: &Migration, word: &Search) -> bool {
+    word.finds(&migration.dataset.to_string())
+        || word.finds(&migration.target.to_string())
+        || word.finds(&migration.policy.0)
+        || migration.problem.as_ref().is_some_and(|problem| word.finds(problem.code.as_str()))
 }
 
 fn code(text: &str) -> Result<Code, ApiError> {

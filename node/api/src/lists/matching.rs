@@ -9,6 +9,7 @@ use skein_ledger::access::Rights;
 use skein_ledger::{Phase, State};
 use skein_model::ids::{MigrationId, NodeId, PolicyName};
 use skein_model::problem::{Code, Problem};
+use skein_protocol::search::Search;
 use skein_protocol::api::{FacetName, Filter, ListState, MAX_WORDS, split_values};
 use skein_protocol::stage::TableStage;
 
@@ -47,7 +48,7 @@ pub(crate) struct Conditions {
     connections: BTreeSet<String>,
     /// Keys with the values that are asked for.
     pub(crate) labels: Vec<(String, Vec<String>)>,
-    words: Vec<String>,
+    words: Vec<Search>,
     superseded: bool,
     only_consumers_moved: bool,
     only_unmoved_writers: bool,
@@ -69,8 +70,7 @@ impl Conditions {
             let why = format!("it names {} keys", labels.len());
             return Err(paging::wrong("label", why, &format!("name {MAX_LABEL_KEYS} at most")));
         }
-        let text = filter.text.as_deref().unwrap_or_default().to_lowercase();
-        let words: Vec<String> = text.split_whitespace().map(str::to_owned).collect();
+        let words = Search::words(filter.text.as_deref());
         if words.len() > MAX_WORDS {
             let why = format!("it has {} words", words.len());
             return Err(paging::wrong("text", why, &format!("look for {MAX_WORDS} at most")));
@@ -149,10 +149,10 @@ impl Conditions {
         let strategies = strategies
             .map(|name| table(FacetName::Strategy, self.strategies.is_empty() || self.strategies.contains(name)));
         let in_family =
-            |word: &String| rows.families.iter().map(|family| family.text.contains(word.as_str())).collect();
+            |word: &Search| rows.families.iter().map(|family| word.finds_lowercase(&family.text)).collect();
         let in_code =
-            |word: &String| Code::ALL.iter().map(|code| code.as_str().to_lowercase().contains(word.as_str())).collect();
-        let words = self.words.iter().map(|word| Word { word, in_family: in_family(word), in_code: in_code(word) });
+            |word: &Search| Code::ALL.iter().map(|code| word.finds(code.as_str())).collect();
+        let words = self.words.iter().map(|word| Word { search: word, in_family: in_family(word), in_code: in_code(word) });
         Matcher {
             conditions: self,
             rows,
@@ -176,7 +176,7 @@ impl Conditions {
 
 /// One word of a search, and where it is without looking at any migration.
 struct Word<'a> {
-    word: &'a str,
+    search: &'a Search,
     in_family: Vec<bool>,
     in_code: Vec<bool>,
 }
@@ -237,7 +237,7 @@ impl Matcher<'_> {
         for word in &self.words {
             if word.in_family[row.family as usize]
                 || row.code.is_some_and(|code| word.in_code[code as usize])
-                || text.contains(word.word)
+                || word.search.finds_lowercase(text)
             {
                 continue;
             }
@@ -249,7 +249,7 @@ impl Matcher<'_> {
             {
                 lower(problem, &mut self.lowered);
             }
-            if !self.lowered.contains(word.word) {
+            if !word.search.finds_lowercase(&self.lowered) {
                 return false;
             }
         }

@@ -48,7 +48,7 @@ impl<S: Sync, T: DeserializeOwned> FromRequestParts<S> for Params<T> {
         match Query::<T>::try_from_uri(&parts.uri) {
             Ok(Query(params)) => Ok(Self(params)),
             Err(error) => {
-                Err(ApiError::invalid("the query", error.body_text(), "see /v1/openapi.json for its parameters"))
+                Err(ApiError::invalid("the query", error.body_text(), "correct or remove that parameter"))
             }
         }
     }

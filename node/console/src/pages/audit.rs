@@ -5,6 +5,7 @@ use skein_ledger::audit::{Action, Head, Record};
 use skein_model::shown;
 use skein_node_api::handlers::audit::{self, Wanted};
 use skein_node_api::request::extract::{Call, Params};
+use skein_protocol::search::Search;
 use skein_protocol::api::{AuditFilter, AuditPage};
 
 use crate::parts::download::attachment;
@@ -134,8 +135,10 @@ fn table(filter: &AuditFilter, page: &AuditPage) -> Markup {
 
 /// The subject, above the tables and partitions that it leaves out: those that a search has found, or else all, folded.
 fn subject(record: &Record, searched: &str) -> Markup {
-    let is_found = !searched.trim().is_empty() && record.names_with(searched).next().is_some();
-    let names: Vec<&str> = record.names_with(if is_found { searched } else { "" }).map(String::as_str).collect();
+    let search = Search::new(searched);
+    let is_found = !searched.trim().is_empty() && search.names_in(record).next().is_some();
+    let search = if is_found { search } else { Search::new("") };
+    let names: Vec<&str> = search.names_in(record).map(String::as_str).collect();
     let listed = names.len().min(SHOWN_NAMES);
     html! { div {
         @match &record.policy {

@@ -5,6 +5,7 @@ mod fleet;
 mod migration_pages;
 mod payloads;
 mod places;
+mod searches;
 mod tokens;
 mod usage;
 mod wizard;

@@ -132,12 +132,6 @@ impl<A: Serialize> Serialize for Record<A> {
 }
 
 impl<A: Serialize> Record<A> {
-    /// Its tables and partitions that contain `text`, in any letter case.
-    pub fn names_with(&self, text: &str) -> impl Iterator<Item = &String> + use<'_, A> {
-        let text = text.trim().to_lowercase();
-        self.tables.iter().chain(&self.partitions).filter(move |name| name.to_lowercase().contains(&text))
-    }
-
     /// Makes it the record after `head`.
     #[must_use]
     pub fn linked(mut self, head: Head) -> Self {

@@ -28,12 +28,6 @@ pub struct Selection {
 }
 
 impl Looked<'_> {
-    /// Whether a name contains the text, case ignored.
-    #[must_use]
-    pub fn finds(&self, name: &TableName) -> bool {
-        self.0.is_empty() || name.to_string().to_lowercase().contains(&self.0.to_lowercase())
-    }
-
     /// Patterns that may stand for what the text finds, the tidier ones first.
     fn patterns(&self) -> Vec<Vec<Glob>> {
         let text = self.0;

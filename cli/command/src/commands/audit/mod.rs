@@ -8,6 +8,7 @@ use serde::Serialize;
 use skein_ledger::access::{Permission, Rights};
 use skein_ledger::audit::{self, Head, follows};
 use skein_model::hash::Hash256;
+use skein_protocol::search::Search;
 use skein_protocol::api::{self, MAX_PAGE, WhoAmI};
 
 use crate::args::{AuditCommand, AuditFilterArgs, Connection};
@@ -62,9 +63,10 @@ fn list(client: &Client, filter: &AuditFilterArgs, limit: u32) -> Result<Exit> {
     }
     let mut table = Table::new(&["?>NUMBER", "WHEN", "WHO", "WHAT", "~SUBJECT AND REASON", "??>MIGRATIONS"]);
     let names = Names::get(client);
+    let search = filter.text.as_deref().map(Search::new);
     for record in &gathered.items {
         let mut subject = names.in_text(&record.subject);
-        let found = filter.text.iter().flat_map(|text| record.names_with(text));
+        let found = search.iter().flat_map(|search| search.names_in(record));
         let found: Vec<&String> = found.filter(|name| !subject.contains(name.as_str())).collect();
         if !found.is_empty() {
             subject += &format!(", including {}", output::some_of(found));

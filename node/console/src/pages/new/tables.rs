@@ -11,6 +11,7 @@ use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::handlers::connections;
 use skein_policy::{Looked, Selection};
+use skein_protocol::search::Search;
 use skein_protocol::api::ConnectionRow;
 
 use super::parts::{Look, text};
@@ -52,7 +53,7 @@ impl Tables {
     }
 
     fn finds(&self, name: &TableName) -> bool {
-        Looked(&self.text).finds(name) && !(self.free && self.migrated.contains_key(name))
+        Search::new(&self.text).finds(&name.to_string()) && !(self.free && self.migrated.contains_key(name))
     }
 
     /// Takes over what was ticked, and what a button chose.

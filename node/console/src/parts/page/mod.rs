@@ -12,7 +12,7 @@ use skein_ledger::Phase;
 use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
-use skein_node_api::error::ApiError;
+use skein_node_api::error::{ApiError, explain};
 use skein_protocol::api::{EditConflict, MigrationRow, RefusedAction};
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 use skein_protocol::stage::TableStage;
@@ -108,6 +108,15 @@ impl IntoResponse for ErrorPage {
     fn into_response(self) -> Response {
         let page = outside(&self.title(), explained(&self.problem));
         (self.status, Extension(self), page).into_response()
+    }
+}
+
+/// Turns the refusals of extractors, which are the API's documents or plain text, into pages.
+pub(crate) async fn refusal_as_page(response: Response) -> Response {
+    let mut response = explain(response);
+    match response.extensions_mut().remove::<Problem>() {
+        Some(problem) => ErrorPage { status: response.status(), problem: Box::new(problem), conflict: None }.into_response(),
+        None => response,
     }
 }
 

@@ -79,7 +79,7 @@ fn a_record_lists_thousands_of_tables_and_keeps_a_short_subject() {
     let [applied, pause] = scenario.state.audit().recent() else { panic!("two records are expected") };
     assert!(pause.subject.ends_with(" and 1997 more"), "{}", pause.subject);
     for record in [applied, pause] {
-        assert_eq!(record.names_with("D.T").count(), 2_000);
+        assert_eq!(record.tables.iter().filter(|name| name.starts_with("d.t")).count(), 2_000);
     }
     let frame = skein_wire::encode(Kind::Snapshot, &scenario.state).unwrap();
     chained(&skein_wire::decode(Kind::Snapshot, &frame).unwrap(), Head::default());
