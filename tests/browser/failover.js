@@ -35,6 +35,19 @@ export function failover(site) {
     await adam.leave();
   });
 
+  test('a live page says that its session has ended when its token is revoked', async () => {
+    site.tokens.rita = (await site.call('POST', '/v1/tokens', { name: 'rita', roles: ['viewer'] })).token;
+    const rita = await Person.signedIn(site, 'rita');
+    const connected = rita.page.waitForResponse(/\/console\/events/);
+    await rita.page.goto('/console/policies?text=none');
+    await connected;
+    await site.call('DELETE', '/v1/tokens/rita');
+    await rita.page.getByText('Your session has ended').waitFor();
+    await rita.page.reload();
+    await rita.page.getByLabel('Access token').waitFor();
+    await rita.leave();
+  });
+
   test('when its node is killed, a browser goes on at another one, signed in, with every event', async () => {
     const [first, dying, third] = site.nodes;
     // Work that the store holds could take every slot of the node that inherits it.

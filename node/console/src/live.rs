@@ -58,7 +58,7 @@ pub(super) fn live(visitor: &Visitor, about: About<'_>, content: Markup) -> Mark
     let about: String = given.filter_map(|(name, value)| Some(format!("&{name}={}", encoded(&value?)))).collect();
     html! {
         p.connection role="status" data-connection="open" data-lost="Connection lost: this page may be out of date. Reconnecting."
-            data-back="Connected again." {}
+            data-back="Connected again." data-ended="Your session has ended: this page may be out of date. Reload it to sign in again." {}
         div #stream hidden hx-swap="none" hx-trigger="load, retry" "hx-sse:connect"={ "/console/events?after=" (visitor.seen) (about) } {}
         div #live hx-get="" hx-trigger={ "changed from:#stream, retry" (beat) } hx-select="#live" hx-swap="outerMorph" "hx-status:4xx"="swap:none"
             "hx-status:5xx"="swap:none" { (content) }

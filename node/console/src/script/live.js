@@ -8,10 +8,12 @@
   const RETRY = 3000;
   let timer;
   let retryTimer;
+  let hasSessionEnded = false;
 
   function say(lost) {
     for (const notice of document.querySelectorAll("[data-connection]")) {
-      const text = lost ? notice.dataset.lost : notice.dataset.back;
+      const trouble = hasSessionEnded ? notice.dataset.ended : notice.dataset.lost;
+      const text = lost ? trouble : notice.dataset.back;
       const was = notice.dataset.connection;
       notice.dataset.connection = lost ? "lost" : "open";
       // Whoever never lost it need not hear that it is there.
@@ -21,13 +23,17 @@
   }
 
   function heard() {
+    hasSessionEnded = false;
     clearTimeout(timer);
     timer = setTimeout(() => document.hidden || say(true), SILENCE);
     say(false);
   }
 
   for (const name of ["htmx:sse:after:connection", "beat", "changed"]) document.addEventListener(name, heard);
-  document.addEventListener("htmx:sse:error", () => say(true));
+  document.addEventListener("htmx:sse:error", ({ detail: { status } }) => {
+    if (status === 401) hasSessionEnded = true;
+    say(true);
+  });
   document.addEventListener("visibilitychange", () => {
     // A hidden page is not connected; it connects again when it is looked at.
     clearTimeout(timer);

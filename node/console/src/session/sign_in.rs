@@ -22,10 +22,10 @@ use skein_node_runtime::core::recording;
 use skein_protocol::api::encoded;
 
 use super::cookie::SESSION;
-use super::{check_form, origin};
+use super::origin;
 use crate::Visit;
 use crate::parts::back::is_local;
-use crate::parts::form::hidden;
+use crate::parts::form::{Fields, hidden};
 use crate::parts::page::{self, ErrorPage};
 
 /// How long one stays signed in with a token: a working day.
@@ -49,12 +49,6 @@ pub(crate) struct Wanted {
     token: String,
     #[serde(default)]
     next: String,
-}
-
-/// The form of somebody who wants out.
-#[derive(Deserialize)]
-pub(crate) struct Leaving {
-    csrf: String,
 }
 
 /// `next` if it is a page of the console; otherwise the first page.
@@ -146,19 +140,18 @@ pub(crate) async fn sign_in(
     ([(SET_COOKIE, SESSION.set(&secret, (expires_at - now) / 1000, safe))], Redirect::to(next)).into_response()
 }
 
-pub(crate) async fn sign_out(
-    Visit(api, visitor): Visit,
-    headers: HeaderMap,
-    Form(leaving): Form<Leaving>,
-) -> Result<Response, ErrorPage> {
-    check_form(&visitor, &leaving.csrf)?;
-    if visitor.caller.session.is_some() {
-        end_own(&api, &visitor.caller).await?;
-    } else if let Some(secret) = SESSION.read(&headers) {
-        let entry = Entry::SignedOut { session: Hash256::of(secret.as_bytes()) };
-        let recorded = recording::record(&api.core, entry, &visitor.caller.name).await;
-        recorded?;
-    }
-    let gone = [true, false].map(|safe| (SET_COOKIE, SESSION.set("", 0, safe)));
-    Ok((AppendHeaders(gone), Redirect::to("/console/sign-in")).into_response())
+/// The browser forgets the session even if the ledger cannot end it, so that nobody has to leave a computer signed in.
+pub(crate) async fn sign_out(Visit(api, visitor): Visit, headers: HeaderMap, _: Fields) -> Response {
+    let recorded = if visitor.caller.session.is_some() {
+        end_own(&api, &visitor.caller).await.map_err(ApiError::into_problem)
+    } else {
+        let session = Hash256::of(SESSION.read(&headers).unwrap_or_default().as_bytes());
+        recording::record(&api.core, Entry::SignedOut { session }, &visitor.caller.name).await
+    };
+    let gone = AppendHeaders([true, false].map(|safe| (SET_COOKIE, SESSION.set("", 0, safe))));
+    let Err(problem) = recorded else { return (gone, Redirect::to("/console/sign-in")).into_response() };
+    let notice = html! { p.notice role="status" {
+        "This browser is signed out. The fleet could not record that (" (problem.why) "), so a copy of its cookie would stay valid until it expires."
+    } };
+    (gone, sign_in_page(&api, HOME, notice, false)).into_response()
 }

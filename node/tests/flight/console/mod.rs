@@ -14,6 +14,7 @@ use axum::http::{Method, StatusCode};
 use skein_ledger::Phase;
 
 use crate::support::browser::{Browser, HOST, token};
+use crate::support::company::Company;
 use crate::support::site::{Site, named_policy, policy, simulate};
 
 #[test]
@@ -185,6 +186,25 @@ fn a_session_ends_with_a_sign_out_with_its_token_and_with_its_time() {
         let admin = Browser::signed_in(&site, &site.token).await;
         tokio::time::sleep(std::time::Duration::from_secs(12 * 3600 + 1)).await;
         assert_eq!(admin.get("/console").await.status, StatusCode::SEE_OTHER);
+    });
+}
+
+#[test]
+fn a_browser_is_signed_out_without_a_quorum() {
+    simulate(async {
+        let mut company = Company::of(3).await;
+        let site = &company.sites[0];
+        let cookie = Browser::signed_in(site, &site.token).await.cookie;
+        while site.get("/v1/fleet").await["voters"].as_array().unwrap().len() < 3 {
+            tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        }
+        company.crash(2);
+        company.crash(1);
+        let ann = Browser { site: &company.sites[0], cookie };
+        let out = ann.send("/console/sign-out", &[("csrf", &ann.csrf().await)], Some(HOST)).await;
+        assert_eq!(out.status, StatusCode::OK, "{}", out.text);
+        assert!(out.headers["set-cookie"].to_str().unwrap().contains("Max-Age=0"));
+        assert!(out.text.contains("This browser is signed out. The fleet could not record that"), "{}", out.text);
     });
 }
 
