@@ -271,6 +271,27 @@ fn the_mapping_of_one_dataset_is_changed_without_the_others_before_its_approval(
 }
 
 #[test]
+fn a_mapping_that_was_edited_after_its_preview_is_previewed_again() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 3).await;
+        site.apply(&policy("  approval: { required: true }")).await;
+        site.until_phase("a", Phase::Approval).await;
+        let olga = owner(&site).await;
+        let path = format!("/console/migrations/{}/mapping", site.id("a"));
+        let mut form = form_of(&olga.page(&path).await);
+        let preview = form.set("name-0", "first").and("go", "preview").send(&olga, &path).await;
+
+        let again = form_of(&preview.text).set("name-0", "second").and("go", "apply").send(&olga, &path).await;
+        assert!(again.text.contains("Nothing was applied"), "{}", again.text);
+        assert_eq!(site.get("/v1/policies/p").await["row"]["generation"], 1);
+
+        let done = form_of(&again.text).and("go", "apply").send(&olga, &path).await;
+        assert_eq!(done.status, StatusCode::SEE_OTHER, "{}", done.text);
+        assert!(site.get("/v1/policies/p").await["document"].to_string().contains("second"));
+    });
+}
+
+#[test]
 fn a_stale_mapping_is_refused_with_the_other_change_and_merged_with_it() {
     simulate(async {
         let site = Site::with_tables(&["a"], 1, 3).await;

@@ -10,6 +10,7 @@ use maud::{Markup, html};
 use serde_json::json;
 use skein_ledger::access::Permission;
 use skein_ledger::{Migration, Phase, State as LedgerState};
+use skein_model::hash::Hash256;
 use skein_model::data_plane::InspectRequest;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::inspection::Inspection;
@@ -32,6 +33,8 @@ use crate::{Page, Reply, Visit, Visitor};
 
 /// Rows for new columns: more are added by applying these, or in the policy itself.
 const NEW_COLUMNS: usize = 2;
+/// The field with the hash of the document whose changes the page shows. The inputs above it can still be edited.
+const PREVIEWED: &str = "previewed";
 
 /// A migration whose columns are looked at.
 struct Subject {
@@ -158,12 +161,13 @@ pub(crate) async fn change(Visit(api, visitor): Visit, Path(name): Path<String>,
     let subject = Subject::find(&api, &visitor, &name, fields.one("base").parse().ok()).await?;
     let form = Form::read(&fields, &subject)?;
     let sheet = Sheet::new(subject.changed(&form)?);
+    let is_previewed = fields.one(PREVIEWED) == Hash256::of(sheet.text.as_bytes()).to_string();
     let refusal = match (&sheet.policy, fields.one("go")) {
         (_, "merge") => {
             let base = EditBase::of(&sheet);
             return Ok(Turn { api: &api, visitor: &visitor, fields, base }.merge(sheet).await?.into_response());
         }
-        (Some(policy), "apply") => {
+        (Some(policy), "apply") if is_previewed => {
             let why = reason(fields.one("reason"))?;
             match policies::apply_for(&api, &visitor.caller, policy, None, why).await {
                 Ok(_) => {
@@ -192,6 +196,10 @@ pub(crate) async fn change(Visit(api, visitor): Visit, Path(name): Path<String>,
     };
     let content = html! {
         @if let Some(error) = refusal { (ErrorPage::from(error).content()) }
+        @if fields.one("go") == "apply" && !is_previewed {
+            p.notice role="alert" { "Nothing was applied, because the columns were edited after the preview. This is the new preview." }
+        }
+        (hidden(PREVIEWED, Hash256::of(sheet.text.as_bytes())))
         (consequences(&subject, &sheet, &others, fields.one("reason")))
         (plan)
     };
