@@ -1,5 +1,7 @@
 //! What failed for good, by its causes: three hundred failures of one cause are one line that opens.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use axum::http::Uri;
 use axum::response::IntoResponse;
 use maud::{Markup, html};
@@ -39,6 +41,26 @@ const SHOWN_CAUSES: usize = 100;
 /// Failures within this time are told as one moment.
 const AT_ONCE_MILLIS: u64 = 60 * 1000;
 
+/// The proposals that fix the tables of one cause. Tables that fail alike can need different fixes.
+struct Fixes(BTreeMap<MigrationId, u64>);
+
+impl Fixes {
+    fn proposals(&self) -> BTreeSet<u64> {
+        self.0.values().copied().collect()
+    }
+
+    /// The one proposal that fixes every table of the cause.
+    fn common(&self, cause: &CauseRow) -> Option<u64> {
+        let proposals = self.proposals();
+        if proposals.len() == 1 && self.0.len() == cause.count as usize { proposals.first().copied() } else { None }
+    }
+
+    fn badge(&self) -> Markup {
+        let count = self.proposals().len() as u64;
+        html! { @if count > 0 { " " span.badge.good { (shown::counted_as(count, "fix is", "fixes are")) " ready" } } }
+    }
+}
+
 pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<QuarantineFilter>, uri: Uri) -> Page {
     let filter = filled(filter);
     let alone = filter.cause.is_some();
@@ -51,6 +73,7 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Quar
         let (number, count) = (causes.len(), causes.iter().map(|(cause, _)| u64::from(cause.count)).sum::<u64>());
         let fixes = OpenFixes::of(state);
         let shown = causes.into_iter().take(SHOWN_CAUSES).map(|(cause, all)| {
+            let ready = Fixes(all.iter().filter_map(|table| Some((table.id, fixes.ready_for(table)?))).collect());
             let page = if alone {
                 wanted.page(state, |migration| quarantine::row(state, migration))
             } else {
@@ -58,8 +81,7 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Quar
                     all.into_iter().take(SHOWN_TOGETHER).map(|migration| quarantine::row(state, migration)).collect();
                 Rows { items, total: u64::from(cause.count), next: None }
             };
-            let fix = page.items.iter().find_map(|item| fixes.ready_for(state.migration(item.row.id)?));
-            (cause, page, fix.map(proposal_address))
+            (cause, page, ready)
         });
         Ok::<_, ApiError>((number, count, shown.collect::<Vec<_>>()))
     });
@@ -75,11 +97,11 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Quar
             @if alone || !conditions(&filter).is_empty() { "Nothing in quarantine matches. " a href=(AT) { "Show all of it" } }
             @else { "Nothing is in quarantine. What keeps failing comes here, with everything that is known about it." }
         } }
-        @for (cause, page, fix) in &with_rows {
+        @for (cause, page, fixes) in &with_rows {
             details.card.cause open[alone || causes == 1] {
-                summary { (headline(cause)) @if fix.is_some() { " " span.badge.good { "a fix is ready" } } }
-                (advice(cause, fix.as_deref()))
-                (opened(&visitor, &filter, cause, &page.items, &names, &here))
+                summary { (headline(cause)) (fixes.badge()) }
+                (advice(cause, fixes))
+                (opened(&visitor, &filter, cause, migrations(&visitor, cause, &page.items, &names, fixes), &here))
                 @if u64::from(cause.count) > page.items.len() as u64 {
                     nav.pages aria-label={ "Pages of cause " (cause.key) } {
                         @if alone {
@@ -132,11 +154,11 @@ fn headline(cause: &CauseRow) -> Markup {
     }
 }
 
-fn advice(cause: &CauseRow, fix: Option<&str>) -> Markup {
+fn advice(cause: &CauseRow, fixes: &Fixes) -> Markup {
     html! {
-        @if let Some(fix) = fix { p { a.button.primary href=(fix) { "Review the fix" } } }
+        @if let Some(number) = fixes.common(cause) { p { a.button.primary href=(proposal_address(number)) { "Review the fix" } } }
         p.next {
-            strong { @if fix.is_some() { "Without the fix: " } @else { "What to do: " } }
+            strong { @if fixes.0.is_empty() { "What to do: " } @else { "Without a fix: " } }
             (prose(&cause.example.next)) ". " a href={ "/console/errors/" (cause.code) } { "About " (cause.code) }
         }
     }
@@ -146,11 +168,9 @@ fn opened(
     visitor: &Visitor,
     filter: &QuarantineFilter,
     cause: &CauseRow,
-    rows: &[QuarantineRow],
-    names: &NodeNames,
+    table: Markup,
     here: &str,
 ) -> Markup {
-    let may = visitor.may(Permission::Operate);
     let policies = cause.policies.iter().map(|(policy, count)| format!("{policy} ({count})")).collect::<Vec<_>>();
     html! {
         p.hint { "Policies: " (policies.join(", ")) }
@@ -160,15 +180,15 @@ fn opened(
             (hidden("count", cause.count))
             (back::field(here))
             @for (name, value) in conditions(filter) { (hidden(name, value)) }
-            (migrations(cause, rows, names, may))
-            @if may { (buttons(cause)) }
+            (table)
+            @if visitor.may(Permission::Operate) { (buttons(cause)) }
         }
     }
 }
 
-fn migrations(cause: &CauseRow, rows: &[QuarantineRow], names: &NodeNames, may: bool) -> Markup {
+fn migrations(visitor: &Visitor, cause: &CauseRow, rows: &[QuarantineRow], names: &NodeNames, fixes: &Fixes) -> Markup {
     let mut table = Table::new(format!("Migrations of cause {}", cause.key), rows);
-    if may {
+    if visitor.may(Permission::Operate) {
         table = table.ticks("Tick", |QuarantineRow { row, .. }| html! {
             input type="checkbox" name="chosen" value=(row.id) checked[cause.count == 1] aria-label={ "Tick " (row.dataset) };
         });
@@ -177,6 +197,7 @@ fn migrations(cause: &CauseRow, rows: &[QuarantineRow], names: &NodeNames, may: 
         (table
             .heading("Table", |QuarantineRow { row, .. }| html! {
                 (migration_link(row.id, &row.dataset)) br; small { (row.policy) ", run " (row.run) }
+                @if let Some(number) = fixes.0.get(&row.id) { br; a href=(proposal_address(*number)) { "Review its fix" } }
             })
             .column("Failed while", |QuarantineRow { row, .. }| html! {
                 @if let Some(from) = row.from { (from.label()) } br; small { "node " (names.of(row.owner)) }

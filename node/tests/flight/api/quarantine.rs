@@ -8,7 +8,8 @@ use skein_model::problem::Code;
 use skein_testing::scripted::{Call, Effect, Fault};
 
 use crate::failures::problem;
-use crate::support::site::{Site, named_policy, policy, simulate, table};
+use crate::support::browser::Browser;
+use crate::support::site::{DAWN, Ground, Site, add_tables, named_policy, policy, simulate, table};
 
 /// A site where `bad` failed three times, `worse` once for good, and the others are committed.
 async fn quarantined() -> Site {
@@ -178,5 +179,32 @@ fn a_plain_list_shows_the_same_as_one_that_looks_at_everything() {
         }
         assert_eq!(site.get("/v1/migrations").await["total"], 10);
         assert_eq!(site.get("/v1/migrations?superseded=true").await["total"], 15);
+    });
+}
+
+#[test]
+fn tables_of_one_cause_each_lead_to_their_own_fix() {
+    simulate(async {
+        let mut ground = Ground::new(7);
+        ground.config.agent.background = true;
+        add_tables(&ground.world, &["a", "b"], 1, 1);
+        ground.world.allow_scans();
+        let site = ground.start(DAWN).await.unwrap();
+        let browser = Browser::signed_in(&site, &site.token).await;
+        for (count, name) in (1..).zip(["a", "b"]) {
+            let rules = "  schema: { rename: [{ from: warehouse, to: depot }] }";
+            site.apply(&named_policy(name, rules).replace("db.*", &format!("db.{name}"))).await;
+            site.until("the agent has a fix", |state| state.proposals().len() == count).await;
+            let page = browser.page("/console/quarantine").await;
+            assert!(page.contains("of 1 cause."), "{page}");
+            assert_eq!(page.contains("Review the fix"), count == 1, "{page}");
+        }
+        let page = browser.page("/console/quarantine").await;
+        assert!(page.contains("2 fixes are ready"), "{page}");
+        for proposal in site.get("/v1/proposals").await.as_array().unwrap() {
+            let name = format!(">{}</a>", proposal["tables"][0].as_str().unwrap());
+            let row = page.split("<tr").find(|row| row.contains(&name)).unwrap();
+            assert!(row.contains(&format!("/console/proposals/{}\"", proposal["number"])), "{row}");
+        }
     });
 }
