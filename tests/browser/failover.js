@@ -38,8 +38,9 @@ export function failover(site) {
   test('a live page says that its session has ended when its token is revoked', async () => {
     site.tokens.rita = (await site.call('POST', '/v1/tokens', { name: 'rita', roles: ['viewer'] })).token;
     const rita = await Person.signedIn(site, 'rita');
-    const connected = rita.page.waitForResponse(/\/console\/events/);
-    await rita.page.goto('/console/policies?text=none');
+    const connected = rita.page.waitForResponse(/\/console\/events.*node_removed/);
+    // No event refreshes this page, which would lead to the sign-in.
+    await rita.page.goto('/console/activity?kind=node_removed');
     await connected;
     await site.call('DELETE', '/v1/tokens/rita');
     await rita.page.getByText('Your session has ended').waitFor();

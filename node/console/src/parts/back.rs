@@ -29,7 +29,7 @@ pub(crate) fn after(fields: &Fields, done: Done, answer: &ActionAnswer) -> Optio
         return None;
     }
     let address = address(fields)?;
-    Some(Notice { done, count: answer.done, empty_until: answer.empty_until }.at(address))
+    Some(Notice { done, count: answer.done, empty_until: answer.empty_until, approvals: answer.approvals }.at(address))
 }
 
 /// Browsers read `\` as `/`, drop tabs and line ends, and resolve `..` also where it is encoded.

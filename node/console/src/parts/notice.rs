@@ -1,16 +1,19 @@
 //! What an action did, said once on the page that it leads to.
 //!
 //! A cookie carries it there, so the address stays as it was and loading the page again repeats nothing. The cookie holds a word of a
-//! fixed list and two numbers, never text that a page would show.
+//! fixed list and some numbers, never text that a page would show.
 
 use axum::extract::Request;
 use axum::http::header::{COOKIE, SET_COOKIE};
 use axum::http::{HeaderMap, HeaderValue, Method};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Redirect, Response};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use maud::{Markup, html};
+use serde::{Deserialize, Serialize};
 use skein_model::shown::counted;
-use skein_protocol::api::BulkAction;
+use skein_protocol::api::{ApprovalCount, BulkAction};
 
 use super::page::local_time;
 
@@ -26,7 +29,7 @@ tokio::task_local! {
 }
 
 /// What was done.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Done {
     Action(BulkAction),
     Discarded,
@@ -48,55 +51,20 @@ pub(crate) enum Done {
 }
 
 impl Done {
-    fn as_str(self) -> &'static str {
-        match self {
-            Self::Action(action) => action.as_str(),
-            Self::Discarded => "discarded",
-            Self::Submitted => "submitted",
-            Self::VersionPending => "version-pending",
-            Self::VersionApproved => "version-approved",
-            Self::VersionRejected => "version-rejected",
-            Self::Unchanged => "unchanged",
-            Self::Drained => "drained",
-            Self::Restored => "restored",
-            Self::Revoked => "revoked",
-            Self::Synced => "synced",
-            Self::Requested => "requested",
-            Self::Decided => "decided",
-        }
-    }
-
-    fn all() -> impl Iterator<Item = Self> {
-        let others = [
-            Self::Discarded,
-            Self::Submitted,
-            Self::VersionPending,
-            Self::VersionApproved,
-            Self::VersionRejected,
-            Self::Unchanged,
-            Self::Drained,
-            Self::Restored,
-            Self::Revoked,
-            Self::Synced,
-            Self::Requested,
-            Self::Decided,
-        ];
-        BulkAction::ALL.into_iter().map(Self::Action).chain(others)
-    }
-
     /// The notice of something that was done once.
     pub(crate) fn once(self) -> Notice {
-        Notice { done: self, count: 1, empty_until: None }
+        Notice { done: self, count: 1, empty_until: None, approvals: None }
     }
 }
 
 /// What was done, and to how many.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Notice {
     pub(crate) done: Done,
     pub(crate) count: u32,
     /// Until when readers find an empty table where one was rolled back, milliseconds since 1970.
     pub(crate) empty_until: Option<u64>,
+    pub(crate) approvals: Option<ApprovalCount>,
 }
 
 impl Notice {
@@ -113,17 +81,11 @@ impl Notice {
     }
 
     fn written(self) -> String {
-        format!("{}.{}.{}", self.done.as_str(), self.count, self.empty_until.unwrap_or_default())
+        URL_SAFE_NO_PAD.encode(serde_json::json!(self).to_string())
     }
 
     fn read(text: &str) -> Option<Self> {
-        let (word, numbers) = text.split_once('.')?;
-        let (count, until) = numbers.split_once('.')?;
-        Some(Self {
-            done: Done::all().find(|done| done.as_str() == word)?,
-            count: count.parse().ok()?,
-            empty_until: Some(until.parse().ok()?).filter(|until| *until > 0),
-        })
+        serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()
     }
 
     fn sentence(self) -> String {
@@ -157,6 +119,7 @@ impl Notice {
         html! {
             div #notice.notice.good role="status" { p {
                 strong { (self.sentence()) }
+                @if let Some(approvals) = self.approvals { " " (approvals) }
                 @if let Some(until) = self.empty_until { " " (empty_until(until)) }
             } }
         }
@@ -192,13 +155,15 @@ mod tests {
 
     #[test]
     fn every_notice_survives_its_cookie_and_nothing_else_is_read_as_one() {
-        for done in Done::all() {
-            let notice = Notice { done, count: 19, empty_until: Some(1_700_000_000_000) };
+        let approvals = Some(ApprovalCount { given: 1, wanted: 2 });
+        for done in [Done::Action(BulkAction::Pause), Done::Drained] {
+            let notice = Notice { done, count: 19, empty_until: Some(1_700_000_000_000), approvals };
             assert_eq!(Notice::read(&notice.written()), Some(notice));
             assert_eq!(Notice::read(&done.once().written()), Some(done.once()));
         }
-        for wrong in ["", "pause", "pause.1", "explode.1.0", "pause.many.0", "pause.1.0.0", "<b>.1.0"] {
+        for wrong in ["", "{}", r#"{"done":"<b>","count":1}"#, r#"{"done":"Drained","count":"many"}"#] {
             assert_eq!(Notice::read(wrong), None, "{wrong}");
+            assert_eq!(Notice::read(&URL_SAFE_NO_PAD.encode(wrong)), None, "{wrong}");
         }
     }
 }

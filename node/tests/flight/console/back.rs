@@ -3,7 +3,7 @@
 use axum::http::StatusCode;
 use skein_ledger::Phase;
 
-use crate::support::browser::{Answer, Browser, HOST};
+use crate::support::browser::{Answer, Browser, HOST, token};
 use crate::support::markup::{Form, Markup};
 use crate::support::site::{Site, policy, simulate};
 
@@ -67,6 +67,30 @@ fn a_decision_leads_back_to_its_review_which_offers_the_next_plan() {
         let page = followed(&ann, &done, &review).await.text;
         assert!(page.contains("Approved 1 plan.") && page.contains("Next: db.b"), "{page}");
     });
+}
+
+#[test]
+fn the_first_of_two_approvals_says_so() {
+    simulate(async {
+        let site = Site::with_tables(&["a"], 1, 1).await;
+        site.apply(&policy("  approval: { required: true, count: 2 }")).await;
+        site.until_phase("a", Phase::Approval).await;
+        approve_twice(&site, "approve").await;
+        site.until_committed().await;
+        site.apply(&policy("  approval: { required: true, count: 1 }")).await;
+        approve_twice(&site, "approve-version").await;
+    });
+}
+
+async fn approve_twice(site: &Site, verb: &str) {
+    for (name, is_first) in [("ann", true), ("bo", false)] {
+        let token = token(site, &format!("{name}-{verb}"), &["approver"], Some("team")).await;
+        let approver = Browser::signed_in(site, &token).await;
+        let mut decision = form(&approver.page("/console/approvals?policy=p").await, "/console/approvals");
+        let done = decision.and("verb", verb).send(&approver, "/console/approvals").await;
+        let page = followed(&approver, &done, "/console/policies/p").await.text;
+        assert_eq!(page.contains("Approvals so far: 1 of 2."), is_first, "{verb} by {name}: {page}");
+    }
 }
 
 #[test]

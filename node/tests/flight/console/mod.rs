@@ -195,9 +195,6 @@ fn a_browser_is_signed_out_without_a_quorum() {
         let mut company = Company::of(3).await;
         let site = &company.sites[0];
         let cookie = Browser::signed_in(site, &site.token).await.cookie;
-        while site.get("/v1/fleet").await["voters"].as_array().unwrap().len() < 3 {
-            tokio::time::sleep(std::time::Duration::from_secs(1)).await;
-        }
         company.crash(2);
         company.crash(1);
         let ann = Browser { site: &company.sites[0], cookie };

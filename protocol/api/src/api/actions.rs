@@ -122,6 +122,24 @@ pub struct ActionAnswer {
     /// The result for each version that a decision named. `done` and `refused` are about migrations only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub versions: Vec<DecidedVersion>,
+    /// Set if an approved plan or version needs further approvals. Of several, it is the one with the fewest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approvals: Option<ApprovalCount>,
+}
+
+/// How far the approval of a plan or version is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct ApprovalCount {
+    /// The approvals that it has.
+    pub given: usize,
+    /// The approvals that it needs.
+    pub wanted: usize,
+}
+
+impl std::fmt::Display for ApprovalCount {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "Approvals so far: {} of {}.", self.given, self.wanted)
+    }
 }
 
 fn is_zero(number: &u32) -> bool {
@@ -135,6 +153,15 @@ impl ActionAnswer {
         self.refused.extend(part.refused);
         self.versions.extend(part.versions);
         self.empty_until = self.empty_until.max(part.empty_until);
+        self.approvals = self.approvals.into_iter().chain(part.approvals).min();
+    }
+
+    /// Records the approvals of a plan or version that still waits.
+    pub fn count_approvals(&mut self, given: usize, wanted: u8) {
+        let count = ApprovalCount { given, wanted: wanted.into() };
+        if (1..count.wanted).contains(&given) {
+            self.add(Self { approvals: Some(count), ..Self::default() });
+        }
     }
 }
 

@@ -36,7 +36,7 @@ pub use access::{
     RevokeQuery, WhoAmI,
 };
 pub use actions::{
-    AcceptLossRequest, Action, ActionAnswer, ActionRequest, DecidedVersion, DecisionRequest, PlanDecision,
+    AcceptLossRequest, Action, ActionAnswer, ActionRequest, ApprovalCount, DecidedVersion, DecisionRequest, PlanDecision,
     RefusedAction, Seen, VersionDecision,
 };
 pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery};

@@ -140,6 +140,9 @@ pub(crate) fn finish(
         if let Some(until) = answer.empty_until.filter(|_| answer.done + answer.pending > 0) {
             note!("{}", shown::empty_until(until));
         }
+        if let Some(approvals) = answer.approvals {
+            note!("{approvals}");
+        }
         output::tell(&refusals(&answer.refused));
         for version in &answer.versions {
             note!("{}", output::one_line(&version.summary));

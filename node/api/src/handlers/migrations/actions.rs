@@ -6,7 +6,7 @@ use axum::Json;
 use skein_decisions::commit::guest::empty_until;
 use skein_ledger::access::{Permission, forbidden};
 use skein_ledger::policies::PolicyRecord;
-use skein_ledger::{Answer, Entry, Migration};
+use skein_ledger::{Answer, Entry, Migration, Phase};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_model::problem::Problem;
@@ -18,9 +18,9 @@ use super::versions;
 use crate::Api;
 use crate::error::{ApiError, JsonResult};
 use crate::request::auth::Caller;
-use crate::request::deciders::check_team;
+use crate::request::deciders::{check_team, of_policy};
 use crate::request::extract::{Call, JsonBody, reason};
-use crate::request::visibility::sort_out;
+use crate::request::visibility::{sort_out, visible_policy};
 
 /// Most migrations in one action or decision: all are looked at in one step of the ledger.
 pub const MAX_ITEMS: usize = 10_000;
@@ -111,7 +111,12 @@ pub async fn decide_on(api: &Api, caller: &Caller, mut request: DecisionRequest)
     // Versions come first, so that no plan starts without a mask that is approved together with it.
     let mut answer = ActionAnswer::default();
     for version in std::mem::take(&mut request.versions) {
-        answer.versions.push(versions::decide(api, caller, version, request.approve, reason.clone()).await?);
+        let decided = versions::decide(api, caller, version, request.approve, reason.clone()).await?;
+        let pending = api.core.ledger.read(|state| of_policy(state, caller, visible_policy(state, &caller.rights, &decided.policy)?));
+        if let Some(pending) = pending {
+            answer.count_approvals(pending.given.len(), pending.wanted);
+        }
+        answer.versions.push(decided);
     }
     if !request.items.is_empty() || !request.seen.is_empty() {
         answer.add(decide_plans(api, caller, request).await?);
@@ -146,6 +151,15 @@ async fn decide_plans(api: &Api, caller: &Caller, request: DecisionRequest) -> R
             Entry::Rejected { items, reason, teams }
         };
         answer.add(carry_out(api, caller, entry, &asked, Vec::new()).await?);
+        api.core.ledger.read(|state| {
+            for (id, plan, _) in &asked {
+                if let Some(table) = state.migration(*id).filter(|table| table.phase == Phase::Approval)
+                    && let Some(rule) = rules.0.get(&table.policy)
+                {
+                    answer.count_approvals(state.approvals_of(table, plan).count(), rule.count);
+                }
+            }
+        });
     }
     Ok(answer)
 }

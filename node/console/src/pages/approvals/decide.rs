@@ -211,6 +211,7 @@ fn outcome(answer: &ActionAnswer, asked: usize, next: Markup, back: &str) -> Mar
             @if let Some(problem) = &version.refused { (explained(problem)) }
         }
         @if asked > 0 { p role="status" { "Done for " (shown::number(u64::from(answer.done))) " of " (shown::number(asked as u64)) "." } }
+        @if let Some(approvals) = answer.approvals { p { (approvals) } }
         (refusals(&answer.refused))
         (next)
         p { a.button href=(back) { "Back" } }

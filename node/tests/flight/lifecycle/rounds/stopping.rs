@@ -221,6 +221,33 @@ fn a_cutover_goes_on_as_soon_as_a_node_is_back() {
 }
 
 #[test]
+fn a_cutover_calls_no_node_down_once_the_quorum_is_back() {
+    simulate(async {
+        let (mut company, _) = followed_table().await;
+        verify(&company.sites[0]).await;
+        company.sites[0].post(DECISION, CONFIRM).await;
+        let grounds = [company.ground(1), company.ground(2)];
+        company.crash(2);
+        company.crash(1);
+        let site = &company.sites[0];
+        sleep(MINUTE).await;
+
+        grounds[0].host.storage.restart();
+        let _second = grounds[0].start(site.clock.wall_millis()).await.unwrap();
+        sleep(MINUTE).await;
+        assert_names(&site.get("/v1/cutovers/1").await["problem"].to_string(), &["host2 is down"]);
+
+        grounds[1].host.storage.restart();
+        let _third = grounds[1].start(site.clock.wall_millis()).await.unwrap();
+        site.until("all nodes are back", |state| state.active().count() == 3).await;
+        sleep(Duration::from_secs(5)).await;
+        let cutover = site.get("/v1/cutovers/1").await;
+        assert!(!cutover.to_string().contains("is down"), "{cutover:#}");
+        reach(site, CutoverStep::Done).await;
+    });
+}
+
+#[test]
 fn a_fleet_whose_nodes_are_all_drained_is_not_healthy() {
     simulate(async {
         let company = Company::of(3).await;
