@@ -1,8 +1,8 @@
 //! Errors as problem documents (RFC 9457) with a stable code.
 
-use axum::{Extension, Json};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json};
 use skein_model::problem::{Code, Problem};
 use skein_node_cluster::ledger::LedgerError;
 use skein_node_runtime::core::DocumentError;

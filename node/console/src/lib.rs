@@ -150,8 +150,3 @@ fn router(api: &Arc<Api>) -> Router<Arc<Api>> {
 pub fn places() -> Vec<Place> {
     routes::all().into_iter().map(|(place, _)| place).collect()
 }
-
-/// Refuses a page or form that the visitor's token does not allow.
-fn check(visitor: &Visitor, permission: Permission, what: &str) -> Result<(), ErrorPage> {
-    visitor.caller.check(permission, what).map_err(ErrorPage::from)
-}

@@ -19,7 +19,8 @@ use skein_node_api::server::serve::Hangup;
 use skein_node_api::streaming::{self, StreamContent, Wanted};
 use skein_protocol::api::EventFilter;
 
-use super::parts::page::{ErrorPage, encoded};
+use super::parts::page::ErrorPage;
+use super::parts::with_query;
 use super::{Visitor, session};
 use crate::Visit;
 
@@ -54,12 +55,12 @@ pub(super) fn live(visitor: &Visitor, about: About<'_>, content: Markup) -> Mark
         }
     };
     let beat = if matches!(about, About::Measurements) { ", beat from:#stream" } else { "" };
-    let given = [("policy", policy), ("migration", migration), ("kind", kind)].into_iter();
-    let about: String = given.filter_map(|(name, value)| Some(format!("&{name}={}", encoded(&value?)))).collect();
+    let parameters =
+        [("after", Some(visitor.seen.to_string())), ("policy", policy), ("migration", migration), ("kind", kind)];
     html! {
         p.connection role="status" data-connection="open" data-lost="Connection lost: this page may be out of date. Reconnecting."
             data-back="Connected again." data-ended="Your session has ended: this page may be out of date. Reload it to sign in again." {}
-        div #stream hidden hx-swap="none" hx-trigger="load, retry" "hx-sse:connect"={ "/console/events?after=" (visitor.seen) (about) } {}
+        div #stream hidden hx-swap="none" hx-trigger="load, retry" "hx-sse:connect"=(with_query("/console/events", &parameters)) {}
         div #live hx-get="" hx-trigger={ "changed from:#stream, retry" (beat) } hx-select="#live" hx-swap="outerMorph" "hx-status:4xx"="swap:none"
             "hx-status:5xx"="swap:none" { (content) }
     }

@@ -21,9 +21,9 @@ use skein_ledger::audit::{Action, Head, Record, SEALED_AT_ONCE, Sealed, abridged
 use skein_ledger::members::names::with_labels;
 use skein_model::ids::{NodeId, PolicyName};
 use skein_node_runtime::core::Core;
-use skein_protocol::search::Search;
 use skein_protocol::api::{AuditFilter, AuditHeadQuery, AuditPage};
 use skein_protocol::report::period;
+use skein_protocol::search::Search;
 
 use super::reports::time;
 use crate::Api;

@@ -18,8 +18,8 @@ use skein_model::problem::Problem;
 use skein_node_config::Config;
 use skein_node_runtime::fleet::observe;
 use skein_planner::check_target_name;
-use skein_protocol::search::Search;
 use skein_protocol::api::{ConnectionRow, Page, SourceTable, TableFilter, TableSize};
+use skein_protocol::search::Search;
 
 use crate::Api;
 use crate::error::JsonResult;
@@ -56,7 +56,8 @@ pub(crate) async fn tables(
     let migrated = api.core.ledger.read(|state| migrated(state, &caller.rights, &connection));
     let search = Search::new(&filter.text.unwrap_or_default());
     let free = filter.free.unwrap_or(false);
-    let wanted = listing.iter().filter(|name| search.finds(&name.to_string()) && !(free && migrated.contains_key(name)));
+    let wanted =
+        listing.iter().filter(|name| search.finds(&name.to_string()) && !(free && migrated.contains_key(name)));
     let assessment = super::assessments::last(&api, &caller, &connection).and_then(|(_, result)| result);
     let assessed = |name: &TableName| {
         let tables = &assessment.as_ref()?.tables;

@@ -18,12 +18,12 @@ use skein_node_runtime::core::Core;
 use skein_node_runtime::planning::masks;
 use skein_node_runtime::policies;
 use skein_policy::{MAX_DOCUMENT_BYTES, Policy, UnusedMask};
-use skein_protocol::search::Search;
 use skein_protocol::api::{
     AcceptLossRequest, ApplyAnswer, ApplyQuery, GenerationRow, LintAnswer, Page, PolicyDetail, PolicyFilter, PolicyRow,
     policy_rejection,
 };
 use skein_protocol::next_step;
+use skein_protocol::search::Search;
 
 use crate::Api;
 use crate::error::{ApiError, JsonResult};

@@ -11,8 +11,8 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{Generation, MigrationId, PolicyName, TableName};
 use skein_model::problem::Code;
-use skein_protocol::search::Search;
 use skein_protocol::api::{ApprovalFilter, Page, QuarantineFilter};
+use skein_protocol::search::Search;
 
 use super::merging::key;
 use crate::error::ApiError;

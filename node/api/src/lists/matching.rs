@@ -9,8 +9,8 @@ use skein_ledger::access::Rights;
 use skein_ledger::{Phase, State};
 use skein_model::ids::{MigrationId, NodeId, PolicyName};
 use skein_model::problem::{Code, Problem};
-use skein_protocol::search::Search;
 use skein_protocol::api::{FacetName, Filter, ListState, MAX_WORDS, split_values};
+use skein_protocol::search::Search;
 use skein_protocol::stage::TableStage;
 
 use super::roster::{Family, Row, Rows};
@@ -148,11 +148,10 @@ impl Conditions {
         let strategies = rows.strategies.iter();
         let strategies = strategies
             .map(|name| table(FacetName::Strategy, self.strategies.is_empty() || self.strategies.contains(name)));
-        let in_family =
-            |word: &Search| rows.families.iter().map(|family| word.finds_lowercase(&family.text)).collect();
-        let in_code =
-            |word: &Search| Code::ALL.iter().map(|code| word.finds(code.as_str())).collect();
-        let words = self.words.iter().map(|word| Word { search: word, in_family: in_family(word), in_code: in_code(word) });
+        let in_family = |word: &Search| rows.families.iter().map(|family| word.finds_lowercase(&family.text)).collect();
+        let in_code = |word: &Search| Code::ALL.iter().map(|code| word.finds(code.as_str())).collect();
+        let words =
+            self.words.iter().map(|word| Word { search: word, in_family: in_family(word), in_code: in_code(word) });
         Matcher {
             conditions: self,
             rows,

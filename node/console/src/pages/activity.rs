@@ -7,9 +7,9 @@ use skein_node_api::request::extract::Params;
 use skein_protocol::api::{Event, EventFilter, EventKind, EventPage};
 
 use crate::live::{About, live};
-use crate::parts::form::{hidden, search_field};
+use crate::parts::form::{hidden, search_field, search_form};
 use crate::parts::page::{badge, inside, migration_link, time};
-use crate::parts::with_query;
+use crate::parts::with_fields;
 use crate::{Page, Visit};
 
 /// Where it stands in the navigation.
@@ -90,18 +90,15 @@ fn views(filter: &EventFilter) -> Markup {
 }
 
 fn search(filter: &EventFilter) -> Markup {
-    html! {
-        form.filter method="get" action=(AT) role="search" {
-            @if let Some(kind) = &filter.kind { (hidden("kind", kind)) }
-            (search_field("Policy", "policy", filter.policy.as_ref().map(|policy| policy.0.as_str())))
-            div {
-                label for="migration" { "Migration" }
-                input #migration name="migration" placeholder="database.table" value=[filter.migration.as_deref()];
-            }
-            button type="submit" { "Search" }
-            a href=(AT) { "Clear" }
+    let fields = html! {
+        @if let Some(kind) = &filter.kind { (hidden("kind", kind)) }
+        (search_field("Policy", "policy", filter.policy.as_ref().map(|policy| policy.0.as_str())))
+        div {
+            label for="migration" { "Migration" }
+            input #migration name="migration" placeholder="database.table" value=[filter.migration.as_deref()];
         }
-    }
+    };
+    search_form(AT, fields)
 }
 
 fn lines(filter: &EventFilter, page: &EventPage) -> Markup {
@@ -121,18 +118,14 @@ fn lines(filter: &EventFilter, page: &EventPage) -> Markup {
 }
 
 fn line(event: &Event) -> Markup {
-    let named = match event.migrations.as_slice() {
-        [one] if event.migrations_count == 1 => Some((one, one.dataset.to_string())),
-        _ => None,
-    };
-    let linked =
-        named.as_ref().and_then(|(one, dataset)| Some((one, dataset, event.what.strip_prefix(dataset.as_str())?)));
+    let named = event.migrations.first().filter(|_| event.migrations_count == 1);
+    let linked = named.and_then(|one| Some((one, event.what.strip_prefix(&one.dataset.to_string())?)));
     html! {
         li id={ "event-" (event.index) } {
             span.when { (time(event.at_millis)) }
             span.what {
                 @match linked {
-                    Some((one, dataset, rest)) => { a href={ "/console/migrations/" (one.id) } { (dataset) } (rest) " " (badge(one.phase)) }
+                    Some((one, rest)) => { (migration_link(one.id, &one.dataset)) (rest) " " (badge(one.phase)) }
                     None => { (event.what) }
                 }
                 @if named.is_none() && !event.migrations.is_empty() { (several(event)) }
@@ -156,13 +149,6 @@ fn several(event: &Event) -> Markup {
 
 /// The address of the page with this filter.
 fn address(filter: &EventFilter) -> String {
-    let EventFilter { after: _, before, limit, policy, migration, kind } = filter;
-    let pairs = [
-        ("kind", kind.clone()),
-        ("policy", policy.as_ref().map(|policy| policy.0.clone())),
-        ("migration", migration.clone()),
-        ("before", before.map(|before| before.to_string())),
-        ("limit", limit.filter(|limit| *limit != ON_A_PAGE).map(|limit| limit.to_string())),
-    ];
-    with_query(AT, &pairs)
+    let limit = filter.limit.filter(|limit| *limit != ON_A_PAGE);
+    with_fields(AT, &EventFilter { after: None, limit, ..filter.clone() })
 }

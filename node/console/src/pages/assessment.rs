@@ -4,20 +4,24 @@ use axum::extract::Path;
 use axum::http::header::{CONTENT_TYPE, REFRESH};
 use axum::response::{IntoResponse, Redirect, Response};
 use maud::{Markup, PreEscaped, html};
-use skein_model::ids::{PolicyName, TableName};
+use skein_model::ids::PolicyName;
 use skein_model::shown::{bytes, counted, number};
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
-use skein_node_api::handlers::{assessments, connections};
+use skein_node_api::handlers::assessments;
 use skein_node_api::request::extract::Call;
 use skein_protocol::assess::{AssessRequest, AssessedTable, Assessment, TableGroup, TableStatus, WavePolicy};
 use skein_protocol::usage::day;
 
+use crate::pages::usage::{source_field, source_names};
 use crate::parts::chart::{self, Part};
 use crate::parts::download::attachment;
 use crate::parts::form::{Fields, invalid};
-use crate::parts::page::{ErrorPage, encoded, inside, local_time, progress, prose, time, warnings};
+use crate::parts::page::{
+    ErrorPage, encoded, facts, inside, local_time, progress, prose, readiness, some_names, tile, time, warnings,
+};
 use crate::parts::standalone;
+use crate::parts::table::Table;
 use crate::{Page, Reply, Visit, assets};
 
 const AT: &str = "/console/assessments";
@@ -25,24 +29,22 @@ const AT: &str = "/console/assessments";
 const LISTED: usize = 50;
 const BARS: usize = 8;
 
-/// Tables that are named beside an omission.
+/// Tables that are named in a cell.
 const NAMED_TABLES: usize = 5;
 
 pub(crate) async fn list(Visit(api, visitor): Visit) -> Page {
-    let mut sources = connections::rows(&api.core.config);
-    sources.retain(|row| row.source);
-    sources.sort_by_key(|row| row.target);
+    let sources = source_names(&api);
     let content = html! {
         p.about { "An assessment reads the metadata of every table and a few samples. It writes nothing to source or target." }
         form.filter method="post" action=(AT) {
             (visitor.form_start())
-            div { label for="connection" { "Connection" } select #connection name="connection" { @for row in &sources { option { (row.name) } } } }
+            (source_field(&sources))
             div { label for="include" { "Only these tables" } input #include name="include" placeholder="sales.*, crm.*"; }
             button.primary type="submit" { "Assess" }
         }
         p { "To put the least read tables into the first waves, " a href=(super::usage::AT) { "import their usage" } " first." }
-        @for row in &sources { @if let Some((_, result)) = assessments::last(&api, &visitor.caller, &row.name) {
-            p { a href={ (AT) "/" (encoded(&row.name.0)) } { "Your last assessment of " (row.name) } @if result.is_none() { " is running" } }
+        @for name in &sources { @if let Some((_, result)) = assessments::last(&api, &visitor.caller, name) {
+            p { a href={ (AT) "/" (encoded(&name.0)) } { "Your last assessment of " (name) } @if result.is_none() { " is running" } }
         } }
     };
     Ok(inside(&visitor, AT, "Assessment", content))
@@ -144,22 +146,22 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
         p.about { "As of " (local_time(assessment.at_millis)) "." }
         p.verdict { (number(totals.count(TableStatus::Ready))) " of " (counted(totals.tables - totals.count(TableStatus::View), "table")) " can be copied as they are." }
         dl.tiles {
-            div { dt { "Data" } dd { (bytes(totals.bytes)) small { "in " (counted(totals.partitions, "partition")) } } }
-            div { dt { "Can be adopted" } dd { (bytes(totals.adoptable_bytes)) small { "without a copy" } } }
-            div { dt { "Files" } dd { (number(totals.files)) small { (number(totals.small_files)) " below 8 MiB" } } }
-            div { dt { "Still written" } dd { (number(totals.active)) small { "tables" } } }
+            (tile("Data", bytes(totals.bytes), format!("in {}", counted(totals.partitions, "partition"))))
+            (tile("Can be adopted", bytes(totals.adoptable_bytes), "without a copy"))
+            (tile("Files", number(totals.files), format!("{} below 8 MiB", number(totals.small_files))))
+            (tile("Still written", number(totals.active), "tables"))
         }
         div.columns {
             section.card { h2 { "Ready to copy?" } (chart::stacked("Tables", &statuses)) (chart::legend(&statuses)) }
             section.card { h2 { "Estimate" } @match &assessment.estimate {
-                Some(estimate) => { (crate::parts::page::facts(estimate.lines().map(|(name, value)| (name, html! { (value) })).into())) p.hint { (estimate.basis()) } }
+                Some(estimate) => { (facts(estimate.lines().map(|(name, value)| (name, html! { (value) })).into())) p.hint { (estimate.basis()) } }
                 None => p { "There is none: no sample could be measured." },
             } }
             section.card { h2 { "Largest databases" } (sizes(&assessment.databases)) }
             section.card { h2 { "Formats" } (sizes(&assessment.formats)) }
         }
         (listed("Waves", &["Wave", "Tables that are", "#Tables", "#Size", "Views after it", "Policies"], &assessment.waves, |wave| vec![
-            html! { (wave.number) }, html! { (wave.title) }, html! { (number(wave.tables)) }, html! { (bytes(wave.bytes)) }, names(&wave.views, wave.views.len() as u64),
+            html! { (wave.number) }, html! { (wave.title) }, html! { (number(wave.tables)) }, html! { (bytes(wave.bytes)) }, some_names(&wave.views, NAMED_TABLES, wave.views.len() as u64),
             html! { @for policy in &wave.policies { div { @match own {
                 Some(own) => {
                     a href=(form_address(assessment, policy)) { (policy.name) }
@@ -170,13 +172,13 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
         ]))
         @if assessment.usage.is_empty() { p.hint { "No usage is imported, so the waves do not consider who reads the tables." } }
         @for import in &assessment.usage { p.hint { (import.summary) } (warnings(&import.warnings)) }
-        (crate::parts::page::readiness(&assessment.readiness))
+        (readiness(&assessment.readiness))
         (listed("Decisions and refusals", &["Cause", "#Tables", "For example", "What to do"], &assessment.causes, |cause| vec![
             html! { code { (cause.example.code) } br; small { (cause.status.label()) } }, html! { (number(cause.count)) },
-            html! { (names(&cause.tables, cause.count)) br; small { (cause.example.what) ": " (cause.example.why) } }, prose(&cause.example.next),
+            html! { (some_names(&cause.tables, NAMED_TABLES, cause.count)) br; small { (cause.example.what) ": " (cause.example.why) } }, prose(&cause.example.next),
         ]))
         (listed("Would stay only in the source", &["Tables", "Omission"], &assessment.omissions(), |(sentence, tables)| vec![
-            names(&tables[..tables.len().min(NAMED_TABLES)], tables.len() as u64), html! { (sentence) },
+            some_names(tables, NAMED_TABLES, tables.len() as u64), html! { (sentence) },
         ]))
         (groups("By database", "Database", &assessment.databases))
         (groups("By owner", "Owner", &assessment.owners))
@@ -190,14 +192,9 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
             html! { (table.name) }, html! { (number(table.small_files)) }, html! { (number(table.partitions)) }, html! { (bytes(table.bytes / table.files)) },
         ]))
         (listed("Views", &["View", "Reads", "After wave"], &assessment.views(), |view: &&AssessedTable| vec![
-            html! { (view.name) }, names(&view.reads, view.reads.len() as u64), html! { (view.wave.map_or_else(|| "–".to_owned(), |wave| wave.to_string())) },
+            html! { (view.name) }, some_names(&view.reads, NAMED_TABLES, view.reads.len() as u64), html! { (view.wave.map_or_else(|| "–".to_owned(), |wave| wave.to_string())) },
         ]))
     }
-}
-
-fn names(names: &[TableName], count: u64) -> Markup {
-    let shown: Vec<String> = names.iter().take(5).map(ToString::to_string).collect();
-    html! { (shown.join(", ")) @if count > shown.len() as u64 { " and " (number(count - shown.len() as u64)) " more" } }
 }
 
 fn groups(title: &str, name: &str, groups: &[TableGroup]) -> Markup {
@@ -217,14 +214,17 @@ fn groups(title: &str, name: &str, groups: &[TableGroup]) -> Markup {
 
 /// A table with a title, or nothing without rows. A head that begins with `#` is that of numbers.
 fn listed<T>(title: &str, heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<Markup>) -> Markup {
+    let cells: Vec<Vec<Markup>> = rows.iter().take(LISTED).map(cells).collect();
+    let mut table = Table::new(title, &cells).class("dense").heading(heads[0], |cells| &cells[0]);
+    for (at, head) in heads.iter().enumerate().skip(1) {
+        table = match head.strip_prefix('#') {
+            Some(head) => table.number(head, |cells| &cells[at]),
+            None => table.column(head, |cells| &cells[at]),
+        };
+    }
     html! { @if !rows.is_empty() {
         h2 { (title) }
-        div.scrolls tabindex="0" role="region" aria-label=(title) { table.dense {
-            thead { tr { @for head in heads { th.number[head.starts_with('#')] scope="col" { (head.trim_start_matches('#')) } } } }
-            tbody { @for row in rows.iter().take(LISTED) { tr { @for (at, (head, cell)) in heads.iter().zip(cells(row)).enumerate() {
-                @if at == 0 { th scope="row" { (cell) } } @else { td.number[head.starts_with('#')] data-label=(head.trim_start_matches('#')) { (cell) } }
-            } } } }
-        } }
+        (table)
         @if rows.len() > LISTED { p.hint { (number((rows.len() - LISTED) as u64)) " more are in the CSV or JSON file." } }
     } }
 }

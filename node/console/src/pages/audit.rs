@@ -5,12 +5,12 @@ use skein_ledger::audit::{Action, Head, Record};
 use skein_model::shown;
 use skein_node_api::handlers::audit::{self, Wanted};
 use skein_node_api::request::extract::{Call, Params};
-use skein_protocol::search::Search;
 use skein_protocol::api::{AuditFilter, AuditPage};
+use skein_protocol::search::Search;
 
 use crate::parts::download::attachment;
-use crate::parts::form::search_field;
-use crate::parts::page::{inside, local_time, policy_address, signed_badge};
+use crate::parts::form::{search_field, search_form};
+use crate::parts::page::{inside, local_time, page_links, policy_address, signed_badge};
 use crate::parts::table::Table;
 use crate::parts::with_fields;
 use crate::{Page, Reply, Visit};
@@ -80,32 +80,29 @@ fn badge(action: Action) -> Markup {
 fn search(filter: &AuditFilter) -> Markup {
     let AuditFilter { actor, action, text, since, until, oldest_first, .. } = filter;
     let chosen = action.as_deref().unwrap_or_default();
-    html! {
-        form.filter method="get" action=(PLACE) role="search" {
-            div { label for="text" { "Subject or reason" } input #text type="search" name="text" value=[text.as_deref()]; }
-            (search_field("Who", "actor", actor.as_deref()))
-            div {
-                label for="action" { "What" }
-                select #action name="action" {
-                    option value="" { "everything" }
-                    @for one in Action::ALL { option value=(one.as_str()) selected[one.as_str() == chosen] { (words(one)) } }
-                    // Several, or one that is written by hand.
-                    @if chosen.contains(',') { option value=(chosen) selected { (chosen.replace('_', " ")) } }
-                }
+    let fields = html! {
+        div { label for="text" { "Subject or reason" } input #text type="search" name="text" value=[text.as_deref()]; }
+        (search_field("Who", "actor", actor.as_deref()))
+        div {
+            label for="action" { "What" }
+            select #action name="action" {
+                option value="" { "everything" }
+                @for one in Action::ALL { option value=(one.as_str()) selected[one.as_str() == chosen] { (words(one)) } }
+                // Several, or one that is written by hand.
+                @if chosen.contains(',') { option value=(chosen) selected { (chosen.replace('_', " ")) } }
             }
-            div { label for="since" { "From" } input #since type="date" name="since" value=[since.as_deref()]; }
-            div { label for="until" { "To" } input #until type="date" name="until" value=[until.as_deref()]; }
-            div {
-                label for="order" { "Order" }
-                select #order name="oldestFirst" {
-                    option value="false" { "newest first" }
-                    option value="true" selected[*oldest_first == Some(true)] { "oldest first" }
-                }
-            }
-            button type="submit" { "Search" }
-            a href=(PLACE) { "Clear" }
         }
-    }
+        div { label for="since" { "From" } input #since type="date" name="since" value=[since.as_deref()]; }
+        div { label for="until" { "To" } input #until type="date" name="until" value=[until.as_deref()]; }
+        div {
+            label for="order" { "Order" }
+            select #order name="oldestFirst" {
+                option value="false" { "newest first" }
+                option value="true" selected[*oldest_first == Some(true)] { "oldest first" }
+            }
+        }
+    };
+    search_form(PLACE, fields)
 }
 
 fn table(filter: &AuditFilter, page: &AuditPage) -> Markup {
@@ -126,10 +123,7 @@ fn table(filter: &AuditFilter, page: &AuditPage) -> Markup {
                 .wrapped("Why", |record| &record.reason)
                 .number("Record", |record| html! { (record.sequence) " " small { code { (record.hash.short()) } } }))
         }
-        nav.pages aria-label="Pages" {
-            @if filter.cursor.is_some() { a href=(address(PLACE, filter, None)) { "First page" } }
-            @if let Some(next) = &page.next { a rel="next" href=(address(PLACE, filter, Some(next))) { "Next page" } }
-        }
+        (page_links(filter.cursor.is_none(), page.next.as_deref(), |cursor| address(PLACE, filter, cursor)))
     }
 }
 

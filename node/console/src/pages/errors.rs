@@ -13,6 +13,7 @@ use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 
 use crate::parts::page::{self, ErrorPage, inside, outside};
+use crate::parts::table::Table;
 use crate::session;
 
 /// Where the pages are.
@@ -21,10 +22,7 @@ const AT: &str = "/console/errors";
 pub(crate) async fn list(State(api): State<Arc<Api>>, headers: HeaderMap) -> Markup {
     let content = html! {
         p { "Every problem that Skein reports has a stable code. Each has a page that says why it happens and what to do." }
-        div.scrolls tabindex="0" role="region" aria-label="Codes" { table {
-            thead { tr { th scope="col" { "Code" } th scope="col" { "What it means" } } }
-            tbody { @for code in Code::ALL { tr { th scope="row" { (page::code(*code)) } td.wrap { (meaning(*code)) } } } }
-        } }
+        (Table::new("Codes", Code::ALL.iter().copied()).heading("Code", page::code).wrapped("What it means", meaning))
     };
     framed(&api, &headers, "Error codes", content)
 }

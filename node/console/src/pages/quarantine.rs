@@ -22,12 +22,13 @@ use skein_protocol::next_step::OpenFixes;
 use super::bulk::words;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
-use crate::parts::form::{Fields, hidden, invalid, search_field};
+use crate::parts::form::{Fields, hidden, invalid, search_field, search_form};
 use crate::parts::next_step::proposal_address;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
-use crate::parts::page::{code, encoded, inside, migration_link, prose, refusals, time};
+use crate::parts::page::{code, inside, migration_link, page_links, prose, refusals, time};
 use crate::parts::table::Table;
+use crate::parts::with_fields;
 use crate::{Page, Reply, Visit, Visitor, place};
 
 /// Where the page stands in the navigation.
@@ -62,8 +63,8 @@ impl Fixes {
 }
 
 pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<QuarantineFilter>, uri: Uri) -> Page {
-    let filter = filled(filter);
-    let alone = filter.cause.is_some();
+    let filter = QuarantineFilter { policy: filter.policy.filter(|policy| !policy.0.is_empty()), ..filter };
+    let alone = filter.cause.as_ref().is_some_and(|cause| !cause.is_empty());
     let found = api.core.ledger.read(|state| {
         let wanted = InPhase::quarantined(
             &QuarantineFilter { limit: Some(ON_A_PAGE), ..filter.clone() },
@@ -89,10 +90,7 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Quar
     let (names, here) = (NodeNames::read(&api), uri.to_string());
     let content = html! {
         (search(&filter))
-        p role="status" {
-            (shown::number(count)) @if count == 1 { " migration" } @else { " migrations" } " failed permanently, of "
-            (causes) @if causes == 1 { " cause" } @else { " causes" } "."
-        }
+        p role="status" { (shown::counted(count, "migration")) " failed permanently, of " (shown::counted(causes as u64, "cause")) "." }
         @if count == 0 { p.card.empty {
             @if alone || !conditions(&filter).is_empty() { "Nothing in quarantine matches. " a href=(AT) { "Show all of it" } }
             @else { "Nothing is in quarantine. What keeps failing comes here, with everything that is known about it." }
@@ -103,12 +101,8 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Quar
                 (advice(cause, fixes))
                 (opened(&visitor, &filter, cause, migrations(&visitor, cause, &page.items, &names, fixes), &here))
                 @if u64::from(cause.count) > page.items.len() as u64 {
-                    nav.pages aria-label={ "Pages of cause " (cause.key) } {
-                        @if alone {
-                            @if filter.cursor.is_some() { a href=(address(&filter, &cause.key, None)) { "First page" } }
-                            @if let Some(next) = &page.next { a rel="next" href=(address(&filter, &cause.key, Some(next))) { "Next page" } }
-                        } @else { a href=(address(&filter, &cause.key, None)) { "All " (shown::number(u64::from(cause.count))) " of this cause" } }
-                    }
+                    @if alone { (page_links(filter.cursor.is_none(), page.next.as_deref(), |cursor| address(&filter, &cause.key, cursor))) }
+                    @else { p { a href=(address(&filter, &cause.key, None)) { "All " (shown::number(u64::from(cause.count))) " of this cause" } } }
                 }
             }
         }
@@ -117,32 +111,13 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Quar
     Ok(inside(&visitor, AT, "Quarantine", content))
 }
 
-/// A filter without the fields that a form sends empty.
-fn filled(filter: QuarantineFilter) -> QuarantineFilter {
-    let some = |value: Option<String>| value.filter(|value| !value.is_empty());
-    let policy = filter.policy.filter(|policy| !policy.0.is_empty());
-    let QuarantineFilter { code, cause, label, text, limit, cursor, .. } = filter;
-    QuarantineFilter {
-        policy,
-        code: some(code),
-        cause: some(cause),
-        label: some(label),
-        text: some(text),
-        limit,
-        cursor,
-    }
-}
-
 fn search(filter: &QuarantineFilter) -> Markup {
-    html! {
-        form.filter method="get" action=(AT) role="search" {
-            (search_field("Table", "text", filter.text.as_deref()))
-            (search_field("Policy", "policy", filter.policy.as_ref().map(|policy| policy.0.as_str())))
-            (search_field("Code", "code", filter.code.as_deref()))
-            button type="submit" { "Search" }
-            a href=(AT) { "Clear" }
-        }
-    }
+    let fields = html! {
+        (search_field("Table", "text", filter.text.as_deref()))
+        (search_field("Policy", "policy", filter.policy.as_ref().map(|policy| policy.0.as_str())))
+        (search_field("Code", "code", filter.code.as_deref()))
+    };
+    search_form(AT, fields)
 }
 
 /// A cause in one line.
@@ -164,13 +139,7 @@ fn advice(cause: &CauseRow, fixes: &Fixes) -> Markup {
     }
 }
 
-fn opened(
-    visitor: &Visitor,
-    filter: &QuarantineFilter,
-    cause: &CauseRow,
-    table: Markup,
-    here: &str,
-) -> Markup {
+fn opened(visitor: &Visitor, filter: &QuarantineFilter, cause: &CauseRow, table: Markup, here: &str) -> Markup {
     let policies = cause.policies.iter().map(|(policy, count)| format!("{policy} ({count})")).collect::<Vec<_>>();
     html! {
         p.hint { "Policies: " (policies.join(", ")) }
@@ -241,14 +210,13 @@ fn conditions(filter: &QuarantineFilter) -> Vec<(&'static str, String)> {
         ("label", filter.label.clone()),
         ("text", filter.text.clone()),
     ];
-    all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+    all.into_iter().filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?))).collect()
 }
 
 /// The address of one cause, from this place on.
 fn address(filter: &QuarantineFilter, cause: &str, cursor: Option<&str>) -> String {
-    let rest = conditions(filter).into_iter().map(|(name, value)| format!("&{name}={}", encoded(&value)));
-    let cursor = cursor.map(|cursor| format!("&cursor={cursor}")).unwrap_or_default();
-    format!("{AT}?cause={}{}{cursor}", encoded(cause), rest.collect::<String>())
+    let cursor = cursor.map(str::to_owned);
+    with_fields(AT, &QuarantineFilter { cause: Some(cause.to_owned()), cursor, limit: None, ..filter.clone() })
 }
 
 pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {

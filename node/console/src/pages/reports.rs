@@ -17,7 +17,7 @@ use skein_protocol::lake;
 use super::programme;
 use crate::parts::chart::{self, Axes, Part};
 use crate::parts::download::attachment;
-use crate::parts::page::{badge, code, encoded, inside, local_time, migration_link};
+use crate::parts::page::{badge, code, encoded, inside, local_time, migration_link, policy_address, tile};
 use crate::parts::table::Table;
 use crate::parts::with_fields;
 use crate::{Page, Reply, Visit};
@@ -36,7 +36,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Params(query): Params<Repor
             a.button href=(with_fields("/console/reports.csv", &query)) { "As a table (CSV)" } " "
             a.button href=(with_fields("/console/reports.json", &query)) { "As JSON" } " "
             @if let Some(policy) = &summary.policy {
-                a.button href={ "/console/policies/" (encoded(&policy.0)) "/bundle" } { "Evidence bundle" }
+                a.button href={ (policy_address(policy)) "/bundle" } { "Evidence bundle" }
             }
         }
         (whole(&summary, Some(&query)))
@@ -127,14 +127,14 @@ fn tiles(totals: &Totals) -> Markup {
     let took = &totals.durations;
     html! {
         dl.tiles {
-            div { dt { "Published" } dd { (number(totals.published)) } }
-            div { dt { "Rolled back" } dd { (number(totals.count(Phase::RolledBack))) } }
-            div { dt { "Failed" } dd { (number(totals.count(Phase::Quarantined))) } }
-            div { dt { "Differences found" } dd { (number(totals.differences)) small { "each stopped its migration" } } }
-            @if let Some(lake) = &totals.lake { div { dt { "Rows" } dd { (lake.cell()) small { (lake.note.as_deref().unwrap_or("in these tables now")) } } } }
-            div { dt { "Rows of first copies" } dd { (number(totals.rows_written)) small { (number(totals.rows_read)) " read, " (number(totals.rows_removed)) " removed by rules" } } }
-            div { dt { "Size of first copies" } dd { (shown::bytes(totals.bytes_written)) small { "from " (shown::bytes(totals.bytes_read)) ", in " (number(totals.files)) " files" } } }
-            div { dt { "Time of a table" } dd { (shown::seconds(took.median_seconds)) small { "median; longest " (shown::seconds(took.longest_seconds)) ", together " (shown::seconds(took.total_seconds)) } } }
+            (tile("Published", number(totals.published), ""))
+            (tile("Rolled back", number(totals.count(Phase::RolledBack)), ""))
+            (tile("Failed", number(totals.count(Phase::Quarantined)), ""))
+            (tile("Differences found", number(totals.differences), "each stopped its migration"))
+            @if let Some(lake) = &totals.lake { (tile("Rows", lake.cell(), lake.note.as_deref().unwrap_or("in these tables now"))) }
+            (tile("Rows of first copies", number(totals.rows_written), format!("{} read, {} removed by rules", number(totals.rows_read), number(totals.rows_removed))))
+            (tile("Size of first copies", shown::bytes(totals.bytes_written), format!("from {}, in {} files", shown::bytes(totals.bytes_read), number(totals.files))))
+            (tile("Time of a table", shown::seconds(took.median_seconds), format!("median; longest {}, together {}", shown::seconds(took.longest_seconds), shown::seconds(took.total_seconds))))
         }
     }
 }
@@ -145,24 +145,20 @@ fn of_phases(totals: &Totals) -> Vec<Part> {
 }
 
 fn course(course: &OverTime) -> Markup {
-    let part = |name: &str, value, kind| Part { name: name.to_owned(), value, kind };
-    let columns: Vec<Vec<Part>> = course
-        .steps
-        .iter()
-        .map(|step| {
-            vec![
-                part("published", step.committed, "good"),
-                part("rolled back", step.rolled_back, "back"),
-                part("failed", step.failed, "bad"),
-            ]
-        })
-        .collect();
-    let sum = |of: fn(&skein_protocol::api::Ends) -> u64| course.steps.iter().map(of).sum::<u64>();
-    let all = [
-        part("published", sum(|step| step.committed), "good"),
-        part("rolled back", sum(|step| step.rolled_back), "back"),
-        part("failed", sum(|step| step.failed), "bad"),
-    ];
+    let mut all = [("published", "good"), ("rolled back", "back"), ("failed", "bad")].map(|(name, kind)| Part {
+        name: name.to_owned(),
+        value: 0,
+        kind,
+    });
+    let mut columns = Vec::new();
+    for step in &course.steps {
+        let mut column = Vec::new();
+        for (total, value) in all.iter_mut().zip([step.committed, step.rolled_back, step.failed]) {
+            total.value += value;
+            column.push(Part { value, ..total.clone() });
+        }
+        columns.push(column);
+    }
     let most = columns.iter().map(|parts| parts.iter().map(|part| part.value).sum::<u64>()).max().unwrap_or_default();
     let step = shown::seconds(course.step_seconds);
     let axes = Axes {
@@ -215,12 +211,10 @@ fn proven(proofs: &Proofs) -> Markup {
             p { (shown::number(nulled.values)) " values of " (shown::number(nulled.tables)) " tables do not fit their columns' types and are null, as Hive shows them; the tables' own reports say which columns." }
         }
         div.columns {
-            div.scrolls tabindex="0" role="region" aria-label="What was compared" { table.dense {
-                thead { tr { th scope="col" { "Compared, and found equal" } th.number scope="col" { "Tables" } } }
-                tbody { @for one in &proofs.checks { tr {
-                    td { (one.check) } td.number data-label="Tables" { (shown::number(one.tables)) @if one.tables < proofs.tables { " of " (shown::number(proofs.tables)) } }
-                } } }
-            } }
+            (Table::new("What was compared", &proofs.checks)
+                .class("dense")
+                .wrapped_heading("Compared, and found equal", |one| html! { (one.check) })
+                .number("Tables", |one| html! { (shown::number(one.tables)) @if one.tables < proofs.tables { " of " (shown::number(proofs.tables)) } }))
             @if !proofs.removed.is_empty() {
                 (Table::new("Rows removed by rules", &proofs.removed_by_rule())
                     .class("dense")

@@ -19,7 +19,7 @@ use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::Done;
 use crate::parts::page::{ErrorPage, explained, inside, signed_badge, time};
 use crate::parts::table::Table;
-use crate::{Page, Reply, Visit, Visitor, check};
+use crate::{Page, Reply, Visit, Visitor};
 
 /// Where the page stands in the navigation.
 const AT: &str = "/console/tokens";
@@ -29,7 +29,6 @@ const LIVES: [(&str, &str); 5] =
 const DAY_SECONDS: u64 = 24 * 60 * 60;
 
 pub(crate) async fn list(Visit(api, visitor): Visit) -> Page {
-    check(&visitor, Permission::Administer, "the access tokens")?;
     Ok(page(api, &visitor, html! {}, &Fields::default()).await)
 }
 

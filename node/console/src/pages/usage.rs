@@ -5,6 +5,7 @@ use axum::extract::rejection::BytesRejection;
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Redirect};
 use maud::{Markup, html};
+use skein_model::ids::ConnectionName;
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
@@ -14,7 +15,7 @@ use skein_protocol::usage::{DateOrder, MAX_FILE_BYTES, NOT_IMPORTED, RECENT_DAYS
 
 use crate::parts::confirm::Question;
 use crate::parts::form::{Fields, hidden, invalid};
-use crate::parts::page::{ErrorPage, inside, local_time, warnings};
+use crate::parts::page::{ErrorPage, bullets, inside, local_time, warnings};
 use crate::parts::upload::{FILE, Upload};
 use crate::session::check_form;
 use crate::{Page, Reply, Visit, Visitor};
@@ -48,7 +49,7 @@ fn card(visitor: &Visitor, row: &UsageImportRow, may_change: bool) -> Markup {
         (warnings(&row.warnings))
         @if !row.unmatched.is_empty() { details {
             summary { "Names that matched no table" }
-            ul { @for name in row.unmatched.iter().take(UNMATCHED_SHOWN) { li { (name) } } }
+            (bullets(row.unmatched.iter().take(UNMATCHED_SHOWN)))
             @if row.unmatched.len() > UNMATCHED_SHOWN { p.hint { code { "skein usage list -o json" } " has the others." } }
         } }
         @if may_change { form.below method="post" action=(FORGET) {
@@ -60,10 +61,18 @@ fn card(visitor: &Visitor, row: &UsageImportRow, may_change: bool) -> Markup {
     } }
 }
 
+/// The connections that can be read. Those that cannot be written come first.
+pub(super) fn source_names(api: &Api) -> Vec<ConnectionName> {
+    let mut rows = connections::rows(&api.core.config);
+    rows.sort_by_key(|row| row.target);
+    rows.into_iter().filter(|row| row.source).map(|row| row.name).collect()
+}
+
+pub(super) fn source_field(names: &[ConnectionName]) -> Markup {
+    html! { div { label for="connection" { "Connection" } select #connection name="connection" { @for name in names { option { (name) } } } } }
+}
+
 fn form(api: &Api, visitor: &Visitor) -> Markup {
-    let mut sources = connections::rows(&api.core.config);
-    sources.retain(|row| row.source);
-    sources.sort_by_key(|row| row.target);
     html! {
         h2 { "Import a file" }
         p {
@@ -73,7 +82,7 @@ fn form(api: &Api, visitor: &Visitor) -> Markup {
         form.filter method="post" action=(AT) enctype="multipart/form-data" {
             (visitor.form_start())
             div { label for="file" { "CSV file" } input #file type="file" name=(FILE) required; }
-            div { label for="connection" { "Connection" } select #connection name="connection" { @for row in &sources { option { (row.name) } } } }
+            (source_field(&source_names(api)))
             div { label for="import" { "Name" } input #import name="import" placeholder="trino" required; }
             div { label for="ignored" { "Catalogs to ignore" } input #ignored name="ignored" placeholder="iceberg"; }
             div { label for="dates" { "Order in dates" } select #dates name="dates" {

@@ -94,6 +94,20 @@ pub(crate) fn search_field(label: &str, name: &str, value: Option<&str>) -> Mark
     html! { div { label for=(name) { (label) } input id=(name) name=(name) value=[value]; } }
 }
 
+/// A box that must be ticked before its form can be sent.
+pub(crate) fn consent(name: &str, value: impl Display, label: &str) -> Markup {
+    html! { p { label { input type="checkbox" name=(name) value=(value) required; " " (label) } } }
+}
+
+/// A search form of the page at `address`.
+pub(crate) fn search_form(address: &str, fields: Markup) -> Markup {
+    html! { form.filter method="get" action=(address) role="search" {
+        (fields)
+        button type="submit" { "Search" }
+        a href=(address) { "Clear" }
+    } }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -5,15 +5,13 @@ use skein_model::note::Notes;
 use skein_model::omission::Omissions;
 use skein_protocol::notes::sentences_beside;
 
+use super::page::titled_list;
+
 /// Both lists, each with its heading if it has entries.
 pub(crate) fn with_notes(omissions: &Omissions, notes_heading: &str, notes: &Notes) -> Markup {
-    let notes = sentences_beside(notes, omissions);
     html! {
-        @if !omissions.is_empty() {
-            h2 { "Only in the source" }
-            ul { @for sentence in omissions.sentences() { li { (sentence) } } }
-        }
-        @if !notes.is_empty() { h2 { (notes_heading) } ul { @for note in &notes { li { (note) } } } }
+        (titled_list("Only in the source", omissions.sentences()))
+        (titled_list(notes_heading, sentences_beside(notes, omissions)))
     }
 }
 

@@ -30,7 +30,9 @@ fn a_request_that_no_handler_gets_is_refused_with_a_page() {
     simulate(async {
         let site = Site::with_tables(&["a"], 1, 1).await;
         let ann = Browser::signed_in(&site, &site.token).await;
-        for path in ["/console/migrations?colour=red", "/console/quarantine?colour=red", "/console/reports.csv?colour=red"] {
+        for path in
+            ["/console/migrations?colour=red", "/console/quarantine?colour=red", "/console/reports.csv?colour=red"]
+        {
             let answer = ann.get(path).await;
             assert_eq!(answer.status, StatusCode::BAD_REQUEST, "{path}");
             for part in ["<h1>400 REQUEST_INVALID</h1>", "<code>colour</code>", "Sign out"] {

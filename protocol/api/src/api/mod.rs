@@ -36,8 +36,8 @@ pub use access::{
     RevokeQuery, WhoAmI,
 };
 pub use actions::{
-    AcceptLossRequest, Action, ActionAnswer, ActionRequest, ApprovalCount, DecidedVersion, DecisionRequest, PlanDecision,
-    RefusedAction, Seen, VersionDecision,
+    AcceptLossRequest, Action, ActionAnswer, ActionRequest, ApprovalCount, DecidedVersion, DecisionRequest,
+    PlanDecision, RefusedAction, Seen, VersionDecision,
 };
 pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery};
 pub use audit::{AuditFilter, AuditHeadQuery, AuditPage};

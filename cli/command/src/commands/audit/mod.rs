@@ -8,8 +8,8 @@ use serde::Serialize;
 use skein_ledger::access::{Permission, Rights};
 use skein_ledger::audit::{self, Head, follows};
 use skein_model::hash::Hash256;
-use skein_protocol::search::Search;
 use skein_protocol::api::{self, MAX_PAGE, WhoAmI};
+use skein_protocol::search::Search;
 
 use crate::args::{AuditCommand, AuditFilterArgs, Connection};
 use crate::client::{Client, Names, given, sessions};

@@ -112,7 +112,10 @@ pub async fn decide_on(api: &Api, caller: &Caller, mut request: DecisionRequest)
     let mut answer = ActionAnswer::default();
     for version in std::mem::take(&mut request.versions) {
         let decided = versions::decide(api, caller, version, request.approve, reason.clone()).await?;
-        let pending = api.core.ledger.read(|state| of_policy(state, caller, visible_policy(state, &caller.rights, &decided.policy)?));
+        let pending = api
+            .core
+            .ledger
+            .read(|state| of_policy(state, caller, visible_policy(state, &caller.rights, &decided.policy)?));
         if let Some(pending) = pending {
             answer.count_approvals(pending.given.len(), pending.wanted);
         }

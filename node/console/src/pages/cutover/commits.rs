@@ -3,16 +3,14 @@
 use maud::{Markup, html};
 use skein_protocol::consumers::{JudgedScan, SeenCommits};
 
-use crate::parts::form::Fields;
+use crate::parts::form::{Fields, consent};
+use crate::parts::page::titled_list;
 
 /// The field of a form with the confirmed commits, between spaces.
 pub(crate) const FIELD: &str = "commits";
 
 pub(super) fn list(scans: &[JudgedScan]) -> Markup {
-    html! { @if !scans.is_empty() {
-        h2 { "Scanned code" }
-        ul { @for scan in scans { li { (scan.summary) } } }
-    } }
+    titled_list("Scanned code", scans.iter().map(|scan| &scan.summary))
 }
 
 pub(super) fn question(scans: &[JudgedScan]) -> Markup {
@@ -20,7 +18,7 @@ pub(super) fn question(scans: &[JudgedScan]) -> Markup {
     html! {
         (list(scans))
         @if !ids.is_empty() {
-            p { label { input type="checkbox" name=(FIELD) value=(ids.join(" ")) required; " This is the code that will run, and there is no newer commit" } }
+            (consent(FIELD, ids.join(" "), "This is the code that will run, and there is no newer commit"))
         }
     }
 }

@@ -14,12 +14,12 @@ use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverStepVie
 use super::{commits, consequence};
 use crate::live::{About, live};
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
-use crate::parts::form::{Fields, invalid};
+use crate::parts::form::{Fields, consent, invalid};
 use crate::parts::next_step::NextPanel;
 use crate::parts::notice::Done;
 use crate::parts::page::{
     countdown, dated, explained, inside, local_time, migration_link, policy_link, prose, readiness, signed_badge,
-    stopwatch,
+    stopwatch, tile, titled_list,
 };
 use crate::parts::steps::{Progress, Step, steps};
 use crate::parts::table::Table;
@@ -114,11 +114,11 @@ fn summary(cutover: &CutoverView) -> Markup {
 fn clocks(cutover: &CutoverView) -> Markup {
     html! { @if let Some(since) = cutover.stopped_at { dl.tiles {
         @if let Some(until) = cutover.quiet_until {
-            div { dt { "Quiet time left" } dd { (countdown(until, cutover.now)) small { "The old tables must stay unchanged until then." } } }
+            (tile("Quiet time left", countdown(until, cutover.now), "The old tables must stay unchanged until then."))
         }
-        div { dt { "The writers have waited" } dd { (stopwatch(since, cutover.now)) } }
+        (tile("The writers have waited", stopwatch(since, cutover.now), ""))
         @if let Some(until) = cutover.timeout_at {
-            div { dt { "Times out in" } dd { (countdown(until, cutover.now)) small { "The writers then return to the old tables." } } }
+            (tile("Times out in", countdown(until, cutover.now), "The writers then return to the old tables."))
         }
     } } }
 }
@@ -255,19 +255,18 @@ pub(crate) async fn request(
         @if !cutover.skipped.is_empty() {
             h2 { "Tables that are held up" }
             ul { @for table in &cutover.skipped { li { (table.dataset) @if let Some(problem) = &table.problem { ": " (problem.why) } } } }
-            p { label { input type="checkbox" name=(SKIP_BLOCKED) value="true" required; " Cut over without them" } }
+            (consent(SKIP_BLOCKED, "true", "Cut over without them"))
         }
         @if let Some(window) = &cutover.window {
             h2 { "Partitions outside the window" }
             p { "The new tables have only the partitions for which " code { (window) } " is true. Each table's report lists the others, which stay only in the source." }
-            p { label { input type="checkbox" name=(ACCEPTED_WINDOW) value=(window) required; " Cut over without the other partitions" } }
+            (consent(ACCEPTED_WINDOW, window, "Cut over without the other partitions"))
         }
         (commits::question(&cutover.scans))
         @if !cutover.unmoved_writers.is_empty() {
-            h2 { "Writers that have not moved" }
-            ul { @for writer in &cutover.unmoved_writers { li { (writer) } } }
+            (titled_list("Writers that have not moved", &cutover.unmoved_writers))
             p { "Stop each job before you merge its edit, and start it only after the cut-over." }
-            p { label { input type="checkbox" name=(IGNORE_WRITERS) value="true" required; " Cut over although they write the old tables" } }
+            (consent(IGNORE_WRITERS, "true", "Cut over although they write the old tables"))
         }
     };
     Ok(question.page_with(visitor, fields, preview).map_or_else(requested, IntoResponse::into_response))

@@ -9,8 +9,8 @@ use skein_node_api::handlers::migrations::reverts;
 use skein_protocol::api::{OtherTables, RevertRequest};
 
 use crate::parts::confirm::{CONFIRMED, Question};
-use crate::parts::form::Fields;
-use crate::parts::page::{explained, inside};
+use crate::parts::form::{Fields, consent};
+use crate::parts::page::{bullets, explained, inside};
 use crate::{Reply, Visitor};
 
 /// The checkbox that gives up the writes that its page has shown.
@@ -50,12 +50,12 @@ pub(crate) async fn request(
     };
     let details = html! {
         ul { @for table in &view.tables { li { (table.dataset) @if let Some(loss) = &table.loss {
-            ul { @for change in &loss.changes { li { (change) } } }
+            (bullets(&loss.changes))
             @if let Some(tag) = &loss.tag { p { "These writes stay under the tag " code { (tag) } " of " (table.target) "." } }
         } } } }
         @if let Some(split) = view.split() { p { "Some tables are retired, so " (split) "." } }
         @if let Some((code, loss)) = view.give_up.as_ref().zip(view.total_loss()) {
-            p { label { input type="checkbox" name=(GIVE_UP) value=(code) required; " Give up " (loss) ". The old tables never get them." } }
+            (consent(GIVE_UP, code, &format!("Give up {loss}. The old tables never get them.")))
         }
     };
     if let Some(page) = question.page_with(visitor, fields, details) {

@@ -19,7 +19,7 @@ use skein_protocol::api::{FleetHistory, FleetView, HistoryQuery, HistorySpan, No
 use crate::live::{About, live};
 use crate::parts::chart::{self, Axes, Line};
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::{badge, inside, local_time, progress};
+use crate::parts::page::{inside, local_time, phase_links, progress};
 use crate::parts::table::Table;
 use crate::{Page, Visit, Visitor};
 use moves::moves;
@@ -63,7 +63,7 @@ fn tiles(view: &FleetView, status: &Status, names: &NodeNames, now: u64) -> Mark
             } } }
             div { dt { "Rows read in first copies" } dd { (shown::number(status.rows_in)) small { @if status.uncounted == 0 { "of " (shown::number(status.rows_planned)) " by the footers" } @else { "the total is unknown: text files do not count their rows" } } } }
             div { dt { "Written" } dd { (shown::bytes(status.bytes_out)) small { (shown::number(status.rows_removed)) " rows removed by rules" } } }
-            div { dt { "Slots in use" } dd { (shown::number(busy)) small { "of " (shown::number(slots)) " on " (active.len()) @if active.len() == 1 { " node" } @else { " nodes" } } } }
+            div { dt { "Slots in use" } dd { (shown::number(busy)) small { "of " (shown::number(slots)) " on " (shown::counted(active.len() as u64, "node")) } } }
             div { dt { "Quorum" } dd { @if view.quorum { "✓ yes" } @else { "✕ no" } small { @match view.leader {
                 Some(leader) => { "led by node " (names.of(leader)) }
                 None => { "an election is under way" }
@@ -76,9 +76,7 @@ fn by_phase(status: &Status) -> Markup {
     html! {
         @if status.phases.is_empty() { p { "There are none yet. " a href="/console/policies" { "Policies" } " make them." } } @else {
             (chart::stacked("Migrations by phase", &chart::of_phases(&status.phases)))
-            ul.phases.below { @for (phase, count) in &status.phases { li {
-                a href={ "/console/migrations?phase=" (phase.as_str()) } { (badge(*phase)) " " (shown::number(u64::from(*count))) }
-            } } }
+            ul.phases.below { (phase_links(&status.phases, "")) }
             p.below { "Batches: " (progress(status.batches_done, status.batches, "batches")) }
         }
     }

@@ -17,18 +17,18 @@ use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, hidden, reason_input};
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::Done;
-use crate::parts::page::{badge, facts, inside, migration_link, progress, signed_badge, time};
+use crate::parts::page::{facts, inside, migration_link, phase_links, progress, signed_badge, table_badge, time};
 use crate::parts::table::Table;
 use crate::{Page, Reply, Visit, Visitor};
 
 /// Where a node stands, with a sign and a colour that mean the same.
 pub(crate) fn standing(row: &NodeRow) -> Markup {
     let (kind, sign) = match row.standing {
-        _ if row.is_silent() => ("bad", "✕"),
+        Standing::Expired => ("bad", "✕"),
+        Standing::Active if row.is_silent() => ("bad", "✕"),
         Standing::Active if row.draining => ("held", "‖"),
         Standing::Active if row.limited => ("held", "!"),
         Standing::Active => ("good", "✓"),
-        Standing::Expired => ("bad", "✕"),
         Standing::Admitted => ("waits", "○"),
         Standing::Left | Standing::Removed => ("over", "–"),
     };
@@ -61,9 +61,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -
         h2 { "What it owns" }
         @if phases.is_empty() { p { "No active migrations." } } @else {
             (chart::stacked("Its migrations by phase", &chart::of_phases(phases)))
-            ul.phases.below { @for (phase, count) in phases { li {
-                a href={ "/console/migrations?owner=" (row.node) "&phase=" (phase.as_str()) } { (badge(*phase)) " " (shown::number(u64::from(*count))) }
-            } } }
+            ul.phases.below { (phase_links(phases, &format!("owner={}&", row.node))) }
         }
         (working(running))
     };
@@ -127,7 +125,7 @@ fn working(running: &[MigrationRow]) -> Markup {
             h2 { "What it works on" }
             (Table::new("Migrations under work", running)
                 .heading("Table", |row| migration_link(row.id, &row.dataset))
-                .column("Phase", |row| badge(row.phase))
+                .column("Phase", table_badge)
                 .column("Batches", |row| progress(u64::from(row.batches_done), u64::from(row.batches), "batches"))
                 .number("Rows read", |row| shown::number(row.rows_in))
                 .column("Changed", |row| time(row.changed_at)))

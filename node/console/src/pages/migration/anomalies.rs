@@ -10,7 +10,7 @@ use skein_protocol::api::{Anomalies, AnomalyRow, ExpectRequest, MigrationRow};
 
 use super::{AT, Subject};
 use crate::parts::form::Fields;
-use crate::parts::page::ErrorPage;
+use crate::parts::page::{ErrorPage, prose};
 use crate::{Visit, Visitor};
 
 /// The findings, with the buttons of a visitor who may mark them.
@@ -48,10 +48,10 @@ pub(crate) fn findings(anomalies: &Anomalies, has_buttons: bool) -> Markup {
     html! {
         p { (anomalies.summary) }
         @for cause in &anomalies.causes { section.card {
-            h2 { (with_code(&cause.cause)) }
+            h2 { (prose(&cause.cause)) }
             ul.anomalies { @for row in &cause.findings { li {
                 (chart(row))
-                p { (with_code(&row.sentence)) ". " small { (row.remarks()) } }
+                p { (prose(&row.sentence)) ". " small { (row.remarks()) } }
                 @if has_buttons {
                     @let (name, label) = if row.expected_by.is_some() { ("unexpect", "Raise again") } else { ("expect", "Mark as expected") };
                     button type="submit" name=(name) value=(row.partition) aria-label={ (label) ": " (row.partition) } { (label) }
@@ -60,10 +60,6 @@ pub(crate) fn findings(anomalies: &Anomalies, has_buttons: bool) -> Markup {
         } }
         @if anomalies.more > 0 { p { "And " (counted(anomalies.more, "more finding")) "." } }
     }
-}
-
-fn with_code(text: &str) -> Markup {
-    html! { @for (position, part) in text.split('`').enumerate() { @if position % 2 == 1 { code { (part) } } @else { (part) } } }
 }
 
 fn chart(row: &AnomalyRow) -> Markup {

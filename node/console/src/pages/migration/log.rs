@@ -30,7 +30,7 @@ pub(crate) async fn log(Visit(api, visitor): Visit, Path(name): Path<String>, Ra
             p.hint { (shown::counted(log.lines.len() as u64, "recent line")) ", newest first. " code { "skein logs " (id) @if only_warnings { " --warnings" } } " gives the same." }
             (Table::new("Log lines", log.lines.iter().rev())
                 .column("Time", |line| local_time(line.line.at_millis))
-                .column("Node", |line| line.node_name.clone().unwrap_or_else(|| line.node.to_string()))
+                .column("Node", |line| names.of(line.node))
                 .column("Level", |line| line.line.level.as_str())
                 .wrapped("Line", |line| html! { code { (line.line.text) } }))
         }

@@ -4,7 +4,7 @@ use axum::extract::Path;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_model::plan::{Plan, Planned, Refusal};
-use skein_model::shown;
+use skein_model::shown::{self, number};
 use skein_node_api::Api;
 use skein_node_api::handlers::migrations::{self, approvals, documents};
 use skein_node_api::handlers::plans::diffs;
@@ -13,7 +13,7 @@ use skein_planner::difference::{Fate, PlanDifference, PlanPart, PlanSize, Script
 use skein_protocol::api::{DiffGroup, PlanDiff};
 
 use super::{Subject, sample_beside_plan, schema};
-use crate::parts::page::{explained, facts, prose, script};
+use crate::parts::page::{explained, facts, prose, script, titled_list};
 use crate::parts::{diff, highlight};
 use crate::{Page, Visit, Visitor};
 
@@ -55,7 +55,7 @@ pub(crate) async fn plan(Visit(api, visitor): Visit, Path(name): Path<String>) -
         Planned::Refused(refusal) => html! {
             p { "There is no plan: the table cannot be migrated as the policy says." }
             @for problem in &refusal.problems { (explained(problem)) }
-            @if !refusal.notes.is_empty() { h2 { "Notes" } ul { @for note in refusal.notes.iter() { li { (note) } } } }
+            (titled_list("Notes", refusal.notes.iter().map(maud::display)))
         },
     };
     Ok(subject.fixed_page(&visitor, "/plan", content))
@@ -68,7 +68,7 @@ pub(crate) fn whole(plan: &Plan, sample: Markup) -> Markup {
     html! {
         (diff::group(&DiffGroup::of_plan(plan, None), PlanDiff::UNCHANGED))
         (sample)
-        @if !notes.is_empty() { h2 { "Notes" } ul { @for note in &notes { li { (prose(note)) } } } }
+        (titled_list("Notes", notes.iter().map(|note| prose(note))))
         details.on-request { summary { "All columns" } (schema::mapping(plan)) }
         details.on-request {
             summary { "Locations, files and undo" }
@@ -76,7 +76,7 @@ pub(crate) fn whole(plan: &Plan, sample: Markup) -> Markup {
                 ("From", html! { (plan.source.dataset) " in " code { (plan.source.location) } }),
                 ("To", html! { (plan.target.name) " in " code { (plan.target.location) } }),
                 ("Format", html! { (plan.source.format_names()) ", to Iceberg version " (plan.target.format_version) }),
-                (if plan.source.format.is_opaque() { "Partitions" } else { "Files" }, html! { (shown::number(plan.source.files.len() as u64)) ", " (shown::bytes(plan.source_bytes())) }),
+                (if plan.source.format.is_opaque() { "Partitions" } else { "Files" }, html! { (number(plan.source.files.len() as u64)) ", " (shown::bytes(plan.source_bytes())) }),
                 ("Work", html! { (shown::counted_as(batches as u64, "batch", "batches")) " in " (shown::counted(plan.stages.len() as u64, "stage")) }),
                 ("Strategy", html! { (plan.strategy.kind.as_str()) ": " (plan.strategy.reason) }),
                 ("Undo", html! { (plan.undo) }),
@@ -107,7 +107,7 @@ pub(crate) fn changes(difference: &PlanDifference) -> Markup {
         @if partitions.count() > 0 { details.on-request {
             summary { "Changed partitions" }
             ul { @for (change, name) in partitions.each().take(NAMED_PARTITIONS) { li { code { (name) } " " (change) } } }
-            @if partitions.count() > NAMED_PARTITIONS { p { "And " (shown::number((partitions.count() - NAMED_PARTITIONS) as u64)) " more." } }
+            @if partitions.count() > NAMED_PARTITIONS { p { "And " (number((partitions.count() - NAMED_PARTITIONS) as u64)) " more." } }
         } }
         @if !script.is_empty() { details.on-request {
             summary { "Changed lines of the Spark SQL" }
@@ -122,8 +122,7 @@ pub(crate) fn changes(difference: &PlanDifference) -> Markup {
 }
 
 fn sizes(before: &PlanSize, after: &PlanSize) -> Markup {
-    let number = |number: u64| shown::number(number);
-    let rows = |rows: Option<u64>| rows.map_or_else(|| "unknown".to_owned(), shown::number);
+    let rows = |rows: Option<u64>| rows.map_or_else(|| "unknown".to_owned(), number);
     let all = [
         ("Files", number(before.files), number(after.files)),
         ("Source rows", rows(before.rows), rows(after.rows)),

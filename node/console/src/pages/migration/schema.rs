@@ -16,10 +16,7 @@ pub(super) fn mapping(plan: &Plan) -> Markup {
     html! {
         p { (plan.target.columns.len()) " columns; " (changed) " of them are new, gone or different." }
         div.scrolls tabindex="0" role="region" aria-label="Columns" { table.mapping {
-            thead { tr {
-                th scope="col" { "What happens" } th scope="col" { "Source" } th scope="col" { "Type" }
-                th scope="col" { "Target" } th scope="col" { "New type" } th scope="col" { "What it is" }
-            } }
+            thead { tr { @for head in ["What happens", "Source", "Type", "Target", "New type", "What it is"] { th scope="col" { (head) } } } }
             tbody {
                 @for column in &plan.target.columns { (mapped(plan, column)) }
                 @for source in dropped { tr.del {

@@ -10,8 +10,8 @@ use maud::{Markup, html};
 use serde_json::json;
 use skein_ledger::access::Permission;
 use skein_ledger::{Migration, Phase, State as LedgerState};
-use skein_model::hash::Hash256;
 use skein_model::data_plane::InspectRequest;
+use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
 use skein_model::inspection::Inspection;
 use skein_model::problem::{Code, Problem};
@@ -228,10 +228,7 @@ fn columns(subject: &Subject, form: &Form) -> Markup {
     html! {
         datalist #types { @for name in super::rules::TYPES { option value=(name) {} } }
         div.scrolls tabindex="0" role="region" aria-label="Columns to change" { table {
-            thead { tr {
-                th scope="col" { "Source" } th scope="col" { "Type" } th scope="col" { "Name in the new table" } th scope="col" { "Type, if it changes" }
-                th scope="col" { "What it is" } th scope="col" { "Leave out" }
-            } }
+            thead { tr { @for head in ["Source", "Type", "Name in the new table", "Type, if it changes", "What it is", "Leave out"] { th scope="col" { (head) } } } }
             tbody {
                 @for (index, (column, wish)) in subject.inspection.columns.iter().zip(&form.wishes).enumerate() { tr {
                     th scope="row" { (column.name) @if column.partition { br; small { "partition" } } input type="hidden" name={ "column-" (index) } value=(column.name); }

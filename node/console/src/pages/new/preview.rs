@@ -28,7 +28,8 @@ use crate::pages::approvers::who_approves;
 use crate::pages::{migration, versions};
 use crate::parts::diff;
 use crate::parts::form::{Fields, hidden, reason_input};
-use crate::parts::page::{explained, facts, prose, warnings};
+use crate::parts::page::{explained, facts, prose, some_names, warnings};
+use crate::parts::table::Table;
 
 /// One request plans for about so long: a page that comes later feels stuck.
 const LONGEST: Duration = Duration::from_secs(2);
@@ -272,10 +273,7 @@ pub(super) fn progress(found: &Found, slots: u32) -> Markup {
         ]))
         @for kind in &found.problems {
             (explained(&kind.first))
-            p.hint { "This affects " (shown::counted(kind.count.into(), "table")) ": "
-                @for (place, name) in kind.datasets.iter().enumerate() { @if place > 0 { ", " } (name) }
-                @if kind.count as usize > kind.datasets.len() { ", …" }
-            }
+            p.hint { "This affects " (shown::counted(kind.count.into(), "table")) ": " (some_names(&kind.datasets, NAMED, kind.count.into())) }
         }
         (diff::grouped(found.diffs.iter().cloned(), PlanDiff::UNCHANGED))
         @for advice in &found.advice { p.notice { (prose(advice)) } }
@@ -304,18 +302,15 @@ pub(super) fn step(found: &Found, policy: &Policy, slots: u32, plan: Markup, rea
         }
         @if found.open > 0 { section.card {
             h2 { "Plans to review" }
-            div.scrolls tabindex="0" role="region" aria-label="Plans" { table {
-                thead { tr { th scope="col" { "Table" } th scope="col" { "Plan" } th scope="col" { "Becomes" } th.number scope="col" { "Source rows" } th.number scope="col" { "Size" } } }
-                tbody { @for line in &found.lines { tr {
-                    th scope="row" { (line.dataset) }
-                    td data-label="Plan" { (opener(&line.dataset)) }
-                    td data-label="Becomes" { @if let Some(target) = &line.target { (target) } }
-                    @match line.size {
-                        Some((rows, bytes)) => { td.number data-label="Source rows" { (rows.map_or_else(|| "unknown".to_owned(), shown::number)) } td.number data-label="Size" { (shown::bytes(bytes)) } }
-                        None => { td colspan="2" { "✕ refused" } }
-                    }
-                } } }
-            } }
+            (Table::new("Plans", &found.lines)
+                .heading("Table", |line| line.dataset.to_string())
+                .column("Plan", |line| opener(&line.dataset))
+                .column("Becomes", |line| html! { @if let Some(target) = &line.target { (target) } })
+                .number("Source rows", |line| match line.size {
+                    Some((rows, _)) => rows.map_or_else(|| "unknown".to_owned(), shown::number),
+                    None => "✕ refused".to_owned(),
+                })
+                .number("Size", |line| line.size.map(|(_, bytes)| shown::bytes(bytes)).unwrap_or_default()))
             div.row {
                 div { label for="other" { "Another table" } input #other name="other" placeholder="database.table"; }
                 button type="submit" name="look" value="" hx-post="/console/new" hx-target="#plan" { "Show its plan" }

@@ -11,8 +11,8 @@ use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::handlers::connections;
 use skein_policy::{Looked, Selection};
-use skein_protocol::search::Search;
 use skein_protocol::api::ConnectionRow;
+use skein_protocol::search::Search;
 
 use super::parts::{Look, text};
 use super::sheet::Sheet;

@@ -19,10 +19,12 @@ use skein_protocol::api::{
 use super::versions;
 use crate::live::{About, live};
 use crate::parts::confirm::ask_for_comment;
-use crate::parts::form::hidden;
-use crate::parts::page::{badge, encoded, facts, inside, policy_link, script, stage_badge, time};
+use crate::parts::form::{hidden, search_form};
+use crate::parts::page::{
+    encoded, facts, inside, page_links, phase_links, policy_address, policy_link, script, stage_badge, time,
+};
 use crate::parts::table::Table;
-use crate::parts::{back, chart, highlight, with_query};
+use crate::parts::{back, chart, highlight, with_fields};
 use crate::{Page, Visit, Visitor, place};
 use next::StageCounts;
 
@@ -34,37 +36,27 @@ const ON_A_PAGE: u32 = 50;
 pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<PolicyFilter>) -> Page {
     let filter = PolicyFilter { limit: Some(filter.limit.unwrap_or(ON_A_PAGE)), ..filter };
     let rows = policies::page(&api.core, &visitor.caller.rights, filter.clone())?;
+    let fields = html! {
+        div { label for="text" { "Policy or team" } input #text name="text" type="search" value=[filter.text.as_deref()]; }
+        div { label for="label" { "Label" } input #label name="label" placeholder="wave=3" value=[filter.label.as_deref()]; }
+    };
     let content = html! {
-        form.filter method="get" action=(AT) role="search" {
-            div { label for="text" { "Policy or team" } input #text name="text" type="search" value=[filter.text.as_deref()]; }
-            div { label for="label" { "Label" } input #label name="label" placeholder="wave=3" value=[filter.label.as_deref()]; }
-            button type="submit" { "Search" }
-            a href=(AT) { "Clear" }
-        }
+        (search_form(AT, fields))
         (live(&visitor, About::Everything, table(&rows)))
-        nav.pages aria-label="Pages" {
-            @if filter.cursor.is_some() { a href=(address(&filter, None)) { "First page" } }
-            @if let Some(next) = &rows.next { a rel="next" href=(address(&filter, Some(next))) { "Next page" } }
-        }
+        (page_links(filter.cursor.is_none(), rows.next.as_deref(), |cursor| address(&filter, cursor)))
     };
     Ok(inside(&visitor, AT, "Policies", content))
 }
 
 /// The address of the list with this filter, from this place on.
 fn address(filter: &PolicyFilter, cursor: Option<&str>) -> String {
-    let limit = filter.limit.filter(|limit| *limit != ON_A_PAGE).map(|limit| limit.to_string());
-    let all = [
-        ("text", filter.text.as_deref()),
-        ("label", filter.label.as_deref()),
-        ("limit", limit.as_deref()),
-        ("cursor", cursor),
-    ];
-    with_query(AT, &all)
+    let limit = filter.limit.filter(|limit| *limit != ON_A_PAGE);
+    with_fields(AT, &PolicyFilter { limit, cursor: cursor.map(str::to_owned), ..filter.clone() })
 }
 
 fn table(rows: &Rows<PolicyRow>) -> Markup {
     html! {
-        p role="status" { (shown::number(rows.total)) @if rows.total == 1 { " policy" } @else { " policies" } }
+        p role="status" { (shown::counted_as(rows.total, "policy", "policies")) }
         @if rows.items.is_empty() {
             p.card.empty { "No policy is here that you can see. New migration makes one, and so does " code { "skein apply policy.yaml" } "." }
         } @else {
@@ -125,7 +117,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -
                 (summary(&row, in_force, &approved_by))
                 ul.links {
                     li { a href={ "/console/reports?policy=" (encoded(&row.name.0)) } { "Report" } }
-                    li { a href={ (AT) "/" (encoded(&row.name.0)) "/bundle" } { "Evidence bundle (.tar.gz)" } }
+                    li { a href={ (policy_address(&row.name)) "/bundle" } { "Evidence bundle (.tar.gz)" } }
                 }
             }
         }
@@ -185,9 +177,7 @@ fn migrations(row: &PolicyRow, stages: &StageCounts) -> Markup {
                 @if stages.lacking_rows > 0 {
                     li { a href={ (of) "&state=attention" } { span.badge.bad { "rows missing" } " " (shown::number(stages.lacking_rows)) } }
                 }
-                @for (phase, count) in &phases {
-                    li { a href=(listed(row, *phase)) { (badge(*phase)) " " (shown::number(u64::from(*count))) } }
-                }
+                (phase_links(&phases, &format!("policy={}&", encoded(&row.name.0))))
             }
             p { a href=(of) { "All of them in a list" } }
         }
@@ -200,7 +190,7 @@ fn finish(visitor: &Visitor, row: &PolicyRow) -> Markup {
         form.row method="post" action="/console/act" {
             (visitor.csrf_input())
             (hidden("policy", &row.name))
-            (back::field(&format!("{AT}/{}", encoded(&row.name.0))))
+            (back::field(&policy_address(&row.name)))
             (ask_for_comment())
             button type="submit" name="verb" value="verify" { "Verify all" }
             button type="submit" name="verb" value="cutover" { "Cut over all" }

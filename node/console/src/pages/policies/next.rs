@@ -16,7 +16,7 @@ use skein_protocol::stage::{PolicyScans, TableStage};
 use crate::Visitor;
 use crate::pages::approvers::who_approves;
 use crate::parts::next_step::NextPanel;
-use crate::parts::page::encoded;
+use crate::parts::page::policy_address;
 use crate::parts::steps::{Progress, Step, steps};
 
 /// The tables of a policy by their stages, which say more than the phase of a published table.
@@ -77,7 +77,7 @@ pub(super) fn card(
         };
         Ok((rule, decides && !is_barred))
     })?;
-    let here = format!("{}/{}", super::AT, encoded(&row.name.0));
+    let here = policy_address(&row.name);
     let next = next.map(|step| NextPanel { visitor, step, team: &row.owner, here: &here, may_approve });
     Ok(html! { @if next.is_some() || !stages.all.is_empty() { section.card.next-steps aria-labelledby="next" {
         h2 #next { "What happens next" }

@@ -18,7 +18,10 @@ use skein_protocol::api::{
 use crate::pages::migration::sample_rows;
 use crate::parts::form::{Fields, hidden, invalid, reason_input};
 use crate::parts::highlight;
-use crate::parts::page::{ErrorPage, encoded, explained, facts, inside, prose, script, signed_badge, time};
+use crate::parts::page::{
+    ErrorPage, encoded, explained, facts, inside, policy_address, policy_link, prose, script, signed_badge, some_names,
+    time, titled_list,
+};
 use crate::parts::table::Table;
 use crate::{Page, Visit, Visitor, place};
 
@@ -107,7 +110,7 @@ pub(crate) async fn decide(
     match fields.one("verb") {
         "accept" => {
             let answer = proposals::accept_as(&api, &visitor.caller, &number, decision).await?;
-            Ok(Redirect::to(&format!("{}/{}", super::AT, encoded(&answer.policy.0))))
+            Ok(Redirect::to(&policy_address(&answer.policy)))
         }
         "dismiss" => proposals::dismiss_as(&api, &visitor.caller, &number, decision)
             .await
@@ -128,7 +131,7 @@ pub(crate) async fn show(Visit(api, visitor): Visit, Path(number): Path<String>)
 }
 
 fn lines(title: &str, lines: &[String]) -> Markup {
-    html! { @if !lines.is_empty() { section.card { h2 { (title) } ul { @for line in lines { li { (prose(line)) } } } } } }
+    html! { @if !lines.is_empty() { section.card { (titled_list(title, lines.iter().map(|line| prose(line)))) } } }
 }
 
 fn diff(text: &str) -> Markup {
@@ -144,21 +147,17 @@ fn whole(
     visitor: &Visitor,
     ProposalDetail { row, body, generation, replanned, rows, trouble }: ProposalDetail,
 ) -> Markup {
-    let tables: Vec<String> = row.tables.iter().take(NAMED_TABLES).map(ToString::to_string).collect();
     let mut about = vec![
         (
             "Policy",
-            html! { @if body.document.is_some() { (row.policy) ", as a file" } @else { a href={ (super::AT) "/" (encoded(&row.policy.0)) } { (row.policy) } } },
+            html! { @if body.document.is_some() { (row.policy) ", as a file" } @else { (policy_link(&row.policy)) } },
         ),
         ("Made", html! { (time(row.at_millis)) " by " (author(&row)) }),
         (
             "State",
             html! { (row.state) @if let Some(by) = &row.decided_by { " by " (by) } @if let Some(generation) = row.generation { ", as generation " (generation) } },
         ),
-        (
-            "Tables",
-            html! { (tables.join(", ")) @if row.tables.len() > NAMED_TABLES { " and " (row.tables.len() - NAMED_TABLES) " more" } },
-        ),
+        ("Tables", some_names(&row.tables, NAMED_TABLES, row.tables.len() as u64)),
     ];
     about.extend(body.wish.as_ref().map(|wish| ("Wish", html! { (wish) })));
     html! {

@@ -126,16 +126,12 @@ fn grid(overview: &ProgrammeOverview) -> Markup {
 }
 
 fn groups(kind: &str, groups: &[ProgrammeGroup]) -> Markup {
-    html! { @if groups.len() > 1 {
-        h2 { (kind) "s" }
-        div.scrolls tabindex="0" role="region" aria-label={ (kind) "s" } { table.dense.stages {
-            thead { tr { th scope="col" { (kind) } @for stage in TableStage::ALL { th.number scope="col" { (stage.name()) } } } }
-            tbody { @for group in groups { tr {
-                th scope="row" { (group.name) }
-                @for total in &group.stages { td.number data-label=(total.stage.name()) {
-                    @if total.tables == 0 { "–" } @else { (list_link(total)) " " small { "(" (shown::bytes(total.bytes)) ")" } }
-                } }
-            } } }
-        } }
-    } }
+    let mut table = Table::new(format!("{kind}s"), groups).class("dense stages").heading(kind, |group| &group.name);
+    for (at, stage) in TableStage::ALL.into_iter().enumerate() {
+        table = table.number(&stage.name(), |group| {
+            let total = &group.stages[at];
+            html! { @if total.tables == 0 { "–" } @else { (list_link(total)) " " small { "(" (shown::bytes(total.bytes)) ")" } } }
+        });
+    }
+    html! { @if groups.len() > 1 { h2 { (kind) "s" } (table) } }
 }

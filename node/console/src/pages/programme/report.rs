@@ -6,6 +6,7 @@ use skein_protocol::api::{Milestones, Programme};
 use skein_protocol::stage::TableStage;
 
 use crate::parts::chart::{self, Axes, Line, Part};
+use crate::parts::table::Table;
 
 /// The stages whose times the ledger keeps.
 const DRAWN: [TableStage; 4] = [TableStage::Planned, TableStage::Copied, TableStage::HandedOver, TableStage::Retired];
@@ -15,17 +16,16 @@ pub(crate) fn section(programme: &Programme) -> Markup {
         [("Team", &programme.teams), ("Wave", &programme.waves)].into_iter().filter(|(_, group)| group.len() > 1);
     let named = groups.flat_map(|(kind, group)| group.iter().map(move |(name, sum)| (format!("{kind} {name}"), sum)));
     let rows: Vec<(String, &Milestones)> = [("All".to_owned(), &programme.all)].into_iter().chain(named).collect();
+    let mut table = Table::new("The whole programme", &rows).class("dense").heading("Tables", |(name, _)| name);
+    for stage in TableStage::ALL {
+        table = table.number(&stage.name(), |(_, sum)| {
+            let volume = &sum.each()[stage as usize];
+            html! { (shown::number(volume.tables)) " " small { "(" (shown::bytes(volume.bytes)) ")" } }
+        });
+    }
     html! { @if programme.all.planned.tables > 0 {
         h2 #programme { "The whole programme" }
-        div.scrolls tabindex="0" role="region" aria-label="The whole programme" { table.dense {
-            thead { tr { th scope="col" { "Tables" } @for stage in TableStage::ALL { th.number scope="col" { (stage.name()) } } } }
-            tbody { @for (name, sum) in rows { tr {
-                th scope="row" { (name) }
-                @for (stage, volume) in TableStage::ALL.into_iter().zip(sum.each()) {
-                    td.number data-label=(stage.name()) { (shown::number(volume.tables)) " " small { "(" (shown::bytes(volume.bytes)) ")" } }
-                }
-            } } }
-        } }
+        (table)
         section.card aria-label="The programme over time" { (course(&programme.over_time)) }
     } }
 }

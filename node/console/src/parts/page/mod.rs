@@ -1,5 +1,6 @@
 //! What pages are made of: the frame, badges, tables of facts, errors.
 
+mod blocks;
 mod navigation;
 
 use std::cmp::Reverse;
@@ -19,6 +20,7 @@ use skein_protocol::stage::TableStage;
 
 use super::notice::Notice;
 use crate::{Visitor, assets};
+pub(crate) use blocks::{bullets, page_links, phase_links, some_names, tile, titled_list};
 pub(crate) use skein_protocol::api::encoded;
 
 /// What waits for a visitor is counted up to this number: beyond it nobody asks how many more there are.
@@ -115,7 +117,9 @@ impl IntoResponse for ErrorPage {
 pub(crate) async fn refusal_as_page(response: Response) -> Response {
     let mut response = explain(response);
     match response.extensions_mut().remove::<Problem>() {
-        Some(problem) => ErrorPage { status: response.status(), problem: Box::new(problem), conflict: None }.into_response(),
+        Some(problem) => {
+            ErrorPage { status: response.status(), problem: Box::new(problem), conflict: None }.into_response()
+        }
         None => response,
     }
 }
@@ -205,7 +209,7 @@ pub(crate) fn readiness(items: &[ReadinessItem]) -> Markup {
             } }
             @if !met.is_empty() { li { span.badge.(tone(ReadinessState::Met)) { "met" } p { (met.join(", ")) } } }
         }
-        @for script in items.iter().flat_map(|item| &item.statements) { pre.script tabindex="0" { code { (script) } } }
+        @for statement in items.iter().flat_map(|item| &item.statements) { (script(statement)) }
     } } }
 }
 
@@ -233,14 +237,16 @@ pub(crate) fn progress(done: u64, all: u64, of: &str) -> Markup {
 
 /// A moment whose distance matters: "3 min ago". The node writes UTC, because only the browser knows the reader's zone (`script/times.js`).
 pub(crate) fn time(millis: u64) -> Markup {
-    let text = shown::time(millis);
-    html! { time datetime=(text.replace(' ', "T")) { (text) } }
+    moment(&shown::time(millis), false)
 }
 
 /// A moment that is compared with others, as in a log: the reader's day and time.
 pub(crate) fn local_time(millis: u64) -> Markup {
-    let text = shown::time(millis);
-    html! { time.local datetime=(text.replace(' ', "T")) { (text) } }
+    moment(&shown::time(millis), true)
+}
+
+fn moment(text: &str, is_local: bool) -> Markup {
+    html! { time class=[is_local.then_some("local")] datetime=(text.replace(' ', "T")) { (text) } }
 }
 
 /// A summary of the API whose UTC time is shown in the reader's zone, like the page's other times. Not for text that quotes data.
@@ -250,8 +256,8 @@ pub(crate) fn dated(text: &str) -> Markup {
     let start = text.as_bytes().windows(SHAPE.len()).position(|window| window.iter().zip(SHAPE).all(fits));
     let Some(start) = start else { return prose(text) };
     let (before, rest) = text.split_at(start);
-    let (moment, after) = rest.split_at(SHAPE.len());
-    html! { (prose(before)) time.local datetime=(moment.replace(' ', "T")) { (moment) } (prose(after)) }
+    let (time, after) = rest.split_at(SHAPE.len());
+    html! { (prose(before)) (moment(time, true)) (prose(after)) }
 }
 
 /// Names and values beside each other.
