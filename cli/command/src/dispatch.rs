@@ -25,11 +25,11 @@ use crate::{agent, demo, local, watch};
 pub(crate) fn run(mut arguments: Arguments) -> Result<Exit> {
     let Some(ledger) = ledger_of(&mut arguments)? else {
         output::repeat_options(arguments.repeated.clone());
-        return call(arguments, None, |connection| Client::new(&sessions::resolve(connection)?));
+        return call(arguments, None, &|connection| Client::new(&sessions::resolve(connection)?));
     };
     output::repeat_options(arguments.repeated.clone());
-    state::with_ledger(&ledger, |connection| {
-        call(Arguments { connection, ..arguments }, Some(&ledger), Client::of_own_node)
+    state::with_ledger(&ledger, |connection, client| {
+        call(Arguments { connection, ..arguments }, Some(&ledger), &|_| Ok(client.clone()))
     })
 }
 
@@ -78,7 +78,7 @@ fn read_again(command: &Command) -> Option<&Choice> {
 fn call(
     arguments: Arguments,
     ledger: Option<&LedgerFolder>,
-    connect: fn(&Connection) -> Result<Client>,
+    connect: &dyn Fn(&Connection) -> Result<Client>,
 ) -> Result<Exit> {
     let Arguments { connection, command, .. } = arguments;
     let client = || connect(&connection);
@@ -103,7 +103,7 @@ fn execute(
     command: Command,
     ledger: Option<&LedgerFolder>,
     connection: &Connection,
-    connect: fn(&Connection) -> Result<Client>,
+    connect: &dyn Fn(&Connection) -> Result<Client>,
 ) -> Result<Exit> {
     let client = || connect(connection);
     // Said before anything is done.

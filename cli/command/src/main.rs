@@ -16,6 +16,7 @@ mod grammar;
 mod input;
 mod local;
 mod next_step;
+mod node_process;
 mod node_program;
 mod output;
 mod progress;

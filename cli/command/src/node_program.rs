@@ -2,8 +2,19 @@
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::sync::OnceLock;
 
 use anyhow::{Context, Result, bail};
+
+/// A command that runs the program.
+pub(crate) fn command() -> Result<Command> {
+    static FOUND: OnceLock<PathBuf> = OnceLock::new();
+    if let Some(program) = FOUND.get() {
+        return Ok(Command::new(program));
+    }
+    let program = find()?;
+    Ok(Command::new(FOUND.get_or_init(|| program)))
+}
 
 /// The program: beside this one, or where programs are found. Under `cargo run` it is built first, so that
 /// a clone needs one command.

@@ -23,6 +23,7 @@ use ureq::http::{Response, StatusCode};
 use ureq::{Agent, Body, RequestBuilder};
 
 use crate::args::Connection;
+use crate::node_process::{self, NodeProcess};
 use crate::output::{one_line, shortened};
 pub(crate) use names::Names;
 pub(crate) use stream::Message;
@@ -79,6 +80,8 @@ pub(crate) struct Client {
     deadline: Option<Duration>,
     /// Whether a node must catch up with the leader before it answers a read.
     reads_current: bool,
+    /// The nodes that this command has started.
+    own_nodes: Vec<Arc<NodeProcess>>,
 }
 
 /// A request that is ready to be sent. It owns its data, so that it can be abandoned on another thread.
@@ -99,11 +102,11 @@ impl Client {
     /// A client for the nodes that the arguments name.
     pub(crate) fn new(connection: &Connection) -> Result<Self> {
         let token = match (&connection.token, &connection.token_file) {
-            (Some(token), _) => Some(token.trim().to_owned()),
+            (Some(token), _) => Some(bare_token(token, "--token or SKEIN_TOKEN")?),
             (None, Some(file)) => {
-                let text = std::fs::read_to_string(file)
-                    .with_context(|| format!("the token file {} cannot be read", file.display()))?;
-                Some(text.trim().to_owned())
+                let origin = format!("the token file {}", file.display());
+                let text = std::fs::read_to_string(file).with_context(|| format!("{origin} cannot be read"))?;
+                Some(bare_token(&text, &origin)?)
             }
             (None, None) => None,
         };
@@ -119,10 +122,11 @@ impl Client {
         Ok(Self { token, sign_in_advice, ..Self::without_token(connection)? })
     }
 
-    /// A client for a node that this process has started. No proxy can reach that one, or may see its token.
-    pub(crate) fn of_own_node(connection: &Connection) -> Result<Self> {
+    /// A client for nodes that this command has started. No proxy can reach them, or may see their token. Once one of them has
+    /// ended by itself, every request fails with the cause.
+    pub(crate) fn of_own_nodes(connection: &Connection, own_nodes: Vec<Arc<NodeProcess>>) -> Result<Self> {
         let agent = Agent::config_builder().http_status_as_error(false).proxy(None).build().into();
-        Ok(Self { agent, ..Self::new(connection)? })
+        Ok(Self { agent, own_nodes, ..Self::new(connection)? })
     }
 
     /// The same client, whose reads fail if a node takes longer than `deadline` to answer.
@@ -157,6 +161,7 @@ impl Client {
             sign_in_advice: None,
             deadline: None,
             reads_current: false,
+            own_nodes: Vec::new(),
         })
     }
 
@@ -195,12 +200,12 @@ impl Client {
     pub(crate) fn get_dated<T: DeserializeOwned>(&self, path: &str, query: &[(&str, String)]) -> Result<Dated<T>> {
         let answer = self.fetch(path, query)?;
         let age = answer.headers().get(AGE_HEADER).and_then(|age| age.to_str().ok()?.parse().ok());
-        Ok(Dated { document: understood(path, answer)?, age_millis: age })
+        Ok(Dated { document: self.understood(path, answer)?, age_millis: age })
     }
 
     /// Gets a text.
     pub(crate) fn get_text(&self, path: &str, query: &[(&str, String)]) -> Result<String> {
-        text(self.fetch(path, query)?)
+        self.text(self.fetch(path, query)?)
     }
 
     /// Gets a file of any length, as it comes.
@@ -236,17 +241,17 @@ impl Client {
     /// Posts a document and gets one.
     pub(crate) fn post<T: DeserializeOwned>(&self, path: &str, body: &impl Serialize) -> Result<T> {
         let body = serde_json::to_vec(body)?;
-        understood(path, self.send(path, &[], ("application/json", &body), None)?)
+        self.understood(path, self.send(path, &[], ("application/json", &body), None)?)
     }
 
     /// Posts a CSV file and gets a document.
     pub(crate) fn post_csv<T: DeserializeOwned>(&self, path: &str, query: &[(&str, &str)], file: &[u8]) -> Result<T> {
-        understood(path, self.send(path, query, ("text/csv", file), None)?)
+        self.understood(path, self.send(path, query, ("text/csv", file), None)?)
     }
 
     /// Posts no document and gets one.
     pub(crate) fn post_nothing<T: DeserializeOwned>(&self, path: &str) -> Result<T> {
-        understood(path, self.send(path, &[], ("application/json", &[]), None)?)
+        self.understood(path, self.send(path, &[], ("application/json", &[]), None)?)
     }
 
     /// Deletes something and gets a document.
@@ -256,7 +261,7 @@ impl Client {
             let request = request.query_pairs(query.iter().cloned());
             move || request.call()
         })?;
-        understood(path, answer)
+        self.understood(path, answer)
     }
 
     /// Posts a policy document and gets an answer. With a key the request may be sent again without being done twice.
@@ -267,7 +272,7 @@ impl Client {
         document: &str,
         key: Option<&str>,
     ) -> Result<T> {
-        understood(path, self.send(path, query, ("application/yaml", document.as_bytes()), key)?)
+        self.understood(path, self.send(path, query, ("application/yaml", document.as_bytes()), key)?)
     }
 
     /// Posts a policy document and gets lines of JSON, one after the other as they come.
@@ -278,7 +283,7 @@ impl Client {
         document: &str,
         each: impl FnMut(T) -> Result<()>,
     ) -> Result<()> {
-        each_line(self.send(path, query, ("application/yaml", document.as_bytes()), None)?, each)
+        self.each_line(self.send(path, query, ("application/yaml", document.as_bytes()), None)?, each)
     }
 
     /// Gets lines of JSON, one after the other as they come.
@@ -288,7 +293,7 @@ impl Client {
         query: &[(&str, String)],
         each: impl FnMut(T) -> Result<()>,
     ) -> Result<()> {
-        each_line(self.fetch(path, query)?, each)
+        self.each_line(self.fetch(path, query)?, each)
     }
 
     fn send(
@@ -324,22 +329,30 @@ impl Client {
     /// Calls the present node; when it cannot be reached or does nothing any more, the others in turn. A call that may be
     /// repeated goes on to the next node whatever became of it; another one only where it was surely not carried out.
     fn with_another<C: Call>(&self, repeatable: bool, prepare: impl Fn(&str) -> C) -> Result<Response<Body>> {
+        self.own_nodes.iter().try_for_each(|node| node.check())?;
         let mut left = self.servers.len();
+        let mut refusal = None;
         loop {
             left -= 1;
             let call = prepare(self.server());
             let answer = if repeatable && left > 0 { self.unless_stalled(call) } else { call() };
-            let again = match &answer {
-                Ok(answer) => answer.status() == StatusCode::SERVICE_UNAVAILABLE,
-                Err(error) => repeatable || surely_not_sent(error),
-            };
-            let outcome = match answer {
-                Ok(answer) => self.accept(answer),
-                Err(error) => Err(self.unreachable(&error)),
-            };
-            let again = again && outcome.as_ref().is_err_and(|error| repeatable || !is_doubtful(error));
-            if left == 0 || !again {
-                return outcome;
+            match answer {
+                Ok(answer) if answer.status() != StatusCode::SERVICE_UNAVAILABLE => return self.accept(answer),
+                Ok(answer) => match self.accept(answer) {
+                    Err(error) if left > 0 && (repeatable || !is_doubtful(&error)) => refusal = Some(error),
+                    // The only node may be failing, and its last words say more than its refusal.
+                    Err(error) if self.servers.len() == 1 && may_be_ending(&error) => {
+                        return Err(self.lost(error));
+                    }
+                    outcome => return outcome,
+                },
+                Err(error) if repeatable || surely_not_sent(&error) => {
+                    if left == 0 {
+                        // A node that has answered knows more than one that is away.
+                        return Err(refusal.unwrap_or_else(|| self.unreachable(&error)));
+                    }
+                }
+                Err(error) => return Err(self.unreachable(&error)),
             }
             self.turn();
         }
@@ -364,7 +377,7 @@ impl Client {
         if status.is_success() {
             return Ok(answer);
         }
-        let body = text(answer)?;
+        let body = self.text(answer)?;
         match serde_json::from_slice::<ProblemDocument>(body.as_bytes()) {
             Ok(mut problem) => {
                 if let Some(advice) = self.sign_in_advice.filter(|_| problem.code == Code::Unauthorized) {
@@ -381,10 +394,47 @@ impl Client {
         if let Some(trouble) = trust::trouble(error) {
             return anyhow!(trust::explained(self.server(), trouble));
         }
+        if let Some(node) = self.own_nodes.first() {
+            return self.lost(anyhow!("the command's own node does not answer: {error}{}", node.last_words()));
+        }
         let tried = self.servers.join(", ");
         anyhow!(
             "no node answers at {tried}: {error}\nnext: start one (skein-node --config FILE), or name others with --server or SKEIN_SERVER. For the tables of `skein copy`, add --ledger TARGET"
         )
+    }
+
+    /// The cause of a lost connection: the end of one of the command's own nodes, or else the `error` itself.
+    fn lost(&self, error: anyhow::Error) -> anyhow::Error {
+        node_process::await_end(&self.own_nodes).err().unwrap_or(error)
+    }
+
+    fn broke_off(&self, error: &std::io::Error) -> anyhow::Error {
+        self.lost(anyhow!("the answer of {} broke off: {error}", self.server()))
+    }
+
+    fn text(&self, answer: Response<Body>) -> Result<String> {
+        let mut text = String::new();
+        let mut body = answer.into_body().into_reader().take(MAX_ANSWER_BYTES);
+        body.read_to_string(&mut text).map_err(|error| self.broke_off(&error))?;
+        Ok(text)
+    }
+
+    fn understood<T: DeserializeOwned>(&self, path: &str, answer: Response<Body>) -> Result<T> {
+        parse(&format!("the answer of {path}"), &self.text(answer)?)
+    }
+
+    fn each_line<T: DeserializeOwned>(
+        &self,
+        answer: Response<Body>,
+        mut each: impl FnMut(T) -> Result<()>,
+    ) -> Result<()> {
+        for line in BufReader::new(answer.into_body().into_reader()).lines() {
+            let line = line.map_err(|error| self.broke_off(&error))?;
+            if !line.trim().is_empty() {
+                each(parse("a line of the node's answer", &line)?)?;
+            }
+        }
+        Ok(())
     }
 }
 
@@ -394,18 +444,13 @@ pub(crate) fn parse<T: DeserializeOwned>(what: &str, json: &str) -> Result<T> {
     serde_json::from_slice(json.as_bytes()).map_err(|error| anyhow!("{what} is not understood: {error}\n{UPGRADE}"))
 }
 
-fn understood<T: DeserializeOwned>(path: &str, answer: Response<Body>) -> Result<T> {
-    parse(&format!("the answer of {path}"), &text(answer)?)
-}
-
-fn each_line<T: DeserializeOwned>(answer: Response<Body>, mut each: impl FnMut(T) -> Result<()>) -> Result<()> {
-    for line in BufReader::new(answer.into_body().into_reader()).lines() {
-        let line = line.context("the node's answer broke off")?;
-        if !line.trim().is_empty() {
-            each(parse("a line of the node's answer", &line)?)?;
-        }
+/// A token without the white space and the byte order mark that editors add.
+fn bare_token(text: &str, origin: &str) -> Result<String> {
+    let token = text.trim_start_matches('\u{feff}').trim();
+    if token.chars().any(|character| !character.is_ascii() || character.is_ascii_control()) {
+        bail!("{origin} has several lines, or characters that no token has\nnext: give the token alone, as plain text");
     }
-    Ok(())
+    Ok(token.to_owned())
 }
 
 /// Addresses in the form in which they are called and compared.
@@ -436,6 +481,10 @@ fn is_doubtful(error: &anyhow::Error) -> bool {
     refusal_code(error).is_some_and(|code| code != Code::ShuttingDown)
 }
 
+fn may_be_ending(error: &anyhow::Error) -> bool {
+    matches!(refusal_code(error), Some(Code::LedgerUnavailable | Code::ShuttingDown))
+}
+
 /// The code of the error, if it is a node's refusal.
 pub(crate) fn refusal_code(error: &anyhow::Error) -> Option<Code> {
     error.downcast_ref::<Refused>().map(|refused| refused.0.code)
@@ -446,15 +495,4 @@ pub(crate) fn given<const N: usize>(
     parameters: [(&'static str, &Option<impl ToString>); N],
 ) -> Vec<(&'static str, String)> {
     parameters.into_iter().filter_map(|(key, value)| Some((key, value.as_ref()?.to_string()))).collect()
-}
-
-fn text(answer: Response<Body>) -> Result<String> {
-    let mut text = String::new();
-    answer
-        .into_body()
-        .into_reader()
-        .take(MAX_ANSWER_BYTES)
-        .read_to_string(&mut text)
-        .context("the answer broke off")?;
-    Ok(text)
 }

@@ -8,6 +8,7 @@ use skein_model::problem::Code;
 use skein_protocol::api::{EVENT_STREAM, GAP_EVENT, LAST_EVENT_ID};
 
 use super::{Client, refusal_code};
+use crate::node_process::NodeEnded;
 use crate::output::{self, note};
 
 /// A stream is asked for anew this often at least. Nobody says so when a machine vanishes from the network, and coming back with the
@@ -78,7 +79,7 @@ impl Client {
 /// Whether asking again gives the same answer.
 fn is_final(error: &anyhow::Error) -> bool {
     let passing = [Code::ShuttingDown, Code::NodeBusy, Code::LedgerUnavailable];
-    refusal_code(error).is_some_and(|code| !passing.contains(&code))
+    error.is::<NodeEnded>() || refusal_code(error).is_some_and(|code| !passing.contains(&code))
 }
 
 /// Why a stream is not read any further.

@@ -87,6 +87,20 @@ fn a_node_that_cannot_be_reached_is_passed_over_and_the_next_one_is_kept() {
 }
 
 #[test]
+fn the_refusal_of_one_node_is_not_hidden_by_another_that_is_away() {
+    let error = client(vec![refusing(Code::LedgerUnavailable), nobody()]).get::<Value>("/v1/x", &[]).unwrap_err();
+    assert_eq!(refusal_code(&error), Some(Code::LedgerUnavailable), "{error}");
+}
+
+#[test]
+fn a_token_loses_the_marks_of_an_editor_and_several_lines_are_refused() {
+    assert_eq!(bare_token("\u{feff}secret\r\n", "the file").unwrap(), "secret");
+    let error = bare_token("# mine\nsecret\n", "the file").unwrap_err().to_string();
+    assert!(error.starts_with("the file has several lines"), "{error}");
+    assert!(!error.contains("secret"), "{error}");
+}
+
+#[test]
 fn a_read_leaves_a_stalled_node() {
     // The kernel accepts connections for a stopped process, and nothing answers them.
     let stalled = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -1,6 +1,5 @@
 //! The fleet of a demonstration: founded, joined by further nodes, one of them killed if wanted.
 
-use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
@@ -35,8 +34,6 @@ pub(super) struct Fleet {
     pub(super) nodes: Vec<Node>,
     /// Asks any of them.
     pub(super) client: Client,
-    /// The program that the nodes run.
-    binary: PathBuf,
 }
 
 /// A node that was killed, and what it left behind.
@@ -52,71 +49,12 @@ pub(super) struct Killed {
 
 impl Fleet {
     /// Starts the nodes, or finds those that an earlier demonstration left running.
-    pub(super) fn start(binary: &Path, layout: &Layout, arguments: &DemoArgs) -> Result<Self> {
-        let (mut nodes, mut begun) = (Vec::new(), Vec::new());
-        if let Err(error) = Self::start_into(&mut nodes, &mut begun, binary, layout, arguments) {
-            // Nobody would know of them any more.
-            nodes.iter_mut().chain(&mut begun).for_each(|node| drop(node.kill()));
-            return Err(error);
-        }
-        let server = nodes.iter().map(|node| node.client.server().to_owned()).collect();
-        let token_file = Some(layout.data(1).join("token"));
-        let client = Client::new(&Connection { server, token_file, ..Connection::default() })?;
-        let fleet = Self { nodes, client, binary: binary.to_owned() };
-        fleet.gathered()?;
-        Ok(fleet)
-    }
-
-    /// Starts nodes, and puts those that are ready into `nodes`; into `begun` those that are not yet.
-    fn start_into(
-        nodes: &mut Vec<Node>,
-        begun: &mut Vec<Node>,
-        binary: &Path,
-        layout: &Layout,
-        arguments: &DemoArgs,
-    ) -> Result<()> {
-        // Those that were there before all start first: one of them alone may have no majority.
-        let known = (1..).take_while(|number| layout.config(*number).is_file()).count();
-        let known = u32::try_from(known).unwrap_or(u32::MAX);
-        for number in 1..=known {
-            let running = node::left_running(layout, number);
-            begun.push(running.map_or_else(|| again(binary, layout, number), Ok)?);
-        }
-        while !begun.is_empty() {
-            begun[0].wait_until_ready(layout)?;
-            nodes.push(begun.remove(0));
-        }
-        let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-        let slots = if arguments.elastic { 1 } else { (cores / arguments.nodes as usize).max(1) };
-        let scaling =
-            if arguments.elastic { super::elastic::section(layout.root(), arguments)? } else { String::new() };
-        for number in known + 1..=arguments.nodes {
-            begun.push(begin(binary, layout, number, slots, &scaling, nodes.first())?);
-            begun[0].wait_until_ready(layout)?;
-            nodes.push(begun.remove(0));
-        }
-        Ok(())
-    }
-
-    /// Waits until the fleet has all its nodes, and as many voters as it will have.
-    fn gathered(&self) -> Result<()> {
-        let began = Instant::now();
-        loop {
-            let view = self.client.fleet()?;
-            let active = view.nodes.iter().filter(|row| row.standing == Standing::Active).count();
-            // An even number of voters survives no more deaths than the odd one below it.
-            let voters = (self.nodes.len() - 1) / 2 * 2 + 1;
-            if active >= self.nodes.len() && view.quorum && view.voters.len() >= voters.min(MOST_VOTERS) {
-                detail(&fleet::head(&view));
-                let nodes = output::counted_as(active as u64, "Skein node is", "Skein nodes are");
-                return output::say(&format!("{nodes} running on this machine.\n"));
-            }
-            if began.elapsed() > JOIN_LIMIT {
-                let (nodes, votes) = (self.nodes.len(), view.voters.len());
-                bail!("{active} of {nodes} nodes are active and {votes} vote after {JOIN_LIMIT:?}");
-            }
-            std::thread::sleep(ASK_INTERVAL);
-        }
+    pub(super) fn start(layout: &Layout, arguments: &DemoArgs) -> Result<Self> {
+        let mut nodes = Vec::new();
+        let started = start_nodes(&mut nodes, layout, arguments).and_then(|()| gathered(&nodes, layout));
+        // After a failure, nobody would know of them any more.
+        let client = started.inspect_err(|_| nodes.iter().for_each(|node| drop(node.kill())))?;
+        Ok(Self { nodes, client })
     }
 
     /// Kills the node that holds most of the unfinished work, as soon as one has begun with some. None when all was done
@@ -154,7 +92,7 @@ impl Fleet {
 
     fn kill(&mut self, row: &NodeRow, left: Vec<MigrationRow>) -> Result<Killed> {
         let place = self.nodes.iter().position(|node| serves(node, row)).context("the node is none of ours")?;
-        let mut node = self.nodes.remove(place);
+        let node = self.nodes.remove(place);
         let at = now_millis();
         node.kill()?;
         let tables = output::counted(left.len() as u64, "unfinished table");
@@ -211,22 +149,71 @@ impl Fleet {
 
     /// Starts the killed node again.
     pub(super) fn restart(&mut self, layout: &Layout, killed: &Killed) -> Result<()> {
-        let mut node = again(&self.binary, layout, killed.number)?;
+        let mut node = again(layout, killed.number)?;
         node.wait_until_ready(layout)?;
         self.nodes.push(node);
+        self.client = client_of(&self.nodes, layout)?;
         output::say("The killed node is started again, because every node checks a source in its cut-over.\n")
     }
 
     /// Stops all nodes that are left.
-    pub(super) fn stop(&mut self) -> Result<()> {
+    pub(super) fn stop(&self) -> Result<()> {
         for node in &self.nodes {
             node.ask_to_stop()?;
         }
-        for node in &mut self.nodes {
+        for node in &self.nodes {
             node.stopped()?;
         }
         note!("The demo has stopped its nodes.");
         Ok(())
+    }
+}
+
+/// Starts the nodes, and waits until each is ready. After an error, `nodes` has those that have been started.
+fn start_nodes(nodes: &mut Vec<Node>, layout: &Layout, arguments: &DemoArgs) -> Result<()> {
+    // Those that were there before all start first: one of them alone may have no majority.
+    let mut number = 1;
+    while layout.config(number).is_file() {
+        nodes.push(node::left_running(layout, number).map_or_else(|| again(layout, number), Ok)?);
+        number += 1;
+    }
+    nodes.iter_mut().try_for_each(|node| node.wait_until_ready(layout))?;
+    let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let slots = if arguments.elastic { 1 } else { (cores / arguments.nodes as usize).max(1) };
+    let scaling = if arguments.elastic { super::elastic::section(layout.root(), arguments)? } else { String::new() };
+    for number in number..=arguments.nodes {
+        nodes.push(begin(layout, number, slots, &scaling, nodes.first())?);
+        nodes.last_mut().map_or(Ok(()), |node| node.wait_until_ready(layout))?;
+    }
+    Ok(())
+}
+
+fn client_of(nodes: &[Node], layout: &Layout) -> Result<Client> {
+    let server = nodes.iter().map(|node| node.client.server().to_owned()).collect();
+    let processes = nodes.iter().filter_map(|node| node.process.clone()).collect();
+    let token_file = Some(layout.data(1).join("token"));
+    Client::of_own_nodes(&Connection { server, token_file, ..Connection::default() }, processes)
+}
+
+/// Waits until the fleet has all its nodes, and as many voters as it will have.
+fn gathered(nodes: &[Node], layout: &Layout) -> Result<Client> {
+    let client = client_of(nodes, layout)?;
+    let began = Instant::now();
+    loop {
+        let view = client.fleet()?;
+        let active = view.nodes.iter().filter(|row| row.standing == Standing::Active).count();
+        // An even number of voters survives no more deaths than the odd one below it.
+        let voters = (nodes.len() - 1) / 2 * 2 + 1;
+        if active >= nodes.len() && view.quorum && view.voters.len() >= voters.min(MOST_VOTERS) {
+            detail(&fleet::head(&view));
+            let nodes = output::counted_as(active as u64, "Skein node is", "Skein nodes are");
+            output::say(&format!("{nodes} running on this machine.\n"))?;
+            return Ok(client);
+        }
+        if began.elapsed() > JOIN_LIMIT {
+            bail!("{active} of {} nodes are active and {} vote after {JOIN_LIMIT:?}", nodes.len(), view.voters.len());
+        }
+        std::thread::sleep(ASK_INTERVAL);
     }
 }
 
@@ -235,14 +222,7 @@ fn serves(node: &Node, row: &NodeRow) -> bool {
 }
 
 /// Founds the fleet with its first node, or lets a further one join.
-fn begin(
-    binary: &Path,
-    layout: &Layout,
-    number: u32,
-    slots: usize,
-    scaling: &str,
-    first: Option<&Node>,
-) -> Result<Node> {
+fn begin(layout: &Layout, number: u32, slots: usize, scaling: &str, first: Option<&Node>) -> Result<Node> {
     let (listen, fleet_listen) = (node::free_address()?, node::free_address()?);
     let joining = match first {
         None => {
@@ -254,7 +234,7 @@ fn begin(
                 zone: String::new(),
                 valid: TOKEN_SECONDS,
             };
-            let founded = fleet::init_node(binary, &init)?;
+            let founded = fleet::init_node(&init)?;
             detail(&format!("the fleet's authority and first certificate are in {}", founded.data_dir));
             None
         }
@@ -267,7 +247,7 @@ fn begin(
         }
     };
     layout.write_config(number, &listen, &fleet_listen, slots, scaling)?;
-    let node = node::start(binary, layout, number, &listen, joining.as_ref())?;
+    let node = node::start(layout, number, &listen, joining.as_ref())?;
     let how = if joining.is_some() { "joins with a token" } else { "is the first" };
     detail(&format!(
         "node {number} {how}: process {}, http://{listen}, other nodes reach it at {fleet_listen}",
@@ -277,12 +257,12 @@ fn begin(
 }
 
 /// Starts a node again that has its place in the fleet.
-fn again(binary: &Path, layout: &Layout, number: u32) -> Result<Node> {
+fn again(layout: &Layout, number: u32) -> Result<Node> {
     let path = layout.config(number);
     let text = std::fs::read_to_string(&path).with_context(|| format!("{} cannot be read", path.display()))?;
     let listen =
         text.lines().find_map(|line| line.strip_prefix("  listen: ")).context("the configuration has no listen")?;
-    let node = node::start(binary, layout, number, listen, None)?;
+    let node = node::start(layout, number, listen, None)?;
     detail(&format!("node {number} is started again: process {}, http://{listen}", node.pid));
     Ok(node)
 }

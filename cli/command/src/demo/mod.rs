@@ -42,19 +42,21 @@ pub(crate) fn run(arguments: &DemoArgs) -> Result<Exit> {
             layout.root().display()
         );
     }
-    let binary = node_program::find()?;
+    // Under `cargo run` this builds the node, whose output belongs before the demonstration's.
+    node_program::command()?;
     output::verdict(Tone::Good, "This demo migrates a sample Hive warehouse to Iceberg, from start to finish.")?;
     step("Set up the warehouse and the nodes");
-    node::sample(&binary, &layout, arguments)?;
+    node::sample(&layout, arguments)?;
     stuck::write(&layout)?;
-    let mut fleet = Fleet::start(&binary, &layout, arguments)?;
+    let mut fleet = Fleet::start(&layout, arguments)?;
     let outcome = migrate(&mut fleet, &layout, arguments);
-    if arguments.exit || outcome.is_err() {
-        fleet.stop()?;
-    }
+    // The first error is the cause.
+    let stopped = if arguments.exit || outcome.is_err() { fleet.stop() } else { Ok(()) };
     let exit = outcome?;
+    stopped?;
     if !arguments.exit {
         go_on(&fleet, &layout, arguments);
+        fleet.nodes.iter().try_for_each(|node| node.leave_running(&layout))?;
     }
     Ok(exit)
 }
@@ -128,6 +130,7 @@ fn migrate(fleet: &mut Fleet, layout: &Layout, arguments: &DemoArgs) -> Result<E
     if let Some(killed) = &killed {
         fleet.restart(layout, killed)?;
     }
+    let client = &fleet.client;
     finish::cut_over(client, &name)?;
     finish::retire(client, &name)?;
     finish::show_result(client)?;

@@ -3,8 +3,9 @@
 use std::fs::File;
 use std::io;
 use std::net::{TcpListener, UdpSocket};
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
@@ -14,8 +15,9 @@ use serde::{Deserialize, Serialize};
 use super::files::Layout;
 use crate::args::{Connection, DemoArgs};
 use crate::client::Client;
-use crate::files::write;
-use crate::output;
+use crate::files::{unwritable, write};
+use crate::node_process::NodeProcess;
+use crate::{node_program, output};
 
 /// A node that is not ready after this time has failed: it replays a ledger of a demonstration in well under a second,
 /// and an election takes a few.
@@ -44,7 +46,8 @@ pub(super) struct Node {
     pub(super) number: u32,
     pub(super) client: Client,
     pub(super) pid: u32,
-    child: Option<Child>,
+    /// None if an earlier demonstration has started it.
+    pub(super) process: Option<Arc<NodeProcess>>,
 }
 
 /// What a later demonstration in the same folder needs to find the node again.
@@ -55,15 +58,12 @@ struct Running {
 }
 
 /// Writes the sample warehouse, unless it is there.
-pub(super) fn sample(binary: &Path, layout: &Layout, arguments: &DemoArgs) -> Result<()> {
-    let status = Command::new(binary)
-        .arg("sample")
-        .arg("--dir")
-        .arg(layout.warehouse())
-        .args(["--datasets", &arguments.datasets.to_string(), "--rows", &arguments.rows.to_string()])
-        .stdin(Stdio::null())
-        .status()
-        .context("skein-node cannot be started")?;
+pub(super) fn sample(layout: &Layout, arguments: &DemoArgs) -> Result<()> {
+    let mut command = node_program::command()?;
+    command.args(["sample", "--dir"]).arg(layout.warehouse());
+    command.args(["--datasets", &arguments.datasets.to_string(), "--rows", &arguments.rows.to_string()]);
+    // Its progress and its errors go straight to the screen.
+    let status = command.stdin(Stdio::null()).status().context("skein-node cannot be started")?;
     if !status.success() {
         bail!("the sample warehouse could not be written ({status})");
     }
@@ -80,42 +80,36 @@ pub(super) fn detail(line: &str) {
 /// The node that an earlier demonstration left running, if it did.
 pub(super) fn left_running(layout: &Layout, number: u32) -> Option<Node> {
     let running: Running = serde_json::from_slice(&std::fs::read(note(layout, number)).ok()?).ok()?;
-    let client = client(layout, number, &running.server).ok()?;
+    let client = client(layout, number, &running.server, None).ok()?;
     // It need not be ready: without the others it may have no majority.
     client.is_alive().then(|| {
         detail(&format!("node {number}: process {} of an earlier demonstration, {}", running.pid, running.server));
-        Node { number, client, pid: running.pid, child: None }
+        Node { number, client, pid: running.pid, process: None }
     })
 }
 
 /// Starts a node that has its configuration; does not wait until it is ready.
-pub(super) fn start(
-    binary: &Path,
-    layout: &Layout,
-    number: u32,
-    listen: &str,
-    joining: Option<&Joining>,
-) -> Result<Node> {
-    let log = File::options()
-        .create(true)
-        .append(true)
-        .open(layout.log(number))
-        .context("the node's log cannot be written")?;
-    let mut command = Command::new(binary);
+pub(super) fn start(layout: &Layout, number: u32, listen: &str, joining: Option<&Joining>) -> Result<Node> {
+    let mut command = node_program::command()?;
     command.arg("--config").arg(layout.config(number));
     if let Some(Joining { member, token }) = joining {
         // Others see a command line; they do not see an environment.
         command.args(["--join", member]).env("SKEIN_JOIN_TOKEN", token);
     }
-    let child = command
-        .stdin(Stdio::null())
-        .stdout(log.try_clone().context("the node's log cannot be shared")?)
-        .stderr(log)
-        .spawn()
-        .context("skein-node cannot be started")?;
+    command.stdin(Stdio::null()).stdout(log(layout, number)?);
+    let process = NodeProcess::start(&format!("node {number}"), &mut command, log(layout, number)?)?;
     let server = format!("http://{listen}");
-    write(&note(layout, number), &serde_json::to_string(&Running { pid: child.id(), server: server.clone() })?)?;
-    Ok(Node { number, client: client(layout, number, &server)?, pid: child.id(), child: Some(child) })
+    let pid = process.id();
+    let process = Some(process);
+    let node = Node { number, client: client(layout, number, &server, process.clone())?, pid, process };
+    write(&note(layout, number), &serde_json::to_string(&Running { pid, server })?)
+        .inspect_err(|_| drop(node.kill()))?;
+    Ok(node)
+}
+
+fn log(layout: &Layout, number: u32) -> Result<File> {
+    let path = layout.log(number);
+    File::options().create(true).append(true).open(&path).with_context(|| unwritable(&path))
 }
 
 fn note(layout: &Layout, number: u32) -> PathBuf {
@@ -123,10 +117,11 @@ fn note(layout: &Layout, number: u32) -> PathBuf {
 }
 
 /// A client of one node. The token file may not be there yet: it is read again when the node is ready.
-fn client(layout: &Layout, number: u32, server: &str) -> Result<Client> {
+fn client(layout: &Layout, number: u32, server: &str, process: Option<Arc<NodeProcess>>) -> Result<Client> {
     let file = layout.data(number).join("token");
     let token_file = file.is_file().then_some(file);
-    Client::new(&Connection { server: vec![server.to_owned()], token_file, ..Connection::default() })
+    let connection = Connection { server: vec![server.to_owned()], token_file, ..Connection::default() };
+    Client::of_own_nodes(&connection, Vec::from_iter(process))
 }
 
 /// An address that nobody listens at, for both kinds of sockets.
@@ -152,36 +147,37 @@ impl Node {
     /// Waits until it is ready.
     pub(super) fn wait_until_ready(&mut self, layout: &Layout) -> Result<()> {
         let began = Instant::now();
-        let log = layout.log(self.number);
         while !self.client.is_ready() {
-            if let Some(child) = &mut self.child
-                && let Some(status) = child.try_wait()?
-            {
-                bail!("node {} ended ({status}); its log is {}", self.number, log.display());
-            }
+            self.process.iter().try_for_each(|process| process.check())?;
             if began.elapsed() > START_LIMIT {
+                let words = self.process.as_ref().map(|process| process.last_words()).unwrap_or_default();
                 self.kill()?;
-                bail!("node {} was not ready after {START_LIMIT:?}; its log is {}", self.number, log.display());
+                let log = layout.log(self.number);
+                bail!("node {} was not ready after {START_LIMIT:?}{words}\nnext: read {}", self.number, log.display());
             }
             std::thread::sleep(ASK_INTERVAL);
         }
-        let server = self.client.server().to_owned();
-        self.client = client(layout, self.number, &server)?;
+        self.client = client(layout, self.number, self.client.server(), self.process.clone())?;
         Ok(())
     }
 
     fn signal(&self, signal: Signal) -> Result<()> {
+        if let Some(process) = &self.process {
+            return process.signal(signal);
+        }
         let pid = i32::try_from(self.pid).ok().and_then(Pid::from_raw).context("the node has no process id")?;
         kill_process(pid, signal).with_context(|| format!("node {} cannot be signalled", self.number))
     }
 
     /// Kills the process: no goodbye, as a machine that loses its power.
-    pub(super) fn kill(&mut self) -> Result<()> {
+    pub(super) fn kill(&self) -> Result<()> {
         self.signal(Signal::KILL)?;
-        if let Some(child) = &mut self.child {
-            child.wait().context("the killed node cannot be waited for")?;
-        }
-        Ok(())
+        self.process.iter().try_for_each(|process| process.wait().map(drop))
+    }
+
+    /// Keeps its log going after the demonstration has ended.
+    pub(super) fn leave_running(&self, layout: &Layout) -> Result<()> {
+        self.process.iter().try_for_each(|process| process.leave_running(log(layout, self.number)?))
     }
 
     /// Asks the node to stop.
@@ -190,12 +186,12 @@ impl Node {
     }
 
     /// Waits until it has stopped.
-    pub(super) fn stopped(&mut self) -> Result<()> {
+    pub(super) fn stopped(&self) -> Result<()> {
         let began = Instant::now();
         let mut hurried = false;
         while began.elapsed() < STOP_LIMIT {
-            let ended = match &mut self.child {
-                Some(child) => child.try_wait()?.is_some(),
+            let ended = match &self.process {
+                Some(process) => process.has_ended()?,
                 None => !self.client.is_alive(),
             };
             if ended {

@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fs::{DirBuilder, File};
-use std::io::{BufRead, BufReader};
 use std::os::unix::fs::DirBuilderExt;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Stdio;
+use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
-use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use skein_policy::Policy;
 use skein_protocol::api::PlannedDataset;
@@ -20,6 +19,7 @@ use super::{masking_keys, secrets};
 use crate::args::Connection;
 use crate::client::Client;
 use crate::files::{create_folder, unwritable, write};
+use crate::node_process::NodeProcess;
 use crate::node_program;
 
 pub(super) const CONFIG: &str = "node.yaml";
@@ -30,7 +30,7 @@ pub(super) const DATA: &str = "data";
 pub(super) struct OwnNode {
     pub(super) client: Client,
     pub(super) connection: Connection,
-    child: Child,
+    process: Arc<NodeProcess>,
     temporary_folder: Option<TempDir>,
 }
 
@@ -58,7 +58,9 @@ impl OwnNode {
     /// Starts a node with the configuration in `file`. Its data and log are beside that file.
     pub(super) fn launch(file: &Path, secrets: BTreeMap<String, String>, arguments: &[OsString]) -> Result<Self> {
         let log = file.with_extension("log");
-        let mut child = Command::new(node_program::find()?)
+        let log = File::create(&log).with_context(|| unwritable(&log))?;
+        let mut command = node_program::command()?;
+        command
             .args(["--attached", "--config"])
             .arg(file)
             .args(arguments)
@@ -67,38 +69,27 @@ impl OwnNode {
             // Ctrl-C must not reach the node, which would take its time to drain.
             .process_group(0)
             .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(File::create(&log).with_context(|| unwritable(&log))?)
-            .spawn()
-            .context("skein-node cannot be started")?;
-        let mut line = String::new();
-        BufReader::new(child.stdout.as_mut().context("skein-node has no output")?).read_line(&mut line)?;
-        let Some(server) = line.split([' ', ';']).find(|word| word.starts_with("http://")) else {
-            child.wait()?;
-            let said = std::fs::read_to_string(&log)?;
-            bail!("{}", said.rsplit_once("error: ").map_or(said.as_str(), |(_, error)| error).trim_end());
-        };
-        let connection = Connection {
-            server: vec![server.to_owned()],
-            token_file: Some(file.with_file_name(DATA).join("token")),
-            ..Connection::default()
-        };
-        Ok(Self { client: Client::of_own_node(&connection)?, connection, child, temporary_folder: None })
+            .stdout(Stdio::piped());
+        let process = NodeProcess::start("the command's own node", &mut command, log)?;
+        let line = process.first_line()?;
+        let server = line.split([' ', ';']).find(|word| word.starts_with("http://"));
+        let server = server.with_context(|| format!("skein-node has not named its address: {line}"))?;
+        let token_file = Some(file.with_file_name(DATA).join("token"));
+        let connection = Connection { server: vec![server.to_owned()], token_file, ..Connection::default() };
+        let client = Client::of_own_nodes(&connection, vec![process.clone()])?;
+        Ok(Self { client, connection, process, temporary_folder: None })
     }
 
     /// Lets the node finish its work and close its ledger.
-    pub(super) fn stop(mut self) -> Result<()> {
-        // Waiting closes the node's input, which would end it at once.
-        let _input = self.child.stdin.take();
-        kill_process(Pid::from_child(&self.child), Signal::TERM).context("the node cannot be stopped")?;
-        self.child.wait().map(drop).context("the node cannot be waited for")
+    pub(super) fn stop(self) -> Result<()> {
+        self.process.stop()
     }
 }
 
 impl Drop for OwnNode {
     fn drop(&mut self) {
         // Its folder may be removed next. There is nothing to do about a failure to wait.
-        let _ = self.child.wait();
+        let _ = self.process.wait();
     }
 }
 

@@ -4,9 +4,8 @@
 //! Otherwise the node refuses each Iceberg table by name.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{Read, Write};
+use std::io::Read;
 use std::path::Path;
-use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 use serde::de::DeserializeOwned;
@@ -20,8 +19,8 @@ use super::address::CatalogAddress;
 use super::connections::{absolute, with_storage};
 use super::node::refuse_references;
 use crate::args::SourceArgs;
-use crate::node_program;
 use crate::output::{self, note};
+use crate::{node_process, node_program};
 
 /// Stands in where a configuration needs a folder that nothing reads or writes.
 const UNUSED_FOLDER: &str = "/nonexistent/skein";
@@ -240,20 +239,8 @@ fn ask_node<T: DeserializeOwned>(legacy: &Value, wanted: Option<&DatabaseScope>)
     let config = json!({ "node": node, "connections": { "legacy": legacy } });
     refuse_references(&config)?;
     let question = serde_json::to_vec(&(serde_yaml_ng::to_string(&config)?, wanted))?;
-    let mut child = Command::new(node_program::find()?)
-        .arg("look-up")
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .context("skein-node cannot be started")?;
-    let sent = child.stdin.take().context("skein-node has no input")?.write_all(&question);
-    let output = child.wait_with_output()?;
-    if !output.status.success() {
-        bail!("{}", String::from_utf8_lossy(&output.stderr).trim().trim_start_matches("error: "));
-    }
-    sent.context("skein-node cannot be asked")?;
-    serde_json::from_slice(&output.stdout).context("the answer of skein-node is not understood")
+    let answer = node_process::run(node_program::command()?.arg("look-up"), &question)?;
+    serde_json::from_slice(&answer).context("the answer of skein-node is not understood")
 }
 
 /// Names the entries of a catalog that a connection of kind `iceberg` does not list.

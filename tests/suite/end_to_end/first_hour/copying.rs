@@ -251,6 +251,20 @@ fn a_killed_copy_takes_its_node_along_and_the_next_run_repeats_no_finished_batch
 }
 
 #[test]
+fn a_copy_whose_node_is_killed_names_the_signal_and_the_next_run_finishes() {
+    let world = World::with(&[("a.db/large/x", "SELECT CAST(hash(i) >> 1 AS BIGINT) AS id FROM range(4000000) t(i)")]);
+    let script = r#"
+        skein copy legacy/warehouse new & copy=$!
+        until grep -qs 'address=' new/.skein/*/node.log; do kill -0 $copy; sleep 0.01; done
+        kill -KILL $(pgrep -P $copy)
+        wait $copy"#;
+    let said = shell(world.root(), script).ended_with(1).stderr;
+    assert!(said.contains("error: the command's own node ended (signal: 9 (SIGKILL)). Its last words:"), "{said}");
+    assert!(!said.contains("no node answers"), "{said}");
+    shell(world.root(), "skein copy legacy/warehouse new").ended_with(0);
+}
+
+#[test]
 fn parquet_types_that_hive_lacks_are_copied_and_verified() {
     let rows = "SELECT TIME '01:02:03' AS clock, 18446744073709551615::UBIGINT AS big, uuid() AS id FROM range(3)";
     let world = World::with(&[("a.db/t/x", rows)]);

@@ -4,10 +4,7 @@ pub(crate) mod demand;
 pub(crate) mod messages;
 pub(crate) mod node;
 
-use std::path::Path;
-use std::process::{Command, Stdio};
-
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 use skein_ledger::Standing;
 use skein_ledger::members::pool::PoolLimits;
@@ -19,7 +16,7 @@ use skein_rpc::peer::Secret;
 use crate::args::{FleetCommand, FleetInit};
 use crate::client::{Client, Names};
 use crate::output::{self, Table, Tone, note};
-use crate::{next_step, node_program};
+use crate::{next_step, node_process, node_program};
 
 /// What `skein-node init` says that it made.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -61,7 +58,7 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &FleetCommand) -
 }
 
 fn found(init: &FleetInit) -> Result<()> {
-    let founded = init_node(&node_program::find()?, init)?;
+    let founded = init_node(init)?;
     if output::document(&founded)? {
         return Ok(());
     }
@@ -105,23 +102,17 @@ next: start the first node
 }
 
 /// Lets the node's program found a fleet; this one knows nothing of certificates.
-pub(crate) fn init_node(binary: &Path, init: &FleetInit) -> Result<Founded> {
-    let output = Command::new(binary)
+pub(crate) fn init_node(init: &FleetInit) -> Result<Founded> {
+    let mut command = node_program::command()?;
+    command
         .arg("init")
         .arg("--dir")
         .arg(&init.dir)
         .args(["--listen", &init.listen, "--fleet-listen", &init.fleet_listen])
         .args(["--valid-seconds", &init.valid.to_string(), "--zone", &init.zone])
-        .args(init.advertise.iter().flat_map(|advertise| ["--advertise", advertise]))
-        .stdin(Stdio::null())
-        .stderr(Stdio::inherit())
-        .output()
-        .with_context(|| format!("{} cannot be started", binary.display()))?;
-    if !output.status.success() {
-        bail!("the fleet was not founded ({})", output.status);
-    }
-    serde_json::from_slice(&output.stdout)
-        .with_context(|| format!("the output of {} init cannot be parsed", binary.display()))
+        .args(init.advertise.iter().flat_map(|advertise| ["--advertise", advertise]));
+    let output = node_process::run(&mut command, &[]).context("the fleet was not founded")?;
+    serde_json::from_slice(&output).context("the answer of skein-node is not understood")
 }
 
 fn token(client: &Client, valid: u64, pool: Option<PoolLimits>, reason: &str) -> Result<()> {

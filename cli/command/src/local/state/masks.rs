@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
@@ -21,7 +20,7 @@ use crate::files::read_if_present;
 use crate::local::connections::absolute;
 use crate::local::node::OwnNode;
 use crate::local::secrets;
-use crate::node_program;
+use crate::{node_process, node_program};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -122,11 +121,7 @@ impl LedgerFolder {
             }
         };
         if self.data().exists() && !self.is_taken_over()? {
-            let output = Command::new(node_program::find()?).arg("masks").args([self.data(), file]).output();
-            let output = output.context("skein-node cannot be started")?;
-            if !output.status.success() {
-                bail!("{}", String::from_utf8_lossy(&output.stderr).trim().trim_start_matches("error: "));
-            }
+            node_process::run(node_program::command()?.arg("masks").args([self.data(), file]), &[])?;
         }
         Ok(())
     }

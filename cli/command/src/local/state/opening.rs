@@ -10,7 +10,7 @@ use skein_model::problem::Code;
 
 use super::{FOR_STORE, IN_TARGET, LedgerFolder};
 use crate::args::Connection;
-use crate::client::{is_table, refusal_code};
+use crate::client::{Client, is_table, refusal_code};
 use crate::commands::migrations::rounds;
 use crate::commands::{status, wait};
 use crate::exit::Exit;
@@ -107,13 +107,16 @@ fn knows(ledger: &LedgerFolder, table: &str) -> Result<bool> {
 }
 
 /// Runs a command against a ledger, and waits for the rounds that it has begun.
-pub(crate) fn with_ledger(ledger: &LedgerFolder, command: impl FnOnce(Connection) -> Result<Exit>) -> Result<Exit> {
+pub(crate) fn with_ledger(
+    ledger: &LedgerFolder,
+    command: impl FnOnce(Connection, &Client) -> Result<Exit>,
+) -> Result<Exit> {
     ledger.refresh_masks(&ledger.connections()?)?;
     let _lock = ledger.lock()?;
     ledger.require_not_taken_over()?;
     let node = ledger.resume(&Value::Null)?;
     let before = node.client.all_migrations(&[])?;
-    let exit = command(node.connection.clone())?;
+    let exit = command(node.connection.clone(), &node.client)?;
     // An approval or a retry lets a first copy go on, and nothing else would finish it.
     for row in
         before.iter().filter(|row| row.follow.is_none() && matches!(row.phase, Phase::Approval | Phase::RolledBack))
