@@ -10,9 +10,10 @@ use skein_model::ids::{BatchId, BatchNo, StageNo};
 use skein_model::problem::Code;
 use skein_node_config::Config;
 use skein_protocol::api::{
-    Action, BatchRow, FollowStatus, MigrationDetail, MigrationRow, MissingRows, PolicyRow, table_rejection,
+    BatchRow, FollowStatus, MigrationDetail, MigrationRow, MissingRows, PolicyRow, table_rejection,
 };
 use skein_protocol::course;
+use skein_protocol::judgement::actions::standing;
 use skein_protocol::judgement::{Judge, Judgement};
 use skein_protocol::lake::TableRows;
 
@@ -89,7 +90,7 @@ pub fn migration_row(judged: &Judgement<'_>) -> MigrationRow {
 pub fn migration_detail(state: &State, config: &Config, migration: &Migration, now: u64) -> MigrationDetail {
     let judged = Judge::new(state, now).table(migration);
     let row = migration_row(&judged);
-    let allowed = Action::ALL.into_iter().filter(|it| state.allows(migration, (*it).into()).is_ok()).collect();
+    let actions = judged.actions();
     let problem = migration.problem.as_deref().cloned().or_else(|| state.documents_problem(migration));
     let problem =
         problem.or_else(|| state.outage_of(migration).map(Outage::problem)).or_else(|| state.stranded(migration));
@@ -110,8 +111,10 @@ pub fn migration_detail(state: &State, config: &Config, migration: &Migration, n
         owner: migration.owner,
         epoch: migration.epoch,
         actor: judged.actor(),
+        standing: standing(migration, waits_for.as_deref()),
         waits_for,
-        allowed,
+        allowed: actions.iter().filter_map(|offered| offered.verb.action()).collect(),
+        actions,
         pace: course::pace(migration, now),
         spans: course::spans(migration),
         problem,

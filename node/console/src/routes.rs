@@ -24,7 +24,6 @@ use super::parts::page::ErrorPage;
 use super::place::{Needs, Place};
 use super::{assets, live, session};
 use crate::pages::cutover::cutovers;
-use crate::pages::tasks;
 
 pub(super) type Handler = MethodRouter<Arc<Api>>;
 
@@ -83,7 +82,7 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/migrations/{id}/rounds", "a table's history", get(migration::rounds)),
         page("/console/migrations/{id}/verification", "a table's verification", get(migration::report)),
         form("/console/migrations/{id}/accept", "accepting a loss", &[Operate], post(migration::losses::accept)),
-        form("/console/migrations/{id}/rollback", "a partial rollback", &[Operate], post(tasks::roll_back)),
+        form("/console/migrations/{id}/rollback", "a partial rollback", &[Operate], post(migration::roll_back)),
         form_page(
             "/console/migrations/{id}/retirement",
             "a source's retirement",

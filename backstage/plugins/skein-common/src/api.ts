@@ -1,7 +1,7 @@
 // What the plugins add to the types of Skein's API.
 
 import type {
-  BulkAction,
+  Verb,
   Plan,
   PlanDiff,
   PlanSource,
@@ -13,7 +13,7 @@ import type {
 } from './generated';
 
 /** The actions that the plugins offer. */
-export type PortalAction = Exclude<BulkAction, 'replay'>;
+export type PortalAction = Exclude<Verb, 'replay'>;
 
 /** The version that a fetched document is. */
 export function baseVersionOf({ document }: PolicyDetail): number {

@@ -2,29 +2,30 @@
 
 use axum::response::IntoResponse;
 use maud::{Markup, html};
-use skein_ledger::access::Permission;
-use skein_ledger::tasks::Task;
+use skein_ledger::tasks::{Depth, Task};
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, PolicyName};
+use skein_model::shown::counted;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
-use skein_node_api::handlers::migrations::tasks::request as request_task;
-use skein_node_api::handlers::migrations::{actions, bulk};
+use skein_node_api::handlers::migrations::{actions, bulk, tasks};
 use skein_protocol::api::{
-    ActionAnswer, ActionRequest, BulkAction, DecisionRequest, PlanDecision, Preview, SyncRequest,
+    ActionAnswer, ActionRequest, DecisionRequest, PlanDecision, Retirement, RetirementQuery, SyncRequest, Verb,
 };
 
-use super::bulk::{Words, words};
+use super::bulk::{left_alone, table_names};
 use super::cutover::whole_policy::PolicyTables;
-use super::cutover::{consequence, cutovers, revert};
-use super::migration::Subject;
-use super::{missing_rows, tasks, versions};
+use super::cutover::{cutovers, revert};
+use super::{missing_rows, versions};
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, lacks_comment};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::{Done, empty_until};
-use crate::parts::page::{ErrorPage, explained, inside};
+use crate::parts::page::{explained, inside};
 use crate::{Reply, Visit, Visitor};
+
+/// Tables whose checks the confirmation of a retirement shows. Each takes dozens of requests to the store and the catalog.
+const MAX_CHECKED: usize = 10;
 
 /// A form about migrations.
 #[derive(Debug, Default)]
@@ -68,14 +69,21 @@ impl Asked {
         })
     }
 
-    /// What it is about: a dataset by its name, if the visitor sees it.
-    async fn subject(&self, api: &Api, visitor: &Visitor) -> String {
-        match self.chosen.as_slice() {
-            [(id, _)] => Subject::find(api, visitor, &id.to_string())
-                .await
-                .map_or_else(|_| "1 migration".to_owned(), |subject| subject.detail.row.dataset.to_string()),
-            several => format!("{} tables", several.len()),
-        }
+    /// The approval or rejection of the plans that the form's page showed.
+    fn decision(&self, verb: Verb) -> Result<DecisionRequest, ApiError> {
+        let planned = |(migration, plan): &(MigrationId, Option<Hash256>)| {
+            let unplanned = || {
+                ApiError::invalid(format!("migration {migration}"), "it has no plan yet", "wait until it is planned")
+            };
+            Ok(PlanDecision { migration: *migration, plan: plan.ok_or_else(unplanned)? })
+        };
+        Ok(DecisionRequest {
+            approve: verb == Verb::Approve,
+            items: self.chosen.iter().map(planned).collect::<Result<_, ApiError>>()?,
+            versions: Vec::new(),
+            seen: Vec::new(),
+            reason: self.reason.clone(),
+        })
     }
 }
 
@@ -90,85 +98,108 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
         let content = html! { (tables.skipped_list()) p { a.button href=(asked.back) { "Back" } } };
         return Ok(inside(&visitor, "", "Nothing to do", content).into_response());
     }
-    if asked.verb == "cutover" {
-        let acting = visitor.authorized(Permission::Operate, "Cut over")?;
-        return cutovers::request(&api, &acting, &fields, migrations, tables.skipped_list(), &asked.back)
-            .await
-            .map_err(ErrorPage::from);
-    }
-    if asked.verb == "revert" {
-        let acting = visitor.authorized(Permission::Operate, "Revert")?;
-        return revert::request(&api, &acting, &fields, migrations, &asked.back).await;
-    }
-    let (at, address) = ("/console/migrations", "/console/act");
-    let names = consequence::table_list(&api, &visitor, &migrations);
-    if let Some((task, button, does)) = tasks::of_verb(&asked.verb, &fields) {
-        let acting = visitor.authorized(Permission::Operate, button)?;
-        let of = if matches!(task, Task::CopyLate(_)) { " of" } else { "" };
-        let title = format!("{button}{of} {}?", asked.subject(&api, &visitor).await);
-        let ends = !matches!(task, Task::CopyLate(_) | Task::Detach);
-        let consequence = consequence::of(&api, &visitor, &asked.verb, &migrations);
-        // A verification changes nothing, so it has no confirmation.
-        let does = if let Task::Verify { .. } = task { does } else { consequence.as_deref().or(does) };
-        let details = tasks::details(&api, &acting, &task, &migrations, &fields).await?;
-        let question = does.map(|does| Question { at, address, title, does, button, ends, back: &asked.back });
-        if let Some(page) =
-            question.and_then(|question| question.page_with(&visitor, &fields, html! { (names) (details) }))
-        {
-            return Ok(page.into_response());
-        }
-        let answer = request_task(&api, &acting.caller, migrations, task, &asked.reason).await?;
-        let content = html! { (outcome(button, &asked, &answer)) (tables.skipped_list()) };
-        let page = || inside(&visitor, "", button, content).into_response();
-        let redirect = if tables.skipped.is_empty() { back::after(&fields, Done::Requested, &answer) } else { None };
-        return Ok(redirect.unwrap_or_else(page));
-    }
-    if asked.verb == "sync" {
-        let acting = visitor.authorized(Permission::Operate, "Sync")?;
-        let request = SyncRequest { migrations };
-        let answer = actions::sync_on(&api, &acting.caller, request).await?;
-        let page = || inside(&visitor, "", "Sync", outcome("Sync", &asked, &answer)).into_response();
-        return Ok(back::after(&fields, Done::Synced, &answer).unwrap_or_else(page));
-    }
-    // What is in quarantine is replayed from its own page.
-    let verb = BulkAction::from_name(&asked.verb).filter(|action| *action != BulkAction::Replay).ok_or_else(|| {
+    let is_quick = asked.verb == "verify-quick";
+    // Quarantined tables are replayed from their own page.
+    let verb = if is_quick { Some(Verb::Verify) } else { Verb::from_name(&asked.verb) };
+    let verb = verb.filter(|verb| *verb != Verb::Replay).ok_or_else(|| {
         ApiError::invalid("the form", format!("{:?} is not a known action", asked.verb), "press a button")
     })?;
-    let Words { button, ends } = words(verb);
-    let acting = visitor.authorized(verb.permission(), button)?;
-    // A pause takes nothing away and publishes nothing, so its page only collects the comment.
-    if verb != BulkAction::Pause || lacks_comment(&fields) {
-        let title = format!("{button} {}?", asked.subject(&api, &visitor).await);
-        let versions = versions::of_plans(&api, &visitor, verb, migrations.iter().copied());
-        let Preview { effect, still_missing, .. } = bulk::preview_named(&api, &acting.caller, verb, &migrations);
-        let question = Question { at, address, title, does: &effect, button, ends, back: &asked.back };
-        let preview = html! { (missing_rows::notice(&still_missing)) (names) (versions) };
-        if let Some(page) = question.page_with(&visitor, &fields, preview) {
-            return Ok(page.into_response());
+    let acting = visitor.authorized(verb.permission(), verb.label())?;
+    let needs_confirmation = match verb {
+        Verb::CutOver => {
+            let page = cutovers::request(&api, &acting, &fields, migrations, tables.skipped_list(), &asked.back);
+            return Ok(page.await?);
         }
+        Verb::Revert => return revert::request(&api, &acting, &fields, migrations, &asked.back).await,
+        Verb::Sync | Verb::Verify | Verb::Follow => false,
+        // A pause takes nothing away and publishes nothing, so its page only collects the comment.
+        Verb::Pause => lacks_comment(&fields),
+        _ => true,
+    };
+    if needs_confirmation && let Some(page) = question(&api, &acting, verb, &asked, &migrations, &fields).await? {
+        return Ok(page.into_response());
     }
-    let answer = carry_out(&api, &acting, verb, &asked).await?;
-    let page = || inside(&visitor, "", button, outcome(button, &asked, &answer)).into_response();
-    Ok(back::after(&fields, Done::Action(verb), &answer).unwrap_or_else(page))
+    let caller = &acting.caller;
+    let task = match verb {
+        Verb::CopyLate => Some(Task::CopyLate(fields.lines("partitions"))),
+        _ if is_quick => Some(Task::Verify { depth: Depth::Quick, repair: false }),
+        _ => verb.task(),
+    };
+    let answer = match (task, verb.action()) {
+        (Some(task), _) => tasks::request(&api, caller, migrations, task, &asked.reason).await?,
+        (_, Some(action)) => {
+            let request = ActionRequest { action, migrations, seen: Vec::new(), reason: asked.reason.clone() };
+            actions::act_on(&api, caller, request).await?
+        }
+        _ if verb == Verb::Sync => actions::sync_on(&api, caller, SyncRequest { migrations }).await?,
+        _ => actions::decide_on(&api, caller, asked.decision(verb)?).await?,
+    };
+    let redirect = if tables.skipped.is_empty() { back::after(&fields, Done::Action(verb), &answer) } else { None };
+    let content = html! { (outcome(verb.label(), &asked, &answer)) (tables.skipped_list()) };
+    Ok(redirect.unwrap_or_else(|| inside(&visitor, "", verb.label(), content).into_response()))
 }
 
-async fn carry_out(api: &Api, visitor: &Visitor, verb: BulkAction, asked: &Asked) -> Result<ActionAnswer, ApiError> {
-    let reason = asked.reason.clone();
-    let Some(action) = verb.action() else {
-        let planned = |(migration, plan): &(MigrationId, Option<Hash256>)| {
-            let unplanned = || {
-                let next = "wait until it is planned";
-                ApiError::invalid(format!("migration {migration}"), "it has no plan yet", next)
-            };
-            Ok(PlanDecision { migration: *migration, plan: plan.ok_or_else(unplanned)? })
-        };
-        let items = asked.chosen.iter().map(planned).collect::<Result<_, ApiError>>()?;
-        let approve = verb == BulkAction::Approve;
-        let request = DecisionRequest { approve, items, versions: Vec::new(), seen: Vec::new(), reason };
-        return actions::decide_on(api, &visitor.caller, request).await;
+/// The page that asks before the action, unless the form is its answer.
+async fn question(
+    api: &Api,
+    visitor: &Visitor,
+    verb: Verb,
+    asked: &Asked,
+    migrations: &[MigrationId],
+    fields: &Fields,
+) -> Result<Option<Markup>, ApiError> {
+    if fields.has(CONFIRMED) {
+        return Ok(None);
+    }
+    let preview = bulk::preview_named(api, &visitor.caller, verb, migrations);
+    let mut names = preview.datasets.iter().chain(preview.refused.iter().flat_map(|group| &group.datasets));
+    let subject = match names.next() {
+        Some(name) if migrations.len() == 1 => name.to_string(),
+        _ => counted(migrations.len() as u64, "table"),
     };
-    let migrations = asked.chosen.iter().map(|(id, _)| *id).collect();
-    actions::act_on(api, &visitor.caller, ActionRequest { action, migrations, seen: Vec::new(), reason }).await
+    let checks = if verb == Verb::Retire {
+        retirement_checks(api, visitor, migrations).await?
+    } else {
+        html! {}
+    };
+    let details = html! {
+        (missing_rows::notice(&preview.still_missing))
+        @if preview.seen.len() > 1 { (table_names(&preview)) }
+        (versions::of_plans(api, visitor, verb, migrations.iter().copied()))
+        @if verb == Verb::CopyLate && migrations.len() == 1 && fields.lines("partitions").is_empty() { div.field {
+            label for="partitions" { "Only these partitions, one a line (optional)" }
+            textarea #partitions name="partitions" rows="3" placeholder="dt=2026-01-02" {}
+        } }
+        (checks)
+        (left_alone(&preview.refused))
+    };
+    let question = Question {
+        at: "/console/migrations",
+        address: "/console/act",
+        title: format!("{}{} {subject}?", verb.label(), if verb == Verb::CopyLate { " of" } else { "" }),
+        does: &preview.effect,
+        button: verb.label(),
+        ends: verb.is_destructive(),
+        back: &asked.back,
+    };
+    Ok(question.page_with(visitor, fields, details))
+}
+
+async fn retirement_checks(api: &Api, visitor: &Visitor, chosen: &[MigrationId]) -> Result<Markup, ApiError> {
+    let mut sources: Vec<Retirement> = Vec::new();
+    for id in chosen.iter().take(MAX_CHECKED) {
+        let query = RetirementQuery { since: sources.last().and_then(|source| source.since) };
+        sources.push(tasks::retirement(api, &visitor.caller, &id.to_string(), query).await?);
+    }
+    Ok(html! {
+        @for source in &sources { @for (heading, lines) in source.findings() {
+            h2 { (source.dataset) ": " (heading) }
+            ul { @for line in lines { li { (line) } } }
+        } }
+        @if chosen.len() > MAX_CHECKED { p.notice {
+            "These are the checks of " (MAX_CHECKED) " tables only. " code { "skein retire --dry-run" } " shows those of all."
+        } }
+    })
 }
 
 fn outcome(name: &str, asked: &Asked, answer: &ActionAnswer) -> Markup {

@@ -9,14 +9,14 @@ use axum::response::IntoResponse;
 use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_model::hash::Hash256;
-use skein_model::ids::{MigrationId, Run, TableName};
+use skein_model::ids::{MigrationId, Run};
 use skein_model::problem::Problem;
 use skein_model::shown;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::bulk;
 use skein_node_api::handlers::views;
-use skein_protocol::api::{ActionAnswer, BulkAction, Preview, PreviewRequest, Refusals, RefusedAction, Seen};
+use skein_protocol::api::{ActionAnswer, Preview, PreviewRequest, Refusals, RefusedAction, Seen, Verb};
 
 use super::{missing_rows, versions};
 use crate::parts::back::{self, BACK};
@@ -35,49 +35,35 @@ const MAX_UNFOLDED: usize = 10;
 /// Where all of this belongs in the navigation.
 const AT: &str = "/console/migrations";
 
-/// A button, and whether it ends something.
-pub(crate) struct Words {
-    pub(crate) button: &'static str,
-    pub(crate) ends: bool,
-}
-
-pub(crate) fn words(action: BulkAction) -> Words {
-    let (button, ends) = match action {
-        BulkAction::Approve => ("Approve", false),
-        BulkAction::Reject => ("Reject", true),
-        BulkAction::Pause => ("Pause", false),
-        BulkAction::Resume => ("Resume", false),
-        BulkAction::Retry | BulkAction::Replay => ("Retry", false),
-        BulkAction::Cancel => ("Cancel", true),
-        BulkAction::Rollback => ("Roll back", true),
-    };
-    Words { button, ends }
-}
+/// The actions of the bar below a list.
+const BAR: [Verb; 7] =
+    [Verb::Approve, Verb::Reject, Verb::Pause, Verb::Resume, Verb::Retry, Verb::Cancel, Verb::Rollback];
 
 /// Whether the visitor can do anything with many migrations.
 pub(crate) fn may_choose(visitor: &Visitor) -> bool {
-    BulkAction::ALL.iter().any(|action| visitor.may(action.permission()))
+    BAR.iter().any(|action| visitor.may(action.permission()))
 }
 
 /// What can be done with those that are ticked, or with all that match. Stands in the list's form, and is seen once something is ticked.
 pub(crate) fn bar(visitor: &Visitor, total: u64) -> Markup {
-    // Retry covers quarantined migrations too.
-    let may = |action: &BulkAction| *action != BulkAction::Replay && visitor.may(action.permission());
+    let may = |action: &Verb| visitor.may(action.permission());
     html! {
         fieldset.bulk.if-ticked {
             legend.unseen { "Act on" }
             label.choice for="which-ticked" { input #which-ticked type="radio" name="which" value="ticked" checked; span.ticked { "ticked" } }
             label.choice for="which-all" { input #which-all type="radio" name="which" value="all"; "all " (shown::number(total)) " that match" }
-            span.buttons { @for action in BulkAction::ALL.into_iter().filter(may) {
-                button.danger[words(action).ends] type="submit" name="action" value=(action.as_str()) { (words(action).button) "…" }
+            span.buttons { @for action in BAR.into_iter().filter(may) {
+                button.danger[action.is_destructive()] type="submit" name="action" value=(action.as_str()) { (action.label()) "…" }
             } }
         }
     }
 }
 
-fn action(fields: &Fields) -> Result<BulkAction, ApiError> {
+fn action(fields: &Fields) -> Result<Verb, ApiError> {
     let name = fields.one("action");
-    BulkAction::from_name(name).ok_or_else(|| invalid(format!("{name:?} is not a known action")))
+    BAR.into_iter()
+        .find(|action| action.as_str() == name)
+        .ok_or_else(|| invalid(format!("{name:?} is not a known action")))
 }
 
 /// The page that says what would be done.
@@ -98,11 +84,11 @@ pub(crate) async fn preview(Visit(api, visitor): Visit, fields: Fields) -> Page 
         }
     };
     let preview = bulk::preview_of(&api, &visitor.caller, request)?;
-    let (count, words) = (preview.seen.len() as u64, words(action));
+    let count = preview.seen.len() as u64;
     let title = match count {
-        0 => format!("{}: nothing to do", words.button),
-        1 => format!("{} 1 migration?", words.button),
-        _ => format!("{} {} migrations?", words.button, shown::number(count)),
+        0 => format!("{}: nothing to do", action.label()),
+        1 => format!("{} 1 migration?", action.label()),
+        _ => format!("{} {} migrations?", action.label(), shown::number(count)),
     };
     let back = origin(&fields, &query);
     let content = html! {
@@ -119,7 +105,7 @@ pub(crate) async fn preview(Visit(api, visitor): Visit, fields: Fields) -> Page 
                 (hidden("seen", written(&preview.seen)))
                 div { label for="reason" { "Reason, for the history" } input.wide #reason name="reason" maxlength="1000"; }
                 p.row {
-                    button.(if words.ends { "danger primary" } else { "primary" }) type="submit" { (words.button) " " (shown::number(count)) }
+                    button.(if action.is_destructive() { "danger primary" } else { "primary" }) type="submit" { (action.label()) " " (shown::number(count)) }
                     a href=(back) { "Back, without doing anything" }
                 }
             }
@@ -142,7 +128,6 @@ fn touched(preview: &Preview) -> Markup {
     let mut policies: Vec<_> = preview.policies.iter().collect();
     policies.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
     let others = policies.len().saturating_sub(MAX_POLICIES);
-    let unnamed = preview.seen.len().saturating_sub(preview.datasets.len()) as u64;
     html! {
         div.columns {
             section.card {
@@ -157,19 +142,21 @@ fn touched(preview: &Preview) -> Markup {
                 @if others > 0 { p.hint { "and " (others) " policies more" } }
             }
         }
-        details open[preview.datasets.len() <= MAX_POLICIES] {
-            summary { "Tables" }
-            (named(&preview.datasets))
-            @if unnamed > 0 { p.hint { "and " (shown::number(unnamed)) " more" } }
-        }
+        (table_names(preview))
     }
 }
 
-fn named(datasets: &[TableName]) -> Markup {
-    html! { ul.names { @for dataset in datasets { li { (dataset) } } } }
+/// Names the tables that the sentence of a confirmation only counts.
+pub(super) fn table_names(preview: &Preview) -> Markup {
+    let unnamed = preview.seen.len().saturating_sub(preview.datasets.len()) as u64;
+    html! { details open[preview.datasets.len() <= MAX_POLICIES] {
+        summary { "Tables" }
+        ul.names { @for dataset in &preview.datasets { li { (dataset) } } }
+        @if unnamed > 0 { p.hint { "and " (shown::number(unnamed)) " more" } }
+    } }
 }
 
-fn left_alone(refused: &[Refusals]) -> Markup {
+pub(super) fn left_alone(refused: &[Refusals]) -> Markup {
     let count: u64 = refused.iter().map(|refusals| refusals.count).sum();
     html! {
         @if count > 0 {
@@ -190,13 +177,13 @@ fn left_alone(refused: &[Refusals]) -> Markup {
 pub(crate) async fn confirm(Visit(api, visitor): Visit, fields: Fields) -> Reply {
     fields.only(&["query", "action", "seen", "reason", BACK])?;
     let action = action(&fields)?;
-    let caller = visitor.authorized(action.permission(), words(action).button)?.caller;
+    let caller = visitor.authorized(action.permission(), action.label())?.caller;
     let (_, query) = views::understood(&visitor.caller, fields.one("query"))?;
     let seen = read(fields.one("seen")).ok_or_else(|| invalid("it names no migrations".to_owned()))?;
     let answer = bulk::carry_out(&api, &caller, action, &seen, fields.one("reason")).await?;
     Ok(back::after(&fields, Done::Action(action), &answer).unwrap_or_else(|| {
         let content = outcome(&api, &answer, seen.len(), &origin(&fields, &query));
-        inside(&visitor, AT, words(action).button, content).into_response()
+        inside(&visitor, AT, action.label(), content).into_response()
     }))
 }
 
@@ -252,7 +239,7 @@ fn read(text: &str) -> Option<Vec<Seen>> {
 
 #[cfg(test)]
 mod tests {
-    use skein_model::ids::Generation;
+    use skein_model::ids::{Generation, TableName};
 
     use super::*;
 

@@ -18,7 +18,6 @@ pub(crate) mod policies;
 pub(crate) mod programme;
 pub(crate) mod quarantine;
 pub(crate) mod reports;
-pub(crate) mod tasks;
 pub(crate) mod tokens;
 pub(crate) mod usage;
 pub(crate) mod versions;

@@ -15,11 +15,10 @@ use skein_node_api::handlers::migrations::{bulk, quarantine};
 use skein_node_api::lists::in_phase::InPhase;
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
-    ActionAnswer, BulkAction, CauseRow, Page as Rows, QuarantineFilter, QuarantineRequest, QuarantineRow,
+    ActionAnswer, CauseRow, Page as Rows, QuarantineFilter, QuarantineRequest, QuarantineRow, Verb,
 };
 use skein_protocol::next_step::OpenFixes;
 
-use super::bulk::words;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
 use crate::parts::form::{Fields, hidden, invalid, search_field, search_form};
@@ -236,7 +235,7 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
         return Ok(page.into_response());
     }
     let answer = quarantine::act_on(&api, &acting.caller, asked, request).await?;
-    let done = if request == Request::Cancel { Done::Discarded } else { Done::Action(BulkAction::Replay) };
+    let done = if request == Request::Cancel { Done::Discarded } else { Done::Action(Verb::Replay) };
     let page = || inside(&visitor, AT, name, outcome(&answer, back::address(&fields).unwrap_or(AT))).into_response();
     Ok(back::after(&fields, done, &answer).unwrap_or_else(page))
 }
@@ -249,8 +248,8 @@ fn question(
     asked: &QuarantineRequest,
 ) -> Result<Option<Markup>, ApiError> {
     let (button, action) = match request {
-        Request::Cancel => ("Discard", BulkAction::Cancel),
-        _ => ("Retry", BulkAction::Replay),
+        Request::Cancel => ("Discard", Verb::Cancel),
+        _ => ("Retry", Verb::Replay),
     };
     let mut ids = asked.migrations.clone();
     if let Some(filter) = &asked.filter {
@@ -265,7 +264,7 @@ fn question(
     };
     let title = format!("{button} {count}?");
     let back = back::address(fields).unwrap_or(AT);
-    Ok(Question { at: AT, address: AT, title, does, button, ends: words(action).ends, back }.page(visitor, fields))
+    Ok(Question { at: AT, address: AT, title, does, button, ends: action.is_destructive(), back }.page(visitor, fields))
 }
 
 /// Refuses to discard other migrations than the page counted.

@@ -7,7 +7,7 @@ use skein_model::ids::{MigrationId, PolicyName};
 use skein_node_api::Api;
 use skein_node_api::request::deciders::of_policy;
 use skein_node_api::request::visibility::visible_policy;
-use skein_protocol::api::{BulkAction, PendingVersion, PlanDiff};
+use skein_protocol::api::{PendingVersion, PlanDiff, Verb};
 
 use crate::Visitor;
 use crate::parts::diff;
@@ -53,12 +53,12 @@ pub(crate) fn describe(version: &PendingVersion) -> Markup {
 pub(crate) fn of_plans(
     api: &Api,
     visitor: &Visitor,
-    action: BulkAction,
+    action: Verb,
     migrations: impl IntoIterator<Item = MigrationId>,
 ) -> Markup {
     let effect = match action {
-        BulkAction::Approve => "Approving one of its plans also approves this version.",
-        BulkAction::Reject => {
+        Verb::Approve => "Approving one of its plans also approves this version.",
+        Verb::Reject => {
             "Rejecting its last plan, or that of a published table, also rejects this version. \
              Published tables then continue under the version in force."
         }

@@ -23,25 +23,6 @@ pub(crate) struct NextPanel<'a> {
     pub(crate) may_approve: bool,
 }
 
-/// The kinds that `/console/act` carries out, with their verbs.
-const VERBS: [(NextKind, &str); 7] = [
-    (NextKind::CopyLate, "late"),
-    (NextKind::Retry, "retry"),
-    (NextKind::Resume, "resume"),
-    (NextKind::Sync, "sync"),
-    (NextKind::Verify, "verify"),
-    (NextKind::CutOver, "cutover"),
-    (NextKind::Retire, "retire"),
-];
-
-pub(crate) fn verb_of(kind: NextKind) -> Option<&'static str> {
-    VERBS.into_iter().find(|(known, _)| *known == kind).map(|(_, verb)| verb)
-}
-
-pub(crate) fn kind_of(verb: &str) -> Option<NextKind> {
-    VERBS.into_iter().find(|(_, known)| *known == verb).map(|(kind, _)| kind)
-}
-
 /// The page of the agent's fix, if reviewing one is the next step.
 pub(crate) fn fix_address(step: Option<&NextStep>) -> Option<String> {
     let step = step.filter(|step| step.kind == NextKind::ReviewFix)?;
@@ -120,7 +101,7 @@ impl NextPanel<'_> {
             (back::field(self.here))
             (ask_for_comment())
             @for id in &self.step.migrations { (hidden("chosen", id)) }
-            button type="submit" name="verb" value=[verb_of(self.step.kind)] class="primary" { (self.step.label) }
+            button type="submit" name="verb" value=[self.step.kind.verb()] class="primary" { (self.step.label) }
         } }
     }
 

@@ -13,7 +13,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 use skein_model::shown::counted;
-use skein_protocol::api::{ApprovalCount, BulkAction};
+use skein_protocol::api::{ApprovalCount, Verb};
 
 use super::page::local_time;
 
@@ -31,7 +31,7 @@ tokio::task_local! {
 /// What was done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Done {
-    Action(BulkAction),
+    Action(Verb),
     Discarded,
     Submitted,
     /// A version of a policy was submitted, and waits for an approval.
@@ -43,9 +43,6 @@ pub(crate) enum Done {
     Drained,
     Restored,
     Revoked,
-    Synced,
-    /// A task of published tables was requested.
-    Requested,
     /// A decision about a cut-over was recorded.
     Decided,
 }
@@ -92,15 +89,15 @@ impl Notice {
         let count = u64::from(self.count);
         let (plans, migrations) = (counted(count, "plan"), counted(count, "migration"));
         match self.done {
-            Done::Action(BulkAction::Approve) => format!("Approved {plans}."),
-            Done::Action(BulkAction::Reject) => format!("Rejected {plans}."),
-            Done::Action(BulkAction::Pause) => format!("Paused {migrations}."),
-            Done::Action(BulkAction::Resume) => format!("Resumed {migrations}."),
-            Done::Action(BulkAction::Retry | BulkAction::Replay) => format!("Restarted {migrations}."),
-            Done::Action(BulkAction::Cancel) => format!("Cancelled {migrations}."),
-            Done::Action(BulkAction::Rollback) => format!("Started to roll back {migrations}."),
-            Done::Synced => "Requested a round: it copies what has changed in the source.".to_owned(),
-            Done::Requested => format!("Requested for {}.", counted(count, "table")),
+            Done::Action(Verb::Approve) => format!("Approved {plans}."),
+            Done::Action(Verb::Reject) => format!("Rejected {plans}."),
+            Done::Action(Verb::Pause) => format!("Paused {migrations}."),
+            Done::Action(Verb::Resume) => format!("Resumed {migrations}."),
+            Done::Action(Verb::Retry | Verb::Replay) => format!("Restarted {migrations}."),
+            Done::Action(Verb::Cancel) => format!("Cancelled {migrations}."),
+            Done::Action(Verb::Rollback) => format!("Started to roll back {migrations}."),
+            Done::Action(Verb::Sync) => "Requested a round: it copies what has changed in the source.".to_owned(),
+            Done::Action(_) => format!("Requested for {}.", counted(count, "table")),
             Done::Decided => "Your decision is recorded.".to_owned(),
             Done::Discarded => format!("Discarded {migrations}."),
             Done::Submitted => format!("Submitted, with {}.", counted(count, "new migration")),
@@ -156,7 +153,7 @@ mod tests {
     #[test]
     fn every_notice_survives_its_cookie_and_nothing_else_is_read_as_one() {
         let approvals = Some(ApprovalCount { given: 1, wanted: 2 });
-        for done in [Done::Action(BulkAction::Pause), Done::Drained] {
+        for done in [Done::Action(Verb::Pause), Done::Drained] {
             let notice = Notice { done, count: 19, empty_until: Some(1_700_000_000_000), approvals };
             assert_eq!(Notice::read(&notice.written()), Some(notice));
             assert_eq!(Notice::read(&done.once().written()), Some(done.once()));

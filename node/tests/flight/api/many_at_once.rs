@@ -38,7 +38,7 @@ fn all_that_match_are_previewed_and_what_moved_on_before_the_confirmation_is_lef
         let form = [("csrf", csrf.as_str()), ("query", "team=blue"), ("which", "all"), ("action", "approve")];
         let preview = browser.send("/console/bulk", &form, Some(HOST)).await.text;
         assert!(preview.contains("Approve 2 migrations?") && preview.contains("Left alone: 1"), "{preview}");
-        assert!(preview.contains("in phase paused"), "it says why: {preview}");
+        assert!(preview.contains("it is paused"), "it says why: {preview}");
         assert_eq!(site.phase("b0"), Phase::Approval, "nothing is done yet");
         site.act("pause", "b1").await;
         let seen = hidden(&preview, "seen");

@@ -29,11 +29,11 @@ fn a_page_offers_what_phase_and_rights_allow_and_the_api_says_the_same() {
         assert_eq!(verbs(&operator.page(&path).await), ["pause", "cancel"]);
         assert!(verbs(&viewer.page(&path).await).is_empty());
         operator.act("pause", "a").await;
-        assert_eq!(verbs(&operator.page(&path).await), ["resume", "cancel", "retry"]);
+        assert_eq!(verbs(&operator.page(&path).await), ["resume", "retry", "cancel"]);
         operator.act("resume", "a").await;
         both.act("approve", "a").await;
         site.until_phase("a", Phase::Committed).await;
-        assert_eq!(verbs(&operator.page(&path).await), ["cutover", "sync", "rollback"]);
+        assert_eq!(verbs(&operator.page(&path).await), ["cutOver", "sync", "unfollow", "rollback"]);
         let detail = site.get("/v1/migrations/db.a").await;
         assert_eq!((&detail["allowed"], &detail["waitsFor"]), (&serde_json::json!(["rollback"]), &Value::Null));
         let phases: Vec<&str> =

@@ -246,7 +246,7 @@ fn the_console_copies_the_late_partitions_that_are_named() {
         let olga = signed_in(&site).await;
         let csrf = olga.csrf().await;
         let id = site.id("a").to_string();
-        let mut form = vec![("csrf", csrf.as_str()), ("verb", "late"), ("chosen", id.as_str())];
+        let mut form = vec![("csrf", csrf.as_str()), ("verb", "copyLate"), ("chosen", id.as_str())];
         assert!(olga.press("/console/act", &form, Some(HOST)).await.text.contains(r#"name="partitions""#));
         form.push(("partitions", &both[0]));
         olga.send("/console/act", &form, Some(HOST)).await;

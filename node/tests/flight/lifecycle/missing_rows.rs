@@ -148,7 +148,7 @@ fn the_console_leads_to_the_copy_and_says_that_a_resume_leaves_the_rows_missing(
         let site = written_late(&ground).await;
         let olga = Browser::signed_in(&site, &token(&site, "olga", &["operator"], Some("team")).await).await;
         let address = format!("/console/migrations/{}", site.id("a"));
-        let copy = r#"value="late" class="primary">Copy late writes"#;
+        let copy = r#"value="copyLate" class="primary">Copy late writes"#;
         let page = olga.page(&address).await;
         assert!(page.contains(copy) && page.contains(r#"class="">Resume without the missing rows"#), "{page}");
 
@@ -171,7 +171,7 @@ fn the_console_leads_to_the_copy_and_says_that_a_resume_leaves_the_rows_missing(
         let skipped = olga.press("/console/act", &form, Some(HOST)).await.text;
         assert!(skipped.contains("db.a: it is cut over, and lacks rows"), "{skipped}");
 
-        olga.act("late", "a").await;
+        olga.act("copyLate", "a").await;
         sleep(A_WHILE).await;
         let page = olga.page(&address).await;
         assert!(!page.contains(copy) && page.contains("badge handed-over"), "{page}");

@@ -182,7 +182,7 @@ fn the_console_rolls_back_a_partition_and_hands_over_with_another_persons_approv
         olga.act("resume", "a").await;
         sleep(MINUTE).await;
 
-        olga.act("cutover", "a").await;
+        olga.act("cutOver", "a").await;
         let decide = async |who: &Browser<'_>, decision| {
             send(who, "/console/cutovers/1", ("decision", decision)).await.status.as_u16()
         };

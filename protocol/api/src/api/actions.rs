@@ -4,13 +4,139 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::access::Permission;
 use skein_ledger::entry::Request;
+use skein_ledger::tasks::{Depth, Task};
 use skein_ledger::{Migration, Phase};
 use skein_model::hash::Hash256;
 use skein_model::ids::{Generation, MigrationId, PolicyName, Run};
 use skein_model::loss::LossAnswer;
+use skein_model::named_enum;
 use skein_model::problem::{Code, Problem};
 
-use super::bulk::BulkAction;
+named_enum! {
+    /// Everything that a person can do with a table.
+    pub enum Verb {
+        /// Approve its present plan.
+        Approve = "approve",
+        /// Reject its present plan.
+        Reject = "reject",
+        /// Copy the rows that were written to its source after the cut-over.
+        CopyLate = "copyLate",
+        /// Copy the changes of its source.
+        Sync = "sync",
+        /// Compare it with its source.
+        Verify = "verify",
+        /// Copy the partitions again that differ from the source.
+        Repair = "repair",
+        /// Move its writers to the new table.
+        CutOver = "cutOver",
+        /// End its probation.
+        Retire = "retire",
+        /// Undo its cut-over.
+        Revert = "revert",
+        /// Copy the files that it shares with its source.
+        Detach = "detach",
+        /// Include it again in polls and in its policy's cut-over.
+        Follow = "follow",
+        /// Leave it out of polls and of its policy's cut-over.
+        Unfollow = "unfollow",
+        /// Start no more work on it.
+        Pause = "pause",
+        /// Continue after a pause.
+        Resume = "resume",
+        /// Open its next run.
+        Retry = "retry",
+        /// Retry it only if it is in quarantine. A table offers `retry` instead.
+        Replay = "replay",
+        /// End its migration, or its open round.
+        Cancel = "cancel",
+        /// Undo its publication.
+        Rollback = "rollback",
+    }
+}
+
+impl Verb {
+    /// The permission that it needs in the table's team.
+    #[must_use]
+    pub fn permission(self) -> Permission {
+        match self {
+            Self::Approve | Self::Reject => Permission::Decide,
+            _ => Permission::Operate,
+        }
+    }
+
+    /// Its name on a button.
+    #[must_use]
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Approve => "Approve",
+            Self::Reject => "Reject",
+            Self::CopyLate => "Copy late writes",
+            Self::Sync => "Sync now",
+            Self::Verify => "Verify",
+            Self::Repair => "Repair",
+            Self::CutOver => "Cut over",
+            Self::Retire => "Retire",
+            Self::Revert => "Revert",
+            Self::Detach => "Detach",
+            Self::Follow => "Follow again",
+            Self::Unfollow => "Stop following",
+            Self::Pause => "Pause",
+            Self::Resume => "Resume",
+            Self::Retry | Self::Replay => "Retry",
+            Self::Cancel => "Cancel",
+            Self::Rollback => "Roll back",
+        }
+    }
+
+    /// Whether it can remove rows, or end something for good.
+    #[must_use]
+    pub fn is_destructive(self) -> bool {
+        matches!(self, Self::Reject | Self::Repair | Self::Retire | Self::Revert | Self::Cancel | Self::Rollback)
+    }
+
+    /// The action of `POST /v1/actions` that carries it out, if one does.
+    #[must_use]
+    pub fn action(self) -> Option<Action> {
+        match self {
+            Self::Pause => Some(Action::Pause),
+            Self::Resume => Some(Action::Resume),
+            Self::Retry | Self::Replay => Some(Action::Retry),
+            Self::Cancel => Some(Action::Cancel),
+            Self::Rollback => Some(Action::Rollback),
+            _ => None,
+        }
+    }
+
+    /// The task that carries it out, if one does.
+    #[must_use]
+    pub fn task(self) -> Option<Task> {
+        match self {
+            Self::CopyLate => Some(Task::CopyLate(Vec::new())),
+            Self::Verify | Self::Repair => Some(Task::Verify { depth: Depth::Full, repair: self == Self::Repair }),
+            Self::Retire => Some(Task::Retire),
+            Self::Detach => Some(Task::Detach),
+            Self::Follow => Some(Task::Follow),
+            Self::Unfollow => Some(Task::Unfollow),
+            _ => None,
+        }
+    }
+}
+
+/// An action that a table allows now, with the words to offer it in.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct OfferedAction {
+    /// The action.
+    pub verb: Verb,
+    /// The text of its button.
+    pub label: String,
+    /// Its effect on this table, in sentences.
+    pub effect: String,
+    /// Whether it can remove rows, or end something for good.
+    pub is_destructive: bool,
+    /// The permission that it needs in the table's team.
+    pub permission: Permission,
+}
 
 /// An action on migrations.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -28,9 +154,16 @@ pub enum Action {
     Rollback,
 }
 
-impl Action {
-    /// All of them.
-    pub const ALL: [Self; 5] = [Self::Pause, Self::Resume, Self::Cancel, Self::Retry, Self::Rollback];
+impl From<Action> for Verb {
+    fn from(action: Action) -> Self {
+        match action {
+            Action::Pause => Self::Pause,
+            Action::Resume => Self::Resume,
+            Action::Retry => Self::Retry,
+            Action::Cancel => Self::Cancel,
+            Action::Rollback => Self::Rollback,
+        }
+    }
 }
 
 impl From<Action> for Request {
@@ -193,7 +326,7 @@ pub struct Seen {
 impl Seen {
     /// A migration as it is now, for an action.
     #[must_use]
-    pub fn of(migration: &Migration, action: BulkAction) -> Self {
+    pub fn of(migration: &Migration, action: Verb) -> Self {
         let plan = migration.plan.as_ref().filter(|_| action.permission() == Permission::Decide);
         Self { migration: migration.id, run: migration.run, phase: migration.phase, plan: plan.map(|plan| plan.hash) }
     }

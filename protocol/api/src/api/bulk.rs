@@ -5,78 +5,18 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_ledger::Phase;
-use skein_ledger::access::Permission;
 use skein_model::ids::{MigrationId, PolicyName, TableName};
-use skein_model::named_enum;
 use skein_model::problem::Problem;
 
-use super::actions::Seen;
-use super::{Action, Filter};
-
-named_enum! {
-    /// Everything that people do with many migrations at once.
-    pub enum BulkAction {
-        /// Approve the present plans.
-        Approve = "approve",
-        /// Reject the present plans.
-        Reject = "reject",
-        /// Stop handing out work.
-        Pause = "pause",
-        /// Go on.
-        Resume = "resume",
-        /// Open the next run.
-        Retry = "retry",
-        /// Open the next run of those in quarantine, and of no others.
-        Replay = "replay",
-        /// End them.
-        Cancel = "cancel",
-        /// Take published targets back.
-        Rollback = "rollback",
-    }
-}
-
-impl BulkAction {
-    /// What it needs.
-    #[must_use]
-    pub fn permission(self) -> Permission {
-        match self {
-            Self::Approve | Self::Reject => Permission::Decide,
-            _ => Permission::Operate,
-        }
-    }
-
-    /// The action that it comes down to; none for decisions about plans.
-    #[must_use]
-    pub fn action(self) -> Option<Action> {
-        match self {
-            Self::Approve | Self::Reject => None,
-            Self::Pause => Some(Action::Pause),
-            Self::Resume => Some(Action::Resume),
-            Self::Retry | Self::Replay => Some(Action::Retry),
-            Self::Cancel => Some(Action::Cancel),
-            Self::Rollback => Some(Action::Rollback),
-        }
-    }
-}
-
-impl From<Action> for BulkAction {
-    fn from(action: Action) -> Self {
-        match action {
-            Action::Pause => Self::Pause,
-            Action::Resume => Self::Resume,
-            Action::Retry => Self::Retry,
-            Action::Cancel => Self::Cancel,
-            Action::Rollback => Self::Rollback,
-        }
-    }
-}
+use super::Filter;
+use super::actions::{Seen, Verb};
 
 /// Asks what an action would do; nothing is recorded. Migrations are named, or selected by a filter (its page is of no matter).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PreviewRequest {
     /// The action.
-    pub action: BulkAction,
+    pub action: Verb,
     /// With which, by id.
     #[serde(default)]
     pub migrations: Vec<MigrationId>,
@@ -90,10 +30,10 @@ pub struct PreviewRequest {
 #[serde(rename_all = "camelCase")]
 pub struct Preview {
     /// The action.
-    pub action: BulkAction,
+    pub action: Verb,
     /// What it does to the affected migrations, in sentences for its confirmation.
     pub effect: String,
-    /// The phases in which a migration can allow the action. Empty from a node that does not tell them.
+    /// The phases in which a migration can allow the action. `refused` has the verdict on each table.
     pub allowed_phases: Vec<Phase>,
     /// The affected migrations. Send them back as `seen` to act on exactly these.
     pub seen: Vec<Seen>,
@@ -132,4 +72,6 @@ pub struct Refusals {
     pub problem: Problem,
     /// Their source tables.
     pub datasets: Vec<TableName>,
+    /// Their ids.
+    pub migrations: Vec<MigrationId>,
 }

@@ -37,11 +37,11 @@ pub use access::{
 };
 pub use actions::{
     AcceptLossRequest, Action, ActionAnswer, ActionRequest, ApprovalCount, DecidedVersion, DecisionRequest,
-    PlanDecision, RefusedAction, Seen, VersionDecision,
+    OfferedAction, PlanDecision, RefusedAction, Seen, Verb, VersionDecision,
 };
 pub use approvals::{ApprovalFilter, ApprovalRow, DifferenceQuery};
 pub use audit::{AuditFilter, AuditHeadQuery, AuditPage};
-pub use bulk::{BulkAction, IncompleteTable, Preview, PreviewRequest, Refusals};
+pub use bulk::{IncompleteTable, Preview, PreviewRequest, Refusals};
 pub use connections::{ConnectionRow, SourceTable, TableFilter, TableSize};
 pub use events::{
     EVENT_STREAM, Event, EventFilter, EventKind, EventMigration, EventPage, GAP_EVENT, Gap, LAST_EVENT_ID,

@@ -4,6 +4,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use skein_model::ids::{MigrationId, PolicyName, TableName};
 
+use super::Verb;
+
 /// The kind of a next step. Later releases may add kinds, of which a client shows the summary and the command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -47,6 +49,23 @@ pub enum NextKind {
     /// A kind of a later release. Nodes never send this value.
     #[serde(other)]
     Unknown,
+}
+
+impl NextKind {
+    /// The action that a step of this kind takes on its tables, if it takes one.
+    #[must_use]
+    pub fn verb(self) -> Option<Verb> {
+        match self {
+            Self::CopyLate => Some(Verb::CopyLate),
+            Self::Retry => Some(Verb::Retry),
+            Self::Resume => Some(Verb::Resume),
+            Self::Sync => Some(Verb::Sync),
+            Self::Verify => Some(Verb::Verify),
+            Self::CutOver => Some(Verb::CutOver),
+            Self::Retire => Some(Verb::Retire),
+            _ => None,
+        }
+    }
 }
 
 /// The one thing to do next, whatever the caller's rights.

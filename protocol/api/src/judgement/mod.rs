@@ -2,6 +2,7 @@
 //!
 //! The inbox, the lists, the status, the next step and the alerts only map this result, so they cannot disagree.
 
+pub mod actions;
 mod dependants;
 mod fixes;
 mod policy;

@@ -3,7 +3,6 @@
 //! Each table has one [`Need`], and the step of several tables is that of their most urgent need. People take these steps
 //! without much thought, so an action that can lose rows or hide missing ones is never a step.
 
-mod confirmations;
 mod duties;
 mod names;
 mod need;
@@ -18,7 +17,6 @@ use skein_model::ids::MigrationId;
 
 use crate::api::{NextStep, PendingVersion};
 pub use crate::judgement::OpenFixes;
-pub use confirmations::{confirmation, effect};
 pub(crate) use names::name_tables;
 use need::{Need, PolicyNeeds};
 use wording::{Scope, StepSubject};

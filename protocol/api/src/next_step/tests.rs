@@ -18,6 +18,7 @@ use skein_model::problem::{Code, Problem};
 
 use super::*;
 use crate::api::{CutoverView, NextKind};
+use crate::judgement::actions::confirmation;
 use crate::programme::{InboxKind, waiting};
 
 const NOW: u64 = 1_000_000;

@@ -12,12 +12,12 @@ use skein_ledger::{Migration, Phase, State};
 use skein_model::problem::Code;
 use skein_model::shown;
 
-use super::confirmations::{confirmation, recent_readers, subject};
 use super::duties;
 use super::need::{Need, is_paused_by_request, predates_policy};
 use crate::api::{CutoverView, NextKind, NextStep, PendingVersion, version_summary};
 use crate::course;
 use crate::judgement::OpenFix;
+use crate::judgement::actions::{confirmation, recent_readers, subject};
 use crate::usage::UsageEvidence;
 
 /// The most tables that a command names. The others get their turn in the step after it.
@@ -309,7 +309,7 @@ impl StepSubject<'_> {
 
     fn release(&self) -> NextStep {
         let summary = format!(
-            "A rollback holds {} of {}. Run `skein resume` only when its source is right again.",
+            "A rollback holds {} of {}. Resume it only when its source is right again.",
             shown::partitions(self.first.held().into()),
             self.name()
         );

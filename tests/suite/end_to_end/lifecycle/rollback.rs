@@ -122,6 +122,6 @@ fn a_rollback_of_a_policy_includes_paused_tables_and_commands_name_the_tables_th
     for verb in ["sync", "verify", "cutover", "retire", "resume", "cancel", "approve", "rollback"] {
         let answer = node.cli.run(&[verb, "--policy", "music", "-o", "json"]).ended_with(1);
         assert!(answer.stderr.contains("2 skipped: music.plays, music.songs"), "{verb}: {}", answer.stderr);
-        assert!(answer.json()["skipped"][1]["why"].to_string().contains("rolled_back"), "{verb}: {}", answer.stdout);
+        assert!(answer.json()["skipped"][1]["why"].to_string().contains("rolled back"), "{verb}: {}", answer.stdout);
     }
 }

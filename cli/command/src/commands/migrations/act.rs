@@ -3,15 +3,14 @@
 use std::io::IsTerminal;
 
 use anyhow::Result;
-use skein_ledger::Phase;
 use skein_model::ids::MigrationId;
 use skein_model::shown;
 use skein_protocol::api::{
-    Action, ActionAnswer, ActionRequest, BulkAction, Filter, MigrationRow, Preview, PreviewRequest, RefusedAction,
+    Action, ActionAnswer, ActionRequest, MigrationRow, Preview, PreviewRequest, RefusedAction, Verb,
 };
 
 use super::outcome::await_ends;
-use super::selection::{Selection, SkippedTable, WithSkipped, filter_of, is_published};
+use super::selection::{Selection, SkippedTable, WithSkipped};
 use crate::args::ActionArgs;
 use crate::client::{Client, ITEMS_PER_REQUEST};
 use crate::exit::Exit;
@@ -25,39 +24,11 @@ pub(crate) fn run(client: &Client, action: Action, arguments: &ActionArgs) -> Re
 
 /// The migrations that an action is about; at least one.
 pub(super) fn chosen(client: &Client, action: Action, arguments: &ActionArgs) -> Result<Selection> {
-    let selection = match (&arguments.phase, filter_of(&arguments.choice)) {
-        (None, Some(filter)) => {
-            let phases = allowed_phases(client, action, &filter)?;
-            Selection::read(client, &arguments.choice, |row| why_skipped(action, &phases, row))?
-        }
-        (phases, _) => Selection::read_in_phases(client, &arguments.choice, phases.clone(), |_| None)?,
+    let selection = match &arguments.phase {
+        None => Selection::allowing(client, &arguments.choice, action.into())?,
+        phases => Selection::read_in_phases(client, &arguments.choice, phases.clone(), |_| None)?,
     };
-    let verb = BulkAction::from(action).as_str();
-    selection.announced(&format!("no migration is chosen: none of these is in a phase that allows {verb}"))
-}
-
-/// `phases` are those in which a first copy allows the action. A published table has rules of its own.
-fn why_skipped(action: Action, phases: &[Phase], row: &MigrationRow) -> Option<String> {
-    let running = row.follow.as_ref().filter(|follow| row.phase == Phase::Committed && follow.handover.is_none());
-    let by_name = |why: &str| Some(format!("{why}; give its name to the command if you mean it"));
-    match action {
-        _ if phases.contains(&row.phase) => None,
-        Action::Rollback if is_published(row) => None,
-        Action::Rollback if !row.phase.is_end() && row.phase != Phase::RollingBack => {
-            Some(format!("it is not published yet (phase {}); `skein cancel` keeps it from being published", row.phase))
-        }
-        Action::Pause if running.is_some_and(|follow| follow.is_followed) => None,
-        Action::Pause if running.is_some_and(|follow| follow.step.is_some()) => {
-            by_name("it is published, and a round is open")
-        }
-        Action::Resume if running.is_some_and(|follow| follow.held > 0) => {
-            by_name("a resume would copy the partitions again that were rolled back")
-        }
-        Action::Cancel if running.is_some_and(|follow| follow.task.is_some()) => {
-            by_name("it is published, and only its task could be cancelled")
-        }
-        _ => Some(format!("it is in phase {}, which does not allow {}", row.phase, BulkAction::from(action).as_str())),
-    }
+    selection.announced(&format!("none of these tables allows {} now", Verb::from(action)))
 }
 
 pub(super) fn carry_out(
@@ -71,7 +42,7 @@ pub(super) fn carry_out(
         output::tell(&warnings::missing_rows(chosen));
         note!("resume copies nothing, so these rows stay missing");
     }
-    let verb = BulkAction::from(action).as_str();
+    let verb = Verb::from(action).as_str();
     let ids: Vec<MigrationId> = chosen.iter().map(|row| row.id).collect();
     let ends = matches!(action, Action::Cancel | Action::Rollback);
     // Scripts that end one migration have never been asked.
@@ -98,7 +69,7 @@ pub(super) fn carry_out(
 }
 
 /// Prints what an action would do to these tables, in the node's words.
-pub(super) fn tell_effect(client: &Client, action: BulkAction, rows: &[MigrationRow]) -> Result<()> {
+pub(super) fn tell_effect(client: &Client, action: Verb, rows: &[MigrationRow]) -> Result<()> {
     for part in rows.chunks(ITEMS_PER_REQUEST) {
         let request = PreviewRequest { action, migrations: part.iter().map(|row| row.id).collect(), filter: None };
         let Preview { effect, .. } = client.post("/v1/actions/preview", &request)?;
@@ -172,11 +143,4 @@ pub(crate) fn finish(
 pub(crate) fn refusals(refused: &[RefusedAction]) -> String {
     let name = |one: &RefusedAction| one.problem.dataset.clone().unwrap_or_else(|| one.migration.to_string());
     output::by_cause("refused", refused.iter().map(|one| (name(one), &one.problem)))
-}
-
-/// Asks the node in which phases it allows `action`, whatever else is true of a migration.
-fn allowed_phases(client: &Client, action: Action, filter: &Filter) -> Result<Vec<Phase>> {
-    let request = PreviewRequest { action: action.into(), migrations: Vec::new(), filter: Some(filter.clone()) };
-    let Preview { allowed_phases, .. } = client.post("/v1/actions/preview", &request)?;
-    Ok(allowed_phases)
 }

@@ -7,12 +7,12 @@ use skein_ledger::Phase;
 use skein_ledger::policies::versions::VersionEffect;
 use skein_model::hash::Hash256;
 use skein_protocol::api::{
-    ActionAnswer, ApprovalRow, BulkAction, CutoverView, DecisionRequest, MigrationRow, Page, PendingVersion,
-    PlanDecision, split_values,
+    ActionAnswer, ApprovalRow, CutoverView, DecisionRequest, MigrationRow, Page, PendingVersion, PlanDecision, Verb,
+    split_values,
 };
 
 use super::act::{Then, finish, tell_effect};
-use super::selection::{Selection, filter_of, is_published};
+use super::selection::{Selection, filter_of};
 use super::{approvals, cutover};
 use crate::args::Choice;
 use crate::client::Client;
@@ -33,7 +33,7 @@ pub(crate) struct Options<'a> {
 
 pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Result<Exit> {
     let why_skipped = |row: &MigrationRow| {
-        (row.phase != Phase::Approval).then(|| format!("no plan waits for an approval (phase {})", row.phase))
+        (row.phase != Phase::Approval).then(|| format!("it is {}, and no plan waits", row.state()))
     };
     let none = "no plan waits for approval there\nnext: `skein approvals --all` lists those that do";
     let mut selection = Selection::read(client, choice, why_skipped)?;
@@ -68,7 +68,7 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
         }
         output::note!("Cut-over {number} waits for an approval: `{command}` gives it.");
     }
-    let action = if options.approve { BulkAction::Approve } else { BulkAction::Reject };
+    let action = if options.approve { Verb::Approve } else { Verb::Reject };
     let verb = action.as_str();
     let asks = options.plan.is_none() && !options.yes;
     let declined = || if options.then == Then::Continue { Ok(Exit::NotCommitted) } else { bail!("nothing was done") };
@@ -88,7 +88,7 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
         selection.tables.retain(|row| {
             let is_of_version = versions.iter().any(|version| version.policy == row.policy);
             let is_replaced = pending.iter().any(|version| affects(version, row));
-            let is_new_round = is_published(row) && !seen.contains(&row.plan);
+            let is_new_round = row.is_published() && !seen.contains(&row.plan);
             !is_of_version || options.approve && row.phase == Phase::Approval && !is_replaced && !is_new_round
         });
     }

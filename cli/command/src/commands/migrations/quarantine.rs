@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Result, bail};
 use skein_ledger::cause::Cause;
 use skein_protocol::api::{
-    ActionAnswer, BulkAction, CauseRow, MAX_PAGE, Page, QuarantineFilter, QuarantineRequest, QuarantineRow,
+    ActionAnswer, CauseRow, MAX_PAGE, Page, QuarantineFilter, QuarantineRequest, QuarantineRow, Verb,
 };
 
 use super::act::{Then, finish, tell_effect};
@@ -105,7 +105,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction) -> Result<Exit> {
         if total > PREVIEW as u64 {
             note!("… and {} more", total - PREVIEW as u64);
         }
-        let effect = if verb == "discard" { BulkAction::Cancel } else { BulkAction::Replay };
+        let effect = if verb == "discard" { Verb::Cancel } else { Verb::Replay };
         tell_effect(client, effect, &Vec::from_iter(chosen.iter().map(|row| row.row.clone())))?;
     }
     require_consent(&format!("{verb} {}?", output::counted(total, "table")), action.yes)?;

@@ -1,17 +1,20 @@
-//! Chooses the tables of a command by name and by filter, and names each table that the filter matches but the command skips.
+//! Chooses the tables of a command by name and by filter, and says which of the filter's tables the command skips.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail};
 use serde::Serialize;
 use skein_ledger::Phase;
 use skein_model::ids::{MigrationId, TableName};
-use skein_protocol::api::{Filter, MigrationRow, split_values};
-use skein_protocol::stage::TableStage;
+use skein_model::problem::Code;
+use skein_protocol::api::{Filter, MigrationRow, Preview, PreviewRequest, Verb, split_values};
 
 use crate::args::Choice;
 use crate::client::{Client, ids};
 use crate::output;
+
+/// The lines that the skipped tables may take.
+const SKIPPED_LINES: usize = 6;
 
 /// A table that a command's filter matches, and that the command leaves as it is.
 #[derive(Debug, Clone, Serialize)]
@@ -60,6 +63,20 @@ impl Selection {
         why_skipped: impl Fn(&MigrationRow) -> Option<String>,
     ) -> Result<Self> {
         Self::read_in_phases(client, choice, None, why_skipped)
+    }
+
+    /// The same, with the node's verdict on each table. A table that is refused for another cause than its state is not skipped,
+    /// so that the command fails for it.
+    pub(crate) fn allowing(client: &Client, choice: &Choice, action: Verb) -> Result<Self> {
+        let mut reasons = BTreeMap::new();
+        if let Some(filter) = filter_of(choice) {
+            let request = PreviewRequest { action, migrations: Vec::new(), filter: Some(filter) };
+            let Preview { refused, .. } = client.post("/v1/actions/preview", &request)?;
+            for group in refused.iter().filter(|group| group.problem.code == Code::WrongPhase) {
+                reasons.extend(group.migrations.iter().map(|id| (*id, group.problem.why.clone())));
+            }
+        }
+        Self::read(client, choice, |row| reasons.get(&row.id).cloned())
     }
 
     /// The same, with `phases` as one more filter.
@@ -116,15 +133,10 @@ pub(crate) fn filter_of(choice: &Choice) -> Option<Filter> {
     (filter != Filter::default()).then_some(filter)
 }
 
-/// Whether its table is in the catalog, whatever phase a round has left it in.
-pub(crate) fn is_published(row: &MigrationRow) -> bool {
-    row.phase == Phase::Committed || row.follow.is_some() || row.stage >= Some(TableStage::Copied)
-}
-
 /// Why a command about followed or synced tables skips this one, if it does.
 pub(crate) fn unless_published(row: &MigrationRow) -> Option<String> {
-    if !is_published(row) {
-        Some(format!("it is not published (phase {})", row.phase))
+    if !row.is_published() {
+        Some(format!("it is not published, but {}", row.state()))
     } else if row.is_left_out() {
         Some("it was unfollowed, or its policy excludes it".to_owned())
     } else {
@@ -132,15 +144,13 @@ pub(crate) fn unless_published(row: &MigrationRow) -> Option<String> {
     }
 }
 
-/// One paragraph for each reason, with the name of every table.
+/// One entry for each reason.
 fn skipped_text(skipped: &[SkippedTable]) -> String {
-    let by_reason = output::by_key(skipped.iter().map(|table| (table.why.as_str(), table.dataset.to_string())));
-    let paragraph = |(why, names): (&str, Vec<String>)| {
-        let count = output::number(names.len() as u64);
-        let head = output::fitted(&format!("{count} skipped: {}\n", output::one_line(&names.join(", "))));
-        head + &output::field("  why", 10, why)
+    let entry = |(why, names): (&str, Vec<&TableName>)| {
+        output::fitted(&format!("{} skipped: {} ({why})\n", output::number(names.len() as u64), output::some_of(names)))
     };
-    by_reason.into_iter().map(paragraph).collect()
+    let by_reason = output::largest_first(skipped.iter().map(|table| (table.why.as_str(), &table.dataset)));
+    output::limited(SKIPPED_LINES, "reasons", by_reason.into_iter().map(entry))
 }
 
 #[cfg(test)]
@@ -150,7 +160,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_skipped_table_is_named_beside_its_reason() {
+    fn skipped_tables_are_grouped_by_their_reason() {
         let skipped = |number: u32| {
             let dataset = TableName::new("db", format!("t{number}"));
             let why = if number == 0 { "it is paused" } else { "it is queued" };
@@ -165,10 +175,6 @@ mod tests {
             }
         };
         let text = skipped_text(&Vec::from_iter((0..=8).map(skipped)));
-        assert_eq!(
-            text.split_whitespace().collect::<Vec<_>>().join(" "),
-            "1 skipped: db.t0 why it is paused \
-             8 skipped: db.t1, db.t2, db.t3, db.t4, db.t5, db.t6, db.t7, db.t8 why it is queued"
-        );
+        assert_eq!(text, "8 skipped: db.t1, db.t2, db.t3 and 5 more (it is queued)\n1 skipped: db.t0 (it is paused)\n");
     }
 }

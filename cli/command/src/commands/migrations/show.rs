@@ -6,7 +6,10 @@ use skein_ledger::Phase;
 use skein_ledger::migration::HistoryItem;
 use skein_model::problem::Code;
 use skein_model::shown;
-use skein_protocol::api::{ApprovalRow, BatchRow, MigrationDetail, MigrationRow, PlanDiff, PlannedDataset, StoryItem};
+use skein_planner::difference::PlanDifference;
+use skein_protocol::api::{
+    ApprovalRow, BatchRow, Condition, MigrationDetail, MigrationRow, PlanDiff, PlannedDataset, StoryItem, Verb,
+};
 use skein_protocol::readiness::ReadinessItem;
 use skein_protocol::stage::TableStage;
 
@@ -17,6 +20,8 @@ use crate::output::{self, Table, Tone, warnings};
 
 /// Batches that are shown one by one to people.
 const SHOWN_BATCHES: usize = 20;
+/// The lines that the open gates of a cut-over may take.
+const READINESS_LINES: usize = 12;
 /// The width of the keys.
 const KEYS: usize = 12;
 
@@ -31,7 +36,7 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool) ->
         if !output::document(&planned)? {
             output::print(&whole(&planned))?;
             let detail = client.migration(migration)?;
-            if let Some(hash) = planned.hash.filter(|_| detail.row.phase == Phase::Approval) {
+            if let Some(hash) = planned.hash.filter(|_| detail.offers(Verb::Approve)) {
                 output::print(&for_approver(client, &detail.row)?)?;
                 output::next("approve exactly this plan", &["approve", migration, "--plan", &hash.short()]);
             }
@@ -46,7 +51,9 @@ pub(crate) fn run(client: &Client, migration: &str, plan: bool, script: bool) ->
         if detail.row.stage.is_some_and(|stage| (TableStage::Copied..TableStage::HandedOver).contains(&stage)) {
             let mut items: Vec<ReadinessItem> = client.part_of(detail.row.id, "readiness")?;
             items.retain(|item| item.is_required || output::is_verbose());
-            output::print(&output::section(&crate::commands::plan::readiness_table(&items)))?;
+            let readiness = crate::commands::plan::readiness_table(&items);
+            let lines = readiness.split_inclusive('\n').map(str::to_owned);
+            output::print(&output::section(&output::limited(READINESS_LINES, "lines", lines)))?;
         }
         if output::is_verbose() {
             output::print(&format!("\n{}", details(&detail, &Names::get(client))))?;
@@ -67,6 +74,12 @@ fn for_approver(client: &Client, row: &MigrationRow) -> Result<String> {
     } else if waiting.approved_before.is_some() {
         text += "\nAn earlier plan was approved. --diff shows what has changed since.\n";
     }
+    if waiting.approved_before.is_some() {
+        let PlanDifference { partitions, .. } = client.part_of(row.id, "difference")?;
+        for (change, names) in output::by_key(partitions.each()) {
+            text += &output::field(change, 10, &output::some_of(names));
+        }
+    }
     if waiting.version.is_some() {
         let versions = super::approvals::pending_versions(client, Some(&row.policy.0), None)?;
         text.extend(versions.iter().map(super::approvals::of_version));
@@ -78,12 +91,11 @@ fn for_approver(client: &Client, row: &MigrationRow) -> Result<String> {
 fn print_verdict(row: &MigrationRow) -> Result<()> {
     let mut state = vec![row.state()];
     state.extend(row.old_rules.clone());
-    let tone = if row.phase == Phase::Quarantined || row.missing_rows().is_some() {
-        Tone::Bad
-    } else if row.phase.is_success() && row.problem.is_none() && row.old_rules.is_none() {
-        Tone::Good
-    } else {
-        Tone::Attention
+    let tone = match row.condition {
+        condition if condition.is_grave() => Tone::Bad,
+        condition if condition.needs_person() || row.old_rules.is_some() => Tone::Attention,
+        Condition::Working | Condition::CutoverRuns | Condition::Ended => Tone::Attention,
+        _ => Tone::Good,
     };
     output::verdict(tone, &format!("{}: {}", row.dataset, state.join(", ")))
 }
@@ -91,7 +103,7 @@ fn print_verdict(row: &MigrationRow) -> Result<()> {
 /// The problem of a table, and the facts that its owner needs.
 fn text(detail: &MigrationDetail) -> String {
     let row = &detail.row;
-    let mut text = String::new();
+    let mut text = output::fitted(&format!("{}\n", output::one_line(&detail.standing)));
     let mut line = |key: &str, value: &str| text += &output::field(key, KEYS, value);
     let is_warned_of = row.missing_rows().is_some() && row.problem == Some(Code::LateWrite) && !output::is_verbose();
     if !is_warned_of && let Some(problem) = detail.problem.as_ref().or_else(|| row.follow.as_ref()?.problem.as_ref()) {
@@ -100,16 +112,13 @@ fn text(detail: &MigrationDetail) -> String {
         line("  why", &problem.why);
         line("  to do", &problem.next);
     }
-    if !matches!(row.phase, Phase::Paused | Phase::Quarantined) {
-        detail.waits_for.iter().for_each(|waits_for| line("waits for", waits_for));
-    }
     line("target", &row.present_name().to_string());
     line("policy", &row.policy.0);
     detail.rejection.iter().for_each(|rejection| line("rejected", rejection));
     detail.window.iter().for_each(|window| line("window", window));
     row.rows_text().iter().for_each(|rows| line("rows", rows));
     detail.engine.iter().for_each(|engine| line("engine", engine));
-    if row.phase == Phase::Execution {
+    if row.batches_done < row.batches {
         line("batches", &format!("{} of {}", row.batches_done, row.batches));
     }
     row.question.iter().for_each(|question| line("question", question));

@@ -255,21 +255,25 @@ async fn carry_out(
     refused.iter().for_each(|one| crate::refusals::note(&one.problem));
     let Some((first, ..)) = asked.first() else { return Ok(ActionAnswer { refused, ..ActionAnswer::default() }) };
     let (_, answer) = api.core.ledger.propose(entry, &caller.name).await?;
-    let answer = answered(answer, asked.len(), *first);
+    let answer = answered(api, answer, asked.len(), *first);
     refused.extend(answer.refused);
     Ok(ActionAnswer { done: answer.done, refused, ..ActionAnswer::default() })
 }
 
-pub(crate) fn answered(answer: Answer, asked: usize, first: MigrationId) -> ActionAnswer {
-    let refused: Vec<RefusedAction> = match answer {
-        Answer::Partly(refused) => refused
-            .into_iter()
-            .map(|(migration, problem)| RefusedAction { migration, problem: problem.shown() })
-            .collect(),
+pub(crate) fn answered(api: &Api, answer: Answer, asked: usize, first: MigrationId) -> ActionAnswer {
+    let refused = match answer {
+        Answer::Partly(refused) => refused,
         // The ledger refuses a whole entry only when it names one migration.
-        Answer::Refused(problem) => vec![RefusedAction { migration: first, problem: problem.shown() }],
+        Answer::Refused(problem) => vec![(first, problem)],
         Answer::Applied | Answer::Unchanged | Answer::PolicyApplied { .. } => Vec::new(),
     };
+    let refused: Vec<RefusedAction> = api.core.ledger.read(|state| {
+        let explain = |(migration, problem): (MigrationId, Problem)| match state.migration(migration) {
+            Some(table) => RefusedAction { migration, problem: table.explain(problem) },
+            None => RefusedAction { migration, problem },
+        };
+        refused.into_iter().map(explain).collect()
+    });
     refused.iter().for_each(|one| crate::refusals::note(&one.problem));
     let done = u32::try_from(asked.saturating_sub(refused.len())).unwrap_or(u32::MAX);
     ActionAnswer { done, refused, ..ActionAnswer::default() }

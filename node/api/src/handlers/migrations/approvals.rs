@@ -191,6 +191,9 @@ pub(crate) async fn compare(
 ) -> JsonResult<PlanDifference> {
     let (present, before) = plans(&api, &caller.rights, &name)?;
     let first = || ApiError::not_found(format!("an earlier plan of {name}"), "it is the first: look at the whole plan");
+    // Between its rounds, a published table has the plan that was approved last.
+    let has_rounds = migrations::seen(&api, &caller, &name)?.round_count() > 0;
+    let before = before.or(has_rounds.then_some(present));
     let difference = match query.from {
         Some(named) => compared(&api.core, &caller.rights, named, present).await?,
         None => diffs::since_approval(&api.core, before.ok_or_else(first)?, present).await?,

@@ -6,16 +6,17 @@
 use std::collections::BTreeMap;
 
 use axum::Json;
+use skein_ledger::access::Permission;
 use skein_ledger::entry::Request;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, Phase, State as LedgerState};
-use skein_model::ids::{MigrationId, TableName};
+use skein_model::ids::MigrationId;
 use skein_model::problem::{Code, Problem};
 use skein_protocol::api::{
-    ActionAnswer, ActionRequest, BulkAction, DecisionRequest, IncompleteTable, MissingRows, Preview, PreviewRequest,
-    Refusals, Seen,
+    ActionAnswer, ActionRequest, DecisionRequest, IncompleteTable, MissingRows, Preview, PreviewRequest, Refusals,
+    Seen, Verb,
 };
-use skein_protocol::next_step;
+use skein_protocol::judgement::actions::{allows, allows_unnamed, effect};
 
 use super::actions::{MAX_ITEMS, Rules, act_on, decide_on};
 use crate::Api;
@@ -23,7 +24,7 @@ use crate::error::{ApiError, JsonResult};
 use crate::lists::listing::Wanted;
 use crate::request::auth::Caller;
 use crate::request::extract::{Call, JsonBody};
-use crate::request::visibility::{awaits, sees_policy};
+use crate::request::visibility::{awaits, sees, sees_policy};
 
 /// Datasets that a preview names: a few screens.
 const MAX_DATASETS: usize = 200;
@@ -39,6 +40,7 @@ pub(crate) async fn preview(
 pub fn preview_of(api: &Api, caller: &Caller, request: PreviewRequest) -> Result<Preview, ApiError> {
     let PreviewRequest { action, migrations, filter } = request;
     caller.check(action.permission(), action.as_str())?;
+    let is_named = filter.is_none();
     let ids = match filter {
         Some(filter) if migrations.is_empty() => Wanted::new(filter, &caller.rights)?.all(api),
         None if !migrations.is_empty() => migrations,
@@ -51,28 +53,45 @@ pub fn preview_of(api: &Api, caller: &Caller, request: PreviewRequest) -> Result
             ));
         }
     };
-    Ok(preview_named(api, caller, action, &ids))
+    Ok(examine(api, caller, action, &ids, is_named))
 }
 
 /// The same of migrations that are named. There may be none.
-pub fn preview_named(api: &Api, caller: &Caller, action: BulkAction, ids: &[MigrationId]) -> Preview {
-    api.core.ledger.read(|state| Examination { state, caller, action, rules: Rules::default() }.of(ids))
+pub fn preview_named(api: &Api, caller: &Caller, action: Verb, ids: &[MigrationId]) -> Preview {
+    examine(api, caller, action, ids, true)
+}
+
+/// The effect of an action on those of these migrations that the caller sees, whether or not they allow it.
+pub fn effect_of(api: &Api, caller: &Caller, action: Verb, ids: &[MigrationId]) -> String {
+    api.core.ledger.read(|state| {
+        let tables = ids.iter().filter_map(|id| state.migration(*id));
+        effect(state, action, &Vec::from_iter(tables.filter(|table| sees(state, &caller.rights, table))))
+    })
+}
+
+fn examine(api: &Api, caller: &Caller, action: Verb, ids: &[MigrationId], is_named: bool) -> Preview {
+    let now = api.core.now();
+    api.core.ledger.read(|state| Examination { state, caller, action, is_named, now, rules: Rules::default() }.of(ids))
 }
 
 /// Looks at migrations with an action in mind.
 struct Examination<'a> {
     state: &'a LedgerState,
     caller: &'a Caller,
-    action: BulkAction,
+    action: Verb,
+    /// False if a filter has chosen the migrations.
+    is_named: bool,
+    now: u64,
     rules: Rules,
 }
 
 impl Examination<'_> {
     fn of(mut self, ids: &[MigrationId]) -> Preview {
         let fits = |phase: &Phase| match self.action.action() {
-            _ if self.action == BulkAction::Replay => *phase == Phase::Quarantined,
+            _ if self.action == Verb::Replay => *phase == Phase::Quarantined,
             Some(action) => Request::from(action).fits(*phase),
-            None => *phase == Phase::Approval,
+            None if self.action.permission() == Permission::Decide => *phase == Phase::Approval,
+            None => *phase == Phase::Committed,
         };
         let mut preview = Preview {
             action: self.action,
@@ -102,10 +121,10 @@ impl Examination<'_> {
                 continue;
             };
             if let Err(problem) = self.check(record, migration) {
-                refuse(&mut refused, problem, Some(&migration.dataset));
+                refuse(&mut refused, problem, Some(migration));
                 continue;
             }
-            if self.action == BulkAction::Resume
+            if self.action == Verb::Resume
                 && let Some(missing_rows) = MissingRows::of(migration)
             {
                 preview.still_missing.push(IncompleteTable { dataset: migration.dataset.clone(), missing_rows });
@@ -113,16 +132,13 @@ impl Examination<'_> {
             affected.push(migration);
             preview.seen.push(Seen::of(migration, self.action));
             *preview.phases.entry(migration.phase).or_default() += 1;
-            match preview.policies.get_mut(&migration.policy) {
-                Some(count) => *count += 1,
-                None => drop(preview.policies.insert(migration.policy.clone(), 1)),
-            }
+            *preview.policies.entry(migration.policy.clone()).or_default() += 1;
             preview.bytes += migration.plan.as_ref().map_or(0, |plan| plan.bytes);
             if preview.datasets.len() < MAX_DATASETS {
                 preview.datasets.push(migration.dataset.clone());
             }
         }
-        preview.effect = next_step::effect(self.state, self.action, &affected);
+        preview.effect = effect(self.state, self.action, &affected);
         preview.refused = refused.into_values().collect();
         preview.refused.sort_by_key(|refusals| std::cmp::Reverse(refusals.count));
         preview
@@ -130,44 +146,40 @@ impl Examination<'_> {
 
     fn check(&mut self, record: &PolicyRecord, migration: &Migration) -> Result<(), Problem> {
         let (state, caller) = (self.state, self.caller);
-        if self.action.action().is_some() {
-            caller.rights_in(&record.policy.owner, self.action.permission(), self.action.as_str())?;
-        }
-        let plan = migration.plan_hash().unwrap_or_default();
-        match (self.action, self.action.action()) {
-            (BulkAction::Replay, _) if migration.phase != Phase::Quarantined => {
-                let why = format!("it is not in quarantine but in phase {}", migration.phase);
-                Err(Problem::new(Code::WrongPhase, "replay", why, "retry it, if it has stopped"))
+        match self.action {
+            Verb::Approve => {
+                let refusal = super::approvals::refusal(state, caller, (record, self.rules.of(record)?), migration);
+                refusal.map_or(Ok(()), |refusal| Err(migration.explain(refusal)))?;
             }
-            (_, Some(action)) => state.allows(migration, Request::from(action)),
-            (BulkAction::Approve, None) => {
-                super::approvals::refusal(state, caller, (record, self.rules.of(record)?), migration)
-                    .map_or(Ok(()), Err)
-            }
-            (_, None) => {
+            Verb::Reject => {
                 super::actions::deciding_teams(caller, record, self.rules.of(record)?, migration, false)?;
-                state.allows_rejection(migration, &plan)
+            }
+            action => {
+                caller.rights_in(&record.policy.owner, action.permission(), action.as_str())?;
             }
         }
+        let allows = if self.is_named { allows } else { allows_unnamed };
+        allows(state, migration, self.action, self.now)
     }
 }
 
 /// Puts a refusal with those of the same reason.
-fn refuse(refused: &mut BTreeMap<(Code, String), Refusals>, problem: Problem, dataset: Option<&TableName>) {
-    let problem = problem.shown();
+fn refuse(refused: &mut BTreeMap<(Code, String), Refusals>, problem: Problem, table: Option<&Migration>) {
     let refusals = refused.entry((problem.code, problem.why.clone())).or_insert_with(|| {
         // The problem stands for all tables of the group, so it names none.
-        Refusals { count: 0, problem: Problem { dataset: None, ..problem }, datasets: Vec::new() }
+        let problem = Problem { dataset: None, ..problem };
+        Refusals { count: 0, problem, datasets: Vec::new(), migrations: Vec::new() }
     });
     refusals.count += 1;
-    refusals.datasets.extend(dataset.cloned());
+    refusals.datasets.extend(table.map(|table| table.dataset.clone()));
+    refusals.migrations.extend(table.map(|table| table.id));
 }
 
 /// Does what a preview said, with what is still as it was then.
 pub async fn carry_out(
     api: &Api,
     caller: &Caller,
-    action: BulkAction,
+    action: Verb,
     seen: &[Seen],
     reason: &str,
 ) -> Result<ActionAnswer, ApiError> {
@@ -176,15 +188,12 @@ pub async fn carry_out(
         let (seen, reason) = (part.to_vec(), reason.to_owned());
         whole.add(match action.action() {
             Some(action) => act_on(api, caller, ActionRequest { action, migrations: Vec::new(), seen, reason }).await?,
-            None => {
-                let approve = action == BulkAction::Approve;
-                decide_on(
-                    api,
-                    caller,
-                    DecisionRequest { approve, items: Vec::new(), versions: Vec::new(), seen, reason },
-                )
-                .await?
+            None if action.permission() == Permission::Decide => {
+                let approve = action == Verb::Approve;
+                let request = DecisionRequest { approve, items: Vec::new(), versions: Vec::new(), seen, reason };
+                decide_on(api, caller, request).await?
             }
+            None => return Err(ApiError::invalid(action.as_str(), "it is not a bulk action", "use the table's page")),
         });
     }
     Ok(whole)

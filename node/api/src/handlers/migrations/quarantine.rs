@@ -109,7 +109,7 @@ pub async fn act_on(
     for part in chosen.chunks(MAX_ITEMS) {
         let entry = Entry::Requested { migrations: part.to_vec(), request, reason: reason.clone() };
         let (_, answer) = api.core.ledger.propose(entry, &caller.name).await?;
-        let answer = answered(answer, part.len(), part[0]);
+        let answer = answered(api, answer, part.len(), part[0]);
         done += answer.done;
         refused.extend(answer.refused);
     }

@@ -14,10 +14,9 @@ use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::approvals::{Waiting, waiting};
 use skein_node_api::handlers::migrations::{actions, bulk};
 use skein_node_api::{Api, MAX_ITEMS};
-use skein_protocol::api::{ActionAnswer, ApprovalFilter, BulkAction, DecisionRequest, PendingVersion, PlanDecision};
+use skein_protocol::api::{ActionAnswer, ApprovalFilter, DecisionRequest, PendingVersion, PlanDecision, Verb};
 
 use super::AT;
-use crate::pages::bulk::words;
 use crate::pages::versions;
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question};
@@ -136,8 +135,8 @@ pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Reply 
     let version = decision.pending_version(&api, &visitor)?;
     let items = decision.items(&api, &visitor)?;
     let asked = items.len();
-    let action = if approve { BulkAction::Approve } else { BulkAction::Reject };
-    let (words, back) = (words(action), back::address(&fields).unwrap_or(AT));
+    let action = if approve { Verb::Approve } else { Verb::Reject };
+    let back = back::address(&fields).unwrap_or(AT);
     let ids = Vec::from_iter(items.iter().map(|item| item.migration));
     let effect = bulk::preview_named(&api, &caller, action, &ids).effect;
     let (does, done) = match &version {
@@ -156,10 +155,10 @@ pub(crate) async fn decide(Visit(api, visitor): Visit, fields: Fields) -> Reply 
     let question = Question {
         at: AT,
         address: AT,
-        title: format!("{} {subject}?", words.button),
+        title: format!("{} {subject}?", action.label()),
         does,
-        button: words.button,
-        ends: words.ends,
+        button: action.label(),
+        ends: action.is_destructive(),
         back,
     };
     if let Some(page) = question.page_with(&visitor, &fields, preview) {

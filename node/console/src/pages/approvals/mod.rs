@@ -25,7 +25,7 @@ use skein_node_api::request::visibility::visible_policy;
 use skein_node_runtime::cutover::readiness;
 use skein_node_runtime::planning::drift;
 use skein_policy::Approval;
-use skein_protocol::api::{ApprovalFilter, ApprovalRow, BulkAction, PendingVersion, PlanDiff};
+use skein_protocol::api::{ApprovalFilter, ApprovalRow, PendingVersion, PlanDiff, Verb};
 
 use super::approvers::who_approves;
 use super::migration::{Subject, changes, sample_beside_plan, whole};
@@ -364,7 +364,7 @@ pub(crate) async fn review(Visit(api, visitor): Visit, Path(name): Path<String>)
             (versions::reasons(&waiting.reasons))
             (advice)
             p { "Approvals: " (given(&waiting)) }
-            (versions::of_plans(&api, &visitor, BulkAction::Approve, [row.id]))
+            (versions::of_plans(&api, &visitor, Verb::Approve, [row.id]))
             (decision(&visitor, &waiting))
         }
         @if let Some(difference) = &difference { (changes(difference)) }

@@ -8,10 +8,10 @@ use skein_model::ids::MigrationId;
 use skein_model::shown::counted;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
-use skein_node_api::handlers::migrations::cutovers;
-use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverView};
+use skein_node_api::handlers::migrations::{bulk, cutovers};
+use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverStepView, CutoverView, Verb};
 
-use super::{commits, consequence};
+use super::commits;
 use crate::live::{About, live};
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};
 use crate::parts::form::{Fields, consent, invalid};
@@ -245,7 +245,7 @@ pub(crate) async fn request(
     }
     let title = format!("Cut over {} of {}?", counted(cutover.tables.len() as u64, "table"), cutover.policy);
     let included: Vec<MigrationId> = cutover.tables.iter().map(|table| table.migration).collect();
-    let does = &consequence::of(api, visitor, "cutover", &included).unwrap_or_default();
+    let does = &bulk::effect_of(api, &visitor.caller, Verb::CutOver, &included);
     let question = Question { at: AT, address: "/console/act", title, does, button: "Cut over", ends: false, back };
     let requested = || axum::response::Redirect::to(&format!("{AT}/{}", cutover.number)).into_response();
     let preview = html! {

@@ -5,8 +5,8 @@ use maud::html;
 use skein_model::ids::MigrationId;
 use skein_model::shown;
 use skein_node_api::Api;
-use skein_node_api::handlers::migrations::reverts;
-use skein_protocol::api::{OtherTables, RevertRequest};
+use skein_node_api::handlers::migrations::{bulk, reverts};
+use skein_protocol::api::{OtherTables, RevertRequest, Verb};
 
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, consent};
@@ -39,11 +39,12 @@ pub(crate) async fn request(
         };
         return Ok(inside(visitor, "", "The revert cannot begin", content).into_response());
     }
+    let ids = Vec::from_iter(view.tables.iter().map(|table| table.migration));
     let question = Question {
         at: "/console/migrations",
         address: "/console/act",
         title: format!("Revert the cut-over of {}?", shown::counted(view.tables.len() as u64, "table")),
-        does: "Stop the jobs that write these tables first. Once all tables are back, their writers must use the old tables again.",
+        does: &bulk::effect_of(api, &visitor.caller, Verb::Revert, &ids),
         button: "Revert",
         ends: true,
         back,

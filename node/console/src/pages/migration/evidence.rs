@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use axum::extract::Path;
 use maud::{Markup, html};
-use skein_ledger::Phase;
 use skein_model::evidence::{BatchEvidence, ColumnEvidence, Difference, RuleCheck, TableEvidence};
 use skein_model::hash::Hash256;
 use skein_model::shown;
@@ -33,10 +32,9 @@ pub(crate) async fn report(Visit(api, visitor): Visit, Path(name): Path<String>)
     }
     let row = &subject.detail.row;
     let anomalies = migrations::anomalies::of_table(&api, &visitor.caller, &name).await?;
-    let is_published = row.follow.is_some() || row.phase == Phase::Committed;
     let latest = html! {
         @if !anomalies.causes.is_empty() { (super::anomalies::section(&visitor, row, &anomalies)) }
-        @if is_published {
+        @if row.is_published() {
             (super::lifecycle::verification(&visitor, &subject, verified.as_ref()))
             h2 { "First copy" }
         }

@@ -1,27 +1,22 @@
 //! The head of a migration's pages: where it is, what it waits for, what one can do.
 
 use maud::{Markup, html};
-use skein_ledger::Phase;
 use skein_ledger::access::Permission;
 use skein_model::problem::Code;
 use skein_model::shown::{self, counted};
-use skein_protocol::api::{Action, FollowStatus, MigrationDetail, NextKind};
-use skein_protocol::stage::TableStage;
+use skein_protocol::api::{FollowStatus, MigrationDetail, NextKind, OfferedAction, Verb};
 
 use super::{AT, Subject};
 use crate::Visitor;
 use crate::parts::back;
 use crate::parts::confirm::ask_for_comment;
 use crate::parts::form::hidden;
-use crate::parts::next_step::{NextPanel, verb_of};
+use crate::parts::next_step::NextPanel;
 use crate::parts::nodes::NodeNames;
 use crate::parts::notice::empty_until;
 use crate::parts::page::{
     dated, explained, facts, local_time, policy_link, problem_box, progress, prose, table_badge, time, warnings,
 };
-
-/// Something that a visitor can do: what the form says, its name, the button's class.
-type Verb = (&'static str, &'static str, &'static str);
 
 /// `tab` is what follows the migration's address: an action leads back there.
 pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
@@ -54,26 +49,9 @@ pub(super) fn head(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
 fn standing(detail: &MigrationDetail) -> Markup {
     let row = &detail.row;
     html! {
-        @match (&detail.waits_for, row.phase) {
-            (_, Phase::Paused | Phase::Quarantined) if row.stage >= Some(TableStage::Copied) => { "Stopped after it was published as " (row.present_name()) "." }
-            (_, Phase::Paused | Phase::Quarantined) => { "Stopped" @if let Some(from) = row.from { " while it was " (from.label()) } "." }
-            (Some(what), Phase::Committed) => { "Published as " (row.present_name()) ". Waits for " (prose(what)) "." }
-            (Some(what), _) => { "Waits for " (prose(what)) "." }
-            (None, Phase::Committed) => { "Published as " (row.present_name()) "." }
-            (None, Phase::Compared) => { (row.target) " equals " (skein_protocol::report::proved_source(detail.window.as_deref())) " under the rules." }
-            (None, Phase::Execution | Phase::Validation) if row.compares => { "Both sides are read; neither is written." }
-            (None, Phase::Cancelled) if row.compares => { "Ended: neither side was touched." }
-            (None, Phase::RolledBack) => { "Rolled back: its rows in " (row.target) " are gone, the source was never touched." }
-            (None, Phase::Cancelled) => { "Ended: no row is visible, the source was never touched." }
-            (None, Phase::Preparation) => { "The source is inspected and a plan is made." }
-            (None, Phase::Execution) => { "Rows are copied; nothing is visible yet." }
-            (None, Phase::Validation) => { "All batches are done; the whole table is checked before anybody sees it." }
-            (None, Phase::Commit) => { "Checked without a difference; " (row.target) " is being published." }
-            (None, Phase::RollingBack) => { (row.target) " is being rolled back." }
-            (None, _) => { "Continues automatically." }
-        }
+        (prose(&detail.standing))
         // The verdict of a comparison, and the line about rounds, name the window too.
-        @if let (Some(window), None, false) = (&detail.window, &row.follow, row.phase == Phase::Compared) { " It has only the window " code { (window) } "." }
+        @if let (Some(window), None, false) = (&detail.window, &row.follow, row.compares) { " It has only the window " code { (window) } "." }
         @if let Some(until) = detail.empty_until { " " (empty_until(until)) }
         " " small { "Changed " (time(row.changed_at)) }
     }
@@ -114,11 +92,19 @@ fn pace(detail: &MigrationDetail) -> Markup {
     } }
 }
 
-/// The buttons that the migration's phase and the visitor's rights allow, apart from the next step.
+/// The buttons of the actions that the table offers and the visitor may take, apart from the next step.
 fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
     let row = &subject.detail.row;
-    let mut verbs = verbs(visitor, subject);
-    verbs.retain(|(verb, ..)| Some(*verb) != subject.next_kind().and_then(verb_of));
+    let is_shown = |action: &&OfferedAction| match action.verb {
+        Verb::Approve => subject.waiting.as_ref().is_some_and(|plan| plan.refused.is_none()),
+        Verb::Reject => subject.waiting.as_ref().is_some_and(|plan| plan.may_reject),
+        // These are beside the findings of the last verification.
+        Verb::Verify | Verb::Repair => false,
+        verb => {
+            visitor.may_in(&row.team, action.permission) && Some(verb) != subject.next_kind().and_then(NextKind::verb)
+        }
+    };
+    let shown = Vec::from_iter(subject.detail.actions.iter().filter(is_shown));
     let chosen = row.plan.map_or_else(|| row.id.to_string(), |plan| format!("{}:{plan}", row.id));
     let others = subject.waiting.as_ref().and_then(|waiting| waiting.refused.as_ref());
     html! {
@@ -128,69 +114,18 @@ fn actions(visitor: &Visitor, subject: &Subject, tab: &str) -> Markup {
         @if row.problem == Some(Code::Anomaly) && tab != "/report" && subject.next_kind() != Some(NextKind::Inspect) { p {
             a href={ (AT) "/" (row.id) "/report" } { "See the findings" }
         } }
-        @if !verbs.is_empty() {
+        @if !shown.is_empty() {
             form method="post" action="/console/act" {
                 (ask_for_comment())
                 (visitor.csrf_input())
                 (back::field(&format!("{}/{}{tab}", AT, row.id)))
                 (hidden("chosen", chosen))
                 div.row {
-                    @for (verb, name, class) in verbs { button type="submit" name="verb" value=(verb) class=(class) { (name) } }
+                    @for action in shown { button.danger[action.is_destructive] type="submit" name="verb" value=(action.verb) { (action.label) } }
                 }
             }
         }
     }
-}
-
-fn verbs(visitor: &Visitor, subject: &Subject) -> Vec<Verb> {
-    let row = &subject.detail.row;
-    let mut verbs = Vec::new();
-    if let Some(waiting) = &subject.waiting {
-        if waiting.refused.is_none() {
-            verbs.push(("approve", "Approve", ""));
-        }
-        if waiting.may_reject {
-            verbs.push(("reject", "Reject", "danger"));
-        }
-    }
-    if visitor.may_in(&row.team, Permission::Operate) {
-        let (follow, is_committed) = (row.follow.as_ref(), row.phase == Phase::Committed);
-        let is_cutting_over = follow.and_then(|follow| follow.cutover).is_some_and(|(_, step)| !step.is_end());
-        let lacks_rows = row.missing_rows().is_some();
-        if lacks_rows {
-            verbs.push(("late", "Copy late writes", ""));
-        }
-        match follow.and_then(|follow| follow.handover.as_ref()) {
-            Some(handover) if handover.retired_at.is_none() => {
-                if !lacks_rows && visitor.now >= handover.probation_until {
-                    verbs.push(("retire", "Retire", ""));
-                }
-                verbs.push(("revert", "Revert", "danger"));
-            }
-            None if is_committed && !is_cutting_over => {
-                verbs.extend([("sync", "Sync now", ""), ("cutover", "Cut over", "")]);
-                verbs.extend((row.strategy.as_deref() == Some("adopt")).then_some(("detach", "Detach", "")));
-            }
-            _ => {}
-        }
-        match follow {
-            Some(follow) if follow.is_left_out => verbs.push(("follow", "Follow again", "")),
-            Some(follow) if follow.is_followed && !is_cutting_over => verbs.push(("unfollow", "Stop following", "")),
-            _ => {}
-        }
-        let ended = row.phase.is_abandoned();
-        verbs.extend(subject.detail.allowed.iter().map(|action| match action {
-            Action::Pause => ("pause", "Pause", ""),
-            Action::Resume if lacks_rows => ("resume", "Resume without the missing rows", ""),
-            Action::Retry if row.compares => ("retry", "Compare again", ""),
-            Action::Resume => ("resume", "Resume", ""),
-            Action::Retry if ended => ("retry", "Migrate again", ""),
-            Action::Retry => ("retry", "Retry", ""),
-            Action::Cancel => ("cancel", "Cancel", "danger"),
-            Action::Rollback => ("rollback", "Roll back", "danger"),
-        }));
-    }
-    verbs
 }
 
 /// What it is, beside where it is.

@@ -169,7 +169,7 @@ fn state(row: &BatchRow) -> Markup {
 
 pub(crate) use evidence::{evidence, report};
 use lifecycle::findings;
-pub(crate) use lifecycle::retirement;
+pub(crate) use lifecycle::{retirement, roll_back};
 pub(crate) use log::log;
 pub(crate) use plan::plan;
 pub(crate) use raw::json;

@@ -193,7 +193,7 @@ fn finish(visitor: &Visitor, row: &PolicyRow) -> Markup {
             (back::field(&policy_address(&row.name)))
             (ask_for_comment())
             button type="submit" name="verb" value="verify" { "Verify all" }
-            button type="submit" name="verb" value="cutover" { "Cut over all" }
+            button type="submit" name="verb" value="cutOver" { "Cut over all" }
         }
     } }
 }

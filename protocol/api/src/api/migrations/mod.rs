@@ -19,7 +19,7 @@ use skein_model::ids::{ConnectionName, Epoch, Generation, MigrationId, NodeId, P
 use skein_model::note::Notes;
 use skein_model::problem::{Code, Problem};
 
-use super::Action;
+use super::{Action, OfferedAction, Verb};
 use crate::course::{Pace, Span};
 use crate::stage::TableStage;
 
@@ -150,7 +150,11 @@ pub struct MigrationDetail {
     pub actor: super::Actor,
     /// The end of the sentence "It waits for …"; absent while it runs and after its end.
     pub waits_for: Option<String>,
-    /// The actions that its phase allows, whatever the caller's rights.
+    /// Where it stands, in a sentence or two. Commands are in backticks.
+    pub standing: String,
+    /// The actions that it allows now, whatever the caller's rights.
+    pub actions: Vec<OfferedAction>,
+    /// Those of `actions` that `POST /v1/actions` carries out.
     pub allowed: Vec<Action>,
     /// How fast its batches are done, once one is: an estimate.
     pub pace: Option<Pace>,
@@ -195,6 +199,14 @@ pub struct MigrationDetail {
     pub next: Option<super::NextStep>,
 }
 
+impl MigrationDetail {
+    /// Whether the table allows this action now.
+    #[must_use]
+    pub fn offers(&self, verb: Verb) -> bool {
+        self.actions.iter().any(|action| action.verb == verb)
+    }
+}
+
 /// An entry of a table's history, for people to read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -217,6 +229,12 @@ impl StoryItem {
 }
 
 impl MigrationRow {
+    /// Whether its table is in the catalog, whatever phase a round has left it in.
+    #[must_use]
+    pub fn is_published(&self) -> bool {
+        self.phase == Phase::Committed || self.follow.is_some() || self.stage >= Some(TableStage::Copied)
+    }
+
     /// The one state of its table: that it lacks rows, its stage once it is published, or else its phase.
     #[must_use]
     pub fn state(&self) -> String {

@@ -200,7 +200,7 @@ fn suggest_after_preview(client: &Client, preview: &CutoverView, tables: &[Migra
 fn tables_to_hand_over(client: &Client, arguments: &CutoverArgs) -> Result<Selection> {
     // A table that is not published yet is chosen too, and holds up the others of its policy.
     let why_skipped = |row: &MigrationRow| match row.phase {
-        Phase::Cancelled | Phase::RolledBack => Some(format!("it is in phase {}", row.phase)),
+        Phase::Cancelled | Phase::RolledBack => Some(format!("it is {}", row.state())),
         _ if handover(row).is_some() => Some("it is cut over already".to_owned()),
         _ if row.is_left_out() => Some("it was unfollowed, or its policy excludes it".to_owned()),
         _ => None,

@@ -2,11 +2,11 @@
 
 use anyhow::Result;
 use skein_model::problem::Code;
-use skein_protocol::api::{HandoverRequest, LateRequest, MigrationRow, RefusedAction};
+use skein_protocol::api::{HandoverRequest, LateRequest, RefusedAction, Verb};
 
 use super::super::act::refusals;
-use super::super::selection::{Selection, SkippedTable, WithSkipped, is_published, unless_published};
-use super::{TaskOutcome, handover, run_tasks, select};
+use super::super::selection::{Selection, SkippedTable, WithSkipped};
+use super::{TaskOutcome, run_tasks, select};
 use crate::args::Choice;
 use crate::client::{Client, ids};
 use crate::exit::Exit;
@@ -14,8 +14,7 @@ use crate::next_step;
 use crate::output::{self, note, warnings};
 
 pub(crate) fn detach(client: &Client, choice: &Choice, reason: &str) -> Result<Exit> {
-    let Selection { tables, skipped } =
-        select(client, choice, "adopted", |row| row.strategy.as_deref() == Some("adopt"))?;
+    let Selection { tables, skipped } = allowing(client, choice, Verb::Detach, "can be detached")?;
     let outcome = run_tasks(client, "/v1/detach", tables, |migrations| HandoverRequest {
         migrations,
         reason: reason.to_owned(),
@@ -39,19 +38,8 @@ pub(crate) fn copy_late(client: &Client, choice: &Choice, partitions: &[String])
 }
 
 pub(crate) fn unfollow(client: &Client, choice: &Choice, undo: bool, reason: &str) -> Result<Exit> {
-    let wanted = if undo { "left out" } else { "followed" };
-    let why_skipped = |row: &MigrationRow| {
-        let is_left_out = row.follow.as_ref().is_some_and(|follow| follow.is_left_out);
-        if !is_published(row) {
-            unless_published(row)
-        } else if handover(row).is_some() {
-            Some("it is cut over".to_owned())
-        } else {
-            (is_left_out != undo).then(|| format!("it is not {wanted}"))
-        }
-    };
-    let none = format!("none of these tables is {wanted}\nnext: `skein list` shows how far they are");
-    let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(&none)?;
+    let (verb, wanted) = if undo { (Verb::Follow, "is left out") } else { (Verb::Unfollow, "is followed") };
+    let Selection { tables, skipped } = allowing(client, choice, verb, wanted)?;
     let path = if undo { "/v1/follow" } else { "/v1/unfollow" };
     let answer = client
         .post_in_parts(path, &tables, |part| HandoverRequest { migrations: ids(part), reason: reason.to_owned() })?;
@@ -60,6 +48,11 @@ pub(crate) fn unfollow(client: &Client, choice: &Choice, undo: bool, reason: &st
         note!("{}: {state}", output::counted(answer.done.into(), "table"));
     }
     Ok(end(&answer.refused))
+}
+
+fn allowing(client: &Client, choice: &Choice, verb: Verb, wanted: &str) -> Result<Selection> {
+    let none = format!("none of these tables {wanted}\nnext: `skein list` shows how far they are");
+    Selection::allowing(client, choice, verb)?.announced(&none)
 }
 
 /// Prints the outcome of `command`, with a `remark` on the tables that are done.

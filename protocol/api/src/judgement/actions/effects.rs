@@ -6,7 +6,7 @@ use skein_ledger::cutover::{CutoverSettings, CutoverStep};
 use skein_ledger::{Migration, State};
 use skein_model::shown;
 
-use crate::api::{BulkAction, NextKind};
+use crate::api::{NextKind, Verb};
 use crate::judgement::cutover_rules;
 use crate::usage::UsageEvidence;
 
@@ -14,7 +14,7 @@ use crate::usage::UsageEvidence;
 const QUOTED: usize = 5;
 
 /// The name of one table, or the number of several.
-pub(super) fn subject(tables: &[&Migration]) -> String {
+pub(crate) fn subject(tables: &[&Migration]) -> String {
     match tables {
         [table] => table.dataset.to_string(),
         several => format!("{} tables", shown::number(several.len() as u64)),
@@ -23,22 +23,22 @@ pub(super) fn subject(tables: &[&Migration]) -> String {
 
 /// The effect of an action on tables that allow it. Tables on which it has the same effect share a sentence.
 #[must_use]
-pub fn effect(state: &State, action: BulkAction, tables: &[&Migration]) -> String {
+pub fn effect(state: &State, action: Verb, tables: &[&Migration]) -> String {
     if tables.is_empty() {
         return "None of the chosen tables allows this now.".to_owned();
     }
-    let mut sentences = Vec::new();
-    if matches!(action, BulkAction::Resume | BulkAction::Retry | BulkAction::Replay) {
-        let stays_missing =
-            |table: &&Migration| table.lacks_rows() && (action == BulkAction::Resume || !table.copies_late());
-        sentences.extend(missing_rows(&Vec::from_iter(tables.iter().copied().filter(stays_missing))));
+    let mut sentences = Vec::from_iter(missing_rows(action, tables));
+    if action == Verb::CutOver
+        && let Some(own) = cutover_effect(state, tables)
+    {
+        return own;
     }
     let mut alike: BTreeMap<&str, Vec<&Migration>> = BTreeMap::new();
     for table in tables {
         alike.entry(effect_on(action, table)).or_default().push(table);
     }
     sentences.extend(alike.iter().map(|(sentence, tables)| sentence.replace("{}", &subject(tables))));
-    if action == BulkAction::Approve {
+    if action == Verb::Approve {
         let questions =
             tables.iter().filter_map(|table| Some(format!("For {}, {}.", table.dataset, table.question()?)));
         sentences.extend(questions.clone().take(QUOTED));
@@ -52,12 +52,13 @@ pub fn effect(state: &State, action: BulkAction, tables: &[&Migration]) -> Strin
     sentences.extend(aborted.iter().map(|number| {
         format!("This aborts cut-over {number} for all of its tables, and their writers stay on the old ones.")
     }));
-    sentences.join(" ")
+    let readers = if action == Verb::Retire { recent_readers(state, tables) } else { String::new() };
+    sentences.join(" ") + &readers
 }
 
 /// `{}` stands for the tables.
-fn effect_on(action: BulkAction, table: &Migration) -> &'static str {
-    use BulkAction as A;
+fn effect_on(action: Verb, table: &Migration) -> &'static str {
+    use Verb as A;
     let is_published = table.is_published();
     match action {
         A::Approve if table.compares => "With all approvals, Skein runs the comparison of {}, which changes no table.",
@@ -97,85 +98,88 @@ fn effect_on(action: BulkAction, table: &Migration) -> &'static str {
              it again. No later policy waits for a cancelled table; pause it to keep them waiting."
         }
         A::Rollback => table.undo().effect(),
+        A::CopyLate => {
+            "Skein copies the late writes of {} and checks them. No row is removed, and the rows that your jobs have written \
+             since the cut-over stay."
+        }
+        A::Sync => {
+            "Skein brings {} up to date with the source and the policy. Rows that the source no longer has are removed too."
+        }
+        A::Verify => "Skein compares every row of {} with the source, and changes no row.",
+        A::Repair => {
+            "Skein compares {} with the source, and copies the partitions again that differ. Rows that others wrote there are \
+             removed."
+        }
+        A::CutOver => "Skein verifies {}, and copies the last changes once the writers are stopped.",
+        A::Retire => {
+            "Skein stops watching {} for late writes, and the cut-over can no longer be reverted. No file is deleted, but the \
+             old metastore entry is dropped if its connection allows that."
+        }
+        A::Revert => {
+            "Stop the jobs that write {} first. Once all tables are back, their writers must use the old tables again."
+        }
+        A::Detach => "Skein copies the files that {} shares with its source, in one snapshot.",
+        A::Follow => "Polls, scheduled verifications and the policy's cut-over include {} again.",
+        A::Unfollow => {
+            "The published rows stay as they are. Polls, scheduled verifications and the policy's cut-over leave out {}."
+        }
     }
 }
 
 /// The number of the cut-over that cannot go on after the action.
-fn aborted_cutover(state: &State, action: BulkAction, table: &Migration) -> Option<u64> {
+fn aborted_cutover(state: &State, action: Verb, table: &Migration) -> Option<u64> {
     let cutover = state.cutover_of(table).filter(|cutover| cutover.step < CutoverStep::HandOver)?;
     let aborts = match action {
-        BulkAction::Rollback => true,
-        BulkAction::Pause | BulkAction::Cancel | BulkAction::Reject => cutover.step != CutoverStep::Approval,
-        BulkAction::Approve | BulkAction::Resume | BulkAction::Retry | BulkAction::Replay => false,
+        Verb::Rollback => true,
+        Verb::Pause | Verb::Cancel | Verb::Reject => cutover.step != CutoverStep::Approval,
+        _ => false,
     };
     aborts.then_some(cutover.number)
 }
 
-fn missing_rows(lacking: &[&Migration]) -> Option<String> {
+fn missing_rows(action: Verb, tables: &[&Migration]) -> Option<String> {
+    let stays_missing = |table: &&Migration| match action {
+        Verb::Retry | Verb::Replay => !table.copies_late(),
+        Verb::Resume | Verb::Sync | Verb::Verify | Verb::Retire => true,
+        _ => false,
+    };
+    let lacking = Vec::from_iter(tables.iter().copied().filter(|table| table.lacks_rows()).filter(stays_missing));
     (!lacking.is_empty())
-        .then(|| format!("The late writes of {} are not copied, so their rows stay missing.", subject(lacking)))
+        .then(|| format!("The late writes of {} are not copied, so their rows stay missing.", subject(&lacking)))
 }
 
 /// The effect of a step of this kind on these tables. `None` if it changes nothing, or is a cut-over of several policies.
 #[must_use]
 pub fn confirmation(state: &State, kind: NextKind, tables: &[&Migration]) -> Option<String> {
-    if tables.is_empty() {
-        return None;
+    match kind {
+        _ if tables.is_empty() => None,
+        NextKind::CutOver | NextKind::ApproveCutover => cutover_effect(state, tables),
+        NextKind::ConfirmWriters => Some(format!(
+            "Skein copies the last changes of {}, and cuts over once nothing has been written for {}. Keep the jobs stopped \
+             until then.",
+            subject(tables),
+            shown::seconds(settings(state, tables)?.quiet_millis / 1_000)
+        )),
+        _ => Some(effect(state, kind.verb()?, tables)),
     }
-    let name = subject(tables);
-    let time = |millis: u64| shown::seconds(millis / 1_000);
-    let own = match kind {
-        NextKind::CopyLate => {
-            return Some(format!(
-                "Skein copies the late writes of {name} and checks them. No row is removed, and the rows that your \
-                 jobs have written since the cut-over stay."
-            ));
-        }
-        NextKind::Resume => return Some(effect(state, BulkAction::Resume, tables)),
-        NextKind::Retry => return Some(effect(state, BulkAction::Retry, tables)),
-        NextKind::Sync => format!(
-            "Skein brings {name} up to date with the source and the policy. Rows that the source no longer has are \
-             removed too."
-        ),
-        NextKind::Verify => format!("Skein compares every row of {name} with the source, and changes no row."),
-        NextKind::CutOver | NextKind::ApproveCutover => {
-            let settings = settings(state, tables)?;
-            let who = if settings.has_command { "The connection's command then stops" } else { "You then stop" };
-            let names = if settings.rename { " Each new table takes the old table's name." } else { "" };
-            format!(
-                "Skein verifies {name} while the writers still run. {who} the writers, for at least {}, and Skein \
-                 copies the last changes.{names} A probation of {} follows.",
-                time(settings.quiet_millis),
-                time(settings.probation_millis)
-            )
-        }
-        NextKind::ConfirmWriters => format!(
-            "Skein copies the last changes of {name}, and cuts over once nothing has been written for {}. Keep the \
-             jobs stopped until then.",
-            time(settings(state, tables)?.quiet_millis)
-        ),
-        NextKind::Retire => format!(
-            "Skein stops watching {name} for late writes, and the cut-over can no longer be reverted. No file is \
-             deleted, but the old metastore entry is dropped if its connection allows that.{}",
-            recent_readers(state, tables)
-        ),
-        NextKind::Wait
-        | NextKind::Approve
-        | NextKind::ReviewFix
-        | NextKind::Inspect
-        | NextKind::ScanConsumers
-        | NextKind::MoveConsumers
-        | NextKind::WatchCutover
-        | NextKind::Probation
-        | NextKind::Done
-        | NextKind::Unknown => return None,
-    };
-    let lacking: Vec<&Migration> = tables.iter().copied().filter(|table| table.lacks_rows()).collect();
-    Some(Vec::from_iter(missing_rows(&lacking).into_iter().chain([own])).join(" "))
+}
+
+/// `None` if the tables belong to several policies.
+fn cutover_effect(state: &State, tables: &[&Migration]) -> Option<String> {
+    let settings = settings(state, tables)?;
+    let who = if settings.has_command { "The connection's command then stops" } else { "You then stop" };
+    let names = if settings.rename { " Each new table takes the old table's name." } else { "" };
+    Some(format!(
+        "Skein verifies {} while the writers still run. {who} the writers, for at least {}, and Skein copies the last \
+         changes.{names} A probation of {} follows.",
+        subject(tables),
+        shown::seconds(settings.quiet_millis / 1_000),
+        shown::seconds(settings.probation_millis / 1_000)
+    ))
 }
 
 /// Sentences to append, each after a blank. Empty if the imported usage shows no recent reader.
-pub(super) fn recent_readers(state: &State, tables: &[&Migration]) -> String {
+pub(crate) fn recent_readers(state: &State, tables: &[&Migration]) -> String {
     let mut read = tables.iter().filter_map(|table| {
         let readers = UsageEvidence::of_migration(state, table).named_readers()?;
         Some(format!(" The old table {} was recently read by {readers}.", table.dataset))
