@@ -50,14 +50,15 @@ impl From<String> for Undelivered {
 }
 
 /// The reply of a webhook that refused a message. Some replies repeat the request, whose address may be a secret.
-pub(crate) fn refusal(answer: &OutboundAnswer, url: &str, secret: &str) -> Option<String> {
+pub(crate) fn refusal(answer: &OutboundAnswer, url: &str, secret: &str) -> Option<Undelivered> {
     if (200..300).contains(&answer.status) {
         return None;
     }
     let path = url.splitn(4, '/').nth(3).unwrap_or_default();
     let said = Secrets::new([url, path, secret]).hide(&String::from_utf8_lossy(&answer.body));
     let said: String = said.chars().filter(|c| !c.is_control()).take(SHOWN_COMPLAINT).collect();
-    Some(format!("it answered {}: {said}", answer.status))
+    let why = format!("it answered {}: {said}", answer.status);
+    Some(Undelivered { why, is_lasting: false, retry_after: answer.retry_after, status: Some(answer.status) })
 }
 
 /// The next thing for one receiver.

@@ -59,13 +59,8 @@ impl Delivery {
             timeout: TIMEOUT,
         };
         let answer = self.outbound.call(call).await.map_err(|error| error.to_string())?;
-        if let Some(why) = refusal(&answer, self.config.url.expose(), self.config.secret.expose()) {
-            return Err(Undelivered {
-                why,
-                is_lasting: false,
-                retry_after: answer.retry_after,
-                status: Some(answer.status),
-            });
+        if let Some(refused) = refusal(&answer, self.config.url.expose(), self.config.secret.expose()) {
+            return Err(refused);
         }
         let told = message.incidents.len();
         tracing::info!(host = self.host(), event = ?event, incidents = told, delivery = %message.id, "alert delivered");

@@ -82,13 +82,8 @@ async fn post(
     let (body, authorities) = (body.to_string().into_bytes(), catalog.authorities.clone());
     let call = OutboundCall { method, url: format!("{url}{path}"), headers, body, authorities, timeout: TIMEOUT };
     let answer = core.env.outbound.call(call).await.map_err(|error| error.to_string())?;
-    let Some(why) = refusal(&answer, url, token.unwrap_or_default()) else { return Ok(answer.body) };
-    Err(Undelivered {
-        why,
-        is_lasting: matches!(answer.status, 400 | 413 | 422),
-        retry_after: answer.retry_after,
-        status: Some(answer.status),
-    })
+    let Some(refused) = refusal(&answer, url, token.unwrap_or_default()) else { return Ok(answer.body) };
+    Err(Undelivered { is_lasting: matches!(answer.status, 400 | 413 | 422), ..refused })
 }
 
 /// Whether a milestone names the first plan, although rounds may have changed the columns since.

@@ -49,14 +49,9 @@ pub async fn send(core: &Core, config: &MessagesConfig, message: &QueuedMessage)
                 timeout: TIMEOUT,
             };
             let answer = core.env.outbound.call(call).await.map_err(|error| error.to_string())?;
-            if let Some(why) = refusal(&answer, url.expose(), "") {
+            if let Some(refused) = refusal(&answer, url.expose(), "") {
                 let is_lasting = (400..500).contains(&answer.status) && ![408, 409, 425, 429].contains(&answer.status);
-                return Err(Undelivered {
-                    why,
-                    is_lasting,
-                    retry_after: answer.retry_after,
-                    status: Some(answer.status),
-                });
+                return Err(Undelivered { is_lasting, ..refused });
             }
         }
         _ => return Err("this node's configuration has no such receiver".to_owned().into()),

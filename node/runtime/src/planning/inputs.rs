@@ -17,7 +17,7 @@ use skein_model::note::{Warning, WorkNote};
 use skein_model::plan::change::{ChangeMode, ExistingRequest, ExistingTable, is_placed};
 use skein_model::plan::rejects::PlannedRejects;
 use skein_model::plan::trial::Trial;
-use skein_model::plan::{Plan, PlanSource, Planned, Refusal};
+use skein_model::plan::{Plan, PlanSource, Planned};
 use skein_model::problem::{Code, Problem, ProblemKind};
 use skein_model::round::{ListRequest, PartitionScope, TargetFile, original_name};
 use skein_model::source::{BatchSurvey, InspectionPurpose, KnownColumns, TextScan};
@@ -508,13 +508,7 @@ pub(crate) async fn tried(
         }
     }
     if let Some(problem) = problem {
-        let refusal = Refusal {
-            dataset: plan.source.dataset.clone(),
-            target: Some(plan.target.name.clone()),
-            problems: vec![problem],
-            notes: Default::default(),
-        };
-        return Ok(Planned::Refused(refusal));
+        return Ok(Planned::Refused(super::masks::refusal_of(&plan, problem)));
     }
     let found = core.act(|plane| plane.abilities(abilities_request(&plan))).await?;
     let planned = abilities::admit(&policy, plan, &found);

@@ -219,12 +219,17 @@ pub async fn missing_in_round(core: &Core, policy: &Policy, plan: &Plan) -> Resu
     if plan.source.files.is_empty() {
         return Ok(None);
     }
-    Ok(missing_in_load(core, policy, plan).await?.map(|problem| Refusal {
+    Ok(missing_in_load(core, policy, plan).await?.map(|problem| refusal_of(plan, problem)))
+}
+
+/// Refuses a finished plan for one reason.
+pub(super) fn refusal_of(plan: &Plan, problem: Problem) -> Refusal {
+    Refusal {
         dataset: plan.source.dataset.clone(),
         target: Some(plan.target.name.clone()),
         problems: vec![problem],
         notes: Default::default(),
-    }))
+    }
 }
 
 /// The problem of a table with the masks of `rules`, in which another policy's rows lack one of them. A table gets its own masks
