@@ -42,6 +42,7 @@ use skein_protocol::consumers::Mapping;
 pub use aside::{AsideReason, SetAside};
 pub use repository::{File, Files, Question, Unread};
 pub use scan::{Finding, OpenDoubt, Scan};
+pub use sql::rules::APPLIES_RULE;
 
 /// Settings of a scan that the scanned code does not state.
 #[derive(Debug, Clone)]

@@ -16,13 +16,15 @@ use crate::checks::verdict::{HELD_BY_OTHER, Outcome};
 use crate::code::{indentation, line_start};
 use crate::edit::{self, COMMENT, Edit, Nesting};
 use crate::jobs::Job;
-use crate::languages::{self, dbt, host};
+use crate::languages::{self, dbt};
 use crate::mentions::{self, Finder};
 use crate::model::Consultation;
 use crate::names::Tables;
 use crate::reader::{Mark, Reader, Reading, Repository, Unit, unchanged};
 use crate::repository::versions::{CommonSql, SPARK_SINCE};
-use crate::repository::{Engine, Files, Language, Question, Runner, Source, Unread, Variables, engine, versions};
+use crate::repository::{
+    DynamicReach, Engine, Files, Language, Question, Runner, Source, Unread, Variables, engine, mode, versions,
+};
 use crate::sql::Use;
 use crate::sql::rules::PolicyRule;
 use crate::{Options, jobs, sharing, surroundings};
@@ -123,6 +125,8 @@ pub struct Scan {
     /// After a verification, how many of the edits it could not run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub coverage: Option<Coverage>,
+    /// Whether an overwrite is right only in Spark's default mode, and the user has not stated the clusters' mode.
+    pub relies_on_static_mode: bool,
     #[serde(skip)]
     edits: BTreeMap<usize, Vec<Edit>>,
     /// The statements of each file, by its name.
@@ -187,6 +191,7 @@ impl Scan {
         let set_aside = reading.set_aside.iter().map(|(at, reason)| (line(*at), *reason));
         self.set_aside.extend(aside::grouped(source.name, set_aside));
         for mut unit in reading.units {
+            self.relies_on_static_mode |= unit.rewrite.relies_on_default_mode && source.stated.mode.is_none();
             let first = self.uses.len();
             unit.rewrite.uses.sort_by_key(|one| one.range.start);
             for one in &unit.rewrite.uses {
@@ -336,16 +341,27 @@ impl<'a, 'm> Analysis<'a, 'm> {
             spark: tables.on(LegacyEngine::Spark, placeholders.clone()),
             hive: tables.on(LegacyEngine::Hive, placeholders),
             common_sql: CommonSql::of_files(files),
-            programs_set_mode: files.iter().any(host::sets_mode),
-            names_mode: files.iter().any(|file| file.language != Language::Prose && host::names_mode(file)),
+            programs_set_mode: files.iter().any(mode::sets_mode),
+            dynamic_reach: files.iter().map(|file| DynamicReach::of(file, false)).max().unwrap_or_default(),
             read_label_keys: surroundings::read_label_keys(files),
         };
         let (graphs, mut unread) = dbt::graphs(files);
         unread.extend(all.unread.iter().cloned());
         graphs.iter().for_each(|graph| graph.define(&mut repository));
         let finder = Finder::of(&tables);
-        let mut readings =
-            each(files.len(), |file| languages::read(repository.reader(file), finder.mentions(&files[file].text)));
+        let read = |repository: &Repository<'a, 'm>| {
+            each(files.len(), |file| languages::read(repository.reader(file), finder.mentions(&files[file].text)))
+        };
+        let mut readings = read(&repository);
+        // Skein's own edits set the dynamic mode too, and the other statements must be right once these are made.
+        let sets_dynamic =
+            |reading: &Reading<'_>| reading.units.iter().any(|unit| unit.rewrite.mode == Some("dynamic"));
+        let edited = files.iter().zip(&readings).filter(|(_, reading)| sets_dynamic(reading));
+        let reach = edited.map(|(file, _)| DynamicReach::of(file, true)).max().unwrap_or_default();
+        if reach > repository.dynamic_reach {
+            repository.dynamic_reach = reach;
+            readings = read(&repository);
+        }
         graphs.iter().for_each(|graph| graph.add_uses(&repository, &mut readings));
         let held = sharing::held_settings(&repository, &all.unread, &mut readings);
         let old_spark = versions::old_spark(files);

@@ -56,7 +56,7 @@ const POLICIES: [[&str; 4]; 4] = [
 
 /// The policy, the old code, what a hasty rewrite changes besides the name, the harm that shows, and the scan's warning.
 /// The small size takes the first three.
-const REWRITES: [(&str, &str, [&str; 2], &str, &str); 16] = [
+const REWRITES: [(&str, &str, [&str; 2], &str, &str); 17] = [
     (
         "shop",
         "INSERT OVERWRITE TABLE shop.plain PARTITION (dt) SELECT 9, 'z', 'a'",
@@ -74,11 +74,18 @@ const REWRITES: [(&str, &str, [&str; 2], &str, &str); 16] = [
         "old rows would stay",
     ),
     (
+        "people",
+        "SET spark.sql.sources.partitionOverwriteMode=dynamic;\nINSERT OVERWRITE TABLE shop.users SELECT 8, 80, 'Oslo'",
+        ["", ""],
+        "a run with empty input",
+        "old rows would stay",
+    ),
+    (
         "daily",
         "SET spark.sql.sources.partitionOverwriteMode=dynamic;\nINSERT OVERWRITE TABLE shop.daily PARTITION (day='2024-01-01') SELECT 9",
         ["PARTITION (day='2024-01-01') SELECT 9", "SELECT 9, DATE '2024-01-01'"],
         "the new one 1 row",
-        "it merges",
+        "merge, since",
     ),
     (
         "shop",
@@ -229,6 +236,22 @@ fn code_that_only_gets_the_new_name_is_caught_and_the_rewritten_code_gives_the_s
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
     assert_eq!(SHOP.ask(&["SELECT CAST(count(*) AS string) FROM skein.shop_v2.plain"]), [json!({ "Ok": [["2"]] })]);
+}
+
+#[test]
+fn a_static_overwrite_without_a_set_gives_the_same_result_and_a_failure_is_told_by_its_cause() {
+    let overwrite = "INSERT OVERWRITE TABLE shop.plain PARTITION (dt='a') SELECT 9, 'z'";
+    let script =
+        "skein consumers verify . {policy} {engine} && skein consumers rewrite . {policy} >/dev/null && cat a.sql";
+    let rewritten = SHOP.in_repository("shop", ("a.sql", overwrite), script).ended_with(0).stdout;
+    assert!(rewritten.ends_with(&overwrite.replace("shop.", "skein.shop_v2.")), "{rewritten}");
+
+    let script = "echo 'SELECT gone FROM skein.shop_v2.plain' >a.sql \
+                  && COLUMNS=1000 skein consumers verify . --since HEAD --policy shop --catalog skein {engine}";
+    let told = SHOP.in_repository("shop", ("a.sql", "SELECT id FROM shop.plain"), script).ended_with(3).stdout;
+    assert!(told.starts_with("not proved (differs: 1)"), "{told}");
+    assert!(told.contains("the engine refuses the new code: [UNRESOLVED_COLUMN"), "{told}");
+    assert!(!told.contains("Exception"), "{told}");
 }
 
 #[test]

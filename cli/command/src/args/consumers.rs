@@ -98,7 +98,7 @@ pub(crate) struct CodeArgs {
     pub(crate) paths: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) tables: TablesArgs,
-    /// Record the findings on the node, as those of the repository of this name. The default is the absolute path of the first PATH.
+    /// Record the findings on the node, as those of the repository of this name. The default is the name that it has there, or else its git remote, or else the absolute path of the first PATH.
     #[arg(long, value_name = "NAME")]
     pub(crate) report: Option<Option<String>>,
 }

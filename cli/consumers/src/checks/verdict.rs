@@ -72,7 +72,9 @@ fn necessary_edits(tables: &Tables<'_>, found: &Use<'_>, unit: &Unit<'_>) -> Vec
         return Vec::new();
     }
     let table = found.table;
-    let mut edits: BTreeSet<String> = found.changes.iter().filter(|change| *change != UNFILTERED).cloned().collect();
+    // A person needs the rules spelt out, which follows below.
+    let is_rule = |change: &str| change == UNFILTERED || change.starts_with(rules::APPLIES_RULE);
+    let mut edits: BTreeSet<String> = found.changes.iter().filter(|change| !is_rule(change)).cloned().collect();
     if !found.is_moved && !tables.keeps_name(table) {
         edits.insert(format!("the table is {}", tables.new_name(table).replace('`', "")));
     }

@@ -77,7 +77,7 @@ impl Repository {
     /// Its name in reports: host and path.
     #[must_use]
     pub fn name(&self) -> String {
-        format!("{}/{}", self.origin.split_once("://").map_or("", |(_, host)| host), self.path)
+        super::naming::name_of_remote(&format!("{}/{}", self.origin, self.path))
     }
 }
 

@@ -4,6 +4,7 @@ mod commit;
 mod forge;
 mod git;
 mod heads;
+mod naming;
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -19,6 +20,7 @@ pub use commit::{Author, CommitSettings, default_message};
 pub use forge::{Forge, ForgeKind, Repository};
 use git::Git;
 pub use heads::remote_heads;
+pub use naming::RecordName;
 
 /// The environment variable with the forge's token.
 pub const TOKEN_VARIABLE: &str = "SKEIN_FORGE_TOKEN";

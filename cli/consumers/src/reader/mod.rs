@@ -19,7 +19,9 @@ use crate::lexer::Token;
 use crate::mentions::Mentions;
 use crate::names::Tables;
 use crate::repository::versions::CommonSql;
-use crate::repository::{Cell, Engine, Language, Place, Question, Runner, Source, Value, Variables, runner};
+use crate::repository::{
+    Cell, DynamicReach, Engine, Language, Place, Question, Runner, Source, Value, Variables, runner,
+};
 use crate::sql::{Binding, Rewrite, Session, Site, Use};
 pub(crate) use mark::{Mark, Review};
 use script::{Script, surround};
@@ -106,8 +108,7 @@ pub(crate) struct Repository<'a, 'm> {
     pub(crate) common_sql: Option<CommonSql>,
     /// Whether any program changes the mode of overwriting in a running session.
     pub(crate) programs_set_mode: bool,
-    /// Whether any code or setting names that mode at all.
-    pub(crate) names_mode: bool,
+    pub(crate) dynamic_reach: DynamicReach,
     /// The keys of labels whose values some code reads.
     pub(crate) read_label_keys: HashSet<String>,
 }
@@ -221,7 +222,11 @@ impl<'a, 'm> Reader<'a, 'm> {
         };
         let mode = |(file, range): &Place| runner::mode_in(&self.repository.files[*file].text[range.clone()]);
         let outer_mode = commands.iter().map(mode).all_equal_value().ok().flatten();
-        Session { database, outer_mode, ..Session::default() }
+        let dynamic_reach = match self.repository.dynamic_reach {
+            DynamicReach::Programs if !self.source().language.is_program() => DynamicReach::Nowhere,
+            reach => reach,
+        };
+        Session { database, outer_mode, dynamic_reach, ..Session::default() }
     }
 
     pub(crate) fn sql_cell(&self, cell: &Cell, reading: &mut Reading<'m>) {

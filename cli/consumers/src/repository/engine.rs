@@ -158,7 +158,12 @@ fn like_paths(path: &str) -> String {
 
 /// The engine of each SQL file.
 pub(crate) fn of_scripts(files: &[Source<'_>], calls: &Calls, options: &Options) -> Vec<Option<Engine>> {
-    let named = std::cell::LazyCell::new(|| files.iter().flat_map(hints).collect::<BTreeSet<_>>());
+    let named = std::cell::LazyCell::new(|| {
+        let runs_any_script = pattern!(r"(?m)^[^#\n]*spark-sql\b[^\n]*\s-f\s+[^\s]*[$%{]");
+        let spark_runs_scripts =
+            files.iter().any(|file| file.language.may_be_code() && runs_any_script.is_match(&file.text));
+        files.iter().flat_map(|file| hints(file, spark_runs_scripts)).collect::<BTreeSet<_>>()
+    });
     let of_script = |position: usize, file: &Source<'_>| {
         if let Some(line) = file.stated.of_path(file.stated_path).filter(|line| line.names_file(file.stated_path)) {
             return Engine::stated(file, line);
@@ -238,7 +243,9 @@ fn is_hiveql(file: &Source<'_>) -> bool {
 }
 
 /// The programs that a file hints at, even in a comment or in its path, and those that the user states.
-fn hints(file: &Source<'_>) -> BTreeSet<Runner> {
+///
+/// `spark_runs_scripts` says that a command gives `spark-sql` a script whose name it computes.
+fn hints(file: &Source<'_>, spark_runs_scripts: bool) -> BTreeSet<Runner> {
     if !file.language.may_be_code() {
         return BTreeSet::new();
     }
@@ -256,7 +263,7 @@ fn hints(file: &Source<'_>) -> BTreeSet<Runner> {
     if file.language == Language::Sql {
         // Scripts for Spark have such settings too, so they only raise the question.
         let sets_hive = pattern!(r"(?im-u)^\s*set\s+(?:hive|mapred|mapreduce)\.").is_match(&file.text);
-        found.extend((sets_hive || is_hiveql(file)).then_some(Runner::Hive));
+        found.extend((sets_hive && !spark_runs_scripts || is_hiveql(file)).then_some(Runner::Hive));
         found.extend(Runner::of_dialect(&file.text));
     }
     found

@@ -17,7 +17,7 @@ const MAX_BYTES: u64 = 1 << 20;
 /// partitions that get rows.
 pub(crate) const MODE: &str = "spark.sql.sources.partitionOverwriteMode";
 /// Its last part, which is also an option of a DataFrame's writer and a key of `.skein-engines`.
-pub(crate) const MODE_KEY: &str = "partitionOverwriteMode";
+const MODE_KEY: &str = "partitionOverwriteMode";
 
 /// A major and a minor version.
 pub(crate) type Version = (u32, u32);
@@ -28,8 +28,8 @@ pub(crate) struct Stated {
     pub(crate) name: String,
     pub(crate) airflow: Option<Version>,
     pub(crate) spark: Option<Version>,
-    /// Whether every session of Spark begins in the static mode of overwriting.
-    pub(crate) is_mode_static: bool,
+    /// The mode of overwriting in which sessions of Spark begin.
+    pub(crate) mode: Option<String>,
     marks: Vec<StatedMark>,
     lines: Vec<Line>,
 }
@@ -111,7 +111,7 @@ impl Stated {
             "trino" | "presto" | "athena" | "impala" => Runner::OtherEngine,
             "other" | "mysql" | "postgres" | "postgresql" | "oracle" => Runner::OtherDatabase,
             "static" | "dynamic" if subject == MODE_KEY || subject == MODE => {
-                self.is_mode_static = value == "static";
+                self.mode = Some(value);
                 return Ok(());
             }
             _ if subject.eq_ignore_ascii_case("airflow") => {

@@ -4,7 +4,7 @@
 pub(crate) enum DoubtKind {
     /// Does it name the new table?
     Name,
-    /// Does the cluster set the mode of overwriting, since the code does not?
+    /// Does its session have the right mode of overwriting, although the code does not set it?
     ClusterMode,
     /// Does it remove only the rows that the old code replaced?
     Deletion,

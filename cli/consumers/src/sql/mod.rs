@@ -22,7 +22,7 @@ use crate::code::{Code, Hole, open_blocks};
 use crate::edit::{self, Edit, Nesting};
 use crate::lexer::{self, Kind, Span, Token, has_token};
 use crate::names::{Named, Tables};
-use crate::repository::{MODE, Value};
+use crate::repository::{DynamicReach, MODE, Value};
 use deletion::Deletion;
 use doubt::{Doubt, DoubtKind};
 use statement::{Effect, Statement};
@@ -50,6 +50,8 @@ pub(crate) struct Session {
     pub(crate) mode_set_at: usize,
     /// The value that the enclosing command or program gives to it. Edits do not rely on that, but checks do.
     pub(crate) outer_mode: Option<String>,
+    /// Whether other code or a configuration may have set the dynamic mode.
+    pub(crate) dynamic_reach: DynamicReach,
     /// The last statement of the current script, if it deletes rows of a new table.
     pub(crate) deletion: Option<Deletion>,
 }
@@ -121,6 +123,8 @@ pub(crate) struct Rewrite<'m> {
     pub(crate) remote: Vec<(usize, Edit)>,
     /// The value of [`MODE`] that it needs.
     pub(crate) mode: Option<&'static str>,
+    /// Whether it is right only in Spark's default mode, which nothing in the repository changes.
+    pub(crate) relies_on_default_mode: bool,
     /// A statement that must run before it.
     pub(crate) prelude: Option<String>,
     /// Whether the statement goes away.

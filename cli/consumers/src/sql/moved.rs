@@ -10,7 +10,7 @@ use super::{Rewrite, Site, Use};
 use crate::code::open_blocks;
 use crate::lexer::{Cursor, Span, Token, has_token};
 use crate::names::{Legacy, Tables, has_column, lost_name, old_column, partition_columns, was_partitioned};
-use crate::repository::{MODE, Runner};
+use crate::repository::{DynamicReach, MODE, Runner};
 use crate::sql::doubt::{Doubt, DoubtKind};
 use crate::sql::rules::{self, computed_columns};
 
@@ -86,7 +86,17 @@ fn check_insert(site: Site<'_, '_>, statement: &Statement, insert: &Insert, read
         let mut keys = partition_columns(table);
         let names_partition = keys.all(|key| key.successor().is_some_and(is_fixed));
         match site.tables.engine {
-            LegacyEngine::Spark => check_overwrite(found, names_partition, site.known_mode()),
+            LegacyEngine::Spark => {
+                check_overwrite(found, names_partition, site.known_mode());
+                let may_be_dynamic =
+                    site.known_mode().is_none() && site.session.dynamic_reach == DynamicReach::Everywhere;
+                if may_be_dynamic && names_partition && was_partitioned(table) {
+                    found.doubt(
+                        DoubtKind::ClusterMode,
+                        format!("{}, unless its session has that mode", keeps_old_rows()),
+                    );
+                }
+            }
             // Hive always overwrites the partitions that get rows.
             LegacyEngine::Hive if table.is_repartitioned => found.object(repartitioned(table)),
             LegacyEngine::Hive if was_partitioned(table) && names_partition => {
@@ -227,11 +237,13 @@ pub(crate) fn check_overwrite(found: &mut Use<'_>, names_partition: bool, mode: 
         (false, Some("dynamic")) => {}
         (false, Some(_)) => found.object(erases),
         (false, None) => found.doubt(DoubtKind::ClusterMode, format!("{erases}, unless the cluster sets that mode")),
-        (true, Some("dynamic")) if !table.partitioning.is_empty() => {
-            found.object(format!("old rows would stay where it writes none: set {MODE}=static right before it"));
-        }
+        (true, Some("dynamic")) => found.object(keeps_old_rows()),
         (true, _) => {}
     }
+}
+
+fn keeps_old_rows() -> String {
+    format!("in dynamic mode, old rows would stay where it writes none: set {MODE}=static right before it")
 }
 
 pub(crate) fn repartitioned(table: &TableMapping) -> String {

@@ -18,6 +18,14 @@ pub(crate) const UNFILTERED: &str =
 /// Describes an edit of a reader whose table has fewer rows now.
 pub(crate) const LACKS_ROWS: &str = "the policy leaves rows out, so `verify` or a person must check it afterwards";
 
+/// Begins the description of an edit that masks or computes a column, whose name follows.
+pub const APPLIES_RULE: &str = "mask or compute as the policy does: ";
+
+/// Describes the edits that apply the policy's rules in a writer of `table`.
+pub(crate) fn applied(table: &TableMapping) -> impl Iterator<Item = String> {
+    computed_columns(table).map(|column| format!("{APPLIES_RULE}{}", column.name))
+}
+
 /// The columns whose values the policy masks, computes or parses from strings.
 pub(crate) fn computed_columns(table: &TableMapping) -> impl Iterator<Item = &NewColumn> {
     table.new_columns.iter().filter(|new| match table.columns.iter().find(|old| old.successor() == Some(&new.name)) {

@@ -88,7 +88,7 @@ impl<'m> Site<'_, 'm> {
         let (range, new) = (found.range.clone(), self.tables.new_name(found.table));
         let is_folder = self.expanded(range.clone()).is_ok_and(|name| name.contains('/'));
         if is_folder {
-            found.change("it reads the table: Iceberg's folder also keeps replaced rows");
+            found.change("read the table: Iceberg's folder also keeps replaced rows");
         } else if let Some(catalog) = self.tables.writers_catalog().filter(|_| is_edited && found.writes) {
             return self.name_through(catalog, found, rewrite);
         } else if self.tables.keeps_name(found.table) {

@@ -12,7 +12,7 @@ use crate::code::Code;
 use crate::edit::{Edit, Nesting};
 use crate::lexer::{self, Cursor, Kind, Span};
 use crate::names::{Legacy, MOVED_MARK, has_same_shape, old_column, partition_columns, quoted};
-use crate::repository::MODE;
+use crate::repository::{DynamicReach, MODE};
 use crate::sql::rules::{self, UNFILTERED, computed_columns};
 
 /// A part of a `PARTITION` clause or of a list of columns.
@@ -87,7 +87,7 @@ pub(super) fn rewrite<'m>(
             Verb::Delete(specs) => writer.delete(specs),
             Verb::ShowPartitions(spec) => writer.show_partitions(spec.as_ref()),
             Verb::Analyze => {
-                writer.found.change("Iceberg keeps its statistics by itself, so the statement is removed");
+                writer.found.change("the statement is removed, since Iceberg keeps its statistics by itself");
                 writer.rewrite.is_removed = true;
                 Ok(())
             }
@@ -285,7 +285,7 @@ impl<'m> Writer<'_, '_, 'm> {
         self.site.rename(&mut self.found.clone(), true, &mut renamed);
         let name = edited_copy(self.site.code, self.found.range.clone(), renamed.edits);
         self.rewrite.prelude = Some(format!("DELETE FROM {name} WHERE {}", Self::condition(&partition, "")?));
-        self.found.change("it first deletes the partition's rows, which Hive would keep when there are no new ones: the partition is empty until the insert ends");
+        self.found.change("first delete the partition's rows, which Hive would keep when there are no new ones: the partition is empty until the insert ends");
         Ok(())
     }
 
@@ -302,7 +302,6 @@ impl<'m> Writer<'_, '_, 'm> {
                 (true, true) => return Err("it overwrites the partitions that get rows, and the new table has others: delete those rows, then insert".to_owned()),
                 (true, false) => self.mode("dynamic", "in dynamic mode, or it would erase all other partitions"),
                 (false, true) => merges = true,
-                (false, false) if table.partitioning.is_empty() => {}
                 (false, false) => self.mode("static", "in static mode, or old rows would stay when it has none"),
             }
         }
@@ -338,9 +337,10 @@ impl<'m> Writer<'_, '_, 'm> {
         let names = given.iter().map(|column| quoted(&column.name)).join(", ");
         let mut begin = format!("SELECT {items} FROM (\n");
         let mut end = format!("\n) AS old_rows({names})");
-        self.found.change("it gives every column in the new table's order, since an insert goes by position");
+        self.found.change("give every column in the new table's order, since an insert goes by position");
+        self.found.changes.extend(rules::applied(table));
         if merges {
-            self.found.change("it merges, since an overwrite would erase the rest of the new, other partitions");
+            self.found.change("merge, since an overwrite would erase the rest of the new, other partitions");
             let condition = Self::condition(&partition, "target.")?;
             begin = format!("USING ({begin}");
             end += &format!(
@@ -363,10 +363,13 @@ impl<'m> Writer<'_, '_, 'm> {
     }
 
     fn mode(&mut self, mode: &'static str, why: &str) {
-        if self.site.session.is_mode_unknown {
+        let session = self.site.session;
+        if session.is_mode_unknown {
             self.found.refuse(format!("a branch or a variable sets {MODE}, and it must overwrite {why}"));
-        } else if self.site.session.mode.as_deref() != Some(mode) {
-            self.found.change(format!("it overwrites {why}"));
+        } else if mode == "static" && session.mode.is_none() && session.dynamic_reach == DynamicReach::Nowhere {
+            self.rewrite.relies_on_default_mode = true;
+        } else if session.mode.as_deref() != Some(mode) {
+            self.found.change(format!("overwrite {why}"));
             self.rewrite.mode = Some(mode);
         }
     }

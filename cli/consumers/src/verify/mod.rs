@@ -4,6 +4,7 @@
 //! query runs.
 
 mod causes;
+mod failure;
 mod results;
 mod steps;
 mod writers;
@@ -24,6 +25,7 @@ use crate::sql::rules::changed_columns;
 pub use crate::sql::rules::{PolicyRule, RuleEffect};
 use crate::{Finding, Options, Scan};
 pub(crate) use causes::control;
+pub use failure::cause_of;
 pub(crate) use results::compare;
 pub(crate) use steps::before_cutover;
 use steps::{Body, Side, Step};

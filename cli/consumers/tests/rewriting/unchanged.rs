@@ -1,9 +1,9 @@
 //! Code that needs no change needs no person, and nothing waits for code that cannot harm it.
 
 use skein_consumers::{AsideReason, Options, Scan};
-use skein_ledger::consumers::ConsumerState::{self, Fine, NeedsEdit, NeedsPerson};
+use skein_ledger::consumers::ConsumerState::{self, Fine, Moved, NeedsEdit, NeedsPerson};
 
-use crate::{ON_SPARK, OVERWRITE, STATED, files, kept_names, options, rewrite_with};
+use crate::{MODE, ON_SPARK, OVERWRITE, STATED, files, kept_names, options, rewrite_with};
 
 const ON_ATHENA: (&str, &str) = (STATED, "*: athena");
 
@@ -111,22 +111,86 @@ fn a_reader_waits_only_for_a_writer_and_a_writer_for_any_use_of_its_table() {
     }
 }
 
+const ONE_PARTITION: &str = "INSERT OVERWRITE TABLE music.towns PARTITION (dt='a') SELECT 1";
+
+/// Whether the first file gets a `SET` of the static mode.
+#[track_caller]
+fn gets_static_mode(first: (&str, &str), other: (&str, &str)) -> bool {
+    let text = other.1.replace("MODE", MODE).replace("DYNAMIC", OVERWRITE);
+    let (scan, new) = rewrite_with(&options(), &[first, (other.0, &text)]);
+    assert_eq!(scan.uses[0].consumer.state, NeedsEdit, "{other:?}");
+    new[0].contains(&format!("SET {MODE}=static"))
+}
+
 #[test]
-fn an_overwrite_of_one_partition_needs_no_set_where_every_session_is_stated_to_be_static() {
-    let job = |partition: &str| {
-        format!("STEPS = {{'a': \"INSERT OVERWRITE TABLE music.towns PARTITION ({partition}) SELECT 1\"}}")
-    };
-    let stated = "*: spark\npartitionOverwriteMode: static";
-    let dynamic = "spark-submit --conf spark.sql.sources.partitionOverwriteMode=dynamic a.py";
-    for (partition, stated, launcher, state) in [
-        ("dt='a'", stated, "", NeedsEdit),
-        ("dt='a'", "*: spark", "", NeedsPerson),
-        ("dt='a'", stated, dynamic, NeedsPerson),
-        ("dt", stated, "", NeedsPerson),
+fn a_static_overwrite_gets_a_set_only_where_the_dynamic_mode_may_reach_it() {
+    let command = format!("spark-sql -e \"{ONE_PARTITION}\"");
+    let program = format!("spark.sql(\"{ONE_PARTITION}\")");
+    for (other, in_script, in_program) in [
+        (("b.sql", ""), false, false),
+        (("spark-defaults.conf", "MODE static"), false, false),
+        (("b.py", "df.write.option('partitionOverwriteMode', 'dynamic').parquet(path)"), false, false),
+        (("b.sql", "SET MODE=dynamic; INSERT OVERWRITE x.y SELECT 1; RESET MODE"), false, false),
+        ((STATED, "partitionOverwriteMode: static"), false, false),
+        ((STATED, "partitionOverwriteMode: dynamic"), true, true),
+        (("spark-defaults.conf", "MODE dynamic"), true, true),
+        (("b.sh", "spark-submit --conf MODE=$1 a.py"), true, true),
+        (("dag.py", "SparkSubmitOperator(conf={'MODE': 'dynamic'})"), true, true),
+        (("b.py", "builder.config('MODE', 'dynamic').getOrCreate()"), true, true),
+        (("init.sql", "SET MODE=dynamic"), true, true),
+        // These get the dynamic mode from Skein's own edits.
+        (("b.sh", "spark-sql -e 'DYNAMIC'"), false, false),
+        (("b.py", "spark.sql('DYNAMIC')"), false, true),
+        (("b.py", "spark.sql('DYNAMIC')\nscript = open(path)"), true, true),
     ] {
-        let job = job(partition);
-        let all = [("a.py", job.as_str()), ("run.sh", launcher), (crate::STATED, stated)];
-        let (scan, _) = crate::rewrite_with(&kept_names(), &all);
-        assert_eq!(crate::states(&scan)[0].0, state, "{all:?}");
+        assert_eq!(gets_static_mode(("a.sh", &command), other), in_script, "{other:?}");
+        assert_eq!(gets_static_mode(("a.py", &program), other), in_program, "{other:?}");
     }
+    let within = format!("SET {MODE}=dynamic; {ONE_PARTITION}; RESET {MODE}");
+    assert!(gets_static_mode(("a.sql", &within), ON_SPARK));
+}
+
+#[test]
+fn a_table_without_partitions_needs_the_static_mode_too() {
+    let job = ("a.sql", "INSERT OVERWRITE TABLE music.people SELECT 1, 2");
+    assert!(!gets_static_mode(job, ON_SPARK));
+    assert!(gets_static_mode(job, ("spark-defaults.conf", "MODE dynamic")));
+}
+
+#[test]
+fn a_static_overwrite_under_a_kept_name_is_fine_and_the_scan_names_its_assumption() {
+    for (stated, is_assumed) in [("*: spark", true), ("*: spark\npartitionOverwriteMode: static", false)] {
+        let (scan, new) = rewrite_with(&kept_names(), &[("a.sql", ONE_PARTITION), (STATED, stated)]);
+        assert_eq!(scan.uses[0].consumer.state, Fine);
+        assert_eq!(new[0], ONE_PARTITION);
+        assert_eq!(scan.relies_on_static_mode, is_assumed);
+    }
+}
+
+#[test]
+fn a_moved_static_overwrite_is_in_doubt_once_something_sets_the_dynamic_mode_unless_it_has_its_set() {
+    let plain = ONE_PARTITION.replace("music.towns", "lake.music_v2.cities");
+    let wrapped = format!("SET {MODE}=static;\n{plain};\nRESET {MODE}");
+    let dynamic = format!("{MODE} dynamic");
+    for (job, defaults, state) in [
+        (&plain, "", Moved),
+        (&wrapped, "", Moved),
+        (&wrapped, dynamic.as_str(), Moved),
+        (&plain, dynamic.as_str(), NeedsPerson),
+    ] {
+        let all = [("a.sql", job.as_str()), ("spark-defaults.conf", defaults), ON_SPARK];
+        assert_eq!(states(&options(), &all), [state], "{all:?}");
+    }
+}
+
+#[test]
+fn a_command_that_gives_any_script_to_spark_answers_the_question_that_hives_settings_raise() {
+    let script = ("sql/a.sql", "SET hive.exec.dynamic.partition.mode=nonstrict; SELECT id FROM music.towns");
+    assert_eq!(states(&options(), &[script]), [NeedsPerson]);
+    let dag = (
+        "dag.py",
+        "for name in NAMES:\n    BashOperator(bash_command=f'spark-sql --database music -f sql/{name}.sql')",
+    );
+    assert_eq!(states(&options(), &[script, dag]), [NeedsEdit]);
+    assert_eq!(states(&options(), &[script, dag, ("b.sh", "beeline -f $1")]), [NeedsPerson]);
 }

@@ -70,7 +70,8 @@ pub struct JudgedScan {
 /// How a scanned commit stands to the heads of its repository.
 enum Currency<'a> {
     Current,
-    Unknown,
+    /// Only a person can tell, for this reason.
+    Unknown(&'static str),
     Stale(&'a BranchHead),
 }
 
@@ -80,8 +81,9 @@ fn currency<'a>(scanned: &ScannedCommit, heads: &'a [BranchHead]) -> Currency<'a
     let is_same = |head: &BranchHead| head.commit == scanned.id || head.tree.as_ref() == Some(&scanned.tree);
     match heads.iter().find(|head| !is_same(head) && !scanned.contains.contains(&head.commit)) {
         Some(head) => Currency::Stale(head),
-        None if !scanned.has_changes && heads.iter().any(is_same) => Currency::Current,
-        None => Currency::Unknown,
+        None if scanned.has_changes => Currency::Unknown("its changes are not committed"),
+        None if heads.iter().any(is_same) => Currency::Current,
+        None => Currency::Unknown("that commit is not pushed"),
     }
 }
 
@@ -130,14 +132,15 @@ impl JudgedScan {
     fn currency<'a>(&self, seen: &'a SeenCommits) -> Currency<'a> {
         match (&self.commit, seen.heads.get(&self.repository)) {
             (Some(commit), Some(heads)) => currency(commit, heads),
-            _ => Currency::Unknown,
+            (Some(commit), None) if commit.remote.is_some() => Currency::Unknown("its remote was not reached"),
+            _ => Currency::Unknown("it has no remote"),
         }
     }
 
-    /// Its id, if only a person can tell that this is the code that will run.
+    /// Why only a person can tell that this is the code that will run, if so.
     #[must_use]
-    pub fn to_confirm(&self, seen: &SeenCommits) -> Option<&str> {
-        matches!(self.currency(seen), Currency::Unknown).then_some(&self.id)
+    pub fn why_unchecked(&self, seen: &SeenCommits) -> Option<&'static str> {
+        if let Currency::Unknown(why) = self.currency(seen) { Some(why) } else { None }
     }
 }
 
@@ -169,8 +172,10 @@ impl CodeGate {
                     short(&head.commit),
                     head.branch
                 )),
-                Currency::Unknown if !seen.confirmed.contains(&scan.id) => unconfirmed.push(scan.summary.clone()),
-                Currency::Unknown | Currency::Current => {}
+                Currency::Unknown(why) if !seen.confirmed.contains(&scan.id) => {
+                    unconfirmed.push(format!("{} ({why}; id {})", scan.summary, scan.id));
+                }
+                Currency::Unknown(_) | Currency::Current => {}
             }
         }
         let difference = tables.iter().find_map(|id| difference_of(state, state.migration(*id)?));

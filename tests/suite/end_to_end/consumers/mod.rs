@@ -3,6 +3,7 @@
 mod commits;
 mod dbt;
 mod forges;
+mod screens;
 mod usage;
 
 use std::path::Path;

@@ -216,7 +216,7 @@ fn cut_over(person: &mut Person<'_>) {
         Skein verifies 2 tables while the writers still run. You then stop the writers,
           for at least [DURATION], and Skein copies the last changes. A probation of [DURATION]
           follows.
-        Skein cannot check that this is the code that will run:
+        Skein cannot check that this is the code that will run, because it has no remote:
           [DIR]/jobs without a git commit
         is this the code that will run? [y/N] y
         cut over 2 tables? [y/N] y
@@ -248,7 +248,7 @@ fn cut_over(person: &mut Person<'_>) {
     "#]],
     );
     person.pastes("cutover --policy shop --confirm", 0).sees(&expect![[r#"
-        Skein cannot check that this is the code that will run:
+        Skein cannot check that this is the code that will run, because it has no remote:
           [DIR]/jobs without a git commit
         cut-over 1 of shop: done at [TIME]; writers waited [DURATION]
 

@@ -8,12 +8,12 @@ use anyhow::{Context, Result, bail};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use skein_consumers::Options;
-use skein_consumers::verify::{EngineSession, Reply, Verifier};
+use skein_consumers::verify::{EngineSession, Reply, Verifier, cause_of};
 use skein_model::connection::LegacyEngine;
 
 use crate::args::EngineArgs;
 use crate::progress::Progress;
-use crate::{input, node_program};
+use crate::{input, node_program, output};
 
 struct Helper {
     process: Child,
@@ -34,7 +34,10 @@ impl Helper {
 
 impl EngineSession for Helper {
     fn run(&mut self, sql: &str, wants_rows: bool) -> Result<Reply> {
-        self.ask(&json!([sql, wants_rows]))
+        Ok(match self.ask(&json!([sql, wants_rows]))? {
+            Reply::Refused(error) if output::is_text() && !output::is_verbose() => Reply::Refused(cause_of(&error)),
+            reply => reply,
+        })
     }
 }
 
@@ -77,7 +80,7 @@ pub(super) fn with_verifier<T>(
         Ok(Box::new(helper))
     };
     let progress = std::cell::RefCell::new(Progress::new());
-    let progress = |file: &str| progress.borrow_mut().show(&format!("verifying {}", crate::output::one_line(file)));
+    let progress = |file: &str| progress.borrow_mut().show(&format!("verifying {}", output::one_line(file)));
     work(Some(&Verifier {
         options,
         connect: &connect,

@@ -1,6 +1,8 @@
 //! `consumers`: find, rewrite and verify the code that uses a policy's tables.
 
 mod engine;
+mod findings;
+mod next;
 mod pulls;
 mod show;
 pub(crate) mod tools;
@@ -11,12 +13,13 @@ use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
 use serde_json::{Value, json};
+use skein_consumers::delivery::RecordName;
 use skein_consumers::verify::Verifier;
 use skein_consumers::views::NewView;
 use skein_consumers::{Files, Finding, Options, Scan, report, views};
 use skein_ledger::consumers::{
-    Consumer, ConsumerState, ProofLevel, RepositoryScan, ScannedRepository, StatementResults, VIEWS_REPOSITORY,
-    has_difference, view_file,
+    Consumer, ConsumerState, ProofLevel, RepositoryScan, ScannedCommit, ScannedRepository, StatementResults,
+    VIEWS_REPOSITORY, has_difference, view_file,
 };
 use skein_model::connection::LegacyEngine;
 use skein_model::hash::Hash256;
@@ -93,9 +96,24 @@ impl Tables {
         }
     }
 
-    fn report(&self, repository: Option<&String>, scan: impl FnOnce() -> RepositoryScan) -> Result<()> {
-        let Some(repository) = repository else { return Ok(()) };
-        self.send(&json!({ "repository": repository, "scan": scan() }))
+    fn recorded(&self) -> Result<Vec<ScannedRepository>> {
+        self.client.as_ref().map_or_else(|| Ok(Vec::new()), |client| client.get(&self.path("consumers"), &[]))
+    }
+
+    /// Records the scan of the code at `place`. Its other records go only afterwards, so that the cut-over always has one.
+    fn record(&self, given: Option<&str>, place: &str, mut scan: RepositoryScan) -> Result<()> {
+        let recorded = self.recorded()?;
+        let RecordName { name, replaced } = RecordName::of(given, place, &scan, &recorded);
+        scan.pull_request = scan.pull_request.or_else(|| replaced.iter().find_map(|one| one.scan.pull_request.clone()));
+        self.send(&json!({ "repository": name, "scan": scan }))?;
+        replaced.iter().try_for_each(|one| self.send(&json!({ "repository": one.repository, "scan": null })))
+    }
+
+    /// Prints the node's step for the policy.
+    fn print_next_step(&self) {
+        if let Some(client) = self.client.as_ref().filter(|_| self.is_applied && output::is_text()) {
+            crate::next_step::of_policy(client, &self.options.mapping.policy.0);
+        }
     }
 
     /// Sends a `ConsumersReport`.
@@ -106,10 +124,8 @@ impl Tables {
 
     /// Replaces the node's record of the source's views, and returns the uses in it.
     fn record_views(&self, attempted: &[NewView], fingerprints: BTreeMap<TableName, Hash256>) -> Result<Vec<Consumer>> {
-        let Some(client) = &self.client else { return Ok(Vec::new()) };
         let mapping = &self.options.mapping;
-        let recorded: Vec<ScannedRepository> = client.get(&self.path("consumers"), &[])?;
-        let earlier = recorded.into_iter().find(|one| one.repository == VIEWS_REPOSITORY);
+        let earlier = self.recorded()?.into_iter().find(|one| one.repository == VIEWS_REPOSITORY);
         let valid = earlier.as_ref().map(|earlier| views::still_valid(mapping, earlier)).unwrap_or_default();
         let uses = views::uses_to_record(&self.options, &valid, attempted);
         if earlier.is_some() || !uses.is_empty() {
@@ -138,17 +154,14 @@ impl Tables {
 
     /// Records the source's views on the tables as consumers, and names those that need work.
     fn report_views(&self) -> Result<()> {
-        if self.client.is_none() || self.options.mapping.other_views.is_none() {
+        if self.options.mapping.other_views.is_none() {
             note!("warning: the node has not read the source's views, so they are not checked");
             return Ok(());
         }
         let uses = self.record_views(&[], views::fingerprints(&self.options.mapping))?;
-        for one in uses.iter().filter(|one| !one.has_moved()) {
-            note!(
-                "{}",
-                output::one_line(&format!("{} reads {}, and {}: {}", one.file, one.table, one.label(), one.note))
-            );
-        }
+        let open = uses.iter().filter(|one| !one.has_moved());
+        let line = |one: &Consumer| format!("{} reads {}, and {}: {}\n", one.file, one.table, one.label(), one.note);
+        output::tell(&output::limited(5, "views", open.map(|one| output::fitted(&line(one)))));
         Ok(())
     }
 
@@ -167,11 +180,38 @@ impl Tables {
     }
 }
 
-/// The name under which a scan is recorded. A scan replaces the last one of its name, so two folders never share a default.
-fn repository_name(code: &CodeArgs) -> Result<Option<String>> {
-    let (Some(None), Some(path)) = (&code.report, code.paths.first()) else { return Ok(code.report.clone().flatten()) };
-    let absolute = path.canonicalize().with_context(|| files::unreadable(path))?;
-    Ok(Some(absolute.display().to_string()))
+/// The code that a command names, and the tables that move.
+struct ScannedCode<'a> {
+    arguments: &'a CodeArgs,
+    files: Files,
+    tables: Tables,
+    /// It is read with the files, before any edit.
+    commit: Option<ScannedCommit>,
+}
+
+impl<'a> ScannedCode<'a> {
+    fn read(client: impl Fn() -> Result<Client>, arguments: &'a CodeArgs) -> Result<Self> {
+        let files = Files::read(Path::new(""), &arguments.paths)?;
+        let tables = Tables::of(client, &arguments.tables)?;
+        show::warn(&files.warnings());
+        if arguments.report.is_some() && !tables.is_applied {
+            bail!("--report needs an applied policy\nnext: give its name with --policy");
+        }
+        let commit = if arguments.report.is_some() { files.commit() } else { Ok(None) };
+        let commit = commit.unwrap_or_else(|error| {
+            note!("warning: the scan names no commit, so the cut-over cannot tell when it is stale: {error:#}");
+            None
+        });
+        Ok(Self { arguments, files, tables, commit })
+    }
+
+    /// Records a scan, if `--report` asks for that.
+    fn report(&self, scan: &Scan) -> Result<()> {
+        let (Some(given), Some(path)) = (&self.arguments.report, self.arguments.paths.first()) else { return Ok(()) };
+        let folder = path.canonicalize().with_context(|| files::unreadable(path))?;
+        let scan = RepositoryScan { commit: self.commit.clone(), ..scan.recorded(None) };
+        self.tables.record(given.as_deref(), &folder.to_string_lossy(), scan)
+    }
 }
 
 fn read_json<T: serde::de::DeserializeOwned>(file: &Path, command: &str) -> Result<T> {
@@ -202,88 +242,80 @@ fn planned(client: &Client, file: &Path) -> Result<Mapping> {
 }
 
 pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersCommand) -> Result<Exit> {
-    let read = |code: &CodeArgs| {
-        let (files, tables) = (Files::read(Path::new(""), &code.paths)?, Tables::of(&client, &code.tables)?);
-        for warning in files.warnings() {
-            note!("warning: {warning}");
-        }
-        if code.report.is_some() && !tables.is_applied {
-            bail!("--report needs an applied policy\nnext: give its name with --policy");
-        }
-        // The commit is read with the files, before any edit.
-        let commit = if code.report.is_some() { files.commit() } else { Ok(None) };
-        let commit = commit.unwrap_or_else(|error| {
-            note!("warning: the scan names no commit, so the cut-over cannot tell when it is stale: {error:#}");
-            None
-        });
-        Ok((files, tables, move |scan: &Scan| RepositoryScan { commit, ..scan.recorded(None) }))
-    };
     match command {
         ConsumersCommand::Scan { code, sarif, baseline } => {
-            let (files, tables, recorded) = read(code)?;
-            let mut scan = tables.scan(&files);
-            tables.report(repository_name(code)?.as_ref(), || recorded(&scan))?;
-            if code.report.is_some() {
-                tables.report_views()?;
-            }
+            let code = ScannedCode::read(&client, code)?;
+            let mut scan = code.tables.scan(&code.files);
+            code.report(&scan)?;
             if let Some(file) = baseline {
                 let earlier = read_json(file, "skein consumers scan -o json")?;
                 scan.leave_out(&earlier).map_err(|why| anyhow!("{} is no scan: {why}", file.display()))?;
             }
-            if *sarif {
-                output::line(&scan.sarif())?
+            let shown = if *sarif {
+                output::line(&scan.sarif())
             } else {
-                show::scan(&scan)?
+                show::scan(&scan, show::tone(scan.is_clean()), &show::standing(&scan))
+            };
+            // A closed pipe must not keep the views from the node.
+            if code.arguments.report.is_some() {
+                code.tables.report_views()?;
             }
-            if let (Some(client), Some(_)) = (&tables.client, &code.report)
-                && output::is_text()
-            {
-                crate::next_step::of_policy(client, &tables.options.mapping.policy.0);
+            shown?;
+            if output::is_text() && !sarif && baseline.is_none() {
+                next::after_scan(&code, &scan);
             }
             Ok(Exit::Changes.unless(scan.is_clean()))
         }
         ConsumersCommand::Rewrite { code, engine, diff } => {
-            let (files, tables, recorded) = read(code)?;
-            let scan =
-                engine::with_verifier(engine, &tables.options, |verifier| tables.scan_to_edit(&files, verifier))?;
-            let new = scan.rewritten(&files);
+            let code = ScannedCode::read(&client, code)?;
+            let ScannedCode { files, tables, .. } = &code;
+            let scan = engine::with_verifier(engine, &tables.options, |verifier| tables.scan_to_edit(files, verifier))?;
+            let new = scan.rewritten(files);
+            let changed = report::changed(files, &new).count() as u64;
+            // An edit that fails a check, or that nothing has checked, is left to a person too.
+            let left = [&Scan::of(&new, &tables.options), &scan].map(|scan| scan.count(ConsumerState::NeedsPerson));
+            let left = left[0].max(left[1]);
+            let done = if *diff { "would change" } else { "changed" };
+            let verdict = format!("{} {done}; {left} left to a person", output::counted(changed, "file"));
             if *diff {
-                output::patch(&report::diff(&files, &new))?;
-                output::tell(&show::questions(&scan));
+                output::patch(&report::diff(files, &new))?;
+                output::tell(&findings::questions([&scan]));
+                note!("{verdict}");
             } else {
-                report::changed(&files, &new).try_for_each(|(_, file)| file.save())?;
-                show::scan(&scan)?;
+                report::changed(files, &new).try_for_each(|(_, file)| file.save())?;
+                show::scan(&scan, show::tone(left == 0), &verdict)?;
             }
-            tables.report(repository_name(code)?.as_ref(), || recorded(&scan))?;
-            let changed = output::counted(report::changed(&files, &new).count() as u64, "file");
-            note!(
-                "{changed} {}; {} left to a person",
-                if *diff { "would change" } else { "changed" },
-                // An edit that fails a check, or that nothing has checked, is left to a person too.
-                Scan::of(&new, &tables.options)
-                    .count(ConsumerState::NeedsPerson)
-                    .max(scan.count(ConsumerState::NeedsPerson))
-            );
-            if tables.is_applied && output::is_text() {
-                note!(
-                    "next: commit the edits to a branch, and scan it with the same --report. Merge a writer's edit only when its job is stopped for the cut-over"
-                );
+            code.report(&scan)?;
+            match diff {
+                _ if !output::is_text() => {}
+                true if changed > 0 => next::rewrite(&code, "make these edits"),
+                _ => next::record(&code, &scan)?,
             }
             Ok(Exit::Success)
         }
         ConsumersCommand::Verify { code, engine, since } => {
-            let (files, tables, recorded) = read(code)?;
+            let code = ScannedCode::read(&client, code)?;
+            let ScannedCode { files, tables, .. } = &code;
             let verified = |verifier: Option<&Verifier<'_>>| {
-                verify(&tables, &files, since.as_deref(), verifier.context("no engine is named")?)
+                verify(tables, files, since.as_deref(), verifier.context("no engine is named")?)
             };
             let (old, new) = engine::with_verifier(engine, &tables.options, verified)?;
             // A closed pipe must not lose the results, nor a refusal of the node hide them.
-            let reported = tables.report_results(results_of(&old, &new, since.is_none())).and_then(|()| {
-                tables.report(repository_name(code)?.as_ref(), || recorded(if since.is_some() { &new } else { &old }))
-            });
-            let shown = show::scan(&old);
+            let reported = tables
+                .report_results(results_of(&old, &new, since.is_none()))
+                .and_then(|()| code.report(if since.is_some() { &new } else { &old }));
+            let proof = is_proved(&old);
+            let shown = show::verification(&old, &new, since.is_some(), matches!(proof, Ok(true)));
             reported.and(shown)?;
-            Ok(Exit::NotCommitted.unless(is_proved(&old)?))
+            let is_proved = proof?;
+            match since {
+                _ if !output::is_text() => {}
+                _ if !new.is_clean() => next::correct("verify"),
+                None => next::rewrite(&code, "make the edits"),
+                Some(_) if code.arguments.report.is_some() => tables.print_next_step(),
+                Some(_) => next::record(&code, &old)?,
+            }
+            Ok(Exit::NotCommitted.unless(is_proved))
         }
         ConsumersCommand::PullRequests { repositories, forge, gitlab_root, forge_ca_file, commit, tables, engine } => {
             let forge = pulls::forge(repositories, *forge, gitlab_root.as_deref(), forge_ca_file.as_deref())?;
@@ -321,10 +353,8 @@ pub(crate) fn run(client: impl Fn() -> Result<Client>, command: &ConsumersComman
             }
             let repositories: Vec<ScannedRepository> = client.get(&path, &[])?;
             show::repositories(&repositories)?;
-            let mut uses = repositories.iter().flat_map(|one| &one.scan.consumers);
-            if output::is_text() && uses.any(|one| one.state == ConsumerState::NeedsEdit) {
-                let command = ["consumers", "rewrite", ".", "--policy", policy, "--diff"];
-                output::next("see the edits in each repository; stop a job before you merge its edit", &command);
+            if output::is_text() {
+                next::after_list(policy, &repositories);
             }
             Ok(Exit::Success)
         }
@@ -388,6 +418,6 @@ pub(crate) fn demonstrate(client: &Client, policy: &str, folder: &Path) -> Resul
     let tables =
         Tables::of(|| Ok(client.clone()), &TablesArgs { policy: Some(policy.to_owned()), ..TablesArgs::default() })?;
     let scan = Scan::of(&Files::read(folder, &[".".into()])?, &tables.options);
-    tables.report(Some(&"consumers".to_owned()), || scan.recorded(None))?;
+    tables.record(Some("consumers"), "", scan.recorded(None))?;
     show::briefly(&scan)
 }

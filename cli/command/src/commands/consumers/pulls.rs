@@ -1,5 +1,6 @@
 //! `consumers pull-requests`: delivers the edits of a list of repositories.
 
+use std::cell::RefCell;
 use std::path::Path;
 use std::time::Duration;
 
@@ -13,10 +14,10 @@ use skein_consumers::{Files, Scan};
 use skein_ledger::consumers::ConsumerState;
 use skein_trust::Authorities;
 
-use super::{Tables, results_of};
+use super::{Tables, findings, results_of, show};
 use crate::args::{CommitArgs, ForgeName};
 use crate::exit::Exit;
-use crate::output::{self, Table, note, one_line};
+use crate::output::{self, Table};
 use crate::{client, input};
 
 /// The repositories and their forge. One token serves one host.
@@ -101,10 +102,9 @@ pub(super) fn run(
         author: commit.author.clone().unwrap_or_default(),
         signs: commit.sign,
     };
+    let warnings = RefCell::new(Vec::new());
     let scan = |name: &str, files: &Files, finished: Option<&Files>| {
-        for warning in files.warnings() {
-            note!("warning: {name}: {warning}");
-        }
+        warnings.borrow_mut().extend(files.warnings().iter().map(|warning| format!("{name}: {warning}")));
         let mut scan =
             if finished.is_some() { Scan::of(files, &tables.options) } else { tables.scan_to_edit(files, verifier)? };
         let mut new = Scan::of(finished.unwrap_or(&scan.rewritten(files)), &tables.options);
@@ -112,14 +112,18 @@ pub(super) fn run(
         tables.report_results(results_of(&scan, &new, finished.is_none()))?;
         Ok((tables.judged(scan), tables.judged(new)))
     };
-    let (mut table, mut rows, mut exit) =
-        (Table::new(&["REPOSITORY", "DONE", ">EDITS", ">PEOPLE", "~PULL REQUEST"]), Vec::new(), Exit::Success);
+    let mut table = Table::new(&["REPOSITORY", "DONE", ">EDITS", ">PEOPLE", "~PULL REQUEST"]);
+    let mut rows = Vec::new();
+    let mut failures = Vec::new();
+    let mut scans = Vec::new();
     for repository in repositories {
         let name = repository.name();
         let mergeable = &tables.options.mapping.mergeable;
         let outcome = deliver(forge, repository, &commit, mergeable, &|files, finished| scan(&name, files, finished))
             .and_then(|delivered| {
-                tables.report(tables.is_applied.then_some(&name), || delivered.recorded.clone())?;
+                if tables.is_applied {
+                    tables.record(None, &name, delivered.recorded.clone())?;
+                }
                 if let Some(why) = delivered.refusal {
                     bail!(why);
                 }
@@ -130,17 +134,12 @@ pub(super) fn run(
             Ok(outcome) => outcome,
             Err(error) => {
                 rows.push(json!({ "repository": name, "error": format!("{error:#}") }));
-                output::error(&error.context(name));
-                exit = Exit::Failure;
+                failures.push((output::causes(&error).replace('\n', "; "), name));
                 continue;
             }
         };
-        if !scan.questions().is_empty() {
-            output::tell(&format!("{}:\n{}", one_line(&name), super::show::questions(&scan)));
-        }
-        if let Some(coverage) = scan.coverage {
-            note!("{}: {coverage}", one_line(&name));
-        }
+        let untested = scan.coverage.filter(|coverage| coverage.not_run > 0);
+        warnings.borrow_mut().extend(untested.map(|coverage| format!("{name}: {coverage}")));
         let pull = recorded.pull_request;
         let (edits, people) = (scan.count(ConsumerState::NeedsEdit), scan.count(ConsumerState::NeedsPerson));
         rows.push(
@@ -159,9 +158,20 @@ pub(super) fn run(
             })
             .unwrap_or_default();
         table.row(&[&name, &done, &edits, &people, &pull]);
+        scans.push(scan);
     }
+    let is_delivered = failures.is_empty();
     if !output::document(&rows)? {
-        output::print(&table.render())?;
+        let all = output::counted_as(repositories.len() as u64, "repository", "repositories");
+        output::verdict(show::tone(is_delivered), &format!("{} of {all} delivered", scans.len()))?;
     }
-    Ok(exit)
+    output::tell(&output::findings(8, "failure", failures));
+    if output::is_text() {
+        output::print(&(show::cut(&table) + &findings::questions(&scans)))?;
+    }
+    show::warn(&warnings.borrow());
+    if is_delivered {
+        tables.print_next_step();
+    }
+    Ok(Exit::Failure.unless(is_delivered))
 }

@@ -1,119 +1,63 @@
 //! Scans, views and repositories in a terminal.
 
-use std::collections::BTreeSet;
-
 use anyhow::Result;
 use itertools::Itertools;
 use skein_consumers::views::NewView;
-use skein_consumers::{Finding, Scan, SetAside};
+use skein_consumers::{Finding, Scan};
 use skein_ledger::consumers::{Consumer, ConsumerState, ProofLevel, ScannedRepository, UseStanding};
 
-use crate::output::{self, Table, counted, field, one_line};
+use super::findings::{self, access, place};
+use crate::output::{self, Table, Tone, counted, one_line};
 
-/// Most files that a group of mentions names.
-const MAX_GROUPED_FILES: usize = 5;
 const STATES: [ConsumerState; 4] =
     [ConsumerState::NeedsEdit, ConsumerState::NeedsPerson, ConsumerState::Fine, ConsumerState::Moved];
+/// The lines of a table, with its head.
+const TABLE_LINES: usize = 15;
 
-pub(super) fn scan(scan: &Scan) -> Result<()> {
+/// The uses by their states, as in "3 uses (needs an edit: 2, moved: 1)".
+fn states<'a>(uses: impl Iterator<Item = &'a Consumer>) -> String {
+    let states: Vec<ConsumerState> = uses.map(Consumer::counted_as).collect();
+    let counts = states.iter().sorted().rev().dedup_with_count();
+    let counts = counts.map(|(count, state)| format!("{}: {count}", state.name())).join(", ");
+    if states.is_empty() { "no uses".to_owned() } else { format!("{} ({counts})", counted(states.len() as u64, "use")) }
+}
+
+/// Whether the code of a scan has moved, and its uses.
+pub(super) fn standing(scan: &Scan) -> String {
+    let verdict = if scan.is_clean() { "nothing is left to move" } else { "not moved yet" };
+    let uses = states(scan.uses.iter().map(|one| &one.consumer));
+    format!("{verdict}: {uses} in {}", counted(scan.files as u64, "file"))
+}
+
+pub(super) fn tone(is_good: bool) -> Tone {
+    if is_good { Tone::Good } else { Tone::Attention }
+}
+
+/// Prints a verdict, and the findings of `scan`.
+pub(super) fn scan(scan: &Scan, tone: Tone, verdict: &str) -> Result<()> {
+    with_open(scan, tone, verdict, &scan.uses.iter().collect_vec())
+}
+
+fn with_open(scan: &Scan, tone: Tone, verdict: &str, open: &[&Finding]) -> Result<()> {
     if output::document(scan)? {
         return Ok(());
     }
-    let mut text: String = scan.uses.iter().filter(|one| !one.is_done()).map(finding).collect();
-    if !scan.new_code.is_empty() {
-        text += "\nIn the new code:\n";
-        text.extend(scan.new_code.iter().map(finding));
-    }
-    for one in &scan.unread {
-        text += &format!("{}  not understood\n", output::bold(&one_line(&format!("{}:{}", one.file, one.line))));
-        text += &field("", 2, &one.why);
-        text.extend(one.mark.as_deref().map(person_mark));
-    }
-    // Many uses have the same note, which is about their engine.
-    let fine = scan.uses.iter().filter(|one| one.consumer.state == ConsumerState::Fine);
-    let notes: BTreeSet<&str> =
-        fine.flat_map(|one| one.consumer.note.split("; ")).filter(|note| !note.is_empty()).collect();
-    text.extend(notes.into_iter().map(|note| output::hanging("note: ", note)));
-    let levels = output::by_key(
-        scan.uses.iter().filter(|one| !one.is_done()).filter_map(|one| Some((one.consumer.level?, one))),
-    );
-    text += &set_aside(&scan.set_aside);
-    text += &questions(scan);
-    let states = STATES.map(|state| format!("{}: {}", state.name(), scan.count(state))).join(", ");
-    let (uses, files) = (counted(scan.uses.len() as u64, "use"), counted(scan.files as u64, "file"));
-    let mut summary = format!("{uses} in {files} ({states}); files not understood: {}\n", scan.unread_files());
-    if !levels.is_empty() {
-        summary += &format!(
-            "verified: {}\n",
-            levels.iter().rev().map(|(level, uses)| format!("{}: {}", level.name(), uses.len())).join(", ")
-        );
-    }
-    summary.extend(scan.coverage.map(|coverage| format!("{coverage}\n")));
-    output::print(&format!("{text}{}{}", if text.is_empty() { "" } else { "\n" }, output::fitted_lines(&summary)))
+    output::verdict(tone, verdict)?;
+    output::print(&output::section(&findings::text(scan, open)))
 }
 
-fn finding(Finding { consumer: one, open, evidence, engine, doubts, mark, .. }: &Finding) -> String {
-    let access = match (one.writes, open) {
-        (true, true) => "may write",
-        (true, false) => "writes",
-        (false, _) => "reads",
-    };
-    let mut text = format!(
-        "{}  {access} {}: {}{}\n",
-        output::bold(&one_line(&place(one))),
-        one_line(&one.table.to_string()),
-        if *open { "open mention, needs a person" } else { one.label() },
-        if one.by_model { ", by a model" } else { "" }
-    );
-    let proof = one.level.zip(evidence.as_ref()).map(|(level, evidence)| format!("{}: {evidence}", level.name()));
-    let engine = if one.state == ConsumerState::NeedsEdit { engine.as_deref() } else { None };
-    let note = if one.state == ConsumerState::Fine { "" } else { &one.note };
-    let is_doubt = |note: &str| doubts.iter().any(|doubt| doubt.why.split("; ").contains(&note));
-    for doubt in doubts {
-        text += &(field("", 2, &doubt.why) + &person_mark(&doubt.mark));
+/// Prints the results of the `old` code's uses. With `is_edited`, the files have the `new` code, and otherwise the old.
+pub(super) fn verification(old: &Scan, new: &Scan, is_edited: bool, is_proved: bool) -> Result<()> {
+    let levels = old.uses.iter().filter(|one| !one.is_done()).filter_map(|one| one.consumer.level);
+    let levels = levels.sorted().dedup_with_count().map(|(count, level)| format!("{}: {count}", level.name()));
+    let results = levels.chain(old.coverage.filter(|one| one.not_run > 0).map(|one| one.to_string())).join(", ");
+    let uses = states(new.uses.iter().map(|one| &one.consumer));
+    let verdict = format!("{} ({results}). The new code has {uses}", if is_proved { "proved" } else { "not proved" });
+    let mut open = old.new_code.iter().collect_vec();
+    if !is_edited {
+        open.extend(old.uses.iter().filter(|one| one.consumer.state == ConsumerState::NeedsPerson));
     }
-    let notes =
-        note.split("; ").filter(|note| !note.is_empty() && !is_doubt(note)).chain(engine).chain(proof.as_deref());
-    text.extend(notes.map(|note| field("", 2, note)));
-    text.extend(mark.iter().map(|mark| format!("  for later scans, add the comment:\n    {mark}\n")));
-    text
-}
-
-/// The mark has a line of its own, so that no line break divides it.
-fn person_mark(mark: &str) -> String {
-    format!("    if you have checked this, add the comment:\n    {mark}\n")
-}
-
-/// One paragraph for each reason, with the files that have the most lines.
-fn set_aside(all: &[SetAside]) -> String {
-    let mut text = String::new();
-    for (reason, mut files) in output::by_key(all.iter().map(|one| (one.reason, one))) {
-        files.sort_by_key(|one| std::cmp::Reverse(one.lines.len()));
-        let lines = counted(files.iter().map(|one| one.lines.len() as u64).sum(), "line");
-        text += &format!("{}  {}: {lines}\n", output::bold("set aside"), reason.heading());
-        for SetAside { file, lines, .. } in files.iter().take(MAX_GROUPED_FILES) {
-            let Some(first) = lines.first() else { continue };
-            let more = if lines.len() > 1 { format!(" and {} more", lines.len() - 1) } else { String::new() };
-            text += &field("", 2, &format!("{file}:{first}{more}"));
-        }
-        if files.len() > MAX_GROUPED_FILES {
-            let more = counted((files.len() - MAX_GROUPED_FILES) as u64, "more file");
-            text += &field("", 2, &format!("and {more}; -o json lists every line"));
-        }
-    }
-    text
-}
-
-/// Each question once, with the line that answers it.
-pub(super) fn questions(scan: &Scan) -> String {
-    let mut text = String::new();
-    for (question, uses) in scan.questions() {
-        let uses = counted(uses as u64, "use");
-        text += &format!("{}  {} ({uses})\n", output::bold("question"), one_line(&question.text));
-        text += &field("", 2, &format!("add this line to {}, with {}:", question.file, question.answers));
-        text += &format!("    {}\n", one_line(&question.line));
-    }
-    text
+    with_open(old, tone(is_proved), &verdict, &open)
 }
 
 /// One line for each use.
@@ -147,60 +91,64 @@ pub(super) fn views(views: &[NewView]) -> Result<()> {
             statement.unwrap_or_default()
         )
     };
-    output::print(&if views.is_empty() {
-        "-- The policy selects no views.\n".to_owned()
-    } else {
-        let dialect =
-            "-- These views are in Spark's dialect. Trino refuses such an Iceberg view, and needs one of its own.\n";
-        views.iter().map(one).collect::<String>() + dialect
-    })
+    if views.is_empty() {
+        return output::print("-- The policy selects no views.\n");
+    }
+    let created = views.iter().filter(|view| view.is_created).count();
+    let left = views.iter().filter(|view| view.statement.is_none()).count();
+    let mut text = format!("-- {} (created: {created}, needs a person: {left})\n", counted(views.len() as u64, "view"));
+    text += "-- These views are in Spark's dialect. Trino refuses such an Iceberg view, and needs one of its own.\n\n";
+    let is_shown =
+        |view: &&NewView| !view.is_created || view.level != Some(ProofLevel::SameResult) || output::is_verbose();
+    text.extend(views.iter().filter(is_shown).map(one));
+    output::print(&text)
 }
 
 pub(super) fn repositories(repositories: &[ScannedRepository]) -> Result<()> {
     if output::document(&repositories)? {
         return Ok(());
     }
+    if repositories.is_empty() {
+        return output::print("No scan is recorded for this policy.\n");
+    }
+    let open = repositories.iter().filter(|one| is_open(one)).count();
+    let all = output::counted_as(repositories.len() as u64, "repository", "repositories");
+    let uses = states(repositories.iter().flat_map(|one| &one.scan.consumers));
+    output::verdict(tone(open == 0), &format!("{} of {all} moved: {uses}", repositories.len() - open))?;
     let mut table =
-        Table::new(&["REPOSITORY", "SCANNED", ">EDITS", ">PEOPLE", ">FINE", ">MOVED", ">UNREAD", "~PULL REQUEST"]);
-    for ScannedRepository { repository, at_millis, scan, .. } in repositories {
+        Table::new(&["REPOSITORY", "?SCANNED", ">EDITS", ">PEOPLE", ">FINE", ">MOVED", ">UNREAD", "~PULL REQUEST"]);
+    for ScannedRepository { repository, at_millis, scan, .. } in repositories.iter().sorted_by_key(|one| !is_open(one))
+    {
         let [edits, people, fine, moved] =
             STATES.map(|state| scan.consumers.iter().filter(|one| one.counted_as() == state).count());
         let pull = scan.pull_request.as_ref().map(|pull| format!("{} ({})", pull.url, pull.state)).unwrap_or_default();
         table.row(&[repository, &output::time(*at_millis), &edits, &people, &fine, &moved, &scan.unread_files, &pull]);
     }
-    output::print(&if repositories.is_empty() {
-        "No scan is recorded for this policy.\n".to_owned()
-    } else {
-        table.render() + &unmoved_uses(repositories)
-    })
+    output::print(&(cut(&table) + &cut(&unmoved_uses(repositories))))
 }
 
-/// A table of the uses that block a cut-over, after an empty line. With `--verbose`, the other open readers follow.
-fn unmoved_uses(repositories: &[ScannedRepository]) -> String {
-    let mut uses = Vec::new();
-    for ScannedRepository { repository, scan, .. } in repositories {
-        let left = scan.consumers.iter().filter(|one| !one.has_moved());
-        uses.extend(
-            left.filter(|one| one.writes || one.standing() == UseStanding::Differs || output::is_verbose())
-                .map(|one| (repository, one)),
-        );
-    }
-    if uses.is_empty() {
-        return String::new();
-    }
-    uses.sort_by_key(|(_, one)| !one.writes);
+/// Whether a repository has a use that has not moved, or a file that may have one.
+pub(super) fn is_open(repository: &ScannedRepository) -> bool {
+    repository.scan.unread_files > 0 || !repository.scan.consumers.iter().all(Consumer::has_moved)
+}
+
+/// The first lines of a table, after an empty one.
+pub(super) fn cut(table: &Table) -> String {
+    output::section(&output::limited(TABLE_LINES, "lines", table.render().split_inclusive('\n').map(str::to_owned)))
+}
+
+/// The uses that have not moved. Those that block a cut-over come first.
+fn unmoved_uses(repositories: &[ScannedRepository]) -> Table {
+    let uses = repositories.iter().flat_map(|whole| whole.scan.consumers.iter().map(|one| (&whole.repository, one)));
+    let left = uses.filter(|(_, one)| !one.has_moved());
     let mut table = Table::new(&["NOT MOVED", "REPOSITORY", "USE", "~STATE"]);
-    for (repository, one) in uses {
+    for (repository, one) in left.sorted_by_key(|(_, one)| (one.standing() != UseStanding::Differs, !one.writes)) {
         table.row(&[&place(one), repository, &access(one), &one.label()]);
     }
-    let advice = "A scan replaces only the record with the same name. `--forget REPOSITORY` removes an outdated one.\n";
-    format!("\n{}\n{}", table.render(), output::fitted(advice))
+    table
 }
 
-fn place(consumer: &Consumer) -> String {
-    format!("{}:{}", consumer.file, consumer.line)
-}
-
-fn access(consumer: &Consumer) -> String {
-    format!("{} {}", if consumer.writes { "writes" } else { "reads" }, consumer.table)
+/// Prints the first few warnings.
+pub(super) fn warn(warnings: &[String]) {
+    output::tell(&output::limited(4, "warnings", warnings.iter().map(|one| output::hanging("warning: ", one))));
 }

@@ -5,6 +5,7 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use skein_protocol::usage::{MAX_FILE_BYTES, NOT_IMPORTED, TableUsage, UsageImportRow, day};
 
+use super::show::{cut, warn};
 use crate::args::{UsageCommand, UsageFileArgs};
 use crate::client::Client;
 use crate::input;
@@ -57,12 +58,6 @@ fn of_table(client: &Client, migration: &str) -> Result<TableUsage> {
     client.part_of(migration, "usage")
 }
 
-fn warn(sentences: &[String]) {
-    for sentence in sentences {
-        output::tell(&output::hanging("warning: ", sentence));
-    }
-}
-
 fn list(rows: &[UsageImportRow]) -> Result<()> {
     if output::document(&rows)? {
         return Ok(());
@@ -82,8 +77,8 @@ fn list(rows: &[UsageImportRow]) -> Result<()> {
             &output::time(row.at_millis),
         ]);
     }
-    output::print(&table.render())?;
-    rows.iter().for_each(|row| warn(&row.warnings));
+    output::print(cut(&table).trim_start_matches('\n'))?;
+    warn(&Vec::from_iter(rows.iter().flat_map(|row| row.warnings.clone())));
     Ok(())
 }
 
@@ -103,7 +98,7 @@ fn show(usage: &TableUsage) -> Result<()> {
             &one.recency(),
         ]);
     }
-    output::print(&output::section(&table.render()))?;
+    output::print(&cut(&table))?;
     if usage.more > 0 {
         note!("and {} more", output::number(usage.more));
     }

@@ -134,7 +134,7 @@ pub(super) fn read<'m>(
                 Err(why) => found.refuse(why),
             }
             if is_folder {
-                found.change("it reads the table: Iceberg's folder also keeps replaced rows");
+                found.change("read the table: Iceberg's folder also keeps replaced rows");
                 let table = format!("table({})", literal(&site.tables.new_name(found.table)));
                 rewrite.replace(program.bytes(&(call.method..call.arguments.end + 1)), table);
             } else {
@@ -242,7 +242,7 @@ fn select(program: &Program<'_>, call: &Call, found: &mut Use<'_>, keeps_name: b
         found.doubt(DoubtKind::Columns, why);
         return Vec::new();
     }
-    found.change("selectExpr gives the old columns");
+    found.change("select the old columns with selectExpr");
     let qualifies = program.texts.iter().any(|text| program.content(text).contains(&format!("{}.", table.old.table)));
     let alias = if qualifies { format!(".alias({})", literal(&table.old.table)) } else { String::new() };
     vec![Edit::insert(
@@ -321,14 +321,14 @@ fn write(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<
             return Err("it overwrites the partitions that get rows, and the new table has others".to_owned());
         }
         "overwrite" if was_partitioned(table) => {
-            found.change("it calls overwritePartitions, or it would erase all other partitions");
+            found.change("call overwritePartitions, or it would erase all other partitions");
             "overwritePartitions()"
         }
         "overwrite" if program.is_python && program.sees(program.starts[write], "else|elif|except|finally|case") => {
             return Err("it needs an import before it: give it a line of its own".to_owned());
         }
         "overwrite" => {
-            found.change("it overwrites all rows, or it would replace the table and its partitioning");
+            found.change("overwrite all rows, or it would replace the table and its partitioning");
             if program.is_python {
                 // An import within a function would make the program's own `lit` local to all of that function.
                 edits.push(program.line_before(call.method, "from pyspark.sql.functions import lit as skein_lit"));
@@ -338,13 +338,14 @@ fn write(program: &Program<'_>, call: &Call, found: &mut Use<'_>) -> Result<Vec<
             }
         }
         _ => {
-            found.change("it appends by the names of the columns");
+            found.change("append by the names of the columns");
             "append()"
         }
     };
     if table.kept_rows.is_some() {
         found.change(UNFILTERED);
     }
+    found.changes.extend(rules::applied(table));
     let old_names = table.columns.iter().map(|column| column.name.clone());
     let names = if by_position { format!(".toDF({})", list(old_names)) } else { String::new() };
     let before = program.tokens[write - 1].start..program.tokens[call.method + 1].end();

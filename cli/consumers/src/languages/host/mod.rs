@@ -25,7 +25,6 @@ pub(crate) use definitions::definitions;
 use flow::Flow;
 use itertools::Itertools;
 use lexer::{Program, Text};
-pub(crate) use mode::{names_mode, sets_mode};
 
 impl Program<'_> {
     /// Where the statement of a token begins.
@@ -233,12 +232,8 @@ impl<'a, 'm> Host<'a, 'm> {
                 return program.fit(text, unit);
             }
             program.fit(text, unit);
-            if mode::relies_on_stated_mode(*reader, unit) {
-                return;
-            }
             if unit.rewrite.mode.is_some() && self.is_exported(&flow) {
-                let why = "another file can run it, without the mode of overwriting that it needs";
-                unit.rewrite.hold(&format!("{why}{}", mode::alternative(unit)));
+                unit.rewrite.hold("another file can run it, without the mode of overwriting that it needs");
             }
             program.set_mode(&flow, unit, session, reader.repository.programs_set_mode);
         });

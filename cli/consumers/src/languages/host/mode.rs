@@ -3,51 +3,14 @@
 use super::flow::Flow;
 use super::lexer::Program;
 use crate::code::indentation;
-use crate::edit::{COMMENT, Edit, Nesting};
+use crate::edit::{Edit, Nesting};
 use crate::lexer::Kind;
+use crate::reader::Unit;
 use crate::reader::script::mode_statements;
-use crate::reader::{Reader, Unit};
-use crate::repository::{MODE, MODE_KEY, Source};
+use crate::repository::MODE;
 use crate::sql::Session;
 
 const NO_PLACE: &str = "no rule finds a place for that";
-
-/// Whether a file is a program that may change the mode in a running session. `RESET` would undo that, but keeps a builder's value.
-pub(crate) fn sets_mode(file: &Source<'_>) -> bool {
-    file.language.is_program() && own_lines(file).any(|line| line.contains(MODE) && !line.contains(".config("))
-}
-
-pub(crate) fn names_mode(file: &Source<'_>) -> bool {
-    own_lines(file).any(|line| line.contains(MODE_KEY))
-}
-
-/// The lines without Skein's comments, which name the mode as advice.
-fn own_lines<'a>(file: &'a Source<'_>) -> impl Iterator<Item = &'a str> {
-    file.text.lines().filter(|line| !line.trim_start_matches([' ', '\t', '#', '/', '-']).starts_with(COMMENT))
-}
-
-/// Drops a unit's need for the static mode, if the user states that every session has it and no code may change it.
-pub(super) fn relies_on_stated_mode(reader: Reader<'_, '_>, unit: &mut Unit<'_>) -> bool {
-    let stated = reader.source().stated;
-    if unit.rewrite.mode != Some("static") || !stated.is_mode_static || reader.repository.names_mode {
-        return false;
-    }
-    unit.rewrite.mode = None;
-    for found in unit.rewrite.uses.iter_mut().filter(|one| one.writes) {
-        found.change(format!("{} says that every session has that mode", stated.name));
-    }
-    true
-}
-
-/// The advice that ends the reason why a unit's mode cannot be set.
-pub(super) fn alternative(unit: &Unit<'_>) -> &'static str {
-    match unit.rewrite.mode {
-        Some("static") => {
-            "; if no cluster or code sets that mode, add `partitionOverwriteMode: static` to .skein-engines"
-        }
-        _ => "",
-    }
-}
 
 impl Program<'_> {
     /// Sets the mode around each `spark.sql(…)` that gets a statement. With `must_save`, the mode before it is known only at run time.
@@ -59,7 +22,7 @@ impl Program<'_> {
         };
         match edits {
             Ok(edits) => unit.rewrite.edits.extend(edits.into_iter().flatten()),
-            Err(why) => unit.rewrite.hold(&format!("it needs `{set}` in its session, and {why}{}", alternative(unit))),
+            Err(why) => unit.rewrite.hold(&format!("it needs `{set}` in its session, and {why}")),
         }
     }
 

@@ -105,9 +105,7 @@ fn sensor<'m>(
                 probe = probe
                     .replace(&format!("{TEMPLATE}{}_", hole.range.start), &program.code.original[hole.range.clone()]);
             }
-            found.change(
-                "it probes for rows, since Iceberg registers no partitions; a period without rows needs a marker",
-            );
+            found.change("probe for rows, since Iceberg registers no partitions; a period without rows needs a marker");
             edits.push(Edit::replace(
                 program.bytes(&own[0]),
                 format!("conn_id={}, sql={}", literal(CONNECTION), literal(&probe)),

@@ -128,7 +128,7 @@ fn a_scan_counts_while_no_branch_has_other_code_and_else_needs_a_confirmation() 
         (&[("merge", Some("tree"))], false, "", None),
         (&[("newer", Some("other")), ("B", None)], false, "B", stale),
         (&[("A", None), ("newer", None)], false, "B", stale),
-        (&[("A", None)], false, "", unconfirmed),
+        (&[("A", None)], false, "", Some("that commit is not pushed; id B")),
         (&[("B", None)], true, "", unconfirmed),
         (&[], false, "A", unconfirmed),
         (&[], false, "B", None),
@@ -198,7 +198,9 @@ fn a_scan_without_git_needs_a_confirmation_that_holds_for_no_other_scan() {
     let mut jobs = Jobs::new();
     jobs.scan_use(moved("x"));
     let gate = jobs.gate(&SeenCommits::default());
-    assert!(gate.refusal(false).unwrap().why.contains("nobody has confirmed"));
+    let why = gate.refusal(false).unwrap().why;
+    assert!(why.contains("nobody has confirmed"), "{why}");
+    assert!(why.ends_with(&format!("(it has no remote; id {})", gate.scans[0].id)), "{why}");
 
     let seen = SeenCommits::confirming(&gate.scans);
     assert_eq!(jobs.gate(&seen).refusal(false), None);

@@ -25,9 +25,12 @@ pub(super) fn seen(scans: &[JudgedScan]) -> SeenCommits {
 /// Names the commits that no remote vouches for, and confirms them. Unless `yes`, the person is asked first.
 pub(super) fn confirm(scans: &[JudgedScan], seen: &mut SeenCommits, yes: bool) -> Result<()> {
     for scan in scans {
-        let Some(commit) = scan.to_confirm(seen) else { continue };
-        note!("Skein cannot check that this is the code that will run: {}", output::one_line(&scan.summary));
-        seen.confirmed.push(commit.to_owned());
+        let Some(why) = scan.why_unchecked(seen) else { continue };
+        note!(
+            "Skein cannot check that this is the code that will run, because {why}: {}",
+            output::one_line(&scan.summary)
+        );
+        seen.confirmed.push(scan.id.clone());
     }
     require_consent("is this the code that will run?", yes || seen.confirmed.is_empty())
 }
@@ -35,7 +38,7 @@ pub(super) fn confirm(scans: &[JudgedScan], seen: &mut SeenCommits, yes: bool) -
 /// Confirms only the code with which the cut-over was requested, as a script's `--confirm` does. The node judges the rest.
 pub(super) fn confirm_requested(scans: Vec<JudgedScan>, seen: &mut SeenCommits) -> Result<()> {
     let (newer, requested): (Vec<_>, Vec<_>) = scans.into_iter().partition(|scan| scan.is_newer_than_request);
-    for scan in newer.iter().filter(|scan| scan.to_confirm(seen).is_some()) {
+    for scan in newer.iter().filter(|scan| scan.why_unchecked(seen).is_some()) {
         note!("Only --yes confirms that this is the code that will run: {}", output::one_line(&scan.summary));
     }
     confirm(&requested, seen, true)
