@@ -271,7 +271,7 @@ step('the owner is told, finds the lineage and the evidence, and rolls a table b
   await olga.confirm(/podcasts.episodes.*14 days/);
   await olga.seesItem('Steps', /Cut over\s*Awaiting approval/);
   await olga.inspect('cutover', () => olga.sees('waits for approval (0 of 1)'));
-  for (const name of ['Sync now', 'Roll back', 'Approve the cut-over']) await olga.lacks(name);
+  for (const name of ['Cut over', 'Approve the cut-over']) await olga.lacks(name);
   const approval = ['/skein/cutovers/1/decision', { decision: 'approve' }];
   assert.equal((await portal.call('vera', ...approval)).status, 403);
   assert.equal((await portal.call('paul', ...approval)).status, 200);

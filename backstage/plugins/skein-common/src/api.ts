@@ -1,7 +1,7 @@
 // What the plugins add to the types of Skein's API.
 
 import type {
-  Verb,
+  Action,
   Plan,
   PlanDiff,
   PlanSource,
@@ -12,8 +12,8 @@ import type {
   Refusal,
 } from './generated';
 
-/** The actions that the plugins offer. */
-export type PortalAction = Exclude<Verb, 'replay'>;
+/** The actions that the plugins offer for many tables at once. */
+export type PortalAction = Action | 'approve' | 'reject';
 
 /** The version that a fetched document is. */
 export function baseVersionOf({ document }: PolicyDetail): number {

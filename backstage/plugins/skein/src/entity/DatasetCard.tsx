@@ -43,9 +43,7 @@ export function DatasetCard(): JSX.Element {
                   [source === key ? 'Goes to' : 'Comes from']: (
                     <Link href={`${root}/${row.id}`}>{source === key ? target : source}</Link>
                   ),
-                  Phase: (
-                    <PhaseLabel phase={row.phase} stage={row.stage} lacksRows={Boolean(row.follow?.missingRows)} />
-                  ),
+                  Phase: <PhaseLabel phase={row.phase} stage={row.stage} condition={row.condition} />,
                   Rows: rowsNow(row),
                   Error: row.problem,
                   Lag: row.follow?.summary ?? row.oldRules,

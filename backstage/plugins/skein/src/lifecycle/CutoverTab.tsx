@@ -1,8 +1,15 @@
 import { Button, Text } from '@backstage/ui';
-import { counted, type CutoverView, type MigrationDetail, type Retirement } from '@skein/backstage-plugin-common';
+import {
+  counted,
+  type CutoverView,
+  type MigrationDetail,
+  type OfferedAction,
+  type Retirement,
+  type Verb,
+} from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { useRead } from '../api/hooks';
-import { useRights } from '../api/rights';
+import { useOffers, useRights } from '../api/rights';
 import { bytes, number } from '../parts/format';
 import { Await } from '../parts/problems';
 import styles from '../parts/styles.module.css';
@@ -14,52 +21,37 @@ import { RemovalSteps } from './RemovalSteps';
 import { RetirementChecks, RetirementFindings } from './RetirementChecks';
 import { Revert } from './Revert';
 
-export function CutoverTab({ detail: { row, next } }: { detail: MigrationDetail }): JSX.Element {
-  const mayOperate = useRights().may('resume', row.team);
+/** The actions that only need a confirmation. Each has an endpoint of its name. */
+const PLAIN: Verb[] = ['retire', 'unfollow', 'follow', 'detach'];
+
+export function CutoverTab({ detail }: { detail: MigrationDetail }): JSX.Element {
+  const { row, next } = detail;
+  const mayOperate = useRights().may('retire', row.team);
+  const offers = useOffers(detail);
   const [isAsked, setAsked] = useState(false);
   const { cutover, handover } = row.follow ?? {};
   const isOpen = cutover && !['done', 'aborted', 'reverted'].includes(cutover[1]);
   const last = useRead<CutoverView>(cutover ? `/cutovers/${cutover[0]}` : undefined, { live: true });
   const body = { migrations: [row.id] };
+  function button({ verb, label, effect, isDestructive }: OfferedAction): JSX.Element | null {
+    if (verb === 'revert') return <Revert key={verb} migration={row.id} effect={effect} />;
+    if (verb === 'cutOver')
+      return (
+        <Button key={verb} variant="secondary" onPress={() => setAsked(true)}>
+          {label}
+        </Button>
+      );
+    if (!PLAIN.includes(verb)) return null;
+    return (
+      <Ask key={verb} verb={label} path={`/${verb}`} body={body} destructive={isDestructive}>
+        <Text as="p">{effect}</Text>
+        {verb === 'retire' && <RetirementChecks migrations={[row.id]} />}
+      </Ask>
+    );
+  }
   return (
     <>
-      {mayOperate && !isOpen && !handover?.retiredAt && (
-        <div className={styles.wrap}>
-          {handover ? (
-            <>
-              {!row.follow?.missingRows && next?.kind !== 'retire' && handover.probationUntil <= Date.now() && (
-                <Ask verb="Retire" path="/retire" body={body} destructive>
-                  <Text as="p">Late writes are no longer noticed, and the cut-over cannot be reverted.</Text>
-                  <RetirementChecks migrations={[row.id]} />
-                </Ask>
-              )}
-              <Revert migration={row.id} />
-            </>
-          ) : (
-            next?.kind !== 'cutOver' && (
-              <Button variant="secondary" onPress={() => setAsked(true)}>
-                Cut over
-              </Button>
-            )
-          )}
-          {row.follow?.isFollowed && (
-            <Ask verb="Stop following" path="/unfollow" body={body}>
-              <Text as="p">The table stays as it is. Polls and the cut-over of its policy leave it out.</Text>
-            </Ask>
-          )}
-          {row.follow?.isLeftOut && (
-            <Ask verb="Follow again" path="/follow" body={body}>
-              <Text as="p">Polls and the cut-over of its policy include the table again.</Text>
-            </Ask>
-          )}
-          {!handover && row.strategy === 'adopt' && (
-            <Ask verb="Detach" path="/detach" body={body}>
-              <Text as="p">The files that the table shares with its source are copied, in one snapshot.</Text>
-            </Ask>
-          )}
-        </div>
-      )}
-      {mayOperate && cutover?.[1] === 'revert' && handover && <Revert migration={row.id} />}
+      <div className={styles.wrap}>{offers.map(button)}</div>
       {isAsked && <CutoverRequest migrations={[row.id]} onClose={() => setAsked(false)} />}
       {mayOperate && handover?.retiredAt && <Space key={row.follow?.task} id={row.id} />}
       {row.stage && !handover && (!isOpen || cutover[1] === 'approval') && <TableReadiness id={row.id} />}

@@ -1,4 +1,4 @@
-import { Text, TextField } from '@backstage/ui';
+import { TextField } from '@backstage/ui';
 import { type ReactNode, useState } from 'react';
 import { Confirm } from './Confirm';
 
@@ -10,13 +10,13 @@ export function LateCopy({
 }: {
   migrations: string[];
   onClose: () => void;
-  children?: ReactNode;
+  children: ReactNode;
 }): JSX.Element {
   const [partition, setPartition] = useState('');
   const partitions = [partition.trim()].filter(Boolean);
   return (
     <Confirm verb="Copy late writes" path="/late" body={{ migrations, partitions }} onClose={onClose}>
-      {children ?? <Text as="p">Partitions of the old table that got new files are copied and proved.</Text>}
+      {children}
       {migrations.length === 1 && (
         <TextField label="Only this partition" placeholder="dt=2026-01-02" value={partition} onChange={setPartition} />
       )}

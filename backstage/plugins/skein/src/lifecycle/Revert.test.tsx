@@ -19,7 +19,7 @@ it('gives up only the writes that the person has seen and ticked', async () => {
         [fetchApiRef, { fetch }],
       ]}
     >
-      <Revert migration="m" />
+      <Revert migration="m" effect="Stop the jobs first." />
     </TestApiProvider>,
   );
   fireEvent.click(screen.getByRole('button', { name: 'Revert' }));

@@ -5,20 +5,22 @@ import { useRead } from '../api/hooks';
 import { Await, ProblemAlert } from '../parts/problems';
 import { Confirm } from './Confirm';
 
+type RevertProps = { migration: string; effect: string };
+
 /** Reverts a table together with the rest of its cut-over. */
-export function Revert({ migration }: { migration: string }): JSX.Element {
+export function Revert({ migration, effect }: RevertProps): JSX.Element {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
       <Button variant="secondary" onPress={() => setOpen(true)}>
         Revert
       </Button>
-      {isOpen && <RevertQuestion migration={migration} onClose={() => setOpen(false)} />}
+      {isOpen && <RevertQuestion migration={migration} effect={effect} onClose={() => setOpen(false)} />}
     </>
   );
 }
 
-function RevertQuestion({ migration, onClose }: { migration: string; onClose: () => void }): JSX.Element {
+function RevertQuestion({ migration, effect, onClose }: RevertProps & { onClose: () => void }): JSX.Element {
   const request = { migrations: [migration], others: 'revert' };
   const preview = useRead<RevertView>('/revert', { body: { ...request, dryRun: true } });
   // The code of the writes that were shown when the box was ticked. Any later write makes it void.
@@ -28,10 +30,7 @@ function RevertQuestion({ migration, onClose }: { migration: string; onClose: ()
   const body = mayBegin ? { ...request, giveUp } : undefined;
   return (
     <Confirm verb="Revert" path="/revert" body={body} destructive onClose={onClose}>
-      <Text as="p">
-        Stop the jobs that write these tables first. Once all tables are back, their writers must use the old tables
-        again.
-      </Text>
+      <Text as="p">{effect}</Text>
       <Await loaded={preview}>
         {({ tables, staying, refused }) => (
           <>

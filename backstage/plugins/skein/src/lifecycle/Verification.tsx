@@ -1,5 +1,5 @@
 import { Button, Text } from '@backstage/ui';
-import type { ActionAnswer, MigrationRow, VerificationReport } from '@skein/backstage-plugin-common';
+import type { ActionAnswer, MigrationDetail, MigrationRow, VerificationReport } from '@skein/backstage-plugin-common';
 import { Fragment } from 'react';
 import { useRead, useWrite } from '../api/hooks';
 import { useRights } from '../api/rights';
@@ -10,9 +10,11 @@ import styles from '../parts/styles.module.css';
 import { Ask } from './Confirm';
 import { visible } from './visible';
 
-export function Verification({ row }: { row: MigrationRow }): JSX.Element {
+export function Verification({ detail }: { detail: MigrationDetail }): JSX.Element {
+  const { row, actions } = detail;
   const write = useWrite<ActionAnswer>();
-  const mayVerify = useRights().may('resume', row.team) && !row.follow?.handover && !row.follow?.task;
+  const mayVerify = useRights().may('verify', row.team) && actions.some(({ verb }) => verb === 'verify');
+  const repair = actions.find(({ verb }) => verb === 'repair');
   const migrations = [row.id];
   return (
     <>
@@ -28,9 +30,9 @@ export function Verification({ row }: { row: MigrationRow }): JSX.Element {
               {quick ? 'Verify by metadata' : 'Verify every row'}
             </Button>
           ))}
-          {row.follow?.verified?.result === 'differs' && (
+          {repair && (
             <Ask verb="Repair" path="/verify" body={{ migrations, repair: true }} takesReason={false} destructive>
-              <Text as="p">The partitions that differ are copied again. Rows that others wrote there are removed.</Text>
+              <Text as="p">{repair.effect}</Text>
             </Ask>
           )}
         </div>

@@ -27,7 +27,7 @@ export function columns(root: string): ColumnConfig<MigrationRow>[] {
       minWidth: 175,
       cell: row => (
         <Cell>
-          <PhaseLabel phase={row.phase} stage={row.stage} lacksRows={Boolean(row.follow?.missingRows)} />
+          <PhaseLabel phase={row.phase} stage={row.stage} condition={row.condition} />
           {(row.problem || row.follow || row.oldRules) && (
             <Text as="div" variant="body-small" color="secondary">
               {row.problem ?? row.follow?.summary ?? row.oldRules}

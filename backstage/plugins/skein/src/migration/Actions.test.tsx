@@ -7,12 +7,20 @@ import { PhaseLabel } from '../parts/phases';
 import { rootRouteRef } from '../routes';
 import { Actions } from './Actions';
 
-jest.mock('../api/rights', () => ({ useRights: () => ({ may: () => true }), isDecision: () => false }));
+jest.mock('../api/hooks', () => ({
+  ...jest.requireActual('../api/hooks'),
+  useRead: (path?: string) => ({ value: path === '/whoami' ? { grants: [{ roles: ['operator'] }] } : undefined }),
+}));
 
-const missingRows = { summary: 'rows are missing', next: 'copy the rows', files: null };
+const LABELS: Record<string, string> = {
+  copyLate: 'Copy late writes',
+  resume: 'Resume without the missing rows',
+  sync: 'Sync now',
+};
 
-async function show(phase: string, allowed: string[], next?: object): Promise<void> {
-  const row = { id: 'm', team: 'red', phase, follow: { handover: {}, missingRows } };
+async function show(phase: string, verbs: string[], next?: object): Promise<void> {
+  const row = { id: 'm', team: 'red', phase };
+  const actions = verbs.map(verb => ({ verb, label: LABELS[verb] }));
   await renderInTestApp(
     <TestApiProvider
       apis={[
@@ -21,8 +29,8 @@ async function show(phase: string, allowed: string[], next?: object): Promise<vo
         [permissionApiRef, mockApis.permission()],
       ]}
     >
-      <PhaseLabel phase={phase} stage="handed-over" lacksRows />
-      <Actions detail={{ row, allowed, next } as unknown as MigrationDetail} />
+      <PhaseLabel phase={phase} stage="handed-over" condition="missing-rows" />
+      <Actions detail={{ row, actions, next } as unknown as MigrationDetail} />
     </TestApiProvider>,
     { mountedRoutes: { '/migrations': rootRouteRef } },
   );
@@ -33,22 +41,31 @@ function variantOf(name: string): string | null {
 }
 
 it('makes the copy of late writes the primary choice of a paused table', async () => {
-  await show('paused', ['resume']);
+  await show('paused', ['copyLate', 'resume']);
   expect(variantOf('Copy late writes')).toBe('primary');
   expect(variantOf('Resume without the missing rows')).toBe('secondary');
 }, 60_000);
 
 it('keeps the button and the warning after a resume', async () => {
-  await show('committed', []);
+  await show('committed', ['copyLate']);
   expect(variantOf('Copy late writes')).toBe('primary');
   expect(screen.queryByText('Rows missing')).not.toBeNull();
   expect(screen.queryByText('Cut over')).toBeNull();
 }, 60_000);
 
 it("offers the node's next step once, as the primary button", async () => {
-  await show('paused', ['resume'], { kind: 'copyLate', label: 'Copy late writes', summary: 'Rows are missing.' });
+  await show('paused', ['copyLate', 'resume'], {
+    kind: 'copyLate',
+    label: 'Copy late writes',
+    summary: 'Rows are missing.',
+  });
   expect(variantOf('Copy late writes')).toBe('primary');
   expect(variantOf('Resume without the missing rows')).toBe('secondary');
+}, 60_000);
+
+it('offers nothing that the node does not, whatever the phase', async () => {
+  await show('committed', []);
+  expect(screen.queryAllByRole('button')).toEqual([]);
 }, 60_000);
 
 it('shows a step of a newer node as a quoted command', async () => {

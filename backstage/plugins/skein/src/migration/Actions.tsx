@@ -1,15 +1,16 @@
-import { Alert, Button } from '@backstage/ui';
+import { Alert, Button, Text } from '@backstage/ui';
 import {
   type PortalAction,
   type ActionAnswer,
   type ApprovalRow,
   counted,
   type MigrationDetail,
+  type OfferedAction,
   type PlanDifference,
 } from '@skein/backstage-plugin-common';
 import { useState } from 'react';
 import { useRead, useWrite } from '../api/hooks';
-import { useRights } from '../api/rights';
+import { useOffers } from '../api/rights';
 import { LateCopy } from '../lifecycle/LateCopy';
 import { NextStepBox } from '../next/NextStepBox';
 import { ActionDialog, type ActionRequest, ACTIONS } from '../parts/ActionDialog';
@@ -20,75 +21,57 @@ import styles from '../parts/styles.module.css';
 import { PlanChanges, SinceApproval } from '../plan/Diff';
 import { VersionOfPlan } from '../plan/Version';
 
-/** Whose turn it is, and the buttons for what this person may do now. */
-export function Actions({ detail: { row, allowed, next } }: { detail: MigrationDetail }): JSX.Element {
-  const rights = useRights();
-  const approval = useRead<ApprovalRow | null>(
-    row.phase === 'approval' ? `/migrations/${row.id}/approval` : undefined,
-    {
-      live: true,
-    },
-  ).value;
+/** Whose turn it is, and the buttons for what this person may do now. The tabs have those of cut-overs and verifications. */
+export function Actions({ detail }: { detail: MigrationDetail }): JSX.Element {
+  const { row, next } = detail;
+  const awaitsApproval = detail.actions.some(({ verb }) => verb === 'approve');
+  const approval = useRead<ApprovalRow | null>(awaitsApproval ? `/migrations/${row.id}/approval` : undefined, {
+    live: true,
+  }).value;
   const [request, setRequest] = useState<ActionRequest>();
-  const [isCopyingLate, setCopyingLate] = useState(false);
+  const [lateCopy, setLateCopy] = useState<OfferedAction>();
   const sync = useWrite<ActionAnswer>();
-  const maySync =
-    row.phase === 'committed' &&
-    !row.follow?.handover &&
-    !next?.cutover &&
-    next?.kind !== 'sync' &&
-    rights.may('resume', row.team);
-  const missingRows = row.follow?.missingRows;
-  const hasLateWrites = Boolean(missingRows) || row.problem === 'LATE_WRITE';
-  const mayCopyLate = hasLateWrites && next?.kind !== 'copyLate' && rights.may('resume', row.team);
-  const decisions: PortalAction[] = [];
-  if (approval && !approval.refused) decisions.push('approve');
-  if (approval?.mayReject) decisions.push('reject');
-  const actions = [...decisions, ...allowed]
-    .filter(action => action in ACTIONS && rights.may(action, decisions.includes(action) ? undefined : row.team))
-    // The step's button only links to a plan, and an open cut-over is given up in its own tab.
-    .filter(action => action === 'approve' || action !== next?.kind)
-    .filter(action => action !== 'rollback' || !next?.cutover);
+  const offers = useOffers(detail).filter(({ verb }) => {
+    if (verb === 'approve') return approval && !approval.refused;
+    if (verb === 'reject') return approval?.mayReject;
+    return verb === 'copyLate' || verb === 'sync' || verb in ACTIONS;
+  });
+  function press(offer: OfferedAction): void {
+    if (offer.verb === 'copyLate') setLateCopy(offer);
+    else if (offer.verb === 'sync') void sync.send('/sync', { migrations: [row.id] });
+    else setRequest({ action: offer.verb as PortalAction, scope: { migrations: [row.id] }, plan: row.plan });
+  }
   const buttons = (
     <div className={styles.wrap}>
-      {mayCopyLate && (
-        <Button variant={next ? 'secondary' : 'primary'} onPress={() => setCopyingLate(true)}>
-          Copy late writes
-        </Button>
-      )}
-      {maySync && (
+      {offers.map(offer => (
         <Button
-          variant="secondary"
-          isDisabled={sync.pending}
-          onPress={() => sync.send('/sync', { migrations: [row.id] })}
+          key={offer.verb}
+          variant={offer.verb === 'approve' || (offer.verb === 'copyLate' && !next) ? 'primary' : 'secondary'}
+          isDisabled={offer.verb === 'sync' && sync.pending}
+          onPress={() => press(offer)}
         >
-          Sync now
-        </Button>
-      )}
-      {actions.map(action => (
-        <Button
-          key={action}
-          variant={action === 'approve' ? 'primary' : 'secondary'}
-          onPress={() => setRequest({ action, scope: { migrations: [row.id] }, plan: row.plan })}
-        >
-          {action === 'resume' && missingRows ? 'Resume without the missing rows' : ACTIONS[action].verb}
+          {offer.label}
         </Button>
       ))}
     </div>
   );
   return (
     <>
-      {approval && <Turn approval={approval} mine={actions.includes('approve')} />}
+      {approval && <Turn approval={approval} mine={offers.some(({ verb }) => verb === 'approve')} />}
       {approval?.version && <VersionOfPlan key={`${approval.version} ${approval.given.length}`} policy={row.policy} />}
       {approval?.sinceApproval && <SinceApproval diff={approval.sinceApproval} />}
       {approval?.approvedBefore && <Changes key={row.plan} id={row.id} withRules={!approval.sinceApproval} />}
-      {next && row.phase !== 'approval' && <NextStepBox step={next} team={row.team} currentPage={row.id} />}
+      {next && !awaitsApproval && <NextStepBox step={next} team={row.team} currentPage={row.id} />}
       {buttons}
       <RequestAlert problem={sync.problem} />
       {sync.value?.refused.map(({ migration, problem }) => (
         <ProblemAlert key={migration} problem={problem} />
       ))}
-      {isCopyingLate && <LateCopy migrations={[row.id]} onClose={() => setCopyingLate(false)} />}
+      {lateCopy && (
+        <LateCopy migrations={[row.id]} onClose={() => setLateCopy(undefined)}>
+          <Text as="p">{lateCopy.effect}</Text>
+        </LateCopy>
+      )}
       {request && <ActionDialog {...request} onClose={() => setRequest(undefined)} />}
     </>
   );

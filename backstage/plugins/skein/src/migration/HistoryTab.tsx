@@ -7,8 +7,9 @@ import { Log } from './Log';
 import { Rounds } from './Rounds';
 
 export function HistoryTab({ detail, hasRounds }: { detail: MigrationDetail; hasRounds: boolean }): JSX.Element {
-  const { row, batches, story = [] } = detail;
-  const mayUndo = useRights().may('rollback', row.team) && !row.follow?.handover;
+  const { row, actions, batches, story = [] } = detail;
+  // The ledger has the same conditions for a partial rollback as for a verification.
+  const mayUndo = useRights().may('rollback', row.team) && actions.some(({ verb }) => verb === 'verify');
   return (
     <>
       <Rows

@@ -12,7 +12,7 @@ import { Status } from './Status';
 import { Usage } from './Usage';
 
 function firstTab(row: MigrationRow, hasRounds: boolean): string {
-  if (row.phase === 'approval') return 'Plan';
+  if (row.condition === 'approval') return 'Plan';
   if (row.problem === 'ANOMALY' || row.follow?.verified?.result === 'differs') return 'Evidence';
   if (hasRounds && row.follow?.cutover) return 'Cut-over';
   return row.phase === 'committed' || (row.compares && row.batchesDone > 0) ? 'Evidence' : 'Plan';
@@ -29,7 +29,7 @@ export function MigrationView({ detail }: { detail: MigrationDetail }): JSX.Elem
     ) : (
       <>
         <Anomalies row={row} />
-        {hasRounds && <Verification row={row} />}
+        {hasRounds && <Verification detail={detail} />}
         <Evidence key={`${row.run} ${row.phase}`} id={row.id} />
       </>
     ),

@@ -36,7 +36,7 @@ export function PlanTab({ detail: { row, problem: inStatus } }: { detail: Migrat
 
 function ForReview({ row }: { row: MigrationRow }): JSX.Element {
   const seesRows = useRights().seesRows(row.team);
-  const isWaiting = row.phase === 'approval';
+  const isWaiting = row.condition === 'approval';
   return (
     <>
       {isWaiting && row.stage === 'planned' && <DueBeforeCopy id={row.id} />}

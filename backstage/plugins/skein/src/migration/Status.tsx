@@ -25,17 +25,15 @@ function problemsOf({ row, problem, next }: MigrationDetail): Problem[] {
 
 export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
   const root = useRouteRef(rootRouteRef)();
-  const { row, waitsFor, pace, next, emptyUntil } = detail;
+  const { row, standing, pace, emptyUntil } = detail;
   return (
     <>
       <Warnings warnings={row.warnings} />
       <div className={styles.wrap} role="status" aria-label="Phase">
-        <PhaseLabel phase={row.phase} stage={row.stage} lacksRows={Boolean(row.follow?.missingRows)} />
-        {waitsFor && (!next || next.kind === 'wait') && (
-          <Text color="secondary">
-            Waits for <Prose>{waitsFor}</Prose>
-          </Text>
-        )}
+        <PhaseLabel phase={row.phase} stage={row.stage} condition={row.condition} />
+        <Text color="secondary">
+          <Prose>{standing}</Prose>
+        </Text>
       </div>
       {!row.compares && <LifeSteps detail={detail} />}
       {problemsOf(detail).map((problem, index) => (
@@ -64,7 +62,7 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
           Window: detail.window,
           Engine: detail.engine,
           'Rows in the plan':
-            row.phase === 'approval' && !row.follow && row.rowsPlanned !== null && number(row.rowsPlanned),
+            row.condition === 'approval' && !row.follow && row.rowsPlanned !== null && number(row.rowsPlanned),
           Size: row.plan && bytes(row.bytes),
           Rows: row.rowsNote ? `${rowsNow(row)} (${row.rowsNote})` : rowsNow(row),
           [row.compares ? 'Comparison' : 'First copy']:
@@ -76,7 +74,7 @@ export function Status({ detail }: { detail: MigrationDetail }): JSX.Element {
           Verified: row.follow?.verified && `${time(row.follow.verified.atMillis)}: ${row.follow.verified.summary}`,
           'Under way': row.follow?.task,
           Progress: row.batches > 0 && <Progress row={row} />,
-          'Time left': row.phase === 'execution' && pace && `about ${duration(pace.remainingSeconds * 1000)}`,
+          'Time left': pace && `about ${duration(pace.remainingSeconds * 1000)}`,
         }}
       />
     </>

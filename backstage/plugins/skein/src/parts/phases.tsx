@@ -17,7 +17,14 @@ import {
   RiUploadCloud2Line,
   RiUserFollowFill,
 } from '@remixicon/react';
-import { counted, type Facets, type MigrationRow, type Phase, type TableStage } from '@skein/backstage-plugin-common';
+import {
+  type Condition,
+  counted,
+  type Facets,
+  type MigrationRow,
+  type Phase,
+  type TableStage,
+} from '@skein/backstage-plugin-common';
 import { number } from './format';
 import styles from './styles.module.css';
 
@@ -60,14 +67,35 @@ export function lookOfStage(stage: TableStage): Omit<Look, 'Icon'> {
   return STAGES[stage] ?? { ...STAGES.planned, label: stage };
 }
 
-type LabelProps = { phase: string; stage?: TableStage | null; lacksRows?: boolean; count?: number };
+type LabelProps = { phase: string; stage?: TableStage | null; condition?: Condition; count?: number };
 
 export const ROWS_MISSING: Look = { label: 'Rows missing', tone: styles.failed, Icon: RiErrorWarningFill };
 
-/** The one state of a table: that it lacks rows, its stage once it is published, or else its phase. */
-export function PhaseLabel({ phase, stage, lacksRows, count }: LabelProps): JSX.Element {
+const GRAVE = { tone: styles.failed, Icon: RiErrorWarningFill };
+const DUE = { tone: styles.attention, Icon: RiErrorWarningFill };
+
+/** The conditions that a phase or a stage would hide. */
+const CONDITIONS: Partial<Record<Condition, Partial<Look>>> = {
+  'missing-rows': ROWS_MISSING,
+  'cutover-held-up': GRAVE,
+  'clear-values': GRAVE,
+  'lost-partitions': GRAVE,
+  'cutover-approval': DUE,
+  'cutover-confirmation': DUE,
+  'missing-documents': DUE,
+  'no-qualified-node': DUE,
+  outage: DUE,
+  held: DUE,
+  overdue: DUE,
+  'unmoved-writers': DUE,
+  'probation-ended': DUE,
+  blocking: DUE,
+};
+
+/** The one state of a table: its stage once it is published, or else its phase, in the tone of its condition. */
+export function PhaseLabel({ phase, stage, condition, count }: LabelProps): JSX.Element {
   const published = phase === 'committed' && stage && STAGES[stage];
-  const { label, tone, Icon } = lacksRows ? ROWS_MISSING : { ...lookOf(phase), ...published };
+  const { label, tone, Icon } = { ...lookOf(phase), ...published, ...(condition && CONDITIONS[condition]) };
   return (
     <Text className={`${styles.phase} ${tone}`}>
       <Icon size={16} aria-hidden />
@@ -126,7 +154,7 @@ export function Progress({ row }: { row: MigrationRow }): JSX.Element {
     <div>
       <div className={styles.bar} aria-hidden>
         <span
-          className={(row.follow?.missingRows ? ROWS_MISSING : lookOf(row.phase)).tone}
+          className={CONDITIONS[row.condition]?.tone ?? lookOf(row.phase).tone}
           style={{ width: `${(100 * row.batchesDone) / row.batches}%` }}
         />
       </div>

@@ -121,7 +121,7 @@ function cellsOf(root: string, line: DatasetLine): ReactNode[] {
       <Detail>{line.window && `(window: ${line.window})`}</Detail>
     </>,
     <>
-      <PhaseLabel phase={line.phase} lacksRows={Boolean(line.missingRows)} />
+      <PhaseLabel phase={line.phase} condition={line.missingRows ? 'missing-rows' : undefined} />
       <Detail>{line.problem}</Detail>
     </>,
     <>
