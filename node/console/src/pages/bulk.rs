@@ -149,9 +149,11 @@ fn touched(preview: &Preview) -> Markup {
 /// Names the tables that the sentence of a confirmation only counts.
 pub(super) fn table_names(preview: &Preview) -> Markup {
     let unnamed = preview.seen.len().saturating_sub(preview.datasets.len()) as u64;
-    html! { details open[preview.datasets.len() <= MAX_POLICIES] {
+    let mut names = Vec::from_iter(&preview.datasets);
+    names.sort();
+    html! { details open[names.len() <= MAX_POLICIES] {
         summary { "Tables" }
-        ul.names { @for dataset in &preview.datasets { li { (dataset) } } }
+        ul.names { @for name in names { li { (name) } } }
         @if unnamed > 0 { p.hint { "and " (shown::number(unnamed)) " more" } }
     } }
 }

@@ -150,7 +150,9 @@ fn the_console_leads_to_the_copy_and_says_that_a_resume_leaves_the_rows_missing(
         let address = format!("/console/migrations/{}", site.id("a"));
         let copy = r#"value="copyLate" class="primary">Copy late writes"#;
         let page = olga.page(&address).await;
-        assert!(page.contains(copy) && page.contains(r#"class="">Resume without the missing rows"#), "{page}");
+        assert!(page.contains(copy), "{page}");
+        let resume = r#"class="" type="submit" name="verb" value="resume">Resume without the missing rows"#;
+        assert!(page.contains(resume), "{page}");
 
         let (csrf, id) = (olga.csrf().await, site.id("a").to_string());
         let form = [("csrf", csrf.as_str()), ("verb", "resume"), ("chosen", id.as_str())];
@@ -174,6 +176,8 @@ fn the_console_leads_to_the_copy_and_says_that_a_resume_leaves_the_rows_missing(
         olga.act("copyLate", "a").await;
         sleep(A_WHILE).await;
         let page = olga.page(&address).await;
-        assert!(!page.contains(copy) && page.contains("badge handed-over"), "{page}");
+        assert!(!page.contains(copy), "{page}");
+        // Its probation has ended, so the badge asks for a person.
+        assert!(page.contains(r#"badge asks"><span aria-hidden="true">! </span>cut over"#), "{page}");
     });
 }

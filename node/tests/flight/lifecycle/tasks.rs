@@ -175,10 +175,16 @@ fn the_console_rolls_back_a_partition_and_hands_over_with_another_persons_approv
             who.send(path, &[("csrf", &who.csrf().await), field], Some(HOST)).await
         };
 
+        let mistaken = send(olga, &format!("{page}/rollback"), ("partitions", "part=p9")).await.text;
+        assert!(mistaken.contains("has no partition part=p9"), "{mistaken}");
+        assert!(mistaken.contains(">part=p9</textarea>"), "the form keeps what was typed: {mistaken}");
         let asked = send(olga, &format!("{page}/rollback"), ("partitions", "part=p0")).await;
         assert_eq!(asked.status, 303, "{}", asked.text);
         sleep(MINUTE).await;
-        assert!(olga.page(&format!("{page}/rounds")).await.contains("took out part=p0"));
+        let rounds = olga.page(&format!("{page}/rounds")).await;
+        assert!(rounds.contains("took out part=p0"), "{rounds}");
+        assert!(!rounds.contains("sync by"), "{rounds}");
+        assert!(!rounds.contains("skein resume"), "the page has a button for that: {rounds}");
         olga.act("resume", "a").await;
         sleep(MINUTE).await;
 

@@ -90,10 +90,14 @@ fn a_new_column_and_a_large_drop_wait_for_an_approval() {
     node.cli.approve(PLAYS);
     assert_eq!(sync(&node.cli)["rowsAdded"], 100, "files without the column are not copied again");
     world.agrees(&[PLAYS], &[]);
+    let unchanged = node.cli.run(&["show", PLAYS, "--diff"]).ended_with(0).stdout;
+    assert!(unchanged.contains("The columns, rules and checks are the same."), "{unchanged}");
 
     drop_day(&world, 1);
     drop_day(&world, 2);
     node.cli.run(&["sync", "--policy", "music", "--wait"]).ended_with(3);
+    let plan = node.cli.run(&["show", PLAYS, "--plan"]).ended_with(0).stdout;
+    assert!(plan.lines().any(|line| line.starts_with("dropped") && line.ends_with("dt=1, dt=2")), "{plan}");
     assert_eq!(
         follow(&node.cli)["question"],
         "2 of 4 partitions are gone from the source; it would remove 200 of 400 rows (50 %)"

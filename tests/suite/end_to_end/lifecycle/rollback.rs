@@ -74,6 +74,16 @@ fn a_partition_leaves_a_table_that_was_published_without_follow() {
 }
 
 #[test]
+fn a_partition_can_be_named_as_its_folder_is() {
+    let world = three_days();
+    write(&world, &[("dt=us%2Feast/a", 400)], "");
+    let node = world.start();
+    node.cli.apply(&policy("music", "music.*", NO_APPROVAL));
+    node.cli.run(&["rollback", PLAYS, "--partition", "dt=us%2Feast", "--remove", "--yes"]).ended_with(0);
+    assert_eq!([count(&world, "dt = 'us/east'"), count(&world, "id >= 0")], [0, 300]);
+}
+
+#[test]
 fn a_rollback_is_refused_when_the_earlier_files_are_gone_or_others_have_written() {
     let world = three_days();
     let node = world.start();

@@ -191,15 +191,17 @@ pub async fn rollback(
     }
     let rounds = migration.round_count();
     let mut wanted = Restore {
-        partitions: asked.partitions,
+        partitions: Vec::new(),
         remove: asked.remove,
         round: asked.round,
         seen: asked.seen.unwrap_or(rounds),
     };
     let core = &api.core;
-    core.ledger.read(|state| state.allows_task(&migration, &Task::Restore(wanted.clone()), core.now()))?;
+    let allowed = core.ledger.read(|state| state.allows_task(&migration, &Task::Restore(wanted.clone()), core.now()));
+    allowed.map_err(|refusal| migration.explain(refusal))?;
     let published = Published::of(&migration).ok_or_else(|| none(name))?;
     let index = published.index(core).await?;
+    wanted.partitions = asked.partitions_in(&index);
     let partitions = match published.rollback(core, index, Default::default(), &wanted).await? {
         RollbackPlanning::Ready(rollback) => rollback.preview(),
         RollbackPlanning::Impossible(why) => {

@@ -14,7 +14,7 @@ use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_api::error::{ApiError, explain};
-use skein_protocol::api::{EditConflict, MigrationRow, RefusedAction};
+use skein_protocol::api::{Condition, EditConflict, MigrationRow, RefusedAction};
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 use skein_protocol::stage::TableStage;
 
@@ -174,14 +174,16 @@ pub(crate) fn badge(phase: Phase) -> Markup {
     signed_badge(kind, sign, phase.label())
 }
 
-/// A table's main badge: its stage once it is published, and its phase while that says more.
+/// A table's main badge. It has the stage once the table is published, in a colour that tells whether somebody must act.
 pub(crate) fn table_badge(row: &MigrationRow) -> Markup {
-    if let Some(missing) = row.missing_rows() {
-        return html! { span.badge.bad { span aria-hidden="true" { "! " } (missing.label()) } };
-    }
-    match (row.phase, row.stage) {
-        (Phase::Committed, Some(stage)) => stage_badge(stage),
-        (phase, _) => badge(phase),
+    use Condition as C;
+    match row.condition {
+        C::Working | C::Approval | C::Paused | C::PausedByRequest | C::Quarantined | C::Ended | C::Compared => {
+            badge(row.phase)
+        }
+        condition if condition.is_grave() => signed_badge("bad", "!", &row.state()),
+        condition if condition.needs_person() => signed_badge("asks", "!", &row.state()),
+        _ => row.stage.map_or_else(|| badge(row.phase), stage_badge),
     }
 }
 

@@ -1,7 +1,11 @@
 //! Verifications and partial rollbacks in the API.
 
+use std::collections::BTreeSet;
+
+use percent_encoding::percent_decode_str;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use skein_decisions::index::TableIndex;
 use skein_decisions::rollback::RestoredPartition;
 use skein_ledger::Migration;
 use skein_ledger::tasks::{Comparison, Verified};
@@ -69,6 +73,20 @@ pub struct RollbackRequest {
     pub seen: Option<u64>,
     /// Why, for the history.
     pub reason: String,
+}
+
+impl RollbackRequest {
+    /// Its partitions under their names in `index`. The name of a folder, such as `region=us%2Feast`, stands for `region=us/east`.
+    #[must_use]
+    pub fn partitions_in(&self, index: &TableIndex) -> Vec<String> {
+        let sources = index.groups.iter().flat_map(|group| &group.sources);
+        let known: BTreeSet<String> = sources.map(|source| index.name(&source.partition)).collect();
+        let resolve = |name: &String| {
+            let decoded = percent_decode_str(name).decode_utf8_lossy().into_owned();
+            if !known.contains(name) && known.contains(&decoded) { decoded } else { name.clone() }
+        };
+        self.partitions.iter().map(resolve).collect()
+    }
 }
 
 /// The effect of a partial rollback.
