@@ -3,7 +3,7 @@
 
 use anyhow::{Result, bail};
 use skein_model::problem::Code;
-use skein_protocol::api::{DEFAULT_PAGE, join_values};
+use skein_protocol::api::join_values;
 
 use crate::args::{
     ApprovalArgs, Choice, Command, InboxFilter, ListArgs, PoliciesArgs, PoliciesCommand, PolicyFilterArgs,
@@ -90,7 +90,7 @@ impl<'a> NameResolver<'a> {
             Command::Show { migration, plan: false, script: false, diff: None, rows: None } if !is_table(migration) => {
                 (self.connect)()?.require_policy(migration)?;
                 let command = Some(PoliciesCommand::Show { policy: migration.clone() });
-                return Ok(Command::Policies(PoliciesArgs { command, filter: PolicyFilterArgs::default(), limit: 1 }));
+                return Ok(Command::Policies(PoliciesArgs { command, filter: PolicyFilterArgs::default(), limit: None }));
             }
             Command::Show { migration, .. } | Command::Rounds { migration, .. } | Command::Logs { migration, .. } => {
                 self.single_table(migration)?;
@@ -174,7 +174,7 @@ fn filtered_inbox(filter: InboxFilter, policy: Option<String>, all: bool) -> Com
         InboxFilter::Proposals => Command::Proposals(ProposalsArgs { policy, all: false, command: None }),
         InboxFilter::Quarantine => {
             let filter = QuarantineFilterArgs { policy, ..QuarantineFilterArgs::default() };
-            Command::Quarantine(QuarantineCommand::List { filter, limit: DEFAULT_PAGE })
+            Command::Quarantine(QuarantineCommand::List { filter, limit: None })
         }
     }
 }

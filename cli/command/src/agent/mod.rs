@@ -142,7 +142,7 @@ pub(crate) fn table(rows: &[ProposalRow]) -> String {
         let effect = ProposalEffect::label(row.effect);
         table.row(&[&row.number, &row.policy, &row.state, &tables, &effect, &row.summary]);
     }
-    table.render()
+    table.limited(output::LIST_LINES, "proposals")
 }
 
 fn list(rows: &[ProposalRow]) -> Result<Exit> {

@@ -149,9 +149,9 @@ pub(crate) enum QuarantineCommand {
     List {
         #[command(flatten)]
         filter: QuarantineFilterArgs,
-        /// Maximum number of items.
-        #[arg(long, default_value_t = 100)]
-        limit: u32,
+        /// Maximum number of items; by default one screen, or 100 in JSON and YAML.
+        #[arg(long)]
+        limit: Option<u32>,
     },
     /// Group quarantined migrations by cause, the most frequent first.
     Causes {

@@ -334,9 +334,9 @@ pub(crate) enum Command {
     Rounds {
         /// Its migration's id, or `database.table`.
         migration: String,
-        /// Maximum number of rounds; the newest are shown.
-        #[arg(long, default_value_t = 20)]
-        limit: u32,
+        /// Maximum number of rounds; the newest are shown. By default 20, as far as they fit one screen.
+        #[arg(long)]
+        limit: Option<u32>,
     },
     /// Copy the files that adopted tables share with their sources.
     Detach {

@@ -1,5 +1,6 @@
 //! `plan`: what a policy would do.
 
+use std::cmp::Reverse;
 use std::path::Path;
 
 use anyhow::{Result, bail};
@@ -19,8 +20,9 @@ use crate::input::{again, read_policy};
 use crate::output::{self, Table, Tone, warnings};
 use crate::progress::Progress;
 
-/// Tables that get a line for being behind their sources, unless the output is verbose.
-const SHOWN_BEHIND: usize = 5;
+/// The lines of a plan between its verdict and its next step.
+const PLAN_LINES: usize = 35;
+const READINESS_LINES: usize = 14;
 
 /// The parts of a plan's answer that are not about tables to migrate.
 #[derive(Default)]
@@ -62,7 +64,7 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>) -> Result
             return Ok(code);
         }
         let Some(one) = planned.iter().find(|one| name(one).eq_ignore_ascii_case(wanted)) else {
-            bail!("{wanted} is not among the {} tables that would be planned", planned.len());
+            bail!("{wanted} is not among the {} that would be planned", output::counted(planned.len() as u64, "table"));
         };
         if !output::document(one)? {
             output::print(&whole(one))?;
@@ -94,15 +96,22 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>) -> Result
         headline += " The policy or its selection of tables has changed.";
     }
     print_verdict(tone, &headline, &unused_masks)?;
-    output::print(&warnings::of_policy(&warnings, &published))?;
-    output::print(&table(&planned))?;
-    if let Some(diff) = &pending {
-        output::print(&format!("\n{}", warnings::of_pending(diff)))?;
+    let warned = warnings::of_policy(&warnings, &published) + &pending.as_ref().map(warnings::of_pending).unwrap_or_default();
+    output::print(&warned)?;
+    let failed = || behind.iter().filter_map(|table| Some((&table.dataset, table.problem.as_ref()?)));
+    let diffs = diffs(&planned);
+    output::print(&output::sections(
+        PLAN_LINES.saturating_sub(warned.lines().count()),
+        &[
+            &|lines| output::by_cause_within(lines, "refused", refusals(&planned)),
+            &|lines| output::by_cause_within(lines, "could not be compared with the source, and failed", failed()),
+            &|lines| output::diff::within(lines, &diffs, PlanDiff::UNCHANGED),
+            &|_| lag(&behind) + &before_copy(&readiness, &totals) + &costs(&totals),
+        ],
+    ))?;
+    if output::is_verbose() {
+        output::print(&(output::section(&sizes(&planned)) + &output::section(&readiness_table(&readiness))))?;
     }
-    if output::is_verbose() && !readiness.is_empty() {
-        output::print(&format!("\n{}", readiness_table(&readiness)))?;
-    }
-    output::print(&output::section(&(lag(&behind) + &before_copy(&readiness, &totals) + &costs(&totals))))?;
     if let Some(fix) = lacking.first() {
         fix.suggest(file);
     } else if totals.ready > 0 {
@@ -122,28 +131,22 @@ pub(crate) fn print_verdict(tone: Tone, verdict: &str, unused_masks: &[UnusedMas
     if unused_masks.is_empty() {
         return output::verdict(tone, verdict);
     }
-    let masks: String =
-        unused_masks.iter().map(|mask| format!(" The mask of {} masks nothing.", mask.column)).collect();
+    let masks = output::some_of(unused_masks.iter().map(|mask| &mask.column));
     let tone = if matches!(tone, Tone::Good) { Tone::Attention } else { tone };
-    output::verdict(tone, &format!("{}.{masks}", verdict.trim_end().trim_end_matches('.')))
+    output::verdict(tone, &format!("{}. The mask of {masks} masks nothing.", verdict.trim_end().trim_end_matches('.')))
 }
 
-/// The published tables that are behind their sources, or whose sources cannot be listed.
+/// The published tables that are behind their sources.
 fn lag(behind: &[BehindTable]) -> String {
-    let failed = behind.iter().filter_map(|table| Some((&table.dataset, table.problem.as_ref()?)));
-    let mut text = output::by_cause("could not be compared with the source, and failed", failed);
     let lagging: Vec<&BehindTable> = behind.iter().filter(|table| table.problem.is_none()).collect();
-    if lagging.len() > SHOWN_BEHIND && !output::is_verbose() {
-        return text
-            + &output::fitted(&format!(
-                "Published, and behind their sources: {}\n",
-                output::some_of(lagging.iter().map(|table| &table.dataset))
-            ));
+    if lagging.len() > 1 && !output::is_verbose() {
+        let names = output::some_of(lagging.iter().map(|table| &table.dataset));
+        return output::fitted(&format!("Published, and behind their sources: {names}\n"));
     }
-    for BehindTable { dataset, partitions: count, .. } in lagging {
-        text += &output::fitted(&format!("{dataset} is published, and {} behind its source\n", partitions(*count)));
-    }
-    text
+    let line = |BehindTable { dataset, partitions: count, .. }: &BehindTable| {
+        output::fitted(&format!("{dataset} is published, and {} behind its source\n", partitions(*count)))
+    };
+    lagging.into_iter().map(line).collect()
 }
 
 /// The items of the readiness list that would take a second copy to meet later.
@@ -218,13 +221,13 @@ fn name(one: &PlannedDataset) -> String {
 
 /// The refusals by cause, then the grouped diffs.
 pub(crate) fn table(planned: &[PlannedDataset]) -> String {
-    let mut text = output::section(&output::by_cause("refused", refusals(planned)));
-    let diffs = planned.iter().filter_map(|one| Some(DiffGroup::of_plan(ready(one)?, one.diff.as_ref())));
-    text += &output::diff::grouped(diffs, PlanDiff::UNCHANGED);
-    if output::is_verbose() && !planned.is_empty() {
-        text += &format!("\n{}", sizes(planned));
-    }
-    text
+    let refused = output::section(&output::by_cause("refused", refusals(planned)));
+    let sizes = if output::is_verbose() { sizes(planned) } else { String::new() };
+    refused + &output::diff::grouped(diffs(planned), PlanDiff::UNCHANGED) + &output::section(&sizes)
+}
+
+fn diffs(planned: &[PlannedDataset]) -> Vec<DiffGroup> {
+    DiffGroup::gather(planned.iter().filter_map(|one| Some(DiffGroup::of_plan(ready(one)?, one.diff.as_ref()))))
 }
 
 /// One line for each table.
@@ -343,17 +346,24 @@ pub(crate) fn refusals(planned: &[PlannedDataset]) -> impl Iterator<Item = (&Tab
 
 /// The readiness items of a cut-over, the most pressing first. Items that are met need `--verbose`.
 pub(crate) fn readiness_table(items: &[ReadinessItem]) -> String {
+    readiness_within(READINESS_LINES, items)
+}
+
+/// The same within `lines`.
+pub(crate) fn readiness_within<'a>(lines: usize, items: impl IntoIterator<Item = &'a ReadinessItem>) -> String {
     let mut shown =
-        Vec::from_iter(items.iter().filter(|item| item.state != ReadinessState::Met || output::is_verbose()));
-    shown.sort_by_key(|item| (item.state == ReadinessState::Met, !item.is_required));
+        Vec::from_iter(items.into_iter().filter(|item| item.state != ReadinessState::Met || output::is_verbose()));
+    shown.sort_by_key(|item| (item.state == ReadinessState::Met, !item.is_required, Reverse(item.state)));
     let mut table = Table::new(&["READY TO CUT OVER?", "STATE", "~WHAT TO DO"]);
-    for item in shown {
+    for item in &shown {
         let name = if item.is_required { format!("{} (required)", item.name) } else { item.name.clone() };
         table.row(&[&name, &item.state, &item.cure]);
     }
-    let mut text = table.render();
-    for script in items.iter().flat_map(|item| &item.statements) {
-        text += &format!("\n{script}\n");
-    }
-    text
+    let scripts = Vec::from_iter(shown.iter().flat_map(|item| &item.statements));
+    let scripts = if output::is_verbose() || scripts.is_empty() {
+        scripts.iter().map(|script| format!("\n{script}\n")).collect()
+    } else {
+        format!("--verbose prints the statements that recreate {}.\n", output::counted(scripts.len() as u64, "view"))
+    };
+    table.limited(lines.saturating_sub(scripts.lines().count()), "items") + &scripts
 }

@@ -15,7 +15,7 @@ use crate::args::{ApplyArgs, Choice, PoliciesArgs, PoliciesCommand, PolicyFilter
 use crate::client::{Client, given};
 use crate::exit::Exit;
 use crate::input::{again, is_dialogue, on_interrupt, read_document, read_policy};
-use crate::output::{self, Table, note, warnings};
+use crate::output::{self, LIST_LINES, Table, note, warnings};
 use crate::{fixes, next_step};
 
 /// Checks a document here; no node is needed for that.
@@ -153,7 +153,7 @@ fn show(client: &Client, policy: &str) -> Result<()> {
     text += &format!("{}\n{}", output::phase_counts(">TABLES", &row.phases), applied.render());
     text.extend(rejection.iter().map(|sentence| output::fitted(&format!("\n{}\n", output::one_line(sentence)))));
     if let Some(version) = pending {
-        text += &format!("{}\nThe pending version:", approvals::of_version(version));
+        text += &format!("\n{}\nThe pending version:", approvals::of_version(version));
     }
     text += &format!("\n{document}");
     output::print(&text)?;
@@ -161,8 +161,8 @@ fn show(client: &Client, policy: &str) -> Result<()> {
     Ok(())
 }
 
-fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32) -> Result<()> {
-    let page: Page<PolicyRow> = client.pages("/v1/policies", &query(filter), limit)?;
+fn list(client: &Client, filter: &PolicyFilterArgs, limit: Option<u32>) -> Result<()> {
+    let page: Page<PolicyRow> = client.pages("/v1/policies", &query(filter), output::items_to_read(limit))?;
     if output::document(&page)? {
         return Ok(());
     }
@@ -180,7 +180,7 @@ fn list(client: &Client, filter: &PolicyFilterArgs, limit: u32) -> Result<()> {
             &output::time(row.applied_at),
         ]);
     }
-    output::print(&table.render())?;
+    output::print(&table.limited(limit.map_or(LIST_LINES, |_| usize::MAX), "policies"))?;
     let filtered = !query(filter).is_empty();
     output::end_of_page(&page, "policies", filtered);
     if page.total == 0 && !filtered {

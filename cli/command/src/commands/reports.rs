@@ -99,19 +99,18 @@ fn text(summary: &Summary, is_detailed: bool) -> String {
         let code = failures.code.map_or_else(|| "(retried since)".to_owned(), |code| format!("with {code}"));
         text += &line("failed", &format!("{} {code}", output::counted(failures.migrations, "table")));
     }
-    for table in &summary.datasets {
-        if let Some(missing) = &table.missing_rows {
-            text += &line("missing", &format!("{}: {}", table.dataset, missing.summary));
-        }
-    }
+    let missing = summary.datasets.iter().filter_map(|table| Some((&table.dataset, table.missing_rows.as_ref()?)));
+    let missing = missing.map(|(table, rows)| line("missing", &format!("{table}: {}", rows.summary)));
+    text += &output::limited(8, "tables", missing);
     if totals.differences > 0 {
         let found = output::number(totals.differences);
         text += &line("differences", &format!("{found} found; each stopped its migration"));
     }
     if totals.published > 0 {
         text.extend(totals.lake.iter().map(|lake| line("rows", &lake.text())));
-        let [read, removed, written] = [totals.rows_read, totals.rows_removed, totals.rows_written].map(output::number);
-        let copied = format!("{read} rows read, {removed} removed by rules, {written} written");
+        let read = output::counted(totals.rows_read, "row");
+        let [removed, written] = [totals.rows_removed, totals.rows_written].map(output::number);
+        let copied = format!("{read} read, {removed} removed by rules, {written} written");
         text += &line("first copies", &copied);
     }
     text.extend(summary.proofs.iter().map(|all| proofs(all, is_detailed)));

@@ -38,7 +38,7 @@ pub(super) fn write(client: &Client, layout: &Layout) -> Result<()> {
         return Ok(());
     }
     step(&format!("skein rounds playlists.{TABLE}"));
-    output::print(&rounds::table(&rounds::newest(client, format!("playlists.{TABLE}"), 4)?))
+    output::print(&rounds::table(&rounds::newest(client, format!("playlists.{TABLE}"), 4)?).render())
 }
 
 /// Makes the table's description list the partitions of so many days.

@@ -1,51 +1,68 @@
 //! Prints plans as diffs, with the tables that have the same diff under one heading.
 
-use skein_protocol::api::{DiffGroup, DiffLine, DiffOverview, DiffSign, PlanDiff};
+use itertools::Itertools;
+use skein_model::shown::counted_as;
+use skein_protocol::api::{DiffGroup, DiffLine, DiffSign, PlanDiff};
 
+use super::groups::{self, SHOWN_NAMES};
 use super::wrap::columns;
-use super::{Tone, bold, counted, fitted, hanging, is_verbose, one_line, tinted, width};
+use super::{Tone, bold, counted, fitted, hanging, is_verbose, one_line, tinted};
 
-/// A group's heading names this many tables, even if it then needs a second line.
-const LEAST_NAMED: usize = 2;
-/// It names up to this many if they fit on one line.
-const MOST_NAMED: usize = 5;
+/// The lines that [`grouped`] may take.
+const DIFF_LINES: usize = 16;
 /// A longer name does not push the texts of the other lines to the right.
 const ALIGNED_NAME: usize = 14;
 
 /// Each group after an empty line. `unchanged` stands in for a diff without lines.
 pub(crate) fn grouped(tables: impl IntoIterator<Item = DiffGroup>, unchanged: &str) -> String {
-    let overview = if is_verbose() {
-        DiffOverview { groups: DiffGroup::gather(tables), ..DiffOverview::default() }
-    } else {
-        DiffOverview::of(tables)
-    };
-    let mut text = String::new();
-    for one in &overview.groups {
-        text += &format!("\n{}", group(one, unchanged));
+    super::section(&within(DIFF_LINES, &DiffGroup::gather(tables), unchanged))
+}
+
+/// The groups if they fit into `lines`. Otherwise each change once, with the number of its tables.
+pub(crate) fn within(lines: usize, groups: &[DiffGroup], unchanged: &str) -> String {
+    let whole = groups.iter().map(|one| group(one, unchanged)).join("\n");
+    match groups {
+        _ if is_verbose() || whole.lines().count() <= lines => whole,
+        [only] => heading(only) + &limited(lines.saturating_sub(1), &only.diff),
+        several => {
+            let tables = counted(several.iter().map(|one| one.tables).sum(), "table");
+            let changes = limited(lines.saturating_sub(1), &DiffGroup::changes(several));
+            format!("{} (--verbose shows each diff)\n{changes}", bold(&tables))
+        }
     }
-    if overview.other_tables > 0 {
-        let heading = counted(overview.other_tables, "more table");
-        text += &format!("\n{} (--verbose shows each diff)\n{}", bold(&heading), lines(&overview.other_lines));
-    }
-    if overview.cut_lines > 0 {
-        text += &format!("  and {}\n", counted(overview.cut_lines, "more change"));
-    }
-    text
+}
+
+fn heading(group: &DiffGroup) -> String {
+    let rows = group.source_rows().map(|rows| format!(" ({rows})")).unwrap_or_default();
+    let title = group.title(if is_verbose() { usize::MAX } else { SHOWN_NAMES });
+    fitted(&bold(&format!("{title}{rows}"))) + "\n"
 }
 
 /// A group's heading and lines.
 pub(crate) fn group(group: &DiffGroup, unchanged: &str) -> String {
-    let rows = group.source_rows().map(|rows| format!(" ({rows})")).unwrap_or_default();
-    let with_names = |most| bold(&format!("{}{rows}", group.title(most)));
-    let fitting = (LEAST_NAMED..=MOST_NAMED).rev().find(|most| columns(&with_names(*most)) <= width());
-    let heading = fitted(&with_names(if is_verbose() { usize::MAX } else { fitting.unwrap_or(LEAST_NAMED) })) + "\n";
-    if group.diff.lines.is_empty() { heading + &hanging("    ", unchanged) } else { heading + &lines(&group.diff) }
+    heading(group) + &if group.diff.lines.is_empty() { hanging("    ", unchanged) } else { lines(&group.diff) }
 }
 
 /// The lines of a diff, with their texts aligned.
 pub(crate) fn lines(diff: &PlanDiff) -> String {
-    let longest = diff.lines.iter().map(|line| columns(&one_line(&line.name))).max().unwrap_or_default();
-    diff.lines.iter().map(|one| line(one, longest.min(ALIGNED_NAME))).collect()
+    aligned(&diff.lines).concat()
+}
+
+/// The same within `most` lines. If they are too few, losses and masks come first, below a line that counts them.
+pub(crate) fn limited(most: usize, diff: &PlanDiff) -> String {
+    let whole = lines(diff);
+    if is_verbose() || whole.lines().count() <= most {
+        return whole;
+    }
+    let (losses, others): (Vec<_>, Vec<_>) = diff.lines.iter().cloned().partition(DiffLine::is_loss);
+    let count = counted_as(losses.len() as u64, "change removes, masks or risks", "changes remove, mask or risk");
+    let sum = if losses.is_empty() { String::new() } else { format!("  {count} data:\n") };
+    sum + &groups::limited(most.saturating_sub(1), "changes", aligned(&[losses, others].concat()))
+}
+
+fn aligned(lines: &[DiffLine]) -> Vec<String> {
+    let longest = lines.iter().map(|line| columns(&one_line(&line.name))).max().unwrap_or_default();
+    lines.iter().map(|one| line(one, longest.min(ALIGNED_NAME))).collect()
 }
 
 fn line(line: &DiffLine, name_width: usize) -> String {
@@ -62,4 +79,37 @@ fn line(line: &DiffLine, name_width: usize) -> String {
         DiffSign::Removed | DiffSign::Warning => Tone::Bad,
     };
     hanging(&format!("  {} {name}{:gap$}", tinted(tone, &sign), ""), &text)
+}
+
+#[cfg(test)]
+mod tests {
+    use skein_model::ids::TableName;
+    use skein_protocol::api::DiffKind;
+
+    use super::*;
+
+    #[test]
+    fn ten_thousand_different_diffs_fit_their_lines_with_the_one_mask_first() {
+        let change = |sign, kind, name: String| DiffLine {
+            sign,
+            kind,
+            name,
+            text: "changed".to_owned(),
+            type_before: None,
+            type_after: None,
+            sql: None,
+        };
+        let table = |number: u32| {
+            let kind = if number == 9_999 { DiffKind::Mask } else { DiffKind::Column };
+            let name = TableName::new("db", format!("t{number}"));
+            let lines = vec![change(DiffSign::Changed, kind, format!("c{number}"))];
+            DiffGroup::of_table(&name, &name, Some(1), PlanDiff { lines })
+        };
+        let text = within(12, &DiffGroup::gather((0..10_000).map(table)), PlanDiff::UNCHANGED);
+        let lines = Vec::from_iter(text.lines());
+        assert_eq!(lines.len(), 12, "{text}");
+        assert_eq!(lines[1], "  1 change removes, masks or risks data:");
+        assert!(lines[2].ends_with("c9999  changed (in db.t9999)"), "{text}");
+        assert_eq!(lines[11], "and 9,991 more; --verbose shows all 10,000 changes");
+    }
 }

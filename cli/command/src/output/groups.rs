@@ -9,11 +9,14 @@ use itertools::Itertools;
 use skein_ledger::cause::Cause;
 use skein_model::problem::Problem;
 use skein_model::shown::and_more;
+use skein_protocol::api::DEFAULT_PAGE;
 
-use super::{by_key, counted, field, fitted, is_verbose, number, one_line};
+use super::{by_key, counted, field, fitted, is_text, is_verbose, number, one_line, section};
 
 /// A group shows this many names, and counts the rest.
-const SHOWN_NAMES: usize = 3;
+pub(super) const SHOWN_NAMES: usize = 3;
+/// The lines of a list that is a command's whole answer, apart from a verdict and a next step.
+pub(crate) const LIST_LINES: usize = 34;
 /// The lines that [`by_cause`] may take.
 const CAUSE_LINES: usize = 14;
 /// The width of the keys below a group's head.
@@ -50,6 +53,27 @@ pub(crate) fn limited(lines: usize, things: &str, blocks: impl IntoIterator<Item
     let shown = ends.partition_point(|end| *end < lines).max(1);
     let (left_out, all) = (number((blocks.len() - shown) as u64), number(blocks.len() as u64));
     format!("{}and {left_out} more; --verbose shows all {all} {things}\n", blocks[..shown].concat())
+}
+
+/// Parts of an answer that share `lines`, each after an empty line. A part is told how many lines it may take.
+///
+/// The shortest parts come first in the sharing, so that the long ones get the lines that those leave.
+pub(crate) fn sections(lines: usize, parts: &[&dyn Fn(usize) -> String]) -> String {
+    let mut texts: Vec<String> = parts.iter().map(|part| section(&part(lines))).collect();
+    let mut left = lines;
+    for (done, at) in (0..parts.len()).sorted_by_key(|at| texts[*at].lines().count()).enumerate() {
+        let share = left / (parts.len() - done);
+        if texts[at].lines().count() > share {
+            texts[at] = section(&parts[at](share.saturating_sub(1)));
+        }
+        left = left.saturating_sub(texts[at].lines().count());
+    }
+    texts.concat()
+}
+
+/// How many items of a list to read. Text without a `--limit` counts all of them, however few it shows.
+pub(crate) fn items_to_read(limit: Option<u32>) -> u32 {
+    limit.unwrap_or(if is_text() { u32::MAX } else { DEFAULT_PAGE })
 }
 
 /// One entry for each cause, the most frequent first, within `lines`: "12 tables: CAUSE (a, b, c and 9 more)".
@@ -128,5 +152,40 @@ mod tests {
             "300 refused with IO: db.t1, db.t2, db.t3 and 297 more why it (db.t1): /data/1: no space \
              to do mend it 1 refused with FILE_DAMAGED: db.t0 why it: /data/0: no footer to do mend it"
         );
+    }
+
+    /// Words that differ in letters, because numbers make no other cause.
+    fn word(number: u32) -> String {
+        number.to_string().bytes().map(|digit| char::from(digit - b'0' + b'a')).collect()
+    }
+
+    #[test]
+    fn ten_thousand_tables_with_many_causes_fit_their_lines_and_the_rest_is_counted() {
+        let cause = |number: u32| word(if number < 5_000 { 0 } else { number });
+        let problems = Vec::from_iter((0..10_000).map(|number| Problem::new(Code::Io, "it", cause(number), "mend it")));
+        let text = by_cause_within(8, "refused", (0..).zip(&problems));
+        assert_eq!(text.lines().count(), 7, "{text}");
+        assert!(text.starts_with("5,000 refused with IO: 0, 1, 2 and 4,997 more\n"), "{text}");
+        assert!(text.ends_with("and 4,999 more; --verbose shows all 5,001 causes\n"), "{text}");
+        assert_eq!(
+            findings(3, "table", (0..10_000).map(|number| (cause(number), number))),
+            "5,000 tables: a (0, 1, 2 and 4,997 more)\n5000: faaa\nand 4,999 more; --verbose shows all 5,001 findings\n"
+        );
+    }
+
+    #[test]
+    fn a_list_that_just_fits_is_whole_and_a_first_block_is_never_cut() {
+        let blocks = |all: &[&str]| Vec::from_iter(all.iter().map(ToString::to_string));
+        assert_eq!(limited(2, "rows", blocks(&["a\n", "b\n"])), "a\nb\n");
+        assert_eq!(limited(1, "rows", blocks(&["a\nb\n", "c\n"])), "a\nb\nand 1 more; --verbose shows all 2 rows\n");
+        assert_eq!(limited(0, "rows", blocks(&[])), "");
+    }
+
+    #[test]
+    fn long_sections_share_the_lines_that_short_ones_leave() {
+        let rows = |count: u32| move |lines| limited(lines, "rows", (0..count).map(|row| format!("{row}\n")));
+        let text = sections(20, &[&rows(10_000), &rows(0), &rows(1), &rows(500)]);
+        let heights = Vec::from_iter(text.trim_start().split("\n\n").map(|part| part.lines().count()));
+        assert_eq!(heights, [8, 1, 8], "{text}");
     }
 }

@@ -1,5 +1,6 @@
 //! What to do next, on standard error: a sentence, and below it a command that can be pasted.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::OnceLock;
 
@@ -17,10 +18,22 @@ pub(crate) fn repeat_options(words: Vec<String>) {
     CONNECTION.get_or_init(|| words);
 }
 
-/// Suggests `skein` with these arguments.
+/// Suggests `skein` with these arguments, unless that would repeat the running command.
 pub(crate) fn next(purpose: &str, arguments: &[impl AsRef<str>]) {
+    let called = Vec::from_iter(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
+    let connection = CONNECTION.get().map_or(&[][..], Vec::as_slice);
+    if meaning(arguments, connection) == meaning(&called, connection) {
+        return;
+    }
     let words: Vec<_> = arguments.iter().map(|word| quoted(word.as_ref())).collect();
     tell(&format!("{}\n  skein {}{}\n", fitted(&format!("next: {purpose}")), words.join(" "), repeated_options()));
+}
+
+/// The words that say what a command does, and to which tables. A policy may be named with or without its option.
+fn meaning<'a>(arguments: &'a [impl AsRef<str>], connection: &[String]) -> BTreeSet<&'a str> {
+    let words = arguments.iter().map(AsRef::as_ref);
+    let is_neutral = |word: &str| ["--policy", "--yes", "-y", "--verbose", "-v"].contains(&word);
+    words.filter(|word| !is_neutral(word) && !connection.iter().any(|own| own == word)).collect()
 }
 
 /// The end of every suggested command, with a space before each word.
@@ -72,6 +85,16 @@ pub(crate) fn quoted_path(path: &Path) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_command_is_repeated_whatever_its_spelling_but_not_with_another_table_or_option() {
+        let connection = ["--server".to_owned(), "https://node".to_owned()];
+        let called = ["--server", "https://node", "sync", "shop", "--late", "--yes"];
+        let repeats = |suggested: &[&str]| meaning(suggested, &connection) == meaning(&called, &connection);
+        assert!(repeats(&["sync", "--policy", "shop", "--late"]));
+        assert!(!repeats(&["sync", "shop.orders", "--late"]));
+        assert!(!repeats(&["sync", "shop"]));
+    }
 
     #[test]
     fn a_shell_takes_every_name_as_one_word_and_runs_nothing_of_it() {

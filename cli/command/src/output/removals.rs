@@ -6,6 +6,8 @@ use skein_protocol::api::{RoundRemoval, RoundRow};
 
 use crate::output;
 
+const DETAIL_LINES: usize = 7;
+
 /// A removal by one round of one table.
 #[derive(Debug, Clone, Serialize)]
 pub(crate) struct TableRemoval {
@@ -42,14 +44,11 @@ pub(crate) fn verdict(removals: &[TableRemoval]) -> Option<String> {
 
 /// The lines below that verdict.
 pub(crate) fn details(removals: &[TableRemoval]) -> String {
-    let mut text = String::new();
-    for one in removals {
-        if removals.len() > 1 {
-            text += &output::fitted(&format!("{}\n", one.sentence()));
-        }
-        text.extend(one.removal.undo.as_deref().map(undo_lines));
-    }
-    text
+    let block = |one: &TableRemoval| {
+        let heading = if removals.len() > 1 { output::fitted(&format!("{}\n", one.sentence())) } else { String::new() };
+        heading + &one.removal.undo.as_deref().map(undo_lines).unwrap_or_default()
+    };
+    output::limited(DETAIL_LINES, "removals", removals.iter().map(block))
 }
 
 /// The command is not wrapped, because people paste it.

@@ -1,66 +1,63 @@
 //! The warnings that precede a command's result: dropped masks, and published tables under a changed policy.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::fmt::Display;
+
+use itertools::Itertools;
 use skein_decisions::round::drift::{PublishedTable, RulesEffect};
+use skein_model::ids::TableName;
 use skein_model::problem::Code;
 use skein_protocol::api::{MigrationRow, MissingRows, PlanDiff};
 
 use crate::output;
 
-/// Published tables with the same change whose warnings are shown, unless the output is verbose.
-const SHOWN_ALIKE: usize = 3;
+/// The lines that the warnings of one kind may take.
+const WARNING_LINES: usize = 7;
 
 fn line(warning: &str) -> String {
     output::hanging("warning: ", warning)
 }
 
-/// The warnings of a policy, then those of its published tables with the rules that differ.
+/// Each warning once with its tables, in the order in which they first come.
+pub(crate) fn of_tables<'a>(pairs: impl IntoIterator<Item = (impl Display + Ord, &'a TableName)>) -> String {
+    output::limited(WARNING_LINES, "warnings", grouped(pairs))
+}
+
+fn grouped<'a>(pairs: impl IntoIterator<Item = (impl Display + Ord, &'a TableName)>) -> Vec<String> {
+    let numbered = pairs.into_iter().enumerate().map(|(at, (warning, table))| (warning, (at, table)));
+    let groups = output::by_key(numbered).into_iter().sorted_by_key(|(_, tables)| tables[0].0);
+    let names = |tables: Vec<(usize, &TableName)>| output::some_of(tables.into_iter().map(|(_, table)| table));
+    groups.map(|(warning, tables)| line(&format!("{}: {warning}", names(tables)))).collect()
+}
+
+/// The warnings of a policy, then those of its published tables, and the rules in which these differ from it.
 pub(crate) fn of_policy(warnings: &[String], published: &[PublishedTable]) -> String {
-    let mut text: String = warnings.iter().map(|warning| line(warning)).collect();
-    let alike = output::by_key(published.iter().map(|table| {
-        let lines = PlanDiff::of_changes(&table.changes).lines;
-        ((lines, table.effect.summary(), &table.masked_late, table.warnings.len()), table)
-    }));
-    for ((lines, ..), tables) in alike {
-        let most = if output::is_verbose() || lines.is_empty() { usize::MAX } else { SHOWN_ALIKE };
-        let (shown, others) = tables.split_at(tables.len().min(most));
-        for table in shown {
-            let own = table.warnings.iter().map(|warning| format!("{}: {warning}", table.dataset));
-            text.extend(own.filter(|warning| !warnings.contains(warning)).map(|warning| line(&warning)));
-        }
-        if !others.is_empty() {
-            text += &line(&format!(
-                "the same change affects {}; --verbose shows their warnings",
-                output::some_of(others.iter().map(|table| &table.dataset))
-            ));
-        }
-        text += &output::diff::lines(&PlanDiff { lines });
-    }
-    text
+    // A missing mask adds warnings, so those tables come first.
+    let tables = published.iter().sorted_by_key(|table| Reverse(table.warnings.len()));
+    let own = tables.flat_map(|table| table.warnings.iter().map(|warning| (warning, &table.dataset)));
+    let own = grouped(own.filter(|(warning, _)| !warnings.contains(warning)));
+    let changes = published.iter().flat_map(|table| PlanDiff::of_changes(&table.changes).lines);
+    let mut seen = BTreeSet::new();
+    let lines = changes.filter(|change| seen.insert(change.clone())).collect();
+    output::limited(WARNING_LINES + 3, "warnings", warnings.iter().map(|warning| line(warning)).chain(own))
+        + &output::diff::limited(WARNING_LINES, &PlanDiff { lines })
 }
 
 /// The changes of a version that does not take effect by itself.
 pub(crate) fn of_pending(diff: &PlanDiff) -> String {
-    format!("These changes to the policy need an approval:\n{}", output::diff::lines(diff))
+    format!("These changes to the policy need an approval:\n{}", output::diff::limited(WARNING_LINES, diff))
 }
 
 /// The warnings of many migrations, each once with its tables.
 pub(crate) fn of_rows<'a>(rows: impl IntoIterator<Item = &'a MigrationRow>) -> String {
-    let tables =
-        output::by_key(rows.into_iter().flat_map(|row| row.warnings.iter().map(|warning| (warning, &row.dataset))));
-    tables.iter().map(|(warning, names)| line(&format!("{}: {warning}", output::some_of(names)))).collect()
+    of_tables(rows.into_iter().flat_map(|row| row.warnings.iter().map(|warning| (warning, &row.dataset))))
 }
 
 /// The warnings of tables with old rules. A missing mask adds warnings, so those tables come first.
 pub(crate) fn old_rules(mut rows: Vec<MigrationRow>) -> String {
-    rows.sort_by_key(|row| std::cmp::Reverse(row.warnings.len()));
-    let most = if output::is_verbose() { usize::MAX } else { SHOWN_ALIKE };
-    let (shown, others) = rows.split_at(rows.len().min(most));
-    let mut text = of_rows(shown);
-    if !others.is_empty() {
-        let names = output::some_of(others.iter().map(|row| &row.dataset));
-        text += &line(&format!("new rules or masks are also missing in {names}; --verbose shows their warnings"));
-    }
-    text
+    rows.sort_by_key(|row| Reverse(row.warnings.len()));
+    of_rows(&rows)
 }
 
 /// The warnings of a migration.
@@ -70,13 +67,12 @@ pub(crate) fn of_row(row: &MigrationRow) -> String {
 
 /// A warning for each of these tables that lacks rows or has lost partitions.
 pub(crate) fn missing_rows(rows: &[MigrationRow]) -> String {
-    let warning = |row: &MigrationRow| {
+    of_tables(rows.iter().filter_map(|row| {
         let lost = row.follow.as_ref().and_then(|follow| follow.handover.as_ref().and(follow.problem.as_ref()));
         let lost = lost.filter(|_| row.problem == Some(Code::TargetModified)).map(|problem| problem.why.clone());
         let why = row.missing_rows().map(MissingRows::warning).or(lost)?;
-        Some(line(&format!("{}: {why}", row.dataset)))
-    };
-    rows.iter().filter_map(warning).collect()
+        Some((why, &row.dataset))
+    }))
 }
 
 /// The clauses of a summary that count published tables which lack the policy's rules.

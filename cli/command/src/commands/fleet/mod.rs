@@ -154,7 +154,7 @@ fn tokens(client: &Client) -> Result<()> {
         };
         table.row(&[&row.token, &output::time(row.expires_at), &row.issued_by, &state]);
     }
-    output::print(&table.render())
+    output::print(&table.limited(output::LIST_LINES, "tokens"))
 }
 
 fn revoke(client: &Client, token: &str, reason: &str) -> Result<()> {
@@ -197,9 +197,9 @@ fn show(client: &Client) -> Result<()> {
             &format!("The fleet is healthy, with {}.", output::counted(active, "active node")),
         )?;
     }
-    for cause in causes {
-        output::verdict(if view.quorum { Tone::Attention } else { Tone::Bad }, &cause.summary)?;
-    }
+    let tone = if view.quorum { Tone::Attention } else { Tone::Bad };
+    let summaries = causes.iter().map(|cause| output::fitted(&output::tinted(tone, &cause.summary)) + "\n");
+    output::print(&output::limited(10, "causes", summaries))?;
     output::say_lines(&format!("{}\n\n", output::one_line(&head(&view))))?;
     output::print(&node::table(&view.nodes, false))?;
     next_step::of_silent_node(&view);

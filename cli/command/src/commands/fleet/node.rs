@@ -11,6 +11,8 @@ use crate::commands::migrations::list;
 use crate::input::require_consent;
 use crate::output::{self, Table, Tone, note};
 
+const NODE_LINES: usize = 24;
+
 pub(crate) fn run(client: &Client, command: &NodeCommand) -> Result<()> {
     match command {
         NodeCommand::List { all } => {
@@ -61,10 +63,10 @@ fn remove(client: &Client, node: &str, reason: &str, yes: bool) -> Result<()> {
     let row = &detail.row;
     output::tell(&table(std::slice::from_ref(row), true));
     let question = format!(
-        "remove node {} for good? It is {} and owns {} migrations; it can only come back as a new node.",
+        "remove node {} for good? It is {} and owns {}; it can only come back as a new node.",
         title(row),
         row.standing_word(),
-        row.owned
+        output::counted(row.owned.into(), "migration")
     );
     require_consent(&question, yes)?;
     let row: NodeRow = client.delete(&format!("/v1/nodes/{}", row.node), &[("reason", reason.to_owned())])?;
@@ -92,7 +94,7 @@ pub(crate) fn table(rows: &[NodeRow], addresses: bool) -> String {
         "??API",
     ]);
     let mut rows = Vec::from_iter(rows);
-    rows.sort_by_key(|row| row.name.clone());
+    rows.sort_by_key(|row| (!row.is_silent(), row.name.clone()));
     // A fleet that scales has removed hundreds of these.
     for row in rows.into_iter().filter(|row| row.machine.is_none() || row.standing != Standing::Removed) {
         table.row(&[
@@ -110,7 +112,7 @@ pub(crate) fn table(rows: &[NodeRow], addresses: bool) -> String {
             &if addresses { row.api.as_str() } else { "" },
         ]);
     }
-    table.render()
+    table.limited(NODE_LINES, "nodes")
 }
 
 /// Slots in use of all slots.
@@ -147,7 +149,7 @@ fn text(detail: &NodeDetail) -> String {
     line("slots", &format!("{} in use", slots(row)));
     line("backlog", &row.backlog_seconds.map_or_else(|| "not heard".to_owned(), output::seconds));
     line("heard", &heard(row));
-    line("owns", &format!("{} migrations, {} of them not started", row.owned, row.unstarted));
+    line("owns", &format!("{}, {} not started", output::counted(row.owned.into(), "migration"), row.unstarted));
     if !row.note.is_empty() {
         line("note", &row.note);
     }

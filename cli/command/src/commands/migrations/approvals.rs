@@ -1,18 +1,21 @@
 //! `approvals` and `show --diff`: what waits for an approval, and what a plan changes.
 
-use std::collections::BTreeMap;
-
 use anyhow::Result;
 use itertools::Itertools;
 use serde::Serialize;
 use skein_ledger::cutover::CutoverDecision;
 use skein_planner::difference::{PlanDifference, PlanPart};
-use skein_protocol::api::{ApprovalRow, CutoverView, DEFAULT_PAGE, GivenApproval, Page, PendingVersion, PlanDiff};
+use skein_protocol::api::{ApprovalRow, CutoverView, DiffGroup, GivenApproval, Page, PendingVersion, PlanDiff};
 
 use crate::args::ApprovalArgs;
 use crate::client::{Client, given};
 use crate::exit::Exit;
 use crate::output::{self, Table, Tone, warnings};
+
+/// The lines of an answer between its verdict and its next step.
+const ANSWER_LINES: usize = 36;
+/// The lines that the changes of a pending version, and its effects, may each take.
+const VERSION_LINES: usize = 8;
 
 /// The document of `--output json`.
 #[derive(Serialize)]
@@ -24,9 +27,7 @@ struct ApprovalsDocument<'a> {
 
 pub(crate) fn run(client: &Client, wanted: &ApprovalArgs) -> Result<()> {
     let query = given([("mine", &(!wanted.all).then_some("true")), ("policy", &wanted.policy.as_deref())]);
-    // Grouped diffs are short, and the suggested command approves all of the plans.
-    let limit = wanted.limit.unwrap_or(if output::is_text() { u32::MAX } else { DEFAULT_PAGE });
-    let page: Page<ApprovalRow> = client.pages("/v1/approvals", &query, limit)?;
+    let page: Page<ApprovalRow> = client.pages("/v1/approvals", &query, output::items_to_read(wanted.limit))?;
     let mut versions = pending_versions(client, wanted.policy.as_deref(), None)?;
     versions.retain(|version| wanted.all || version.refused.is_none() || is_approved_with(version, &page.items));
     if output::document(&ApprovalsDocument { plans: &page, versions: &versions })? {
@@ -46,19 +47,23 @@ pub(crate) fn run(client: &Client, wanted: &ApprovalArgs) -> Result<()> {
     let subject = kinds.join(" and ");
     let verb = if total == 1 { "waits" } else { "wait" };
     output::verdict(Tone::Attention, &format!("{subject} {verb} for {whose}."))?;
-    output::print(&warnings::of_rows(page.items.iter().map(|waiting| &waiting.row)))?;
     let refused = page.items.iter().filter_map(|it| Some((it.row.dataset.to_string(), it.refused.as_ref()?)));
     let refused_versions =
         versions.iter().filter_map(|it| Some((format!("policy {}", it.policy), it.refused.as_ref()?)));
-    output::print(&output::by_cause("not for you", refused.chain(refused_versions)))?;
-    output::print(&versions.iter().map(of_version).collect::<String>())?;
-    for plans in page.items.chunk_by(|one, other| one.row.policy == other.row.policy) {
-        output::print(&of_policy(plans))?;
-    }
-    for CutoverView { number, policy, requested_by, tables, .. } in &cutovers {
+    let of_cutover = |CutoverView { number, policy, requested_by, tables, .. }: &CutoverView| {
         let names = output::some_of(tables.iter().map(|table| &table.dataset));
-        output::say(&format!("\nCut-over {number} of policy {policy}, requested by {requested_by}: {names}\n"))?;
-    }
+        output::fitted(&format!("Cut-over {number} of policy {policy}, requested by {requested_by}: {names}\n"))
+    };
+    output::print(&output::sections(
+        ANSWER_LINES,
+        &[
+            &|_| warnings::of_rows(page.items.iter().map(|waiting| &waiting.row)),
+            &|lines| output::by_cause_within(lines, "not for you", refused.clone().chain(refused_versions.clone())),
+            &|lines| output::limited(lines, "versions", versions.iter().map(of_version)),
+            &|lines| of_plans(lines, &page.items),
+            &|lines| output::limited(lines, "cut-overs", cutovers.iter().map(of_cutover)),
+        ],
+    ))?;
     if page.total > 0 {
         output::end_of_page(&page, "plans", false);
     }
@@ -88,18 +93,17 @@ pub(super) fn is_approved_with(version: &PendingVersion, plans: &[ApprovalRow]) 
     plans.iter().any(|waiting| waiting.row.policy == version.policy && waiting.version.is_some())
 }
 
-/// A pending version with its changes, after an empty line.
+/// A pending version with its changes.
 pub(crate) fn of_version(version: &PendingVersion) -> String {
     let PendingVersion { policy, generation, replaces, wanted, .. } = version;
     let authors = output::one_line(&version.authors.join(", "));
     let mut text = output::fitted(&format!(
-        "\nVersion {generation} of policy {policy}, by {authors}, changes version {replaces}:\n"
+        "Version {generation} of policy {policy}, by {authors}, changes version {replaces}:\n"
     ));
     text += &reasons(&version.reasons);
-    text += &output::diff::lines(&version.diff);
-    for affected in &version.effects {
-        text += &output::fitted(&format!("{}\n", output::one_line(&affected.summary)));
-    }
+    text += &output::diff::limited(VERSION_LINES, &version.diff);
+    let effects = version.effects.iter().map(|affected| output::fitted(&affected.summary) + "\n");
+    text += &output::limited(VERSION_LINES, "effects", effects);
     if *wanted > 1 {
         let given = if version.given.is_empty() { "nobody".to_owned() } else { GivenApproval::names(&version.given) };
         let given = output::one_line(&given);
@@ -139,41 +143,51 @@ fn suggest(plans: &[ApprovalRow], versions: &[PendingVersion], cutovers: &[Cutov
 }
 
 fn reasons(all: &[String]) -> String {
-    all.iter().map(|reason| output::hanging("  Reason of ", reason)).collect()
+    output::limited(4, "reasons", all.iter().map(|reason| output::hanging("  Reason of ", reason)))
 }
 
-/// The waiting plans of one policy.
-pub(super) fn of_policy(plans: &[ApprovalRow]) -> String {
-    let Some(first) = plans.first() else { return String::new() };
-    let needed = if first.wanted > 1 { format!("; each plan needs {} approvals", first.wanted) } else { String::new() };
-    let mut text =
-        output::fitted(&format!("\nPolicy {}, submitted by {}{needed}:\n", first.row.policy, first.submitted_by));
-    text += &reasons(&first.reasons);
-    text += &output::diff::grouped(plans.iter().filter_map(ApprovalRow::changes), PlanDiff::UNCHANGED);
-    let since =
-        output::diff::grouped(plans.iter().filter_map(ApprovalRow::changes_since_approval), PlanDiff::AS_APPROVED);
-    if !since.is_empty() {
-        text += &format!("\nSince the last approval:\n{since}");
+/// Waiting plans within `lines`. The plans of several policies that do not fit are summed up together, so that no loss is hidden.
+pub(super) fn of_plans(lines: usize, plans: &[ApprovalRow]) -> String {
+    let policies = Vec::from_iter(plans.chunk_by(|one, other| one.row.policy == other.row.policy));
+    let each = policies.iter().map(|plans| with_heading(lines, &heading(&plans[0]), plans)).join("\n");
+    if policies.len() == 1 || output::is_verbose() || each.lines().count() <= lines {
+        return each;
     }
+    let names = output::some_of(policies.iter().map(|plans| &plans[0].row.policy));
+    with_heading(lines, &output::fitted(&format!("Policies {names}:\n")), plans)
+}
 
-    let mut remarks: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+fn heading(first: &ApprovalRow) -> String {
+    let needed = if first.wanted > 1 { format!("; each plan needs {} approvals", first.wanted) } else { String::new() };
+    output::fitted(&format!("Policy {}, submitted by {}{needed}:\n", first.row.policy, first.submitted_by))
+        + &reasons(&first.reasons)
+}
+
+fn with_heading(lines: usize, heading: &str, plans: &[ApprovalRow]) -> String {
+    let changes = DiffGroup::gather(plans.iter().filter_map(ApprovalRow::changes));
+    let since = DiffGroup::gather(plans.iter().filter_map(ApprovalRow::changes_since_approval));
+    let of_since = |lines: usize| {
+        let text = output::diff::within(lines.saturating_sub(2), &since, PlanDiff::AS_APPROVED);
+        if text.is_empty() { text } else { format!("Since the last approval:\n\n{text}") }
+    };
+    let mut remarks = Vec::new();
     for waiting in plans {
-        let question = waiting.row.question.as_deref();
         let lacks_diff =
             waiting.diff.is_none() || waiting.approved_before.is_some() && waiting.since_approval.is_none();
-        let missing =
-            lacks_diff.then_some("the node cannot read a plan to compare; use `skein show TABLE --plan` or `--diff`");
-        for remark in question.into_iter().chain(missing) {
-            remarks.entry(remark).or_default().push(&waiting.row.dataset);
-        }
+        let missing = lacks_diff
+            .then(|| "the node cannot read a plan to compare; use `skein show TABLE --plan` or `--diff`".to_owned());
+        remarks.extend(waiting.row.question.clone().into_iter().chain(missing).map(|one| (one, &waiting.row.dataset)));
     }
-    for (remark, names) in remarks {
-        text += &output::fitted(&format!("\n{}: {remark}\n", output::some_of(&names)));
-    }
-    if output::is_verbose() {
-        text += &format!("\n{}", table(plans));
-    }
-    text
+    let parts = output::sections(
+        lines.saturating_sub(heading.lines().count()),
+        &[
+            &|lines| output::findings(lines, "table", remarks.clone()),
+            &|lines| output::diff::within(lines, &changes, PlanDiff::UNCHANGED),
+            &of_since,
+            &|_| if output::is_verbose() { table(plans) } else { String::new() },
+        ],
+    );
+    format!("{heading}{parts}")
 }
 
 fn table(rows: &[ApprovalRow]) -> String {

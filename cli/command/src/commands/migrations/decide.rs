@@ -22,6 +22,9 @@ use crate::input::{confirm, is_dialogue};
 use crate::next_step;
 use crate::output::{self, warnings};
 
+/// The lines that the plans may take above the question.
+const PLAN_LINES: usize = 26;
+
 /// How to decide.
 pub(crate) struct Options<'a> {
     pub(crate) approve: bool,
@@ -43,7 +46,7 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
     if options.plan.is_none() && !pending.is_empty() {
         versions = chosen_versions(client, choice, &pending, &selection.tables)?;
     }
-    let has_plans = selection.tables.iter().any(|row| row.phase == Phase::Approval);
+    let has_plans = selection.tables.iter().any(waits);
     let may_mean_cutover = options.approve && options.plan.is_none() && options.then != Then::Continue;
     let has_others = has_plans || !versions.is_empty();
     if may_mean_cutover
@@ -89,7 +92,7 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
             let is_of_version = versions.iter().any(|version| version.policy == row.policy);
             let is_replaced = pending.iter().any(|version| affects(version, row));
             let is_new_round = row.is_published() && !seen.contains(&row.plan);
-            !is_of_version || options.approve && row.phase == Phase::Approval && !is_replaced && !is_new_round
+            !is_of_version || options.approve && waits(row) && !is_replaced && !is_new_round
         });
     }
     let skipped = selection.skipped.clone();
@@ -117,10 +120,8 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
         options.approve && pending.iter().any(|version| rows.iter().any(|row| row.policy == version.policy));
     let waiting = if shows_plans || may_approve_version { waiting_plans(client, &rows)? } else { Vec::new() };
     pending.iter().filter(|version| approvals::is_approved_with(version, &waiting)).for_each(show_version);
-    if shows_plans {
-        for plans in waiting.chunk_by(|one, other| one.row.policy == other.row.policy) {
-            output::print(&format!("{}\n", approvals::of_policy(plans).trim_start()))?;
-        }
+    if shows_plans && !waiting.is_empty() {
+        output::print(&format!("{}\n", approvals::of_plans(PLAN_LINES, &waiting)))?;
     }
     if asks {
         tell_effect(client, action, &rows)?;
@@ -146,6 +147,10 @@ pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Re
     Ok(exit)
 }
 
+fn waits(row: &MigrationRow) -> bool {
+    row.condition == Condition::Approval
+}
+
 /// The versions that a command decides: those of whole policies, and those that change a named table without a waiting plan.
 fn chosen_versions(
     client: &Client,
@@ -165,7 +170,7 @@ fn chosen_versions(
         }
     }
     let is_chosen = |version: &&PendingVersion| {
-        let mut named = tables.iter().filter(|row| row.phase != Phase::Approval && row.policy == version.policy);
+        let mut named = tables.iter().filter(|row| !waits(row) && row.policy == version.policy);
         policies.contains(&version.policy) || named.any(|row| version.effects.is_empty() || affects(version, row))
     };
     Ok(pending.iter().filter(is_chosen).cloned().collect())
@@ -176,7 +181,7 @@ fn affects(version: &PendingVersion, row: &MigrationRow) -> bool {
 }
 
 fn show_version(version: &PendingVersion) {
-    output::tell(&format!("{}\n", approvals::of_version(version).trim_start()));
+    output::tell(&format!("{}\n", approvals::of_version(version)));
 }
 
 /// Sends the decisions, and waits for the plans that the approved versions lead to.

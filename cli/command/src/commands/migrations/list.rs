@@ -114,7 +114,7 @@ fn counts(facets: &Facets) -> String {
 }
 
 /// The state, rows and status of each table, none of which a narrow terminal leaves out.
-pub(super) fn brief_table(rows: &[MigrationRow]) -> String {
+pub(super) fn brief_table(rows: &[MigrationRow]) -> Table {
     let mut table = Table::new(&["TABLE", "?POLICY", "STATE", ">ROWS", "~STATUS"]);
     let has_one_policy = next_step::only_policy(rows).is_some();
     for row in rows {
@@ -126,7 +126,7 @@ pub(super) fn brief_table(rows: &[MigrationRow]) -> String {
             &status(row),
         ]);
     }
-    table.render()
+    table
 }
 
 fn status(row: &MigrationRow) -> String {

@@ -1,7 +1,5 @@
 //! `quarantine`: what failed for good.
 
-use std::collections::BTreeMap;
-
 use anyhow::{Result, bail};
 use skein_ledger::cause::Cause;
 use skein_protocol::api::{
@@ -18,8 +16,10 @@ use crate::input::require_consent;
 use crate::next_step;
 use crate::output::{self, Table, note};
 
-/// Migrations that the preview of a bulk action names.
-const PREVIEW: usize = 10;
+/// The lines that the table of quarantined migrations may take.
+const TABLE_LINES: usize = 12;
+/// The most causes for which the agent's fix is looked up.
+const CAUSES_READ: usize = 20;
 
 pub(crate) fn run(client: &Client, command: &QuarantineCommand) -> Result<Exit> {
     match command {
@@ -37,30 +37,32 @@ pub(crate) fn run(client: &Client, command: &QuarantineCommand) -> Result<Exit> 
     Ok(Exit::Success)
 }
 
-fn list(client: &Client, filter: &QuarantineFilterArgs, limit: u32) -> Result<()> {
-    let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query(filter), limit)?;
+fn list(client: &Client, filter: &QuarantineFilterArgs, limit: Option<u32>) -> Result<()> {
+    let query = query(filter);
+    let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query, output::items_to_read(limit))?;
     if output::document(&page)? {
         return Ok(());
     }
     if page.total > 0 {
         note!("{} quarantined", output::counted(page.total, "table"));
     }
-    output::print(&table(&page.items))?;
-    let query = query(filter);
+    output::print(&table(&page.items).limited(limit.map_or(TABLE_LINES, |_| usize::MAX), "tables"))?;
     output::end_of_page(&page, "quarantined migrations", !query.is_empty());
     if page.items.is_empty() {
         return Ok(());
     }
-    let mut steps = BTreeMap::new();
+    let mut fix = None;
     let mut problems = Vec::new();
-    for QuarantineRow { row, problem, .. } in &page.items {
-        let step =
-            steps.entry(Cause::of(problem)).or_insert_with(|| next_step::read_of_table(client, &row.id.to_string()));
-        problems.push((&row.dataset, next_step::with_fix(problem, step.as_ref())));
+    let causes = output::largest_first(page.items.iter().map(|one| (Cause::of(&one.problem), one)));
+    for (position, (_, alike)) in causes.into_iter().enumerate() {
+        let first = alike[0].row.id.to_string();
+        let step = if position < CAUSES_READ { next_step::read_of_table(client, &first) } else { None };
+        problems.extend(alike.iter().map(|one| (&one.row.dataset, next_step::with_fix(&one.problem, step.as_ref()))));
+        fix = fix.or(step.filter(|step| next_step::fix(Some(step)).is_some()));
     }
     let problems = problems.iter().map(|(name, problem)| (name, problem));
-    output::print(&format!("\n{}", output::by_cause("quarantined", problems)))?;
-    if let Some(fix) = steps.values().find(|step| next_step::fix(step.as_ref()).is_some()) {
+    output::print(&format!("\n{}", output::by_cause_within(20, "quarantined", problems)))?;
+    if fix.is_some() {
         next_step::print(fix.as_ref(), None);
         return Ok(());
     }
@@ -79,7 +81,7 @@ fn causes(client: &Client, filter: &QuarantineFilterArgs) -> Result<()> {
     for cause in &causes {
         table.row(&[&cause.count, &cause.key, &cause.code, &cause.why, &output::time(cause.last)]);
     }
-    output::print(&table.render())?;
+    output::print(&table.limited(output::LIST_LINES, "causes"))?;
     match causes.first() {
         None => output::none("quarantined migrations", !query(filter).is_empty()),
         Some(first) => {
@@ -101,10 +103,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction) -> Result<Exit> {
         bail!("nothing is chosen: skein quarantine list shows what there is");
     }
     if !action.yes {
-        output::tell(&table(&chosen[..chosen.len().min(PREVIEW)]));
-        if total > PREVIEW as u64 {
-            note!("… and {} more", total - PREVIEW as u64);
-        }
+        output::tell(&table(&chosen).limited(TABLE_LINES, "tables"));
         let effect = if verb == "discard" { Verb::Cancel } else { Verb::Replay };
         tell_effect(client, effect, &Vec::from_iter(chosen.iter().map(|row| row.row.clone())))?;
     }
@@ -126,7 +125,7 @@ fn act(client: &Client, verb: &str, action: &QuarantineAction) -> Result<Exit> {
 /// The chosen tables (with `--yes`, only the first page of a filter), and their number.
 fn preview(client: &Client, action: &QuarantineAction) -> Result<(Vec<QuarantineRow>, u64)> {
     if action.migrations.is_empty() {
-        let limit = if action.yes { PREVIEW as u32 } else { u32::MAX };
+        let limit = if action.yes { TABLE_LINES as u32 } else { u32::MAX };
         let page: Page<QuarantineRow> = client.pages("/v1/quarantine", &query(&action.filter), limit)?;
         return Ok((page.items, page.total));
     }
@@ -148,7 +147,7 @@ fn filter(arguments: &QuarantineFilterArgs) -> QuarantineFilter {
     QuarantineFilter { policy, code, cause, label, text, ..QuarantineFilter::default() }
 }
 
-fn table(rows: &[QuarantineRow]) -> String {
+fn table(rows: &[QuarantineRow]) -> Table {
     let mut table = Table::new(&["TABLE", "?POLICY", "??>RUN", "??FROM", "PROBLEM", "?SINCE"]);
     for row in rows {
         table.row(&[
@@ -160,7 +159,7 @@ fn table(rows: &[QuarantineRow]) -> String {
             &output::time(row.since),
         ]);
     }
-    table.render()
+    table
 }
 
 /// The words of a subcommand with the filters of `query` as its options.

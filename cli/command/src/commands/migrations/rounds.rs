@@ -25,10 +25,13 @@ use crate::progress::Progress;
 
 /// More tables are read from their policies' lists.
 const READ_SINGLY: usize = 10;
+/// The lines that the tables which are not in sync may take.
+const LAG_LINES: usize = 10;
+const DEFAULT_ROUNDS: u64 = 20;
 
 pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool) -> Result<Exit> {
     let Selection { tables, skipped } = published(client, choice)?;
-    output::tell(&warnings::missing_rows(&tables));
+    let missing_rows = warnings::missing_rows(&tables);
     let skipped_lacking = skipped.iter().filter(|table| table.lacks_rows).count();
     let lacks_rows = skipped_lacking > 0 || tables.iter().any(|row| row.missing_rows().is_some());
     let rounds_before = round_counts(&tables);
@@ -38,7 +41,7 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool) -> Result<Exit>
         if !output::document(&WithSkipped { answer: &answer, skipped: &skipped })? && answer.done > 0 {
             note!("sync: requested for {}", output::counted(answer.done.into(), "table"));
         }
-        output::tell(&refusals(&answer.refused));
+        output::tell(&(missing_rows + &refusals(&answer.refused)));
         if output::is_text() {
             next_step::after(client, &rows);
         }
@@ -59,10 +62,12 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool) -> Result<Exit>
             None => print_share(in_sync, all, &state)?,
         }
         output::print(&removals::details(&removals))?;
-        output::tell(&rows.iter().map(warnings::of_row).collect::<String>());
-        output::print(&brief_table(&rows))?;
+        output::tell(&warnings::of_rows(&rows));
+        let lists_all = output::is_verbose() || rows.len() == 1;
+        let listed = Vec::from_iter(rows.iter().filter(|row| lists_all || !is_in_sync(row)).cloned());
+        output::print(&brief_table(&listed).limited(LAG_LINES, "tables"))?;
     }
-    output::tell(&refusals(&answer.refused));
+    output::tell(&(missing_rows + &refusals(&answer.refused)));
     behind.into_iter().for_each(explain_lag);
     match behind {
         _ if !output::is_text() => {}
@@ -80,22 +85,22 @@ pub(crate) fn finish(client: &Client, before: Vec<MigrationRow>) -> Result<bool>
     let rounds_before = round_counts(&before);
     let rows = await_tables(client, before, |_, follow| follow.task.is_some() || follow.step.is_some())?;
     removals::tell(&removals_since(client, &rows, &rounds_before)?);
-    for row in &rows {
-        if let Some(question) = &row.question {
-            let run = if row.follow.is_some() { "round" } else { "load" };
-            note!("the {run} of {} waits: {question}", row.dataset);
-            output::next("if that is intended, approve it", &["approve", &row.id.to_string()]);
-        }
-    }
-    let mut has_stopped = false;
+    let asking = Vec::from_iter(rows.iter().filter(|row| row.question.is_some()));
+    let questions = asking.iter().filter_map(|row| {
+        let run = if row.follow.is_some() { "round" } else { "load" };
+        Some(output::fitted(&format!("the {run} of {} waits: {}\n", row.dataset, row.question.as_ref()?)))
+    });
+    output::tell(&output::limited(10, "questions", questions));
+    let mut problems = Vec::new();
     for row in rows.iter().filter(|row| row.phase.is_stopped() && !were_stopped.contains(&row.id)) {
-        let detail = client.migration(row.id)?;
-        if let Some(problem) = detail.problem.filter(|problem| problem.code != Code::ByRequest) {
-            output::tell(&output::explained(&problem, true));
-            has_stopped = true;
-        }
+        let problem = client.migration(row.id)?.problem.filter(|problem| problem.code != Code::ByRequest);
+        problems.extend(problem.map(|problem| (&row.dataset, problem)));
     }
-    Ok(has_stopped)
+    output::tell(&output::by_cause("stopped", problems.iter().map(|(table, problem)| (table, problem))));
+    if let Some(row) = asking.first() {
+        output::next("if that is intended, approve it", &["approve", &row.id.to_string()]);
+    }
+    Ok(!problems.is_empty())
 }
 
 fn removals_since(
@@ -241,10 +246,10 @@ fn read_again(client: &Client, rows: &[MigrationRow]) -> Result<Vec<MigrationRow
     Ok(found)
 }
 
-pub(crate) fn list(client: &Client, migration: &str, limit: u32) -> Result<()> {
-    let rounds = newest(client, migration, limit.into())?;
+pub(crate) fn list(client: &Client, migration: &str, limit: Option<u32>) -> Result<()> {
+    let rounds = newest(client, migration, limit.map_or(DEFAULT_ROUNDS, u64::from))?;
     if !output::document(&rounds)? {
-        output::print(&table(&rounds))?;
+        output::print(&table(&rounds).limited(limit.map_or(output::LIST_LINES, |_| usize::MAX), "rounds"))?;
         if let Some(removal) = rounds.first().and_then(|round| round.removal.as_ref()) {
             note!("the last round {}", removal.summary);
             if let Some(command) = &removal.undo {
@@ -260,7 +265,7 @@ pub(crate) fn list(client: &Client, migration: &str, limit: u32) -> Result<()> {
 }
 
 /// One line for each round. Only a round whose rows were read back with the expected checksum has a record.
-pub(crate) fn table(rounds: &[RoundRow]) -> String {
+pub(crate) fn table(rounds: &[RoundRow]) -> Table {
     let mut table = Table::new(&[
         ">ROUND",
         "??TIME",
@@ -285,7 +290,7 @@ pub(crate) fn table(rounds: &[RoundRow]) -> String {
             &round.snapshot.clone().unwrap_or_default(),
         ]);
     }
-    table.render()
+    table
 }
 
 /// The last rounds of a table, the newest first.

@@ -55,7 +55,7 @@ fn the_console_reverts_the_whole_cutover_once_the_shown_writes_are_given_up() {
         let (csrf, id) = (browser.csrf().await, site.id("a").to_string());
         let form = [("csrf", csrf.as_str()), ("verb", "revert"), ("chosen", id.as_str())];
         let question = browser.press("/console/act", &form, Some(HOST)).await.text;
-        assert!(question.contains("Give up 1 row in 1 partition of 1 table"), "{question}");
+        assert!(question.contains("Give up the changes to 1 table in 1 partition (1 row written)."), "{question}");
         browser.send("/console/act", &form, Some(HOST)).await;
         assert!(site.look("a", |table| table.revert_order().is_none()), "the box was not ticked");
         assert_eq!(are_back(&site), [false, false]);

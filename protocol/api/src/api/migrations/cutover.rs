@@ -156,6 +156,9 @@ pub struct CutoverTable {
     pub target: TableName,
     /// How it stands to its source.
     pub summary: String,
+    /// A risk that does not block it. `summary` ends with it too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
     /// The problem that blocks it.
     pub problem: Option<Problem>,
 }
@@ -172,6 +175,7 @@ impl CutoverView {
             dataset: table.dataset.clone(),
             target: if settings.rename { &table.dataset } else { &table.target }.clone(),
             summary: summary(state, table, cutover),
+            warning: folder_warning(table, cutover),
             problem: match Blocker::of_table(state, table, Some(cutover)) {
                 Some(blocker) if blocker.kind < BlockerKind::Wait => Some(blocker.problem),
                 _ if step.is_reverting() => table.revert_problem().cloned(),
@@ -284,6 +288,7 @@ fn awaited_table(state: &State, table: &Migration, cutover: &Cutover) -> Option<
         dataset: table.dataset.clone(),
         target: if own.settings.rename { &table.dataset } else { &table.target }.clone(),
         summary: format!("in cut-over {}, and part of the same revert", own.number),
+        warning: None,
         problem,
     })
 }
@@ -295,13 +300,15 @@ fn summary(state: &State, table: &Migration, cutover: &Cutover) -> String {
     if let step @ (CutoverStep::Reverted | CutoverStep::Aborted) = cutover.step_for(table) {
         return format!("{}; now {summary}", step.name());
     }
-    if cutover.settings.rename
-        && let Some(first) = table.first_intent()
-        && let Some(warning) = staging::warning(&first.table.metadata_location, &table.target, &table.dataset)
-    {
-        return format!("{summary}; {warning}");
+    folder_warning(table, cutover).map(|warning| format!("{summary}; {warning}")).unwrap_or(summary)
+}
+
+fn folder_warning(table: &Migration, cutover: &Cutover) -> Option<String> {
+    if !cutover.settings.rename || matches!(cutover.step_for(table), CutoverStep::Reverted | CutoverStep::Aborted) {
+        return None;
     }
-    summary
+    let location = &table.first_intent()?.table.metadata_location;
+    staging::warning(location, &table.target, &table.dataset).map(|warning| warning.to_string())
 }
 
 fn what(step: CutoverStep, settings: &CutoverSettings) -> String {

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use skein_decisions::cutover::revert::RevertLoss;
 use skein_model::hash::Hash256;
 use skein_model::ids::{MigrationId, TableName};
+use skein_model::note::NameList;
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 
@@ -110,18 +111,26 @@ impl RevertView {
     /// The sentence about the tables that stay cut over, if any do.
     #[must_use]
     pub fn split(&self) -> Option<String> {
-        let names = Vec::from_iter(self.staying.iter().map(ToString::to_string)).join(", ");
+        let names = Vec::from_iter(self.staying.iter().map(ToString::to_string));
         (!names.is_empty())
-            .then(|| format!("it splits a cut-over: {} would stay cut over", shown::shortened(&names, 500)))
+            .then(|| format!("it splits a cut-over: {} would stay cut over", NameList::first(3, &names)))
     }
 
     /// The sum of the losses in words, if there are any.
     #[must_use]
     pub fn total_loss(&self) -> Option<String> {
         let tables = self.losses().count() as u64;
-        let rows = shown::counted(self.losses().map(|(_, loss)| loss.rows).sum(), "row");
-        let partitions = shown::partitions(self.losses().map(|(_, loss)| loss.partitions).sum());
-        (tables > 0).then(|| format!("{rows} in {partitions} of {}", shown::counted(tables, "table")))
+        let mut text = format!("the changes to {}", shown::counted(tables, "table"));
+        // A deletion writes no rows, and a change of the columns touches no partition.
+        let partitions: u64 = self.losses().map(|(_, loss)| loss.partitions).sum();
+        if partitions > 0 {
+            text += &format!(" in {}", shown::partitions(partitions));
+        }
+        let rows: u64 = self.losses().map(|(_, loss)| loss.rows).sum();
+        if rows > 0 {
+            text += &format!(" ({} written)", shown::counted(rows, "row"));
+        }
+        (tables > 0).then_some(text)
     }
 
     /// Why it must not begin with this consent.

@@ -4,7 +4,7 @@ use anyhow::Result;
 use skein_consumers::delivery::remote_heads;
 use skein_protocol::consumers::{JudgedScan, SeenCommits};
 
-use crate::input::require_consent;
+use crate::input::{is_dialogue, require_consent};
 use crate::output::{self, note};
 
 const ASKED_AT_ONCE: usize = 16;
@@ -22,24 +22,32 @@ pub(super) fn seen(scans: &[JudgedScan]) -> SeenCommits {
     seen
 }
 
-/// Names the commits that no remote vouches for, and confirms them. Unless `yes`, the person is asked first.
-pub(super) fn confirm(scans: &[JudgedScan], seen: &mut SeenCommits, yes: bool) -> Result<()> {
-    for scan in scans {
-        let Some(why) = scan.why_unchecked(seen) else { continue };
-        note!(
-            "Skein cannot check that this is the code that will run, because {why}: {}",
-            output::one_line(&scan.summary)
-        );
-        seen.confirmed.push(scan.id.clone());
+/// Names the scans that no remote vouches for, and confirms them. A person who is asked afterwards answers for them too.
+pub(super) fn confirm(scans: &[JudgedScan], seen: &mut SeenCommits) {
+    let unchecked = Vec::from_iter(scans.iter().filter(|scan| scan.to_confirm(seen).is_some()));
+    if !unchecked.is_empty() {
+        let names = output::some_of(unchecked.iter().map(|scan| &scan.summary));
+        note!("Skein cannot check that this is the code that will run: {names}");
     }
-    require_consent("is this the code that will run?", yes || seen.confirmed.is_empty())
+    seen.confirmed.extend(unchecked.iter().map(|scan| scan.id.clone()));
 }
 
-/// Confirms only the code with which the cut-over was requested, as a script's `--confirm` does. The node judges the rest.
-pub(super) fn confirm_requested(scans: Vec<JudgedScan>, seen: &mut SeenCommits) -> Result<()> {
-    let (newer, requested): (Vec<_>, Vec<_>) = scans.into_iter().partition(|scan| scan.is_newer_than_request);
-    for scan in newer.iter().filter(|scan| scan.why_unchecked(seen).is_some()) {
-        note!("Only --yes confirms that this is the code that will run: {}", output::one_line(&scan.summary));
+/// Confirms the code again when the writers are stopped. The request has already answered for the code that was scanned by then.
+pub(super) fn confirm_again(scans: Vec<JudgedScan>, seen: &mut SeenCommits, yes: bool) -> Result<()> {
+    let unchecked = scans.into_iter().filter(|scan| scan.to_confirm(seen).is_some());
+    let (newer, requested): (Vec<_>, Vec<_>) = unchecked.partition(|scan| scan.is_newer_than_request);
+    // A remote may have answered at the request, and be out of reach now.
+    let (of_git, others): (Vec<_>, Vec<_>) = requested.into_iter().partition(|scan| scan.commit.is_some());
+    seen.confirmed.extend(others.into_iter().map(|scan| scan.id));
+    confirm(&of_git, seen);
+    if newer.is_empty() {
+        return Ok(());
     }
-    confirm(&requested, seen, true)
+    if !yes && !is_dialogue() {
+        let names = output::some_of(newer.iter().map(|scan| &scan.summary));
+        note!("Only --yes confirms that this is the code that will run: {names}");
+        return Ok(());
+    }
+    confirm(&newer, seen);
+    require_consent("is this the code that will run?", yes)
 }

@@ -9,20 +9,19 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use itertools::Itertools;
-use skein_ledger::Phase;
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_model::problem::{Code, Problem};
-use skein_protocol::api::{CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, MigrationRow, NextKind};
-use skein_protocol::readiness::ReadinessState;
+use skein_protocol::api::{Condition, CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, MigrationRow, NextKind};
+use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
 use super::selection::{Selection, SkippedTable};
-use super::tasks::{ask, handover};
+use super::tasks::{handover, subject};
 use crate::args::{Choice, CutoverArgs};
 use crate::client::{Client, ids};
 use crate::exit::Exit;
 use crate::input::{confirm, is_dialogue, on_interrupt, require_consent};
 use crate::next_step;
-use crate::output::{self, note};
+use crate::output::{self, note, warnings};
 use crate::progress::Progress;
 pub(crate) use view::list;
 use view::{print, suggest, text, verdict};
@@ -70,49 +69,50 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     if !request.commits.heads.is_empty() {
         preview = client.post("/v1/cutovers", &request)?;
     }
+    // A person at a terminal accepts the window with the one question below.
     let may_ask = is_dialogue() && !arguments.yes && !arguments.dry_run;
-    if let Some(window) = preview.window.clone() {
-        let asks = may_ask && !arguments.window_only;
-        if asks {
-            note!(
-                "The new tables have only the partitions in the window {window}. `skein report TABLE` lists the others."
-            );
-        }
-        if arguments.window_only || asks && confirm("cut over without the other partitions?", false)? {
-            request.accepted_window = Some(window);
-            preview = client.post("/v1/cutovers", &request)?;
-        }
+    if preview.window.is_some() && (arguments.window_only || may_ask) {
+        request.accepted_window.clone_from(&preview.window);
+        preview = client.post("/v1/cutovers", &request)?;
     }
     preview.skipped.extend(skipped.into_iter().map(left_out));
     // A table that has become ready since the preview stays out: nobody expects its writers to be stopped.
     let spared: BTreeSet<_> = preview.skipped.iter().map(|table| table.migration).collect();
     tables.retain(|row| !spared.contains(&row.id));
-    for row in tables.iter().filter(|row| row.old_rules.is_some()) {
-        note!("warning: {} may lack the policy's new rules. Sync it first, or the cut-over can fail.", row.dataset);
-    }
-    if arguments.dry_run || preview.problem.is_some() {
+    let is_preview = arguments.dry_run || preview.problem.is_some();
+    if is_preview {
         print(&preview)?;
+    } else if arguments.yes {
+        let open = preview.readiness.iter().filter(|item| item.state == ReadinessState::Open);
+        let warning = |item: &ReadinessItem| output::hanging("warning: ", &format!("\"{}\" is open: {}", item.name, item.cure));
+        output::tell(&output::limited(8, "warnings", open.map(warning)));
+    } else {
+        note!("{}", verdict(&preview));
+        output::tell(&text(&preview));
+    }
+    let outdated = tables.iter().filter(|row| row.old_rules.is_some());
+    let warning = "the policy's new rules may be missing. Sync first, or the cut-over can fail.";
+    output::tell(&warnings::of_tables(outdated.map(|row| (warning, &row.dataset))));
+    if preview.problem.is_none() {
+        commits::confirm(&preview.scans, &mut request.commits);
+    }
+    if is_preview {
         if output::is_text() {
-            commits::confirm(&preview.scans, &mut request.commits, true)?;
             suggest_after_preview(client, &preview, &tables);
         }
-        return Ok(if preview.problem.is_some() { Exit::Failure } else { Exit::Success });
+        return Ok(Exit::Failure.unless(preview.problem.is_none()));
     }
-    if !arguments.yes {
-        let confirmation = next_step::matching(client, NextKind::CutOver, &tables).and_then(|step| step.confirmation);
-        note!("{}", verdict(&preview));
-        output::tell(&text(&preview, confirmation.is_none()));
-        confirmation.iter().for_each(|effect| note!("\n{effect}"));
-    } else {
-        for item in preview.readiness.iter().filter(|item| item.state == ReadinessState::Open) {
-            note!("warning: \"{}\" is open: {}", item.name, output::one_line(&item.cure));
-        }
-    }
-    commits::confirm(&preview.scans, &mut request.commits, arguments.yes)?;
-    ask("cut over", &tables, arguments.yes)?;
+    let code = if request.commits.confirmed.is_empty() { "" } else { " with this code" };
+    let window = request.accepted_window.as_ref().map(|window| format!(", without the partitions outside the window {window}"));
+    require_consent(&format!("cut over {}{code}{}?", subject(&tables), window.unwrap_or_default()), arguments.yes)?;
     let migrations = ids(&tables);
     let mut cutover: CutoverView =
         client.post("/v1/cutovers", &CutoverRequest { migrations, dry_run: false, ..request })?;
+    if may_ask && cutover.allowed.contains(&CutoverDecision::Approve) {
+        // This person has just agreed to the same cut-over.
+        let approved = send_checked(client, cutover.number, CutoverDecision::Approve, arguments)?;
+        cutover = CutoverView { skipped: cutover.skipped, ..approved };
+    }
     cutover.skipped.extend(preview.skipped);
     accompany(client, cutover, arguments)
 }
@@ -145,11 +145,7 @@ fn send_checked(
     {
         request.ignore_writers = arguments.ignore_writers;
         request.commits = commits::seen(&scans);
-        if arguments.yes || is_dialogue() {
-            commits::confirm(&scans, &mut request.commits, arguments.yes)?;
-        } else {
-            commits::confirm_requested(scans, &mut request.commits)?;
-        }
+        commits::confirm_again(scans, &mut request.commits, arguments.yes)?;
     }
     send(client, number, &request)
 }
@@ -169,7 +165,7 @@ fn accompany(client: &Client, mut cutover: CutoverView, arguments: &CutoverArgs)
             _ => "Stop every job that writes these tables. Are they all stopped?",
         };
         note!("\n{}", verdict(&cutover));
-        output::tell(&view::tables(&cutover));
+        output::tell(&view::tables(10, &cutover));
         if !confirm(question, false)? {
             break;
         }
@@ -199,8 +195,8 @@ fn suggest_after_preview(client: &Client, preview: &CutoverView, tables: &[Migra
 
 fn tables_to_hand_over(client: &Client, arguments: &CutoverArgs) -> Result<Selection> {
     // A table that is not published yet is chosen too, and holds up the others of its policy.
-    let why_skipped = |row: &MigrationRow| match row.phase {
-        Phase::Cancelled | Phase::RolledBack => Some(format!("it is {}", row.state())),
+    let why_skipped = |row: &MigrationRow| match row.condition {
+        Condition::Ended | Condition::Blocking => Some(format!("it is {}", row.state())),
         _ if handover(row).is_some() => Some("it is cut over already".to_owned()),
         _ if row.is_left_out() => Some("it was unfollowed, or its policy excludes it".to_owned()),
         _ => None,
@@ -228,6 +224,7 @@ fn left_out(table: SkippedTable) -> CutoverTable {
         target: table.target,
         dataset: table.dataset,
         summary: table.why,
+        warning: None,
     }
 }
 
@@ -297,7 +294,7 @@ pub(crate) fn waiting_for_approval(client: &Client, choice: &Choice) -> Result<O
 pub(crate) fn approve(client: &Client, cutover: &CutoverView, reason: &str, yes: bool) -> Result<Exit> {
     if !yes {
         note!("{}", verdict(cutover));
-        output::tell(&text(cutover, true));
+        output::tell(&text(cutover));
     }
     require_consent(&format!("approve cut-over {}?", cutover.number), yes)?;
     show_approved(send(client, cutover.number, &CutoverDecisionRequest::new(CutoverDecision::Approve, reason))?)
@@ -307,26 +304,24 @@ fn show_approved(mut cutover: CutoverView) -> Result<Exit> {
     if output::is_text() && cutover.waits_for.is_none() && cutover.step <= CutoverStep::Verify {
         "approved".clone_into(&mut cutover.summary);
     }
-    print(&cutover)?;
-    suggest(&cutover);
+    conclude(&cutover)
+}
+
+fn conclude(cutover: &CutoverView) -> Result<Exit> {
+    print(cutover)?;
+    suggest(cutover);
     Ok(Exit::Success)
 }
 
 pub(crate) fn show(client: &Client, number: u64, wait: bool) -> Result<Exit> {
     let cutover = read(client, number)?;
-    if wait {
-        return follow(client, cutover);
-    }
-    print(&cutover)?;
-    suggest(&cutover);
-    Ok(Exit::Success)
+    if wait { follow(client, cutover) } else { conclude(&cutover) }
 }
 
 /// Shows a cut-over until it ends or needs a person. It goes on if the caller leaves.
 fn follow(client: &Client, cutover: CutoverView) -> Result<Exit> {
     let cutover = await_rest(client, cutover)?;
-    print(&cutover)?;
-    suggest(&cutover);
+    conclude(&cutover)?;
     Ok(Exit::NotCommitted.unless(cutover.step == CutoverStep::Done))
 }
 

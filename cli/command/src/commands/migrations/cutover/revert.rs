@@ -1,7 +1,6 @@
 //! `cutover --revert`: shows what a revert would give up, begins it, and waits until every table is back.
 
 use anyhow::Result;
-use itertools::Itertools;
 use serde_json::json;
 use skein_ledger::cutover::CutoverStep;
 use skein_model::problem::Problem;
@@ -13,11 +12,13 @@ use crate::client::{Client, ids};
 use crate::commands::migrations::act::refusals;
 use crate::commands::migrations::rounds::await_tables;
 use crate::commands::migrations::selection::Selection;
-use crate::commands::migrations::tasks::{ask, handover, select};
+use crate::commands::migrations::tasks::{handover, select, subject};
 use crate::exit::Exit;
 use crate::input::{is_dialogue, require_consent};
 use crate::next_step;
 use crate::output::{self, Tone, note};
+
+const LOSS_LINES: usize = 16;
 
 pub(super) fn run(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     let is_unfinished = |row: &MigrationRow| {
@@ -48,10 +49,9 @@ pub(super) fn run(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     if !arguments.yes {
         output::tell(&details(&preview));
     }
-    if let Some(loss) = preview.total_loss().filter(|_| asks) {
-        require_consent(&format!("give up {loss}? The old tables never get them."), false)?;
-    }
-    ask("revert the cut-over of", &tables, arguments.yes)?;
+    let loss = preview.total_loss().map(|loss| format!(", and give up {loss}? The old tables never get them."));
+    let question = format!("revert the cut-over of {}{}", subject(&tables), loss.as_deref().unwrap_or("?"));
+    require_consent(&question, arguments.yes)?;
     let begun: RevertView = client.post("/v1/revert", &RevertRequest { dry_run: false, ..request })?;
     for number in &begun.cutovers {
         let cutover = await_rest(client, read(client, *number)?)?;
@@ -65,7 +65,7 @@ pub(super) fn run(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         let problem = row.follow.as_ref()?.task_problem.as_ref()?;
         Some((&row.dataset, problem))
     });
-    let open = tables.iter().filter(|row| handover(row).is_some()).map(|row| &row.dataset).join(", ");
+    let open = output::some_of(tables.iter().filter(|row| handover(row).is_some()).map(|row| &row.dataset));
     let is_back = open.is_empty() && refused.clone().next().is_none();
     if !output::document(&json!({ "tables": tables, "revert": begun, "skipped": skipped }))? {
         if is_back {
@@ -75,7 +75,7 @@ pub(super) fn run(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
             next_step::after(client, &tables);
         } else {
             let open = if open.is_empty() { "none" } else { &open };
-            note!("revert: it has failed, so do not move the writers. Still cut over: {}", output::one_line(open));
+            note!("revert: it has failed, so do not move the writers. Still cut over: {open}");
             output::tell(&output::by_cause("refused", refused));
         }
     }
@@ -103,14 +103,20 @@ fn print_preview(preview: &RevertView, refusal: Option<Problem>) -> Result<()> {
     Ok(())
 }
 
-/// The writes of each table that the old one lacks, and the tables that stay cut over.
+/// The writes that the old tables lack, the largest first, and the tables that stay cut over.
 fn details(revert: &RevertView) -> String {
-    let losses = revert.losses().map(|(table, loss)| {
-        let tag = loss.tag.as_ref().map(|tag| format!("kept under the tag {tag} of {}", table.target));
-        let lines = loss.changes.iter().chain(&tag).map(|line| output::one_line(line)).join("\n  ");
-        format!("{}\n  {lines}\n", output::one_line(&table.dataset.to_string()))
+    let mut losses = Vec::from_iter(revert.losses());
+    losses.sort_by_key(|(_, loss)| std::cmp::Reverse(loss.rows));
+    let lines_of_one = (LOSS_LINES / losses.len().max(1)).saturating_sub(2).max(3);
+    let losses = losses.into_iter().map(|(table, loss)| {
+        let changes = loss.changes.iter().map(|change| output::hanging("  ", change));
+        let mut text = output::fitted(&format!("{}\n", table.dataset)) + &output::limited(lines_of_one, "changes", changes);
+        text.extend(loss.tag.iter().map(|tag| output::hanging("  ", &format!("kept under the tag {tag} of {}", table.target))));
+        text
     });
-    let staying = (!revert.staying.is_empty())
-        .then(|| format!("These tables stay cut over: {}\n", output::one_line(&revert.staying.iter().join(", "))));
-    output::section(&losses.chain(staying).collect::<String>())
+    let mut text = output::limited(LOSS_LINES, "tables", losses);
+    if !revert.staying.is_empty() {
+        text += &output::fitted(&format!("These tables stay cut over: {}\n", output::some_of(&revert.staying)));
+    }
+    output::section(&text)
 }

@@ -2,34 +2,37 @@
 
 use anyhow::Result;
 use itertools::Itertools;
+use skein_ledger::consumers::writers_in_words;
 use skein_ledger::cutover::CutoverStep;
-use skein_protocol::api::{CutoverView, NextKind};
+use skein_model::ids::TableName;
+use skein_model::problem::Problem;
+use skein_policy::ReadinessKey;
+use skein_protocol::api::{CutoverTable, CutoverView, NextKind};
 
 use crate::client::Client;
-use crate::commands::plan::readiness_table;
+use crate::commands::plan::readiness_within;
 use crate::next_step;
-use crate::output::{self, Table, Tone, note};
+use crate::output::{self, Table, Tone, field, note, some_of, warnings};
+
+/// The lines of a cut-over between its verdict and its next step.
+const CUTOVER_LINES: usize = 30;
+const KEYS: usize = 10;
 
 pub(crate) fn list(client: &Client) -> Result<()> {
     let cutovers: Vec<CutoverView> = client.get("/v1/cutovers", &[])?;
-    if !output::document(&cutovers)? {
-        let mut table = Table::new(&[">NUMBER", "POLICY", ">TABLES", "?BY", "~STATE", "PROBLEM"]);
-        let mut problems = Vec::new();
-        for CutoverView { number, policy, tables, requested_by, summary, step, problem, .. } in &cutovers {
-            let problem = if step.is_end() { None } else { problem.as_ref() };
-            problems.extend(problem.map(|problem| (number, problem)));
-            let code = problem.map_or("", |problem| problem.code.as_str());
-            table.row(&[number, policy, &tables.len(), requested_by, summary, &code]);
-        }
-        output::print(&table.render())?;
-        for (number, problem) in problems {
-            output::print(&format!("\ncut-over {number} is held up\n{}", output::explained(problem, false)))?;
-        }
-        if cutovers.is_empty() {
-            output::none("cut-overs", false);
-        }
+    if output::document(&cutovers)? {
+        return Ok(());
     }
-    Ok(())
+    if cutovers.is_empty() {
+        output::none("cut-overs", false);
+    }
+    let mut table = Table::new(&[">NUMBER", "POLICY", ">TABLES", "?BY", "~STATE"]);
+    for CutoverView { number, policy, tables, requested_by, summary, .. } in &cutovers {
+        table.row(&[number, policy, &tables.len(), requested_by, summary]);
+    }
+    let open = cutovers.iter().filter(|one| !one.step.is_end());
+    let problems = open.filter_map(|one| Some((format!("cut-over {}", one.number), one.problem.as_ref()?)));
+    output::print(&(table.limited(22, "cut-overs") + &output::section(&output::by_cause("held up", problems))))
 }
 
 pub(super) fn suggest(cutover: &CutoverView) {
@@ -59,7 +62,7 @@ pub(super) fn print(cutover: &CutoverView) -> Result<()> {
         _ => Tone::Attention,
     };
     output::verdict(tone, &verdict(cutover))?;
-    output::print(&text(cutover, can_begin))
+    output::print(&text(cutover))
 }
 
 pub(super) fn verdict(cutover: &CutoverView) -> String {
@@ -67,45 +70,69 @@ pub(super) fn verdict(cutover: &CutoverView) -> String {
     format!("{name} of {}: {}", cutover.policy, cutover.summary)
 }
 
+/// The course of a cut-over that nobody has agreed to yet, in a paragraph. Verbose output has each step with its time.
 fn steps(cutover: &CutoverView) -> String {
-    let mut steps = Table::new(&["STEP", "BEGAN", "~WHAT"]);
-    for step in &cutover.steps {
-        steps.row(&[&step.name, &step.began_at.map(output::time).unwrap_or_default(), &step.what]);
+    use CutoverStep as S;
+    if output::is_verbose() {
+        let mut steps = Table::new(&["STEP", "BEGAN", "~WHAT"]);
+        for step in &cutover.steps {
+            steps.row(&[&step.name, &step.began_at.map(output::time).unwrap_or_default(), &step.what]);
+        }
+        return steps.render();
     }
-    steps.render()
+    if cutover.problem.is_some() || cutover.number > 0 && cutover.step != S::Approval {
+        return String::new();
+    }
+    let main = cutover.steps.iter().filter(|one| matches!(one.step, S::Verify | S::Stop | S::Quiet | S::HandOver));
+    output::fitted(&main.map(|one| &one.what).join(" ")) + "\n"
 }
 
-/// Every table is named, because people must know whose writers to stop.
-pub(super) fn tables(cutover: &CutoverView) -> String {
-    // With a swap of names, a table's state can have a warning about its folder.
-    let has_swapped = cutover.settings.rename && cutover.step == CutoverStep::Done;
-    let needs_states = cutover.number == 0 || has_swapped || cutover.step == CutoverStep::PartlyReverted;
-    if !needs_states && !output::is_verbose() {
-        return output::field("tables", 8, &cutover.tables.iter().map(|table| &table.dataset).join(", "));
+/// The tables whose writers must be stopped. Their states matter only if a revert has left them in different ones.
+pub(super) fn tables(lines: usize, cutover: &CutoverView) -> String {
+    if cutover.step != CutoverStep::PartlyReverted && !output::is_verbose() {
+        let name = |CutoverTable { dataset, target, .. }: &CutoverTable| {
+            if dataset == target { dataset.to_string() } else { format!("{dataset} -> {target}") }
+        };
+        return field("tables", KEYS, &some_of(cutover.tables.iter().map(name)));
     }
     let mut tables = Table::new(&["TABLE", "NEW NAME", "~STATE"]);
     for table in &cutover.tables {
         tables.row(&[&table.dataset, &table.target, &table.summary]);
     }
-    tables.render()
+    tables.limited(lines, "tables")
+}
+
+fn problems(tables: &[CutoverTable]) -> impl Iterator<Item = (&TableName, &Problem)> {
+    tables.iter().filter_map(|table| Some((&table.dataset, table.problem.as_ref()?)))
 }
 
 /// Everything below the verdict, with the failures first.
-pub(super) fn text(cutover: &CutoverView, with_steps: bool) -> String {
-    let of_tables = cutover.tables.iter().filter_map(|table| Some((&table.dataset, table.problem.as_ref()?)));
-    let skipped = cutover.skipped.iter().filter_map(|table| Some((&table.dataset, table.problem.as_ref()?)));
-    let is_own = cutover.number > 0 || cutover.tables.iter().all(|table| table.problem.is_none());
-    let own = cutover.problem.as_ref().filter(|_| is_own).map(|problem| output::explained(problem, false));
-    let writers = cutover.unmoved_writers.iter().map(|writer| format!("has not moved: {}\n", output::one_line(writer)));
-    let scans = cutover.scans.iter().map(|scan| format!("scanned: {}\n", output::one_line(&scan.summary)));
-    let parts = [
-        own.unwrap_or_default(),
-        output::by_cause("held up", of_tables),
-        output::by_cause("left out", skipped),
-        writers.chain(scans).collect(),
-        tables(cutover),
-        readiness_table(&cutover.readiness),
-        if with_steps || output::is_verbose() { steps(cutover) } else { String::new() },
-    ];
-    parts.iter().map(|part| output::section(part)).collect()
+pub(super) fn text(cutover: &CutoverView) -> String {
+    let is_own = cutover.number > 0 || problems(&cutover.tables).next().is_none();
+    let own = cutover.problem.as_ref().filter(|_| is_own);
+    // The problem of unmoved writers names them too, and so does the checklist.
+    let of_writers = own.filter(|problem| problem.why == writers_in_words(&cutover.unmoved_writers));
+    let checklist =
+        cutover.readiness.iter().filter(|item| of_writers.is_none() || item.key != ReadinessKey::WritersMoved);
+    let mut blockers = own.filter(|_| of_writers.is_none()).map(|own| output::explained(own, false)).unwrap_or_default();
+    if !cutover.unmoved_writers.is_empty() {
+        let writers = some_of(cutover.unmoved_writers.iter().unique());
+        blockers += &output::fitted(&format!("Writers have not moved: {writers}\n"));
+    }
+    blockers.extend(of_writers.map(|problem| field("  to do", KEYS, &problem.next)));
+    let scans = some_of(cutover.scans.iter().map(|scan| &scan.summary));
+    let scans = if scans.is_empty() { scans } else { field("scanned", KEYS, &scans) };
+    let risks = cutover.tables.iter().filter_map(|table| Some((table.warning.as_ref()?, &table.dataset)));
+    output::sections(
+        CUTOVER_LINES,
+        &[
+            &|lines| output::by_cause_within(lines, "held up", problems(&cutover.tables)),
+            &|_| blockers.clone(),
+            &|lines| output::by_cause_within(lines, "left out", problems(&cutover.skipped)),
+            &|_| warnings::of_tables(risks.clone()),
+            &|lines| tables(lines.saturating_sub(scans.lines().count()), cutover) + &scans,
+            &|lines| readiness_within(lines, checklist.clone()),
+            &|_| steps(cutover),
+        ],
+    )
 }

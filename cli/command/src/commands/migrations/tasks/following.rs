@@ -5,7 +5,7 @@ use skein_model::problem::Code;
 use skein_protocol::api::{HandoverRequest, LateRequest, RefusedAction, Verb};
 
 use super::super::act::refusals;
-use super::super::selection::{Selection, SkippedTable, WithSkipped};
+use super::super::selection::{Selection, SkippedTable, WithSkipped, skipped_text};
 use super::{TaskOutcome, run_tasks, select};
 use crate::args::Choice;
 use crate::client::{Client, ids};

@@ -80,11 +80,15 @@ pub(super) fn select(
         .announced(&format!("none of these tables is {described}\nnext: `skein list` shows how far they are"))
 }
 
+/// The name of one table, or the number of several.
+pub(super) fn subject(tables: &[MigrationRow]) -> String {
+    match tables {
+        [row] => row.dataset.to_string(),
+        several => output::counted(several.len() as u64, "table"),
+    }
+}
+
 /// Ends the command unless the caller agrees to `verb` the tables.
 pub(super) fn ask(verb: &str, tables: &[MigrationRow], yes: bool) -> Result<()> {
-    let subject = match tables {
-        [row] => output::one_line(&row.dataset.to_string()),
-        several => format!("{} tables", several.len()),
-    };
-    require_consent(&format!("{verb} {subject}?"), yes)
+    require_consent(&format!("{verb} {}?", subject(tables)), yes)
 }

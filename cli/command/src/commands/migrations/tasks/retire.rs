@@ -20,10 +20,10 @@ use crate::output::{self, Table, note, warnings};
 
 /// The node makes dozens of requests to the store and the catalog for each table's advice, and mostly waits for them.
 const REQUESTS_AT_ONCE: usize = 8;
+const FINDING_LINES: usize = 24;
 
 pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
     let Selection { tables, skipped } = select(client, &arguments.choice, "cut over", |row| handover(row).is_some())?;
-    output::tell(&warnings::missing_rows(&tables));
     let chosen = tables.clone();
     // The statements of a table that is retired already are proved and printed again.
     let is_shown = |row: &MigrationRow| arguments.dry_run || handover(row).is_some_and(|one| one.retired_at.is_some());
@@ -34,7 +34,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
             if shown.is_empty() && output::is_text() {
                 refuse_during_probation(client, &open)?;
             }
-            output::tell(&findings(&read_advice(client, &open)?));
+            output::tell(&(warnings::missing_rows(&open) + &findings(&read_advice(client, &open)?)));
             let general = "After this, late writes are no longer noticed and the cut-over cannot be reverted.";
             let own = next_step::matching(client, NextKind::Retire, &open).and_then(|step| step.confirmation);
             note!("{}", own.as_deref().unwrap_or(general));
@@ -61,10 +61,10 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
     if !output::document(&serde_json::json!({ "tables": sources, "refused": refused, "skipped": skipped }))? {
         print_share(retired, chosen.len(), if arguments.dry_run { "retired (dry run)" } else { "retired" })?;
     }
-    output::tell(&refusals(&refused));
+    output::tell(&(warnings::missing_rows(&chosen) + &refusals(&refused)));
     if output::is_text() {
         if !sources.is_empty() {
-            output::print(&format!("\n{}", text(&sources)))?;
+            output::print(&text(&sources))?;
         }
         if retired > 0 {
             note!(
@@ -129,38 +129,55 @@ fn read_one(client: &Client, id: MigrationId, mut since: Option<u64>) -> Result<
     }
 }
 
+/// Each kind of finding under a heading that counts its tables. Every kind gets its share of the lines.
 fn findings(sources: &[Retirement]) -> String {
-    let mut text = String::new();
-    let findings =
-        sources.iter().flat_map(|source| source.findings().map(|finding| (finding, source.dataset.to_string())));
-    for ((heading, lines), names) in output::by_key(findings) {
-        text += &output::fitted(&format!("\n{}: {}\n", names.join(", "), heading.to_lowercase()));
-        lines.iter().for_each(|line| text += &format!("  {}\n", output::one_line(line)));
-    }
-    text
+    let found = sources.iter().flat_map(|source| source.findings().map(|(heading, lines)| (heading, (lines, &source.dataset))));
+    let kinds = Vec::from_iter(output::by_key(found).into_iter().map(|(heading, tables)| {
+        move |lines: usize| {
+            let pairs = tables.iter().flat_map(|(lines, table)| lines.iter().map(move |line| (line.clone(), table)));
+            let heading = format!("{heading} ({})", output::counted(tables.len() as u64, "table"));
+            format!("{}\n{}", output::bold(&heading), output::findings(lines.saturating_sub(1), "table", pairs))
+        }
+    }));
+    output::sections(FINDING_LINES, &Vec::from_iter(kinds.iter().map(|kind| kind as &dyn Fn(usize) -> String)))
 }
 
-fn text(sources: &[Retirement]) -> String {
+fn sizes(sources: &[Retirement]) -> String {
     let mut table = Table::new(&["SOURCE", ">FILES", ">SIZE", "~STATE"]);
     for source in sources {
         let state = source
             .retired_at
             .map_or_else(|| "on probation".to_owned(), |at| format!("retired at {}", output::time(at)));
-        let state = if source.is_dropped { state + "; its entry is dropped" } else { state };
-        let state = if source.withheld.is_empty() { state } else { state + "; keep its files" };
         table.row(&[&source.dataset, &output::number(source.files), &output::bytes(source.bytes), &state]);
     }
+    table.render()
+}
+
+/// The findings, and then the statements, which are never cut. Those of a table that is not retired need `--verbose`.
+fn text(sources: &[Retirement]) -> String {
     let bytes =
         output::bytes(sources.iter().filter(|source| source.withheld.is_empty()).map(|source| source.bytes).sum());
-    let mut text = format!("{}\n{bytes} can be freed. Skein deletes no source file.\n", table.render());
-    text += &findings(sources);
-    let premature: Vec<String> =
-        sources.iter().filter(|source| source.is_premature()).map(|source| source.dataset.to_string()).collect();
-    if !premature.is_empty() {
-        text += &output::fitted(&format!("\n{}: {NOT_RETIRED}\n", output::bold("warning")));
-        premature.iter().for_each(|name| text += &format!("  {}\n", output::one_line(name)));
+    let mut text = format!("{bytes} can be freed. Skein deletes no source file.\n");
+    let names = |is_meant: fn(&Retirement) -> bool| {
+        output::some_of(sources.iter().filter(|source| is_meant(source)).map(|source| &source.dataset))
+    };
+    let dropped = names(|source| source.is_dropped);
+    if !dropped.is_empty() {
+        text += &output::fitted(&format!("The catalog entry is dropped for {dropped}.\n"));
     }
-    for step in RemovalStep::all(sources) {
+    text += &findings(sources);
+    let premature = names(Retirement::is_premature);
+    let mut sources = sources.to_vec();
+    if output::is_verbose() {
+        text += &output::section(&sizes(&sources));
+        if !premature.is_empty() {
+            text += &output::fitted(&format!("\n{}: {NOT_RETIRED} {premature}\n", output::bold("warning")));
+        }
+    } else if !premature.is_empty() {
+        text += "\nThe statements that remove a source follow its retirement. --verbose shows them now.\n";
+        sources.retain(|source| !source.is_premature());
+    }
+    for step in RemovalStep::all(&sources) {
         text += &format!("\n{}\n", output::bold(step.title));
         step.advice.iter().for_each(|sentence| text += &output::hanging("  ", sentence));
         let sql: Vec<String> = step.sql.iter().map(|statement| output::sql(statement)).collect();

@@ -16,8 +16,8 @@ use crate::exit::Exit;
 use crate::next_step;
 use crate::output::{self, Table, Tone, note};
 
-/// Tables that are listed before the question; `--dry-run` lists all.
-const LISTED: usize = 20;
+/// The lines that the tables of one kind of rollback may take.
+const TABLE_LINES: usize = 10;
 
 pub(crate) fn run(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {
     if arguments.round.is_some() || !arguments.partition.is_empty() {
@@ -35,7 +35,7 @@ pub(crate) fn run(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {
         return Ok(Exit::Success);
     }
     if output::is_text() && (!arguments.action.yes || output::is_verbose()) {
-        output::tell(&targets(&chosen[..chosen.len().min(LISTED)]));
+        output::tell(&targets(chosen));
     }
     act::carry_out(client, Action::Rollback, &selection, &arguments.action)
 }
@@ -47,7 +47,7 @@ fn targets(rows: &[MigrationRow]) -> String {
         let table = tables.entry(undo).or_insert_with(|| Table::new(&[undo.heading(), ">ROWS", "?SOURCE"]));
         table.row(&[&row.target, &row.rows_cell(), &row.dataset]);
     }
-    tables.values().map(Table::render).collect()
+    tables.values().map(|table| table.limited(TABLE_LINES, "tables")).collect()
 }
 
 fn partly(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {
@@ -67,15 +67,16 @@ fn partly(client: &Client, arguments: &RollbackArgs) -> Result<Exit> {
         reason: action.reason.clone(),
     };
     let preview: RollbackPreview = client.post(&path, &request)?;
+    let count = partitions(preview.partitions.len() as u64);
     if !output::document(&preview)? {
+        output::verdict(Tone::Attention, &format!("{count} of {} would be rolled back", table.dataset))?;
         let mut lines = Table::new(&["PARTITION", "~GOES"]);
         preview.partitions.iter().for_each(|one| lines.row(&[&one.partition, &one.summary()]));
-        output::print(&lines.render())?;
+        output::print(&lines.limited(3 * TABLE_LINES, "partitions"))?;
     }
     if *dry_run {
         return Ok(Exit::Success);
     }
-    let count = partitions(preview.partitions.len() as u64);
     ask(&format!("roll back {count} of"), &tables, action.yes)?;
     client
         .post::<RollbackPreview>(&path, &RollbackRequest { dry_run: false, seen: Some(preview.rounds), ..request })?;

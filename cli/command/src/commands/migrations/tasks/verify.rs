@@ -1,5 +1,6 @@
 //! `verify`: compares published tables with their sources.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use anyhow::Result;
@@ -21,8 +22,10 @@ use crate::exit::Exit;
 use crate::next_step;
 use crate::output::{self, Table, Tone, field, note, one_line, warnings};
 
-/// Tables whose findings are printed; `-o json` has those of all.
-const EXPLAINED: usize = 10;
+/// The lines of the results of all tables, of the findings of one table, and of the sample rows of one finding.
+const RESULT_LINES: usize = 8;
+const FINDING_LINES: usize = 14;
+const SAMPLE_LINES: usize = 8;
 
 #[derive(Debug, Serialize)]
 struct VerifiedTable {
@@ -38,7 +41,7 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs) -> Result<Exit> {
     };
     let none = "none of these tables can be verified: they are cut over, or not published\nnext: `skein list` shows how far they are";
     let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(none)?;
-    output::tell(&warnings::missing_rows(&tables));
+    let missing_rows = warnings::missing_rows(&tables);
     // A verification ends this pause, but the next round meets the same files again, as after a recovery from a backup.
     let modified: BTreeSet<MigrationId> =
         tables.iter().filter(|row| row.problem == Some(Code::TargetModified)).map(|row| row.id).collect();
@@ -56,15 +59,18 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs) -> Result<Exit> {
         Ok(VerifiedTable { migration: row.id, dataset: row.dataset.clone(), verification })
     };
     let result = |row: &MigrationRow| Some(row.follow.as_ref()?.verified.as_ref()?.result);
-    let unequal: Vec<&MigrationRow> = done.iter().filter(|row| result(row) != Some(Comparison::Equal)).collect();
+    let mut unequal: Vec<&MigrationRow> = done.iter().filter(|row| result(row) != Some(Comparison::Equal)).collect();
+    unequal.sort_by_key(|row| Reverse(result(row)));
     let mut has_own_rows = false;
     if output::is_text() {
         let state = within_windows("equal to the source", &done);
         print_verdict(done.len() - unequal.len(), done.len() + refused.len(), &state, &skipped)?;
-        let lists_all = output::is_verbose() || *last || unequal.is_empty() && done.len() <= EXPLAINED;
+        let lists_all = output::is_verbose() || *last || done.len() == 1;
         let equal = done.iter().filter(|row| lists_all && result(row) == Some(Comparison::Equal));
         output::print(&verdicts(unequal.iter().copied().chain(equal)))?;
-        for table in unequal.iter().take(EXPLAINED).map(|row| read(row)) {
+        // The next step concerns the worst table, so that one is explained.
+        let explained = if output::is_verbose() { unequal.len() } else { 1 };
+        for table in unequal.iter().take(explained).map(|row| read(row)) {
             let VerifiedTable { dataset, verification, .. } = table?;
             let mut samples = verification.iter().flat_map(|report| &report.findings).flat_map(|one| &one.samples);
             has_own_rows |= samples.any(|sample| !sample.is_source);
@@ -74,8 +80,8 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs) -> Result<Exit> {
         let tables: Vec<VerifiedTable> = done.iter().map(read).collect::<Result<_>>()?;
         output::document(&serde_json::json!({ "tables": tables, "refused": refused, "skipped": skipped }))?;
     }
-    output::tell(&refusals(&refused));
-    match unequal.iter().map(|row| (result(row), *row)).max_by_key(|(result, _)| *result) {
+    output::tell(&(missing_rows + &refusals(&refused)));
+    match unequal.first().map(|row| (result(row), *row)) {
         _ if !output::is_text() => {}
         Some((Some(Comparison::Differs), row)) if !repair => suggest_repair(client, row, has_own_rows),
         Some((Some(Comparison::Behind), row)) if !repair && modified.contains(&row.id) => {
@@ -132,15 +138,14 @@ fn verdicts<'a>(rows: impl Iterator<Item = &'a MigrationRow>) -> String {
             &verified.map_or("not verified since it was published", |one| &one.summary),
         ]);
     }
-    table.render()
+    table.limited(RESULT_LINES, "tables")
 }
 
 pub(crate) fn findings(dataset: &TableName, report: &VerificationReport) -> String {
-    let mut text = String::new();
-    for Finding { partition, what, cause, columns, samples, .. } in &report.findings {
+    let block = |Finding { partition, what, cause, columns, samples, .. }: &Finding| {
         let place =
             partition.as_ref().map_or_else(|| dataset.to_string(), |partition| format!("{dataset} {partition}"));
-        text += &format!("\n{}\n{}", output::bold(&one_line(&place)), field("  found", 10, what));
+        let mut text = format!("\n{}\n{}", output::bold(&one_line(&place)), field("  found", 10, what));
         if !columns.is_empty() {
             text += &field("  columns", 10, &columns.join(", "));
         }
@@ -156,10 +161,11 @@ pub(crate) fn findings(dataset: &TableName, report: &VerificationReport) -> Stri
             let values = sample.values.iter().map(|value| value.as_deref().map_or("NULL".to_owned(), shown::visible));
             rows.push(std::iter::once(side.to_owned()).chain(values));
         }
-        text.push_str(&rows.render());
-    }
+        text + &rows.limited(SAMPLE_LINES, "sample rows")
+    };
+    let mut text = output::limited(FINDING_LINES, "findings", report.findings.iter().map(block));
     if report.more > 0 {
-        text += &format!("\nand {} more findings\n", output::number(report.more));
+        text += &format!("\nand {}\n", output::counted(report.more, "more finding"));
     }
     text
 }

@@ -66,6 +66,25 @@ impl DiffGroup {
         groups
     }
 
+    /// The lines of these groups, each once and with its tables, the most frequent first.
+    #[must_use]
+    pub fn changes(groups: &[Self]) -> PlanDiff {
+        let mut by_line: BTreeMap<&DiffLine, (u64, &Self)> = BTreeMap::new();
+        for group in groups {
+            for line in group.distinctive_lines() {
+                let (tables, _) = by_line.entry(line).or_insert((0, group));
+                *tables = tables.saturating_add(group.tables);
+            }
+        }
+        let mut counted: Vec<_> = by_line.into_iter().collect();
+        counted.sort_by_key(|(_, (tables, _))| Reverse(*tables));
+        let placed = |(line, (tables, first)): (&DiffLine, (u64, &Self))| {
+            let place = if tables == 1 { first.title(1) } else { shown::counted(tables, "table") };
+            DiffLine { text: format!("{} (in {place})", line.text), ..line.clone() }
+        };
+        PlanDiff { lines: counted.into_iter().map(placed).collect() }
+    }
+
     fn distinctive_lines(&self) -> impl Iterator<Item = &DiffLine> {
         self.diff.lines.iter().filter(|line| line.kind != DiffKind::Widening)
     }
@@ -121,30 +140,23 @@ impl DiffOverview {
     pub fn of(tables: impl IntoIterator<Item = DiffGroup>) -> Self {
         let mut groups = DiffGroup::gather(tables);
         let others = groups.split_off(groups.len().min(SHOWN_GROUPS));
-        let mut by_line: BTreeMap<&DiffLine, (u64, &DiffGroup)> = BTreeMap::new();
-        for group in &others {
-            for line in group.distinctive_lines() {
-                let (tables, _) = by_line.entry(line).or_insert((0, group));
-                *tables = tables.saturating_add(group.tables);
-            }
-        }
-        let mut counted: Vec<_> = by_line.into_iter().collect();
-        counted.sort_by_key(|(_, (tables, _))| Reverse(*tables));
-
         let other_tables = others.iter().map(|group| group.tables).fold(0, u64::saturating_add);
         let mut overview = Self { groups, other_tables, ..Self::default() };
-        for (position, (line, (tables, first))) in counted.into_iter().enumerate() {
-            let is_loss = matches!(line.sign, DiffSign::Removed | DiffSign::Warning) || line.kind == DiffKind::Mask;
-            if is_loss || position < SHOWN_OTHER_LINES {
-                let place = if tables == 1 { first.title(1) } else { shown::counted(tables, "table") };
-                overview
-                    .other_lines
-                    .lines
-                    .push(DiffLine { text: format!("{} (in {place})", line.text), ..line.clone() });
+        for (position, line) in DiffGroup::changes(&others).lines.into_iter().enumerate() {
+            if line.is_loss() || position < SHOWN_OTHER_LINES {
+                overview.other_lines.lines.push(line);
             } else {
                 overview.cut_lines += 1;
             }
         }
         overview
+    }
+}
+
+impl DiffLine {
+    /// Whether it removes, masks or risks data, so that an approver must not miss it.
+    #[must_use]
+    pub fn is_loss(&self) -> bool {
+        matches!(self.sign, DiffSign::Removed | DiffSign::Warning) || self.kind == DiffKind::Mask
     }
 }
