@@ -65,9 +65,9 @@ pub(crate) struct PoliciesArgs {
     pub(crate) command: Option<PoliciesCommand>,
     #[command(flatten)]
     pub(crate) filter: PolicyFilterArgs,
-    /// Maximum number of items.
-    #[arg(long, default_value_t = 1000)]
-    pub(crate) limit: u32,
+    /// Maximum number of items; by default one screen, or 1000 in JSON and YAML.
+    #[arg(long)]
+    pub(crate) limit: Option<u32>,
 }
 
 /// What to do with one policy.

@@ -18,6 +18,8 @@ use crate::input::{again, is_dialogue, on_interrupt, read_document, read_policy}
 use crate::output::{self, LIST_LINES, Table, note, warnings};
 use crate::{fixes, next_step};
 
+const DEFAULT_POLICIES: u32 = 1_000;
+
 /// Checks a document here; no node is needed for that.
 pub(crate) fn lint(file: &Path) -> Result<Exit> {
     let text = read_document(file)?;
@@ -162,7 +164,7 @@ fn show(client: &Client, policy: &str) -> Result<()> {
 }
 
 fn list(client: &Client, filter: &PolicyFilterArgs, limit: Option<u32>) -> Result<()> {
-    let page: Page<PolicyRow> = client.pages("/v1/policies", &query(filter), output::items_to_read(limit))?;
+    let page: Page<PolicyRow> = client.pages("/v1/policies", &query(filter), limit.unwrap_or(DEFAULT_POLICIES))?;
     if output::document(&page)? {
         return Ok(());
     }

@@ -6,6 +6,7 @@ mod grammar;
 mod journey;
 mod reading;
 mod sessions;
+mod sixty_tables;
 mod stories;
 mod terminal;
 mod tutorial;

@@ -7,7 +7,7 @@ use skein_ledger::Phase;
 use skein_ledger::policies::versions::VersionEffect;
 use skein_model::hash::Hash256;
 use skein_protocol::api::{
-    ActionAnswer, ApprovalRow, CutoverView, DecisionRequest, MigrationRow, Page, PendingVersion, PlanDecision, Verb,
+    ActionAnswer, ApprovalRow, Condition, CutoverView, DecisionRequest, MigrationRow, Page, PendingVersion, PlanDecision, Verb,
     split_values,
 };
 
@@ -36,7 +36,7 @@ pub(crate) struct Options<'a> {
 
 pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Result<Exit> {
     let why_skipped = |row: &MigrationRow| {
-        (row.phase != Phase::Approval).then(|| format!("it is {}, and no plan waits", row.state()))
+        (!waits(row)).then(|| format!("it is {}, and no plan waits", row.state()))
     };
     let none = "no plan waits for approval there\nnext: `skein approvals --all` lists those that do";
     let mut selection = Selection::read(client, choice, why_skipped)?;

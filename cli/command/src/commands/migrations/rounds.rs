@@ -13,7 +13,7 @@ use skein_protocol::api::{ActionAnswer, FollowStatus, MigrationRow, RoundRow, Sy
 use super::act::refusals;
 use super::list::brief_table;
 use super::outages::OutageNotices;
-use super::selection::{Selection, WithSkipped, unless_published};
+use super::selection::{Selection, WithSkipped, skipped_text, unless_published};
 use crate::args::Choice;
 use crate::client::{Client, ids, refused_ids};
 use crate::commands::wait::poll_interval;
@@ -31,7 +31,7 @@ const DEFAULT_ROUNDS: u64 = 20;
 
 pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool) -> Result<Exit> {
     let Selection { tables, skipped } = published(client, choice)?;
-    let missing_rows = warnings::missing_rows(&tables);
+    let remarks = warnings::missing_rows(&tables) + &skipped_text(&skipped);
     let skipped_lacking = skipped.iter().filter(|table| table.lacks_rows).count();
     let lacks_rows = skipped_lacking > 0 || tables.iter().any(|row| row.missing_rows().is_some());
     let rounds_before = round_counts(&tables);
@@ -41,7 +41,7 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool) -> Result<Exit>
         if !output::document(&WithSkipped { answer: &answer, skipped: &skipped })? && answer.done > 0 {
             note!("sync: requested for {}", output::counted(answer.done.into(), "table"));
         }
-        output::tell(&(missing_rows + &refusals(&answer.refused)));
+        output::tell(&(refusals(&answer.refused) + &remarks));
         if output::is_text() {
             next_step::after(client, &rows);
         }
@@ -67,7 +67,7 @@ pub(crate) fn sync(client: &Client, choice: &Choice, wait: bool) -> Result<Exit>
         let listed = Vec::from_iter(rows.iter().filter(|row| lists_all || !is_in_sync(row)).cloned());
         output::print(&brief_table(&listed).limited(LAG_LINES, "tables"))?;
     }
-    output::tell(&(missing_rows + &refusals(&answer.refused)));
+    output::tell(&(refusals(&answer.refused) + &remarks));
     behind.into_iter().for_each(explain_lag);
     match behind {
         _ if !output::is_text() => {}
@@ -201,7 +201,7 @@ pub(crate) fn request(
 pub(super) fn published(client: &Client, choice: &Choice) -> Result<Selection> {
     // A published table that waits for a person is asked for too: a pipeline must hear that it is not in step.
     Selection::read(client, choice, unless_published)?
-        .announced("none of these tables is published\nnext: `skein list` shows their phases")
+        .required("none of these tables is published\nnext: `skein list` shows their phases")
 }
 
 /// Waits until no table is busy any more. One that needs a person is not waited for.

@@ -107,14 +107,19 @@ impl Selection {
         Ok(selection)
     }
 
-    /// Names the skipped tables on standard error. Fails with `if_empty` when no table is left.
-    pub(crate) fn announced(self, if_empty: &str) -> Result<Self> {
-        output::tell(&skipped_text(&self.skipped));
+    /// Fails with `if_empty` when no table is left, after naming the skipped ones.
+    pub(crate) fn required(self, if_empty: &str) -> Result<Self> {
         if self.tables.is_empty() {
+            output::tell(&skipped_text(&self.skipped));
             output::document(&serde_json::json!({ "skipped": self.skipped }))?;
             bail!("{if_empty}");
         }
         Ok(self)
+    }
+
+    /// The same, and it always names the skipped tables at once, because a question may follow.
+    pub(crate) fn announced(self, if_empty: &str) -> Result<Self> {
+        self.required(if_empty).inspect(|selection| output::tell(&skipped_text(&selection.skipped)))
     }
 }
 
@@ -145,7 +150,7 @@ pub(crate) fn unless_published(row: &MigrationRow) -> Option<String> {
 }
 
 /// One entry for each reason.
-fn skipped_text(skipped: &[SkippedTable]) -> String {
+pub(crate) fn skipped_text(skipped: &[SkippedTable]) -> String {
     let entry = |(why, names): (&str, Vec<&TableName>)| {
         output::fitted(&format!("{} skipped: {} ({why})\n", output::number(names.len() as u64), output::some_of(names)))
     };

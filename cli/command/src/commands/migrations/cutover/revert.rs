@@ -11,7 +11,7 @@ use crate::args::CutoverArgs;
 use crate::client::{Client, ids};
 use crate::commands::migrations::act::refusals;
 use crate::commands::migrations::rounds::await_tables;
-use crate::commands::migrations::selection::Selection;
+use crate::commands::migrations::selection::{Selection, skipped_text};
 use crate::commands::migrations::tasks::{handover, select, subject};
 use crate::exit::Exit;
 use crate::input::{is_dialogue, require_consent};
@@ -44,8 +44,10 @@ pub(super) fn run(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
     if arguments.dry_run || refusal.is_some() {
         let can_begin = arguments.dry_run && preview.problem.is_none();
         print_preview(&preview, refusal.filter(|_| !can_begin))?;
+        output::tell(&skipped_text(&skipped));
         return Ok(Exit::Failure.unless(can_begin));
     }
+    output::tell(&skipped_text(&skipped));
     if !arguments.yes {
         output::tell(&details(&preview));
     }

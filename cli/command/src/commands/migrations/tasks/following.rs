@@ -61,6 +61,7 @@ pub(super) fn tell(command: &str, outcome: &TaskOutcome, skipped: &[SkippedTable
     if !output::document(&document)? && !outcome.done.is_empty() {
         note!("{command}: done for {}; {remark}", output::counted(outcome.done.len() as u64, "table"));
     }
+    output::tell(&skipped_text(skipped));
     Ok(end(&outcome.refused))
 }
 

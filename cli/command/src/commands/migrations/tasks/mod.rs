@@ -77,7 +77,7 @@ pub(super) fn select(
     let why_skipped =
         |row: &MigrationRow| unless_published(row).or_else(|| (!wanted(row)).then(|| format!("it is not {described}")));
     Selection::read(client, choice, why_skipped)?
-        .announced(&format!("none of these tables is {described}\nnext: `skein list` shows how far they are"))
+        .required(&format!("none of these tables is {described}\nnext: `skein list` shows how far they are"))
 }
 
 /// The name of one table, or the number of several.

@@ -10,7 +10,7 @@ use skein_protocol::api::{HandoverRequest, MigrationRow, NOT_RETIRED, NextKind, 
 
 use super::super::act::refusals;
 use super::super::rounds::print_share;
-use super::super::selection::Selection;
+use super::super::selection::{Selection, skipped_text};
 use super::{ask, handover, run_tasks, select};
 use crate::args::RetireArgs;
 use crate::client::{Client, given};
@@ -34,7 +34,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
             if shown.is_empty() && output::is_text() {
                 refuse_during_probation(client, &open)?;
             }
-            output::tell(&(warnings::missing_rows(&open) + &findings(&read_advice(client, &open)?)));
+            output::tell(&(skipped_text(&skipped) + &warnings::missing_rows(&open) + &findings(&read_advice(client, &open)?)));
             let general = "After this, late writes are no longer noticed and the cut-over cannot be reverted.";
             let own = next_step::matching(client, NextKind::Retire, &open).and_then(|step| step.confirmation);
             note!("{}", own.as_deref().unwrap_or(general));
@@ -61,7 +61,7 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
     if !output::document(&serde_json::json!({ "tables": sources, "refused": refused, "skipped": skipped }))? {
         print_share(retired, chosen.len(), if arguments.dry_run { "retired (dry run)" } else { "retired" })?;
     }
-    output::tell(&(warnings::missing_rows(&chosen) + &refusals(&refused)));
+    output::tell(&(warnings::missing_rows(&chosen) + &refusals(&refused) + &skipped_text(&skipped)));
     if output::is_text() {
         if !sources.is_empty() {
             output::print(&text(&sources))?;
@@ -171,7 +171,7 @@ fn text(sources: &[Retirement]) -> String {
     if output::is_verbose() {
         text += &output::section(&sizes(&sources));
         if !premature.is_empty() {
-            text += &output::fitted(&format!("\n{}: {NOT_RETIRED} {premature}\n", output::bold("warning")));
+            text += &output::fitted(&format!("\n{}: {premature}: {NOT_RETIRED}\n", output::bold("warning")));
         }
     } else if !premature.is_empty() {
         text += "\nThe statements that remove a source follow its retirement. --verbose shows them now.\n";

@@ -14,7 +14,7 @@ use skein_protocol::api::{FollowStatus, MigrationRow, VerifyRequest};
 
 use super::super::act::refusals;
 use super::super::rounds::{print_share, share, within_windows};
-use super::super::selection::{Selection, SkippedTable, unless_published};
+use super::super::selection::{Selection, SkippedTable, skipped_text, unless_published};
 use super::{TaskOutcome, handover, run_tasks};
 use crate::args::VerifyArgs;
 use crate::client::Client;
@@ -40,7 +40,7 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs) -> Result<Exit> {
         unless_published(row).or_else(|| (!*last && handover(row).is_some()).then(|| "it is cut over".to_owned()))
     };
     let none = "none of these tables can be verified: they are cut over, or not published\nnext: `skein list` shows how far they are";
-    let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.announced(none)?;
+    let Selection { tables, skipped } = Selection::read(client, choice, why_skipped)?.required(none)?;
     let missing_rows = warnings::missing_rows(&tables);
     // A verification ends this pause, but the next round meets the same files again, as after a recovery from a backup.
     let modified: BTreeSet<MigrationId> =
@@ -80,7 +80,7 @@ pub(crate) fn run(client: &Client, arguments: &VerifyArgs) -> Result<Exit> {
         let tables: Vec<VerifiedTable> = done.iter().map(read).collect::<Result<_>>()?;
         output::document(&serde_json::json!({ "tables": tables, "refused": refused, "skipped": skipped }))?;
     }
-    output::tell(&(missing_rows + &refusals(&refused)));
+    output::tell(&(missing_rows + &refusals(&refused) + &skipped_text(&skipped)));
     match unequal.first().map(|row| (result(row), *row)) {
         _ if !output::is_text() => {}
         Some((Some(Comparison::Differs), row)) if !repair => suggest_repair(client, row, has_own_rows),
