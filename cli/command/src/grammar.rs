@@ -90,7 +90,11 @@ impl<'a> NameResolver<'a> {
             Command::Show { migration, plan: false, script: false, diff: None, rows: None } if !is_table(migration) => {
                 (self.connect)()?.require_policy(migration)?;
                 let command = Some(PoliciesCommand::Show { policy: migration.clone() });
-                return Ok(Command::Policies(PoliciesArgs { command, filter: PolicyFilterArgs::default(), limit: None }));
+                return Ok(Command::Policies(PoliciesArgs {
+                    command,
+                    filter: PolicyFilterArgs::default(),
+                    limit: None,
+                }));
             }
             Command::Show { migration, .. } | Command::Rounds { migration, .. } | Command::Logs { migration, .. } => {
                 self.single_table(migration)?;

@@ -96,7 +96,8 @@ pub(crate) fn run(client: &Client, file: &Path, dataset: Option<&str>) -> Result
         headline += " The policy or its selection of tables has changed.";
     }
     print_verdict(tone, &headline, &unused_masks)?;
-    let warned = warnings::of_policy(&warnings, &published) + &pending.as_ref().map(warnings::of_pending).unwrap_or_default();
+    let warned =
+        warnings::of_policy(&warnings, &published) + &pending.as_ref().map(warnings::of_pending).unwrap_or_default();
     output::print(&warned)?;
     let failed = || behind.iter().filter_map(|table| Some((&table.dataset, table.problem.as_ref()?)));
     let diffs = diffs(&planned);

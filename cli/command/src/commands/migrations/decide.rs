@@ -7,8 +7,8 @@ use skein_ledger::Phase;
 use skein_ledger::policies::versions::VersionEffect;
 use skein_model::hash::Hash256;
 use skein_protocol::api::{
-    ActionAnswer, ApprovalRow, Condition, CutoverView, DecisionRequest, MigrationRow, Page, PendingVersion, PlanDecision, Verb,
-    split_values,
+    ActionAnswer, ApprovalRow, Condition, CutoverView, DecisionRequest, MigrationRow, Page, PendingVersion,
+    PlanDecision, Verb, split_values,
 };
 
 use super::act::{Then, finish, tell_effect};
@@ -35,9 +35,7 @@ pub(crate) struct Options<'a> {
 }
 
 pub(crate) fn run(client: &Client, choice: &Choice, options: &Options<'_>) -> Result<Exit> {
-    let why_skipped = |row: &MigrationRow| {
-        (!waits(row)).then(|| format!("it is {}, and no plan waits", row.state()))
-    };
+    let why_skipped = |row: &MigrationRow| (!waits(row)).then(|| format!("it is {}, and no plan waits", row.state()));
     let none = "no plan waits for approval there\nnext: `skein approvals --all` lists those that do";
     let mut selection = Selection::read(client, choice, why_skipped)?;
     // Versions are read after the plans, so that no plan belongs to a later version than the one that is shown.

@@ -112,8 +112,7 @@ impl RevertView {
     #[must_use]
     pub fn split(&self) -> Option<String> {
         let names = Vec::from_iter(self.staying.iter().map(ToString::to_string));
-        (!names.is_empty())
-            .then(|| format!("it splits a cut-over: {} would stay cut over", NameList::first(3, &names)))
+        (!names.is_empty()).then(|| format!("it splits a cut-over: {} would stay cut over", NameList::first(3, &names)))
     }
 
     /// The sum of the losses in words, if there are any.

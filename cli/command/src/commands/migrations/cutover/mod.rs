@@ -11,7 +11,9 @@ use anyhow::{Result, bail};
 use itertools::Itertools;
 use skein_ledger::cutover::{CutoverDecision, CutoverStep};
 use skein_model::problem::{Code, Problem};
-use skein_protocol::api::{Condition, CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, MigrationRow, NextKind};
+use skein_protocol::api::{
+    Condition, CutoverDecisionRequest, CutoverRequest, CutoverTable, CutoverView, MigrationRow, NextKind,
+};
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 
 use super::selection::{Selection, SkippedTable};
@@ -84,7 +86,8 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         print(&preview)?;
     } else if arguments.yes {
         let open = preview.readiness.iter().filter(|item| item.state == ReadinessState::Open);
-        let warning = |item: &ReadinessItem| output::hanging("warning: ", &format!("\"{}\" is open: {}", item.name, item.cure));
+        let warning =
+            |item: &ReadinessItem| output::hanging("warning: ", &format!("\"{}\" is open: {}", item.name, item.cure));
         output::tell(&output::limited(8, "warnings", open.map(warning)));
     } else {
         note!("{}", verdict(&preview));
@@ -103,7 +106,8 @@ fn request(client: &Client, arguments: &CutoverArgs) -> Result<Exit> {
         return Ok(Exit::Failure.unless(preview.problem.is_none()));
     }
     let code = if request.commits.confirmed.is_empty() { "" } else { " with this code" };
-    let window = request.accepted_window.as_ref().map(|window| format!(", without the partitions outside the window {window}"));
+    let window =
+        request.accepted_window.as_ref().map(|window| format!(", without the partitions outside the window {window}"));
     require_consent(&format!("cut over {}{code}{}?", subject(&tables), window.unwrap_or_default()), arguments.yes)?;
     let migrations = ids(&tables);
     let mut cutover: CutoverView =

@@ -112,8 +112,11 @@ fn details(revert: &RevertView) -> String {
     let lines_of_one = (LOSS_LINES / losses.len().max(1)).saturating_sub(2).max(3);
     let losses = losses.into_iter().map(|(table, loss)| {
         let changes = loss.changes.iter().map(|change| output::hanging("  ", change));
-        let mut text = output::fitted(&format!("{}\n", table.dataset)) + &output::limited(lines_of_one, "changes", changes);
-        text.extend(loss.tag.iter().map(|tag| output::hanging("  ", &format!("kept under the tag {tag} of {}", table.target))));
+        let mut text =
+            output::fitted(&format!("{}\n", table.dataset)) + &output::limited(lines_of_one, "changes", changes);
+        text.extend(
+            loss.tag.iter().map(|tag| output::hanging("  ", &format!("kept under the tag {tag} of {}", table.target))),
+        );
         text
     });
     let mut text = output::limited(LOSS_LINES, "tables", losses);

@@ -114,7 +114,8 @@ pub(super) fn text(cutover: &CutoverView) -> String {
     let of_writers = own.filter(|problem| problem.why == writers_in_words(&cutover.unmoved_writers));
     let checklist =
         cutover.readiness.iter().filter(|item| of_writers.is_none() || item.key != ReadinessKey::WritersMoved);
-    let mut blockers = own.filter(|_| of_writers.is_none()).map(|own| output::explained(own, false)).unwrap_or_default();
+    let mut blockers =
+        own.filter(|_| of_writers.is_none()).map(|own| output::explained(own, false)).unwrap_or_default();
     if !cutover.unmoved_writers.is_empty() {
         let writers = some_of(cutover.unmoved_writers.iter().unique());
         blockers += &output::fitted(&format!("Writers have not moved: {writers}\n"));

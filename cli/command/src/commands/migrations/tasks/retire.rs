@@ -34,7 +34,9 @@ pub(crate) fn run(client: &Client, arguments: &RetireArgs) -> Result<Exit> {
             if shown.is_empty() && output::is_text() {
                 refuse_during_probation(client, &open)?;
             }
-            output::tell(&(skipped_text(&skipped) + &warnings::missing_rows(&open) + &findings(&read_advice(client, &open)?)));
+            output::tell(
+                &(skipped_text(&skipped) + &warnings::missing_rows(&open) + &findings(&read_advice(client, &open)?)),
+            );
             let general = "After this, late writes are no longer noticed and the cut-over cannot be reverted.";
             let own = next_step::matching(client, NextKind::Retire, &open).and_then(|step| step.confirmation);
             note!("{}", own.as_deref().unwrap_or(general));
@@ -131,7 +133,8 @@ fn read_one(client: &Client, id: MigrationId, mut since: Option<u64>) -> Result<
 
 /// Each kind of finding under a heading that counts its tables. Every kind gets its share of the lines.
 fn findings(sources: &[Retirement]) -> String {
-    let found = sources.iter().flat_map(|source| source.findings().map(|(heading, lines)| (heading, (lines, &source.dataset))));
+    let found =
+        sources.iter().flat_map(|source| source.findings().map(|(heading, lines)| (heading, (lines, &source.dataset))));
     let kinds = Vec::from_iter(output::by_key(found).into_iter().map(|(heading, tables)| {
         move |lines: usize| {
             let pairs = tables.iter().flat_map(|(lines, table)| lines.iter().map(move |line| (line.clone(), table)));
