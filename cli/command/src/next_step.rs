@@ -21,10 +21,10 @@ pub(crate) fn of_policy(client: &Client, policy: &str) {
     of_scope(client, Some(policy));
 }
 
-/// Prints the step of the policy of these tables, or the most urgent step of all if they have several.
+/// Prints the step of the policy that the most urgent of these tables belongs to.
 pub(crate) fn after(client: &Client, tables: &[MigrationRow]) {
-    if !tables.is_empty() {
-        of_scope(client, only_policy(tables));
+    if let Some(row) = tables.iter().min_by_key(|row| row.condition) {
+        of_policy(client, &row.policy.0);
     }
 }
 

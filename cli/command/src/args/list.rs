@@ -85,7 +85,7 @@ pub(crate) struct ListArgs {
     /// Show counts by phase, team, policy and so on instead of the list.
     #[arg(long)]
     pub(crate) facets: bool,
-    /// Maximum number of migrations.
-    #[arg(long, default_value_t = 100)]
-    pub(crate) limit: u32,
+    /// Maximum number of migrations. By default 100, or as many as fit on a screen of text.
+    #[arg(long)]
+    pub(crate) limit: Option<u32>,
 }

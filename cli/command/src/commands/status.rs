@@ -4,7 +4,7 @@ use anyhow::Result;
 use itertools::Itertools;
 use serde::Serialize;
 use skein_ledger::Phase;
-use skein_protocol::api::{BottleneckCause, FleetBottleneck, Status};
+use skein_protocol::api::{BottleneckCause, Condition, FleetBottleneck, Status, WorkOutcome};
 
 use super::attention;
 use crate::client::{Client, Names, given};
@@ -26,6 +26,8 @@ pub(crate) fn run(client: &Client, policy: Option<&str>) -> Result<()> {
         return Ok(());
     }
     print_verdict(&status)?;
+    print_removals(&status)?;
+    attention::tell(client, &status, policy);
     if !status.accepted_losses.is_empty() {
         let kinds = status.accepted_losses.iter().join(", ");
         output::print(&output::field("accepted losses", 17, &format!("{kinds}; `skein report TABLE` has the counts")))?;
@@ -38,7 +40,6 @@ pub(crate) fn run(client: &Client, policy: Option<&str>) -> Result<()> {
     if output::is_verbose() {
         output::say_lines(&details(&status, &Names::get(client)))?;
     }
-    attention::tell(client, &status, policy);
     if status.trouble.is_some() && suggest_for_trouble(client, &status) {
         return Ok(());
     }
@@ -84,12 +85,13 @@ fn get_bottleneck(client: &Client, policy: Option<&str>) -> Option<FleetBottlene
 
 fn bottleneck_lines(found: &FleetBottleneck) -> String {
     let line = |key: &str, value: &str| output::field(key, 12, value);
-    let mut lines = format!("\n{}", line("bottleneck", &found.summary));
+    let mut lines = String::new();
     // The rest of the status already explains these.
     let mut causes = found.waiting.iter().map(|group| group.cause).chain([found.cause]);
     let is_plain = causes
         .all(|cause| matches!(cause, BottleneckCause::Idle | BottleneckCause::Approval | BottleneckCause::Attention));
     if output::is_verbose() || !is_plain {
+        lines += &line("bottleneck", &found.summary);
         let shares = found.shares.iter().filter(|share| share.percent > 0);
         let shares = shares.map(|share| format!("{} {} %", share.label, share.percent)).join(", ");
         if !shares.is_empty() {
@@ -105,7 +107,7 @@ fn bottleneck_lines(found: &FleetBottleneck) -> String {
         }
     }
     lines.extend(found.note.iter().map(|note| line("note", note)));
-    lines
+    output::section(&lines)
 }
 
 pub(crate) fn count(status: &Status, phases: &[Phase]) -> u64 {
@@ -135,12 +137,7 @@ pub(crate) fn verdict(status: &Status) -> String {
         parts.push(format!("{} equal", share(count(status, &[Phase::Compared]), compared)));
     }
     let others = [
-        (count(status, &[Phase::Quarantined, Phase::Paused]), "needs attention", "need attention"),
-        (status.lacking_rows.into(), "lacks rows", "lack rows"),
-        (status.lacking_partitions.into(), "has lost partitions", "have lost partitions"),
-        (status.held.into(), "has held partitions", "have held partitions"),
-        (status.rows_removed_from_tables, "row removed by the last change", "rows removed by the last change"),
-        (count(status, &[Phase::Approval]), "awaits approval", "await approval"),
+        (status.tables_in(Condition::needs_person), "needs attention", "need attention"),
         (status.pending_versions.into(), "policy change pending", "policy changes pending"),
         (status.rejected_versions.into(), "policy change rejected", "policy changes rejected"),
         (count(status, &[Phase::Cancelled]), "cancelled", "cancelled"),
@@ -161,22 +158,29 @@ pub(crate) fn print_verdict(status: &Status) -> Result<()> {
     if let Some(trouble) = &status.trouble {
         output::verdict(Tone::Bad, trouble)?;
     }
-    let tone = if status.lacking_rows + status.lacking_partitions > 0 || count(status, &[Phase::Quarantined]) > 0 {
+    let tone = if status.tables_in(Condition::is_grave) > 0 {
         Tone::Bad
-    } else if status.held > 0
-        || status.pending_versions + status.rejected_versions > 0
-        || count(status, &[Phase::Committed, Phase::Compared]) < count(status, &Phase::ALL)
-    {
-        Tone::Attention
-    } else {
+    } else if status.outcome >= Some(WorkOutcome::Compared) && status.tables_in(Condition::needs_person) == 0 {
         Tone::Good
+    } else {
+        Tone::Attention
     };
     output::verdict(tone, &verdict(status))?;
-    status.rejections.iter().try_for_each(|rejection| output::verdict(Tone::Attention, rejection))?;
+    let rejections = status.rejections.iter().map(|rejection| output::fitted(&format!("{rejection}\n")));
+    output::print(&output::limited(4, "rejections", rejections))?;
     match &status.lake {
         Some(lake) if lake.tables > 0 => output::print(&output::field("rows", 6, &lake.text())),
         _ => Ok(()),
     }
+}
+
+/// Prints by how many rows the last round or load of each table has shrunk it.
+pub(crate) fn print_removals(status: &Status) -> Result<()> {
+    if status.rows_removed_from_tables == 0 {
+        return Ok(());
+    }
+    let rows = output::counted(status.rows_removed_from_tables, "row");
+    output::print(&output::fitted(&format!("The tables' last changes left {rows} fewer; see `skein rounds TABLE`.\n")))
 }
 
 /// A status in one line, the most important first: a terminal may not have room for its end.

@@ -4,8 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use serde::Serialize;
-use skein_ledger::Phase;
-use skein_protocol::api::{MigrationRow, Status};
+use skein_protocol::api::{MigrationRow, Status, WorkOutcome};
 
 use super::{attention, status};
 use crate::client::Client;
@@ -38,28 +37,23 @@ struct WaitResult<'a> {
 pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>) -> Result<Exit> {
     let (began, timeout) = (Instant::now(), timeout.map(Duration::from_secs));
     let client = &client.with_deadline(timeout);
-    let status = final_status(client, policy, || timeout.is_some_and(|timeout| began.elapsed() >= timeout))?;
+    let before = status::get(client, Some(policy))?;
+    let mut status = final_status(client, policy, || timeout.is_some_and(|timeout| began.elapsed() >= timeout))?;
     let outdated = if at_rest(&status) { attention::with_old_rules(&client.current(), policy)? } else { Vec::new() };
     let lacks_masks = outdated.iter().any(|row| !row.unmasked.is_empty());
-    let has = |phase: Phase| status::count(&status, &[phase]) > 0;
-    let (outcome, exit) =
-        match [Phase::Quarantined, Phase::Paused, Phase::Approval].into_iter().find(|phase| has(*phase)) {
-            _ if !at_rest(&status) => ("timeout", Exit::TimedOut),
-            Some(phase) => (phase.as_str(), Exit::NotCommitted),
-            None if status.pending_versions > 0 => (Phase::Approval.as_str(), Exit::NotCommitted),
-            None if status.rejected_versions > 0 => ("ended", Exit::NotCommitted),
-            None if has(Phase::Cancelled) || has(Phase::RolledBack) => ("ended", Exit::NotCommitted),
-            None if status.lacking_rows > 0 => ("missing_rows", Exit::NotCommitted),
-            None if status.held > 0 => ("held", Exit::NotCommitted),
-            None if lacks_masks => ("unmasked", Exit::NotCommitted),
-            None if has(Phase::Compared) => ("compared", Exit::Success),
-            None => ("committed", Exit::Success),
-        };
+    let (outcome, exit) = match status.outcome {
+        None => ("timeout", Exit::TimedOut),
+        Some(outcome) if outcome < WorkOutcome::Compared => (outcome.as_str(), Exit::NotCommitted),
+        Some(_) if lacks_masks => ("unmasked", Exit::NotCommitted),
+        Some(outcome) => (outcome.as_str(), Exit::Success),
+    };
     if !output::is_text() {
         let waiting = client.migrations(
             &[("policy", policy.to_owned()), ("phase", "approval,paused,quarantined".to_owned())],
             LISTED,
         )?;
+        // The document has its own, wider `outcome`.
+        status.outcome = None;
         output::document(&WaitResult { outcome, waiting: waiting.items, status: &status })?;
         note!("{}", status::verdict(&status));
     } else {
@@ -67,6 +61,11 @@ pub(crate) fn run(client: &Client, policy: &str, timeout: Option<u64>) -> Result
             output::verdict(Tone::Bad, "Columns that the policy masks are still published in clear.")?;
         }
         status::print_verdict(&status)?;
+        let rows = |status: &Status| status.lake.as_ref().map(|lake| lake.rows);
+        // Other removals were made before this wait.
+        if before.rows_removed_from_tables != status.rows_removed_from_tables || rows(&status) < rows(&before) {
+            status::print_removals(&status)?;
+        }
     }
     if matches!(exit, Exit::TimedOut) {
         match status.next.as_ref().filter(|step| step.command.first().is_some_and(|verb| verb == "inbox")) {
@@ -154,7 +153,7 @@ fn next_interval(last: Duration, were_active: u32, active: u32) -> Duration {
 
 /// True when nothing goes on without a person.
 pub(crate) fn at_rest(status: &Status) -> bool {
-    status.syncing == 0 && status.phases.iter().all(|(phase, count)| *count == 0 || !phase.is_active())
+    status.outcome.is_some()
 }
 
 #[cfg(test)]
@@ -167,12 +166,12 @@ mod tests {
         let mut has_caught_up = false;
         let lagging = node_with(move |request| {
             has_caught_up |= request.contains("current=true");
-            let phase = if has_caught_up { Phase::Paused } else { Phase::Committed };
-            let status = Status { phases: [(phase, 1)].into(), ..Status::default() };
+            let outcome = if has_caught_up { WorkOutcome::Paused } else { WorkOutcome::Committed };
+            let status = Status { outcome: Some(outcome), ..Status::default() };
             ("200 OK", serde_json::to_string(&status).unwrap())
         });
         let status = final_status(&client(vec![lagging]), "p", || false).unwrap();
-        assert_eq!(Vec::from_iter(status.phases), [(Phase::Paused, 1)]);
+        assert_eq!(status.outcome, Some(WorkOutcome::Paused));
     }
 
     #[test]

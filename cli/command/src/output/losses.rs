@@ -19,8 +19,8 @@ fn block(heading: &str, example: &str, kind: LossKind, how_to_accept: &str) -> S
 }
 
 /// The questions among the inbox items of a node.
-pub(crate) fn losses_of_policies(items: &[InboxItem]) -> String {
-    let mut text = String::new();
+pub(crate) fn losses_of_policies(items: &[InboxItem]) -> Vec<String> {
+    let mut blocks = Vec::new();
     for item in items {
         let (Some(loss), Some(example)) = (item.loss, &item.example) else { continue };
         let why = format!("{}: {}", example.dataset, example.why.as_deref().unwrap_or_default());
@@ -28,9 +28,9 @@ pub(crate) fn losses_of_policies(items: &[InboxItem]) -> String {
         if items.iter().any(|other| other.policy == item.policy && other.is_about_pending_version()) {
             how += ". If its pending version has that answer, approve the version";
         }
-        text += &block(&item.summary, &why, loss.answer.kind, &how);
+        blocks.push(block(&item.summary, &why, loss.answer.kind, &how));
     }
-    text
+    blocks
 }
 
 /// The questions among the problems of the named tables of `skein copy`.

@@ -29,7 +29,7 @@ pub(super) struct Snapshot {
     pub(super) status: Status,
     pub(super) fleet: FleetView,
     pub(super) policies: Vec<PolicyRow>,
-    /// Migrations that need a person, the newest first.
+    /// Migrations with a problem that needs a person, the newest first.
     pub(super) problems: Vec<MigrationRow>,
 }
 
@@ -41,9 +41,10 @@ impl Snapshot {
             Some(policy) => vec![client.policy(policy)?.row],
             None => client.pages("/v1/policies", &[], MAX_POLICIES)?.items,
         };
-        let stopped = format!("{},{}", Phase::Paused, Phase::Quarantined);
-        let query: Vec<_> = about.into_iter().chain([("phase", stopped)]).collect();
-        let mut problems = client.migrations(&query, MAX_PROBLEMS)?.items;
+        // Tables without a problem are sorted last.
+        let wanted = [("state", "attention".to_owned()), ("sort", "code".to_owned())];
+        let mut problems = client.migrations(&Vec::from_iter(about.into_iter().chain(wanted)), MAX_PROBLEMS)?.items;
+        problems.retain(|row| row.problem.is_some());
         problems.sort_by_key(|row| std::cmp::Reverse(row.changed_at));
         Ok(Self {
             at: now_millis(),
@@ -66,7 +67,7 @@ impl Snapshot {
         let mut problems = String::new();
         for row in self.problems.iter().take(TEXT_PROBLEMS) {
             let code = row.problem.map_or("", |code| code.as_str());
-            let line = format!("{}  {} is {}: {code}", output::time(row.changed_at), row.dataset, row.phase);
+            let line = format!("{}  {} is {}: {code}", output::time(row.changed_at), row.dataset, row.state());
             problems.push_str(&(output::one_line(&line) + "\n"));
         }
         format!(

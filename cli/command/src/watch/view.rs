@@ -200,7 +200,7 @@ fn draw_problems(frame: &mut Frame<'_>, area: Rect, screen: &mut Screen) {
 }
 
 fn problem_row(row: &MigrationRow) -> Row<'static> {
-    let colour = if row.phase == Phase::Quarantined { Color::Red } else { Color::Yellow };
+    let colour = if row.condition.is_grave() { Color::Red } else { Color::Yellow };
     Row::new(vec![
         Cell::from(output::time(row.changed_at)),
         Cell::from(one_line(&row.dataset.to_string())),

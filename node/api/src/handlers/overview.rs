@@ -12,18 +12,17 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use skein_decisions::fleet::outlook::Outlook;
 use skein_ledger::access::Rights;
-use skein_ledger::fitness::Fitness;
 use skein_ledger::outage::{Outage, Resource};
 use skein_ledger::tasks::Task;
 use skein_ledger::{Migration, Phase, State as LedgerState};
 use skein_model::ids::PolicyName;
 use skein_model::problem::{Code, Problem};
-use skein_model::shown;
 use skein_node_runtime::core::Core;
 use skein_node_runtime::fleet::certificates;
 use skein_node_runtime::fleet::view::source;
 use skein_node_runtime::metrics::prometheus::{self, Scrape};
-use skein_protocol::api::{FleetBottleneck, FleetCause, FleetCauseKind, Status};
+use skein_protocol::api::{Condition, FleetBottleneck, FleetCause, FleetCauseKind, Status, WorkOutcome};
+use skein_protocol::judgement::{ConditionGroups, Judge};
 use skein_protocol::lake::LakeCounter;
 
 use crate::Api;
@@ -94,7 +93,6 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
     // Missing documents come first, because other trouble may advise removing the node that has the last copies.
     let mut troubles = Vec::from_iter(missing_documents(core, policy, rights));
     troubles.extend(FleetCause::line(&causes));
-    let mut stranded = 0;
     let (mut outlook, mut failing) = (Outlook::at(core.now()), Failing::default());
     core.ledger.read_at(|index, state| {
         status.applied_index = index;
@@ -114,27 +112,35 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
         }
         let mut lake = LakeCounter::default();
         let mut blocked = std::collections::BTreeMap::new();
-        let fitness = Fitness::of(state);
-        let count = |migration: &Migration| {
-            stranded += u64::from(fitness.is_stranded(migration));
+        let judge = Judge::new(state, core.now());
+        let mut groups = ConditionGroups::default();
+        let mut outcome = WorkOutcome::Committed;
+        let tables: Vec<&Migration> = match policy {
+            None => state.migrations().values().filter(|one| sees(state, rights, one)).collect(),
+            Some(name) => state.migrations_of_policy(name).collect(),
+        };
+        for migration in tables {
+            status.syncing += u32::from(migration.awaits_purge());
+            let judged = judge.table(migration);
+            if judged.condition.needs_person() || !state.is_superseded(migration) {
+                groups.add(&judged);
+            }
+            if state.is_superseded(migration) {
+                continue;
+            }
+            outcome = outcome.min(judged.outcome());
             // Like a plan that needs an approval, a table behind a blocked policy has no foreseeable end.
             let is_blocked = migration.phase == Phase::Ready
-                && *blocked
-                    .entry(migration.policy.clone())
-                    .or_insert_with(|| state.blocker_of(&migration.policy).is_some());
-            if !is_blocked && !state.is_superseded(migration) {
+                && *blocked.entry(&migration.policy).or_insert_with(|| state.blocker_of(&migration.policy).is_some());
+            if !is_blocked {
                 outlook.add(migration);
             }
-            add(&mut status, &mut failing, state, migration);
+            failing.add(state, migration);
+            add(&mut status, migration);
             lake.add(state, migration);
-        };
-        match policy {
-            None => {
-                let seen = state.migrations().values().filter(|one| sees(state, rights, one));
-                seen.for_each(count);
-            }
-            Some(name) => state.migrations_of_policy(name).for_each(count),
         }
+        status.conditions = groups.finish(&judge);
+        conclude(&mut status, outcome);
         status.lake = Some(lake.total());
         let workers = state.active().filter(|member| !member.draining);
         status.ends_in_seconds = outlook.ends_in(workers.map(|member| member.seat.slots).fold(0, u32::saturating_add));
@@ -144,8 +150,9 @@ pub fn status_of(core: &Core, policy: Option<&PolicyName>, rights: &Rights) -> S
         let settled_at = asked.filter_map(|one| skein_protocol::course::settles_until(state, one, now)).max();
         status.ends_in_seconds = status.ends_in_seconds.max(settled_at.map(|at| (at - now).div_ceil(1_000)));
     });
+    let stranded = status.tables_in(|condition| condition == Condition::NoQualifiedNode);
     if stranded > 0 {
-        troubles.push(shown::counted_as(stranded, "table waits", "tables wait") + " for a node that qualifies");
+        troubles.push(Condition::NoQualifiedNode.sentence(stranded));
     }
     troubles.extend(failing.told());
     if core.now() < core.actor_dying_until.load(std::sync::atomic::Ordering::Relaxed) {
@@ -209,13 +216,21 @@ impl Failing {
     }
 }
 
-fn add(status: &mut Status, failing: &mut Failing, state: &LedgerState, migration: &Migration) {
-    status.syncing += u32::from(migration.awaits_purge());
-    if state.is_superseded(migration) {
-        return;
+/// Fills in what follows from the conditions of the tables, whose outcome is given.
+fn conclude(status: &mut Status, mut outcome: WorkOutcome) {
+    let wanted = [Condition::MissingRows, Condition::LostPartitions, Condition::Held, Condition::Outage];
+    [status.lacking_rows, status.lacking_partitions, status.held, status.waiting_for_outages] =
+        wanted.map(|one| u32::try_from(status.tables_in(|condition| condition == one)).unwrap_or(u32::MAX));
+    if status.pending_versions > 0 {
+        outcome = outcome.min(WorkOutcome::Approval);
+    } else if status.rejected_versions > 0 {
+        outcome = outcome.min(WorkOutcome::Ended);
     }
-    failing.add(state, migration);
-    status.waiting_for_outages += u32::from(state.outage_of(migration).is_some());
+    let is_at_rest = status.syncing == 0 && !status.phases.keys().any(|phase| phase.is_active());
+    status.outcome = is_at_rest.then_some(outcome);
+}
+
+fn add(status: &mut Status, migration: &Migration) {
     *status.phases.entry(migration.phase).or_default() += 1;
     status.comparisons += u32::from(migration.compares);
     if migration.phase.is_abandoned() {
@@ -232,9 +247,6 @@ fn add(status: &mut Status, failing: &mut Failing, state: &LedgerState, migratio
     status.retired += u32::from(migration.has_retired_source());
     status.windows.extend(migration.published_window().map(str::to_owned));
     status.rows_removed_from_tables += migration.removed_rows();
-    status.held += u32::from(migration.held() > 0);
-    status.lacking_rows += u32::from(migration.lacks_rows());
-    status.lacking_partitions += u32::from(migration.lost_partitions().is_some());
     let catches_up = matches!(migration.task(), Some(Task::Release | Task::CopyLate(_) | Task::Mask))
         || migration.mask_status == Some(skein_ledger::tasks::MaskStatus::Due) && !migration.is_handed_over();
     let is_syncing = has_open_sync && !migration.is_handed_over() || catches_up;

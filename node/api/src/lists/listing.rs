@@ -81,7 +81,7 @@ impl Wanted {
                 let items = page.into_iter().map(|migration| row(&judge.table(migration))).collect();
                 Ok(Page { items, total: merging::count(state, policy), next: next.map(After::cursor) })
             }
-            _ => self.look(&api.roster.at(index, state), state).page(self, api.core.now(), row),
+            _ => self.look(&api.roster.at(index, state, api.core.now()), state).page(self, api.core.now(), row),
         })
     }
 
@@ -92,7 +92,7 @@ impl Wanted {
         row: impl Fn(&Judgement<'_>) -> R,
     ) -> Result<(Page<R>, Facets), ApiError> {
         api.core.ledger.read_at(|index, state| {
-            let rows = api.roster.at(index, state);
+            let rows = api.roster.at(index, state, api.core.now());
             let found = self.look(&rows, state);
             let facets = found.counts.facets(&rows, &self.conditions);
             Ok((found.page(self, api.core.now(), row)?, facets))
@@ -102,7 +102,7 @@ impl Wanted {
     /// The counts alone.
     pub(crate) fn facets(&self, api: &Api) -> Facets {
         api.core.ledger.read_at(|index, state| {
-            let rows = api.roster.at(index, state);
+            let rows = api.roster.at(index, state, api.core.now());
             self.conditions.count(&rows, state, |_, _| ()).facets(&rows, &self.conditions)
         })
     }
@@ -110,7 +110,7 @@ impl Wanted {
     /// Everything that is wanted, on all pages, in order.
     pub(crate) fn all(&self, api: &Api) -> Vec<MigrationId> {
         api.core.ledger.read_at(|index, state| {
-            let rows = api.roster.at(index, state);
+            let rows = api.roster.at(index, state, api.core.now());
             let mut found = self.look(&rows, state);
             found.matching.sort_unstable();
             found.matching.iter().map(|(_, _, row)| rows.rows[*row].id).collect()

@@ -14,8 +14,9 @@ use skein_ledger::{Migration, Phase, State};
 use skein_model::ids::{ConnectionName, Generation, MigrationId, NodeId, PolicyName};
 use skein_model::problem::Code;
 use skein_protocol::api::ListState;
+use skein_protocol::judgement::Judge;
 use skein_protocol::lake::TableRows;
-use skein_protocol::stage::{PolicyScans, TableStage};
+use skein_protocol::stage::TableStage;
 
 use super::merging::key;
 
@@ -25,11 +26,11 @@ pub(crate) struct MigrationIndex(Mutex<Arc<Rows>>);
 
 impl MigrationIndex {
     /// The rows of `state`, which has this index.
-    pub(crate) fn at(&self, index: u64, state: &State) -> Arc<Rows> {
+    pub(crate) fn at(&self, index: u64, state: &State, now: u64) -> Arc<Rows> {
         let mut rows = self.0.lock();
-        if rows.index != index {
+        if rows.index != index || rows.valid_until <= now {
             // Whoever has the old ones reads within a look at the state, and the state has changed since.
-            Arc::make_mut(&mut rows).follow(index, state);
+            Arc::make_mut(&mut rows).follow(index, state, now);
         }
         rows.clone()
     }
@@ -40,6 +41,8 @@ impl MigrationIndex {
 pub(crate) struct Rows {
     /// The ledger's, when these were made.
     index: u64,
+    /// When the next probation ends, which changes a row without an entry.
+    valid_until: u64,
     /// How many migrations there were and the sum of the policies' generations, when names and texts were made: both only grow.
     made_of: (usize, u64),
     pub(crate) families: Vec<Family>,
@@ -96,7 +99,7 @@ pub(crate) struct Row {
 }
 
 impl Rows {
-    fn follow(&mut self, index: u64, state: &State) {
+    fn follow(&mut self, index: u64, state: &State, now: u64) {
         let generations = state.policies().values().map(|record| u64::from(record.generation.0)).sum();
         let made_of = (state.migrations().len(), generations);
         if self.made_of != made_of {
@@ -106,17 +109,23 @@ impl Rows {
         if !self.nodes.iter().eq(state.members().keys()) {
             self.nodes = state.members().keys().copied().collect();
         }
-        let Self { families, nodes, strategies, rows, .. } = self;
-        let scans: Vec<PolicyScans<'_>> =
-            families.iter().map(|family| PolicyScans::of(state, &family.policy)).collect();
+        let Self { families, nodes, strategies, rows, valid_until, .. } = self;
+        let judge = Judge::new(state, now);
+        *valid_until = u64::MAX;
         for (row, migration) in rows.iter_mut().zip(state.migrations().values()) {
             row.update(migration, families, nodes, strategies);
             row.rows = TableRows::of(state, migration).count().or(row.rows);
             row.code = crate::rows::listed_code(state, migration);
-            row.stage = scans[row.family as usize].stage(migration);
-            row.have_consumers_moved = row.stage >= Some(TableStage::ConsumersMoved)
-                && scans[row.family as usize].have_consumers_moved(migration);
-            row.has_unmoved_writers = scans[row.family as usize].has_unmoved_writers(migration);
+            let judged = judge.table(migration);
+            let scans = &judged.policy.scans;
+            row.state = judged.condition.list_state();
+            row.stage = scans.stage(migration);
+            row.have_consumers_moved =
+                row.stage >= Some(TableStage::ConsumersMoved) && scans.have_consumers_moved(migration);
+            row.has_unmoved_writers = scans.has_unmoved_writers(migration);
+            if let Some(handover) = migration.handover().filter(|handover| handover.probation_until > now) {
+                *valid_until = handover.probation_until.min(*valid_until);
+            }
         }
         self.index = index;
     }
@@ -230,8 +239,6 @@ impl Row {
         self.superseded = ended && migration.stands_for < families[self.family as usize].generation;
         self.phase = migration.phase;
         self.changed_at = migration.changed_at;
-        let is_incomplete = migration.lacks_rows() || migration.lost_partitions().is_some();
-        self.state = if is_incomplete { ListState::Attention } else { ListState::of(migration.phase) };
         if nodes.get(usize::from(self.node)) != Some(&migration.owner) {
             // An owner that is no member stands under the first that is greater: there is none in a ledger.
             let place = nodes.partition_point(|node| *node < migration.owner);

@@ -17,7 +17,7 @@ use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
     ActionAnswer, CauseRow, Page as Rows, QuarantineFilter, QuarantineRequest, QuarantineRow, Verb,
 };
-use skein_protocol::next_step::OpenFixes;
+use skein_protocol::judgement::OpenFixes;
 
 use crate::parts::back::{self, BACK};
 use crate::parts::confirm::{CONFIRMED, Question, ask_for_comment};

@@ -19,6 +19,7 @@ use skein_model::named_enum;
 use skein_model::problem::Problem;
 use skein_model::time::backoff::Backoff;
 
+use crate::judgement::Judge;
 pub use quorum::{QUORUM_GRACE_MILLIS, QuorumWatch};
 
 /// Incidents in one message: keeps it under a few hundred kilobytes. What is more goes into the next one.
@@ -136,13 +137,13 @@ pub enum Event {
 pub fn due(state: &State, now: u64) -> Due {
     let mut due = Due::default();
     let mut open = BTreeSet::new();
-    for phase in [Phase::Paused, Phase::Quarantined] {
-        for migration in state.in_phase(phase) {
-            let incident = present(state, migration);
-            open.insert(incident.id);
-            if !state.alerts().contains_key(&incident.id) {
-                due.opened.push(incident);
-            }
+    let judge = Judge::new(state, now);
+    let stopped = state.in_phase(Phase::Paused).chain(state.in_phase(Phase::Quarantined));
+    for migration in stopped.filter(|table| judge.table(table).condition.needs_person()) {
+        let incident = present(state, migration);
+        open.insert(incident.id);
+        if !state.alerts().contains_key(&incident.id) {
+            due.opened.push(incident);
         }
     }
     for (resource, spell) in state.outages() {
@@ -208,8 +209,7 @@ fn past(state: &State, mut wanted: BTreeSet<Hash256>) -> Vec<Incident> {
     for migration in state.migrations().values() {
         let mut before = None;
         for item in &migration.history {
-            let stopped = matches!(item.phase, Phase::Paused | Phase::Quarantined);
-            if stopped && before != Some(item.phase) {
+            if item.phase.is_stopped() && before != Some(item.phase) {
                 let incident = incident(state, migration, item.phase, item.at_millis, item.run);
                 if wanted.remove(&incident.id) {
                     found.push(incident);

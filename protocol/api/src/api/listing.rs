@@ -5,7 +5,6 @@ use std::str::FromStr;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use skein_ledger::Phase;
 use skein_model::named_enum;
 
 /// Words of one search: more are a sentence.
@@ -18,7 +17,7 @@ pub const MAX_FACET_VALUES: usize = 200;
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Filter {
-    /// `active` (nodes work on it or will), `attention` (it waits for a person), `completed`.
+    /// `active` (nodes work on it or will), `attention` (it is in the inbox), `completed`.
     pub state: Option<String>,
     /// Stages: `planned`, `copied`, `in-step`, `consumers-moved`, `handed-over`, `retired`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -168,24 +167,6 @@ named_enum! {
         Attention = "attention",
         /// Nothing is left to do.
         Completed = "completed",
-    }
-}
-
-impl ListState {
-    /// The state that a phase belongs to.
-    #[must_use]
-    pub fn of(phase: Phase) -> Self {
-        match phase {
-            Phase::Approval | Phase::Paused | Phase::Quarantined => Self::Attention,
-            Phase::Committed | Phase::RolledBack | Phase::Cancelled | Phase::Compared => Self::Completed,
-            Phase::Queued
-            | Phase::Preparation
-            | Phase::Ready
-            | Phase::Execution
-            | Phase::Validation
-            | Phase::Commit
-            | Phase::RollingBack => Self::Active,
-        }
     }
 }
 

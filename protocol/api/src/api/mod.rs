@@ -188,7 +188,7 @@ pub struct Status {
     pub lacking_partitions: u32,
     /// Tables with partitions that a rollback holds.
     pub held: u32,
-    /// The rows that the last round of each table, or else its first load, took out of it.
+    /// The rows by which the last round of each table, or else its first load, has shrunk it.
     pub rows_removed_from_tables: u64,
     /// Tables that are cut over, including the retired ones.
     pub cut_over: u32,
@@ -231,12 +231,23 @@ pub struct Status {
     /// The kinds of loss that their policies accept. A table's report has its counts.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub accepted_losses: BTreeSet<String>,
+    /// Those migrations by condition and cause, the most urgent first.
+    pub conditions: Vec<ConditionGroup>,
+    /// How their work has ended. Absent while Skein still works on one of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outcome: Option<WorkOutcome>,
     /// The most urgent next step of those migrations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextStep>,
 }
 
 impl Status {
+    /// The number of tables whose condition passes a test.
+    #[must_use]
+    pub fn tables_in(&self, is_wanted: impl Fn(Condition) -> bool) -> u64 {
+        self.conditions.iter().filter(|group| is_wanted(group.condition)).map(|group| group.tables).sum()
+    }
+
     /// The published tables, including those that have paused since.
     #[must_use]
     pub fn published(&self) -> u64 {

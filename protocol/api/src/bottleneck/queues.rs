@@ -8,6 +8,7 @@ use skein_model::ids::{ConnectionName, PolicyName};
 
 use crate::api::BottleneckCause as Cause;
 use crate::course::obstacle::{Obstacle, Obstacles};
+use crate::judgement::{Condition, Judge};
 
 /// A cause with the connection, policy or disk that it concerns.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,8 +56,17 @@ impl TableQueues {
         let slots = workers.map(|member| member.seat.slots).fold(0, u32::saturating_add);
         let mut queues = Self { slots, ..Self::default() };
         let mut obstacles = Obstacles::new(state, connection_limits, now);
+        let judge = Judge::new(state, now);
         for migration in state.migrations().values().filter(|one| !state.is_superseded(one)) {
             let obstacle = obstacles.of(migration);
+            let condition = judge.table(migration).condition;
+            let is_stopped =
+                condition == Condition::CutoverHeldUp || condition.needs_person() && migration.phase.is_stopped();
+            if (is_stopped || condition == Condition::Approval) && !matches!(obstacle, Some(Obstacle::Outage(_))) {
+                let cause = if condition == Condition::Approval { Cause::Approval } else { Cause::Attention };
+                queues.hold(migration, Constraint::plain(cause), now);
+                continue;
+            }
             let moves = match obstacle {
                 None => migration.step().is_active(),
                 Some(Obstacle::Planning | Obstacle::Slot(_) | Obstacle::Limit(_)) => true,
@@ -87,13 +97,15 @@ impl TableQueues {
             Obstacle::Outage(resource) => Constraint::on(Cause::Outage, &state.with_node_names(&resource.to_string())),
             Obstacle::Settling(_) => Constraint::plain(Cause::Settling),
             Obstacle::Retry(_) => Constraint::plain(Cause::Retry),
-            Obstacle::Approval => Constraint::plain(Cause::Approval),
-            Obstacle::Attention => Constraint::plain(Cause::Attention),
             Obstacle::Dependency(policies) => {
                 let names: Vec<&str> = policies.iter().map(|policy| policy.0.as_str()).collect();
                 Constraint::on(Cause::Dependency, &names.join(", "))
             }
         };
+        self.hold(migration, constraint, now);
+    }
+
+    fn hold(&mut self, migration: &Migration, constraint: Constraint, now: u64) {
         let explains_free_slot = constraint.cause != Cause::Slots;
         let held = self.held_by(migration, constraint, now);
         held.tables += 1;

@@ -17,8 +17,6 @@ pub(crate) enum Obstacle {
     Settling(u64),
     /// Until this time, milliseconds since 1970.
     Retry(u64),
-    Approval,
-    Attention,
     Dependency(Vec<PolicyName>),
     /// Its turn to be planned.
     Planning,
@@ -52,7 +50,7 @@ impl<'a> Obstacles<'a> {
         }
     }
 
-    /// None if all of the table's open work is under way, or it has none.
+    /// None if all of the table's open work is under way, or it has none, or it waits for a person.
     pub(crate) fn of(&mut self, migration: &'a Migration) -> Option<Obstacle> {
         if let Some(outage) = self.state.outage_of(migration) {
             return Some(Obstacle::Outage(outage.cause.resource.clone()));
@@ -69,16 +67,9 @@ impl<'a> Obstacles<'a> {
             }
         }
         match migration.step() {
-            Phase::Approval => Some(Obstacle::Approval),
-            Phase::Paused | Phase::Quarantined => Some(Obstacle::Attention),
             Phase::Queued => Some(Obstacle::Planning),
-            Phase::Committed | Phase::RolledBack | Phase::Cancelled | Phase::Compared => None,
-            Phase::Preparation
-            | Phase::Ready
-            | Phase::Execution
-            | Phase::Validation
-            | Phase::Commit
-            | Phase::RollingBack => match next(migration, self.now) {
+            step if !step.is_active() => None,
+            _ => match next(migration, self.now) {
                 Step::WaitUntil(time) => Some(Obstacle::Retry(time)),
                 Step::Batches => Some(self.of_batches(migration)),
                 _ => None,

@@ -31,7 +31,11 @@ pub fn waits_for(
     }
     let no_limits = BTreeMap::new();
     let Some(obstacle) = Obstacles::new(state, connection_limits.unwrap_or(&no_limits), now).of(migration) else {
-        return if migration.phase == Phase::Validation { witness(state, migration) } else { None };
+        return match migration.phase {
+            Phase::Approval => Some(approvals(state, migration)),
+            Phase::Validation => witness(state, migration),
+            phase => phase.is_stopped().then(|| person(state, migration)),
+        };
     };
     Some(match obstacle {
         Obstacle::Outage(resource) => {
@@ -42,8 +46,6 @@ pub fn waits_for(
             format!("its newest files to stay unchanged until {} (`follow.settle`)", shown::time(until))
         }
         Obstacle::Retry(time) => next_attempt(time),
-        Obstacle::Approval => approvals(state, migration),
-        Obstacle::Attention => person(state, migration),
         Obstacle::Dependency(policies) => {
             let names: Vec<&str> = policies.iter().map(|policy| policy.0.as_str()).collect();
             format!("all tables of {} to be published", names.join(", "))

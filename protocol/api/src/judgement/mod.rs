@@ -5,6 +5,7 @@
 pub mod actions;
 mod dependants;
 mod fixes;
+mod groups;
 mod policy;
 
 use std::borrow::Cow;
@@ -25,6 +26,7 @@ use crate::api::{MissingRows, WorkOutcome};
 pub(crate) use dependants::Dependants;
 pub(crate) use fixes::OpenFix;
 pub use fixes::OpenFixes;
+pub use groups::ConditionGroups;
 pub use policy::PolicyFacts;
 pub(crate) use policy::cutover_rules;
 
@@ -62,7 +64,7 @@ pub struct Judgement<'a> {
 }
 
 /// A condition, its beginning, and its problem.
-type Finding<'a> = (Condition, u64, Option<Cow<'a, Problem>>);
+pub(crate) type Finding<'a> = (Condition, u64, Option<Cow<'a, Problem>>);
 
 impl<'a> Judge<'a> {
     /// A judge of the tables in `state`.
@@ -132,7 +134,9 @@ impl<'a> Judge<'a> {
         {
             let mut cutovers = self.cutovers.borrow_mut();
             let (condition, problem) = cutovers.entry(cutover.number).or_insert_with(|| of_cutover(state, cutover));
-            return Some((*condition, cutover.since(), problem.clone().map(Cow::Owned)));
+            if condition.needs_person() || table.phase == Phase::Committed {
+                return Some((*condition, cutover.since(), problem.clone().map(Cow::Owned)));
+            }
         }
         if table.phase == Phase::Approval {
             return Some((Condition::Approval, table.changed_at, None));
@@ -143,6 +147,7 @@ impl<'a> Judge<'a> {
             return Some((Condition::MissingRows, since, Some(Cow::Owned(problem))));
         }
         match table.phase {
+            Phase::Quarantined if has_no_rows(table) => return None,
             Phase::Quarantined => return stopped(Condition::Quarantined),
             Phase::Paused if table.has_problem(Code::ByRequest) => return stopped(Condition::PausedByRequest),
             Phase::Paused => return stopped(Condition::Paused),
@@ -160,16 +165,17 @@ impl<'a> Judge<'a> {
     }
 
     /// How far a table has come on its usual course.
-    fn progress(&self, table: &'a Migration, policy: &PolicyFacts<'a>) -> Finding<'a> {
+    pub(crate) fn progress(&self, table: &'a Migration, policy: &PolicyFacts<'a>) -> Finding<'a> {
         let state = self.state;
         let plain = |condition| (condition, table.changed_at, None);
         match table.phase {
             Phase::Committed => {}
             Phase::Compared => return plain(Condition::Compared),
-            Phase::Cancelled | Phase::RolledBack => {
+            Phase::Cancelled | Phase::RolledBack | Phase::Quarantined => {
                 let is_open = table.is_unfinished() && !state.is_superseded(table);
                 let is_awaited = is_open && self.dependants().wait_for(&table.policy);
-                return plain(if is_awaited { Condition::Blocking } else { Condition::Ended });
+                let ended = if has_no_rows(table) { Condition::LeftOut } else { Condition::Ended };
+                return plain(if is_awaited { Condition::Blocking } else { ended });
             }
             _ => return plain(Condition::Working),
         }
@@ -214,6 +220,11 @@ impl<'a> Judge<'a> {
     }
 }
 
+/// Whether it was refused as a view or an index. Earlier releases gave every view a migration.
+fn has_no_rows(table: &Migration) -> bool {
+    table.has_problem(Code::NotATable) && !table.is_published()
+}
+
 /// The condition of an open cut-over's tables, and its problem.
 fn of_cutover(state: &State, cutover: &Cutover) -> (Condition, Option<Problem>) {
     let blocker = Blocker::of_cutover(state, cutover);
@@ -247,6 +258,7 @@ impl Judgement<'_> {
     #[must_use]
     pub fn outcome(&self) -> WorkOutcome {
         match self.table.phase {
+            _ if has_no_rows(self.table) => WorkOutcome::Committed,
             Phase::Quarantined => WorkOutcome::Quarantined,
             Phase::Paused => WorkOutcome::Paused,
             Phase::Approval => WorkOutcome::Approval,

@@ -11,7 +11,8 @@ use skein_model::ids::PolicyName;
 use skein_model::problem::Code;
 
 use super::Event;
-use crate::api::PendingVersion;
+use crate::api::{PendingVersion, WorkOutcome};
+use crate::judgement::Judge;
 
 /// A fleet that turns messages on is not told of policies that were done longer ago.
 const DONE_NEWS_MILLIS: u64 = 24 * 60 * 60 * 1000;
@@ -63,8 +64,7 @@ pub(super) struct Group<'a> {
 
 pub(super) fn by_cause(state: &State, now: u64) -> BTreeMap<Cause, Group<'_>> {
     let mut all: BTreeMap<Cause, Group<'_>> = BTreeMap::new();
-    for (cause, incident) in of_migrations(state)
-        .chain(of_lags(state))
+    for (cause, incident) in of_migrations(state, now)
         .chain(of_cutovers(state, now))
         .chain(of_nodes(state))
         .chain(of_outages(state, now))
@@ -81,43 +81,32 @@ pub(super) fn by_cause(state: &State, now: u64) -> BTreeMap<Cause, Group<'_>> {
     all
 }
 
-fn of_migrations(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
-    let stopped = [Phase::Approval, Phase::Paused, Phase::Quarantined].into_iter();
-    stopped.flat_map(|phase| state.in_phase(phase)).filter_map(|migration| {
-        let code = migration.problem.as_ref().map_or(Code::Internal, |problem| problem.code);
-        let cause = match migration.phase {
-            Phase::Approval => Cause::Approval(migration.policy.clone()),
-            Phase::Paused if code == Code::ByRequest => return None,
-            Phase::Paused => Cause::Difference(code),
-            _ => Cause::Quarantined(code),
-        };
-        let protector = migration.open_review().and_then(|review| review.awaited.keys().next());
-        let team = protector.or(state.record_of(migration).map(|record| &record.policy.owner)).map(String::as_str);
-        let (topic, since) = (Topic::Migration(migration.id), migration.changed_at);
-        Some((cause, Incident { topic, since, team, migration: Some(migration) }))
-    })
-}
-
-fn of_lags(state: &State) -> impl Iterator<Item = (Cause, Incident<'_>)> {
+fn of_migrations(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident<'_>)> {
+    let judge = Judge::new(state, now);
     let flagged = state.policies().values().flat_map(|record| state.flagged(record));
-    flagged.filter(|migration| migration.phase == Phase::Committed && state.follows(migration)).filter_map(
-        |migration| {
-            let (topic, since) = (Topic::Migration(migration.id), migration.following.as_ref()?.lag.overdue_since?);
-            let team = state.record_of(migration).map(|record| record.policy.owner.as_str());
-            Some((
-                Cause::Lagging(migration.policy.clone()),
-                Incident { topic, since, team, migration: Some(migration) },
-            ))
-        },
-    )
+    flagged.filter_map(move |table| {
+        let judged = Some(judge.table(table)).filter(|judged| judged.condition.needs_person())?;
+        let code = table.problem.as_ref().map_or(Code::Internal, |problem| problem.code);
+        let (cause, since) = match judged.outcome() {
+            WorkOutcome::Approval => (Cause::Approval(table.policy.clone()), table.changed_at),
+            WorkOutcome::Paused if code != Code::ByRequest => (Cause::Difference(code), table.changed_at),
+            WorkOutcome::Quarantined => (Cause::Quarantined(code), table.changed_at),
+            WorkOutcome::Committed | WorkOutcome::Held if state.follows(table) => {
+                (Cause::Lagging(table.policy.clone()), table.following.as_ref()?.lag.overdue_since?)
+            }
+            _ => return None,
+        };
+        let protector = table.open_review().and_then(|review| review.awaited.keys().next());
+        let team = protector.or(state.record_of(table).map(|record| &record.policy.owner)).map(String::as_str);
+        Some((cause, Incident { topic: Topic::Migration(table.id), since, team, migration: Some(table) }))
+    })
 }
 
 fn of_cutovers(state: &State, now: u64) -> impl Iterator<Item = (Cause, Incident<'_>)> {
     state.cutovers().values().filter_map(move |cutover| {
         let event = match cutover.step {
             step if step.is_end() && now > cutover.since().saturating_add(DONE_NEWS_MILLIS) => return None,
-            CutoverStep::Approval if cutover.approved_by.len() < cutover.settings.approvals.into() => Event::Approval,
-            CutoverStep::Stop if !cutover.settings.has_command => Event::Approval,
+            _ if cutover.waits_for().is_some() => Event::Approval,
             CutoverStep::Done if !cutover.began.contains_key(&CutoverStep::Revert) => Event::Done,
             CutoverStep::Stop
             | CutoverStep::Switch

@@ -1,13 +1,14 @@
-//! Chooses the one next step of a table, a policy or a cut-over, from the ledger and the time.
+//! Chooses the one next step of a table, a policy or a cut-over, from the judgements of its tables.
 //!
-//! Each table has one [`Need`], and the step of several tables is that of their most urgent need. People take these steps
-//! without much thought, so an action that can lose rows or hide missing ones is never a step.
+//! The step of several tables is that of the most urgent ones. People take these steps without much thought, so an action that
+//! can lose rows or hide missing ones is never a step.
 
+mod chore;
 mod duties;
 mod names;
-mod need;
 #[cfg(test)]
 mod tests;
+mod urgency;
 mod wording;
 
 use skein_ledger::cutover::Cutover;
@@ -15,19 +16,27 @@ use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Migration, State};
 use skein_model::ids::MigrationId;
 
-use crate::api::{NextStep, PendingVersion};
-pub use crate::judgement::OpenFixes;
+use crate::api::{Condition, NextStep, PendingVersion};
+use crate::judgement::{Judge, Judgement};
 pub(crate) use names::name_tables;
-use need::{Need, PolicyNeeds};
+use urgency::Urgency;
 use wording::{Scope, StepSubject};
 pub(crate) use wording::{of_pending_version, of_proposal};
+
+impl Judgement<'_> {
+    /// The next step of the table. A superseded migration has none.
+    #[must_use]
+    pub fn next_step(&self) -> Option<NextStep> {
+        let judge = Judge::new(self.state, self.now);
+        let subject = most_urgent(&judge, self.state.record_of(self.table)?, &[self.table.id])?;
+        Some(named(self.state, subject.step(Scope::Table)))
+    }
+}
 
 /// The next step of a table. A superseded migration has none.
 #[must_use]
 pub fn of_table(state: &State, table: &Migration, now: u64) -> Option<NextStep> {
-    let record = state.policies().get(&table.policy)?;
-    let subject = most_urgent(&OpenFixes::of(state), record, &[table.id], now)?;
-    Some(named(state, subject.step(Scope::Table)))
+    Judge::new(state, now).table(table).next_step()
 }
 
 /// The next step of a policy, unless it has no tables.
@@ -42,12 +51,12 @@ pub fn of_policies<'a>(
     records: impl IntoIterator<Item = &'a PolicyRecord>,
     now: u64,
 ) -> Option<NextStep> {
-    let fixes = OpenFixes::of(state);
+    let judge = Judge::new(state, now);
     let records = Vec::from_iter(records);
-    let subjects = records.iter().filter_map(|record| most_urgent(&fixes, record, &record.migrations, now));
-    let subject = subjects.min_by_key(|subject| subject.need)?;
+    let subjects = records.iter().filter_map(|record| most_urgent(&judge, record, &record.migrations));
+    let subject = subjects.min_by_key(|subject| subject.urgency)?;
     // A pending version may replace the waiting plans, or cure a problem. One under which a table has failed needs a correction.
-    if subject.need >= Need::Approval
+    if subject.urgency.rank >= Condition::Approval
         && !subject.first.is_proposed
         && let Some(record) = records.iter().find(|record| PendingVersion::waits_alone(state, record))
     {
@@ -62,32 +71,22 @@ pub fn of_cutover(state: &State, cutover: &Cutover, now: u64) -> Option<NextStep
     let record = state.policies().get(&cutover.policy)?;
     let tables: Vec<_> =
         cutover.migrations(state).filter(|table| cutover.is_last_of(table)).map(|table| table.id).collect();
-    Some(named(state, of_tables(&OpenFixes::of(state), record, &tables, now)?))
+    Some(named(state, of_tables(&Judge::new(state, now), record, &tables)?))
 }
 
 /// The step of some tables of a policy. Its command has ids until [`name_tables`] replaces them.
-pub(crate) fn of_tables<'a>(
-    fixes: &OpenFixes<'a>,
-    record: &'a PolicyRecord,
-    ids: &[MigrationId],
-    now: u64,
-) -> Option<NextStep> {
-    Some(most_urgent(fixes, record, ids, now)?.step(Scope::Several))
+pub(crate) fn of_tables<'a>(judge: &Judge<'a>, record: &'a PolicyRecord, ids: &[MigrationId]) -> Option<NextStep> {
+    Some(most_urgent(judge, record, ids)?.step(Scope::Several))
 }
 
-fn most_urgent<'a>(
-    fixes: &OpenFixes<'a>,
-    record: &'a PolicyRecord,
-    ids: &[MigrationId],
-    now: u64,
-) -> Option<StepSubject<'a>> {
-    let state = fixes.state;
-    let judge = PolicyNeeds::new(fixes, record, now);
+fn most_urgent<'a>(judge: &Judge<'a>, record: &'a PolicyRecord, ids: &[MigrationId]) -> Option<StepSubject<'a>> {
+    let state = judge.state;
     let current = ids.iter().filter_map(|id| state.migration(*id)).filter(|table| !state.is_superseded(table));
-    let needs: Vec<(Need, &Migration)> = current.map(|table| (judge.need_of(table), table)).collect();
-    let (need, first) = *needs.iter().min_by_key(|(need, table)| (*need, &table.dataset))?;
-    let tables = needs.into_iter().filter(|(own, _)| *own == need).map(|(_, table)| table).collect();
-    Some(StepSubject { state, record, need, first, tables, fix: fixes.for_table(first), now })
+    let ranked: Vec<(Urgency, &Migration)> = current.map(|table| (Urgency::of(judge, table), table)).collect();
+    let (urgency, first) = *ranked.iter().min_by_key(|(urgency, table)| (*urgency, &table.dataset))?;
+    let tables = ranked.into_iter().filter(|(own, _)| *own == urgency).map(|(_, table)| table).collect();
+    let fix = judge.fixes.for_table(first);
+    Some(StepSubject { state, record, urgency, first, judged: judge.table(first), tables, fix, now: judge.now })
 }
 
 fn named(state: &State, mut step: NextStep) -> NextStep {

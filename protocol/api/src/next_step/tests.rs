@@ -157,8 +157,7 @@ fn the_probation_names_the_rules_that_the_jobs_must_now_apply() {
 fn a_long_command_is_cut_short_and_says_so_but_a_cutover_is_never_split() {
     let names = Vec::from_iter((0..22).map(|number| format!("t{number}")));
     let (mut scenario, ids) = published(&Vec::from_iter(names.iter().map(String::as_str)), "{}");
-    let step =
-        |state: &State| of_tables(&OpenFixes::of(state), &state.policies()[&"q".into()], &ids[1..], NOW).unwrap();
+    let step = |state: &State| of_tables(&Judge::new(state, NOW), &state.policies()[&"q".into()], &ids[1..]).unwrap();
     assert_eq!(step(&scenario.state).command.len(), 1 + 21);
     ids.iter().for_each(|id| hand_over(&mut scenario, *id, NOW));
     assert!(step(&scenario.state).summary.ends_with("The command names the first 20."));

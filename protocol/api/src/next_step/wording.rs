@@ -1,9 +1,8 @@
-//! Turns the need of some tables into a step, with its words and its command.
+//! Turns the judgement of some tables into a step, with its words and its command.
 
-use skein_decisions::cutover::blocker::Blocker;
 use skein_ledger::cause::Cause;
 use skein_ledger::consumers::{MOVE_WRITERS, writers_in_words};
-use skein_ledger::cutover::{Cutover, CutoverDecision, CutoverStep};
+use skein_ledger::cutover::{Cutover, CutoverStep};
 use skein_ledger::entry::Request;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::proposals::ProposalEffect;
@@ -12,12 +11,13 @@ use skein_ledger::{Migration, Phase, State};
 use skein_model::problem::Code;
 use skein_model::shown;
 
+use super::chore::{Chore, predates_policy};
 use super::duties;
-use super::need::{Need, is_paused_by_request, predates_policy};
-use crate::api::{CutoverView, NextKind, NextStep, PendingVersion, version_summary};
+use super::urgency::Urgency;
+use crate::api::{Condition, CutoverView, NextKind, NextStep, PendingVersion, version_summary};
 use crate::course;
-use crate::judgement::OpenFix;
 use crate::judgement::actions::{confirmation, recent_readers, subject};
+use crate::judgement::{Judgement, OpenFix};
 use crate::usage::UsageEvidence;
 
 /// The most tables that a command names. The others get their turn in the step after it.
@@ -32,13 +32,15 @@ pub(super) enum Scope {
     Several,
 }
 
-/// Tables of one policy that have the same need.
+/// Tables of one policy that have the same step.
 pub(super) struct StepSubject<'a> {
     pub(super) state: &'a State,
     pub(super) record: &'a PolicyRecord,
-    pub(super) need: Need,
+    pub(super) urgency: Urgency,
     /// The first of the tables by name.
     pub(super) first: &'a Migration,
+    /// The judgement of the first table.
+    pub(super) judged: Judgement<'a>,
     pub(super) tables: Vec<&'a Migration>,
     /// The agent's fix for the first table.
     pub(super) fix: Option<OpenFix<'a>>,
@@ -80,34 +82,46 @@ impl StepSubject<'_> {
         if let Some(step) = self.shared_quarantine() {
             return step;
         }
-        match self.need {
-            Need::UrgentHelp | Need::Help | Need::Release => self.tables = vec![self.first],
-            Need::Cutover(number) => {
-                if let Some(cutover) = self.state.cutovers().get(&number) {
-                    self.tables = cutover.migrations(self.state).collect();
-                    return self.during(cutover);
-                }
-            }
-            _ => {}
+        if let Some(chore) = self.urgency.chore {
+            return self.chore(chore, scope);
         }
-        match self.need {
-            Need::LateCopy => self.late_copy(),
+        let condition = self.urgency.condition;
+        if let Some(cutover) = self.state.cutover_of(self.first).filter(|_| condition.is_cutover()) {
+            self.tables = cutover.migrations(self.state).collect();
+            return self.during(cutover);
+        }
+        match condition {
+            Condition::MissingRows => self.late_copy(),
+            Condition::Approval => self.approval(),
+            Condition::Working => self.wait(),
+            Condition::Ended => self.done(scope),
+            Condition::PausedByRequest => {
+                let summary = format!("{} paused on request.", self.says("was", "were"));
+                self.action(NextKind::Resume, "Resume", summary, "resume", None)
+            }
+            _ if self.urgency.rank == Condition::CutoverRuns => self.stopped(scope),
             // The approval tries such a table again.
-            Need::Help if !self.first.is_published() && PendingVersion::waits_alone(self.state, self.record) => {
+            _ if !self.first.is_published() && PendingVersion::waits_alone(self.state, self.record) => {
                 of_pending_version(self.record)
             }
-            Need::UrgentHelp | Need::Help | Need::Fix(_) | Need::Approval | Need::Resume => self.stopped(scope),
-            Need::Time | Need::Cutover(_) => self.wait(),
-            Need::Release => self.release(),
-            Need::Sync | Need::CutoverRequest if self.record.pending().is_some() => of_pending_version(self.record),
-            Need::Sync => self.sync(),
-            Need::Scan | Need::SameResults | Need::MovedWriters | Need::MovedReaders => self.consumers(),
-            Need::LateReaders | Need::Usage => self.usage(),
-            Need::Verification => {
+            _ => {
+                self.tables = vec![self.first];
+                if condition == Condition::Held { self.release() } else { self.stopped(scope) }
+            }
+        }
+    }
+
+    fn chore(&self, chore: Chore, scope: Scope) -> NextStep {
+        match chore {
+            Chore::Sync | Chore::CutoverRequest if self.record.pending().is_some() => of_pending_version(self.record),
+            Chore::Sync => self.sync(),
+            Chore::Scan | Chore::SameResults | Chore::MovedWriters | Chore::MovedReaders => self.consumers(chore),
+            Chore::LateReaders | Chore::Usage => self.usage(),
+            Chore::Verification => {
                 let summary = format!("{} a successful verification before the cut-over.", self.says("needs", "need"));
                 self.action(NextKind::Verify, "Verify", summary, "verify", None)
             }
-            Need::CutoverRequest => {
+            Chore::CutoverRequest => {
                 let mut summary = format!("{} published, and not cut over yet.", self.says("is", "are"));
                 let aborted = self.state.cutover_of(self.first).filter(|last| last.step == CutoverStep::Aborted);
                 if let Some(problem) = aborted.and_then(|last| last.problem.as_ref()) {
@@ -115,9 +129,8 @@ impl StepSubject<'_> {
                 }
                 self.action(NextKind::CutOver, "Cut over", summary, "cutover", None)
             }
-            Need::Probation => self.probation(),
-            Need::Retirement => self.retirement(scope),
-            Need::Nothing => self.done(scope),
+            Chore::Probation => self.probation(),
+            Chore::Retirement => self.retirement(scope),
         }
     }
 
@@ -186,11 +199,6 @@ impl StepSubject<'_> {
 
     fn stopped(&self, scope: Scope) -> NextStep {
         match self.fix {
-            _ if self.first.phase == Phase::Approval => self.approval(),
-            _ if is_paused_by_request(self.state, self.first) && !self.first.lacks_rows() => {
-                let summary = format!("{} paused on request.", self.says("was", "were"));
-                self.action(NextKind::Resume, "Resume", summary, "resume", None)
-            }
             Some(OpenFix { effect: None, number, summary }) => {
                 let mut step = self.help(scope);
                 let cause = summary.trim_end_matches('.');
@@ -228,12 +236,12 @@ impl StepSubject<'_> {
     /// Tables that failed for one cause are looked at, and then retried, together.
     fn shared_quarantine(&self) -> Option<NextStep> {
         let has_fix = self.fix.is_some_and(|fix| fix.effect.is_some());
-        if self.need != Need::Help || self.first.phase != Phase::Quarantined || has_fix {
+        if self.urgency.rank != Condition::Quarantined || has_fix {
             return None;
         }
         let problem = self.first.problem.as_deref()?;
         let cause = Cause::of(problem);
-        let mut others = self.tables.iter().filter(|one| one.id != self.first.id && one.phase == Phase::Quarantined);
+        let mut others = self.tables.iter().filter(|one| one.id != self.first.id);
         if !others.any(|other| other.problem.as_ref().is_some_and(|own| Cause::of(own) == cause)) {
             return None;
         }
@@ -252,10 +260,10 @@ impl StepSubject<'_> {
         let inspect = |label: &str, command: &[&str]| self.make(NextKind::Inspect, label, summary.clone(), command);
         let differs = table.verified().is_some_and(|last| last.result == Comparison::Differs);
         // A published table is paused for what was found in it or in its source, and a retry would only clear that alert.
-        let is_alert = table.phase == Phase::Paused && table.is_published();
+        let is_alert = table.phase == Phase::Paused && table.is_published() || table.is_purge_blocked();
         let can_retry = !is_alert && self.state.allows(table, Request::Retry).is_ok();
         match code {
-            _ if table.problem.is_none() && table.lost_partitions().is_some() => {
+            _ if self.judged.condition == Condition::LostPartitions => {
                 let summary = format!(
                     "{} has lost partitions since its cut-over. Restore them, or retire its source if they were deleted on purpose.",
                     table.dataset
@@ -344,11 +352,11 @@ impl StepSubject<'_> {
         }
     }
 
-    fn consumers(&self) -> NextStep {
+    fn consumers(&self, chore: Chore) -> NextStep {
         let name = self.name();
         let list = ["consumers", "list", "--policy", self.policy()];
-        match self.need {
-            Need::MovedWriters => {
+        match chore {
+            Chore::MovedWriters => {
                 let advice = if self.first.is_handed_over() {
                     "point each job at the new table and scan again, or its rows will be missing"
                 } else {
@@ -359,13 +367,13 @@ impl StepSubject<'_> {
                 let summary = format!("For {name}, {writers}. To move them, {advice}.");
                 self.make(NextKind::MoveConsumers, "Move the writers", summary, &list)
             }
-            Need::SameResults => {
+            Chore::SameResults => {
                 let summary = format!(
                     "Code that uses {name} gives another result on the new table: correct it, then verify and scan it again."
                 );
                 self.make(NextKind::MoveConsumers, "Correct the code", summary, &list)
             }
-            Need::MovedReaders => {
+            Chore::MovedReaders => {
                 let summary = format!(
                     "Scans found code that still reads the source of {name}: merge what `skein consumers rewrite` \
                      proposes, and scan again."
@@ -396,27 +404,22 @@ impl StepSubject<'_> {
                 vec!["cutover", id.as_str(), flag]
             }
         };
-        let blocker = Blocker::of_cutover(self.state, cutover);
-        let step = match Blocker::awaited_decision(cutover, blocker.as_ref()) {
-            Some(CutoverDecision::Approve) => {
+        let step = match self.judged.condition {
+            Condition::CutoverApproval => {
                 let summary = format!("The cut-over of {name} waits for an approver.");
                 self.make(NextKind::ApproveCutover, "Approve the cut-over", summary, &decide("--approve"))
             }
-            Some(_) => {
+            Condition::CutoverConfirmation => {
                 let summary = format!("First stop every job that writes {}.", self.definite_name());
                 let label = "Confirm that the writers are stopped";
                 self.make(NextKind::ConfirmWriters, label, summary, &decide("--confirm"))
             }
-            None => {
-                let summary = match (blocker, &cutover.problem) {
-                    (Some(blocker), _) => {
-                        format!("Cut-over {number} is held up by {}; {}.", blocker.cause(), blocker.problem.next)
-                    }
-                    (None, Some(problem)) => format!("The cut-over of {name} is held up: {}.", problem.why),
-                    (None, None) => match cutover.revert_warning(self.state) {
-                        Some(warning) => format!("The cut-over of {name} is being reverted: {warning}."),
-                        None => format!("The cut-over of {name} is under way."),
-                    },
+            _ => {
+                let problem = self.judged.problem.as_deref().or(cutover.problem.as_ref());
+                let summary = match (problem, cutover.revert_warning(self.state)) {
+                    (Some(problem), _) => format!("Cut-over {number} is held up: {}; {}.", problem.why, problem.next),
+                    (None, Some(warning)) => format!("The cut-over of {name} is being reverted: {warning}."),
+                    (None, None) => format!("The cut-over of {name} is under way."),
                 };
                 let command = ["cutovers", &number.to_string(), "--wait"];
                 self.make(NextKind::WatchCutover, "Watch the cut-over", summary, &command)

@@ -12,7 +12,7 @@ use skein_model::ids::{MigrationId, TableName};
 
 use super::milestones::{programme, wave_label, wave_of};
 use super::{InboxItem, tables_of, waiting};
-use crate::api::{Filter, Milestones, Volume, join_values};
+use crate::api::{Condition, Filter, Milestones, Volume, join_values};
 use crate::lake::{LakeCounter, LakeTotal};
 use crate::stage::{PolicyScans, TableStage};
 
@@ -113,7 +113,8 @@ impl ProgrammeOverview {
         let mut blockers = waiting(state, policies, now);
         let grid = grid(state, waves.values().flatten().copied(), &blockers);
         let size = |item: &InboxItem| item.tables.max(item.blocks.as_ref().map_or(0, |blocked| blocked.tables));
-        blockers.sort_by_key(|item| (!item.kind.is_urgent(), !item.is_about_missing_rows(), Reverse(size(item))));
+        let is_urgent = |item: &InboxItem| item.condition.is_some_and(|condition| condition < Condition::Approval);
+        blockers.sort_by_key(|item| (!is_urgent(item), Reverse(size(item))));
         let more_blockers = blockers.len().saturating_sub(MAX_BLOCKERS) as u64;
         blockers.truncate(MAX_BLOCKERS);
         databases.sort_by_key(|one| Reverse(one.bytes));

@@ -60,7 +60,7 @@ fn both(one: Option<Gap>, other: Option<Gap>) -> Option<Gap> {
     }
 }
 
-pub(super) struct Judge<'a> {
+pub(super) struct ItemChecks<'a> {
     state: &'a State,
     facts: &'a ReadinessFacts<'a>,
     scans: PolicyScans<'a>,
@@ -68,7 +68,7 @@ pub(super) struct Judge<'a> {
     renames: bool,
 }
 
-impl<'a> Judge<'a> {
+impl<'a> ItemChecks<'a> {
     pub(super) fn new(state: &'a State, facts: &'a ReadinessFacts<'a>, scans: PolicyScans<'a>) -> Self {
         let scanned_views = ViewScan::of(state, &facts.policy.metadata.name);
         Self { state, facts, scans, scanned_views, renames: facts.policy.spec.renames() }

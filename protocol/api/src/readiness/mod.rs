@@ -119,7 +119,7 @@ impl Readiness {
     #[must_use]
     pub fn of(state: &State, facts: &ReadinessFacts<'_>, tables: &[ReadinessTable]) -> Self {
         let mut readiness = Self::default();
-        let judge = items::Judge::new(state, facts, PolicyScans::of(state, &facts.policy.metadata.name));
+        let judge = items::ItemChecks::new(state, facts, PolicyScans::of(state, &facts.policy.metadata.name));
         let gates = facts.policy.spec.cutover_gates();
         for (key, name) in items::NAMES {
             let is_required = gates.contains(&key);

@@ -1,16 +1,26 @@
 //! `inbox`: everything that waits for the caller.
 
 use anyhow::Result;
+use skein_protocol::api::Condition;
 use skein_protocol::programme::{InboxItem, InboxKind};
 
 use crate::client::Client;
 use crate::next_step;
 use crate::output::{self, Table, Tone, note};
 
-pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()> {
+/// The lines that the table may take, and those of the explanations below it.
+const TABLE_LINES: usize = 16;
+const DETAIL_LINES: usize = 12;
+
+/// The items of everybody, the most urgent first.
+pub(super) fn items(client: &Client, policy: Option<&str>) -> Result<Vec<InboxItem>> {
     let mut items: Vec<InboxItem> = client.get("/v1/inbox", &[])?;
     items.retain(|item| policy.is_none_or(|policy| item.policy.0 == policy));
-    let (shown, others): (Vec<_>, Vec<_>) = items.into_iter().partition(|item| all || item.is_mine);
+    Ok(items)
+}
+
+pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()> {
+    let (shown, others): (Vec<_>, Vec<_>) = items(client, policy)?.into_iter().partition(|item| all || item.is_mine);
     if output::document(&shown)? {
         return Ok(());
     }
@@ -20,30 +30,22 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()
     } else {
         let items = output::counted_as(shown.len() as u64, "item waits", "items wait");
         output::verdict(Tone::Attention, &format!("{items} for {whom}"))?;
-        output::print(&format!("\n{}", table(&shown)))?;
-    }
-    for example in shown
-        .iter()
-        .filter(|item| item.is_about_missing_rows() || item.is_about_lost_partitions() || item.is_about_outage())
-        .filter_map(|item| item.example.as_ref())
-    {
-        let why = example.why.as_deref().unwrap_or_default();
-        note!("warning: {}", output::one_line(&format!("{}: {why}", example.dataset)));
-    }
-    output::tell(&output::losses_of_policies(&shown));
-    for item in &shown {
-        if let Some(blocked) = &item.blocks {
-            let subject = item.example.as_ref().map_or_else(|| item.policy.to_string(), |one| one.dataset.to_string());
-            note!("\n{}", output::one_line(&format!("{subject}: {}", blocked.advice)));
+        let (listed, text) = output::first_rows(TABLE_LINES, &shown, table);
+        output::print(&format!("\n{text}"))?;
+        if listed < shown.len() {
+            note!("and {} more; --verbose shows all", output::number((shown.len() - listed) as u64));
         }
     }
+    let warnings = shown.iter().filter_map(warning);
+    let details = warnings.chain(output::losses_of_policies(&shown)).chain(shown.iter().filter_map(way_out));
+    output::tell(&output::limited(DETAIL_LINES, "explanations", details));
     if !others.is_empty() {
         note!(
             "{} for others; --all shows everything",
             output::counted_as(others.len() as u64, "item waits", "items wait")
         );
     }
-    match shown.iter().min_by_key(|item| urgency(item)) {
+    match shown.first() {
         Some(InboxItem { next: Some(step), .. }) => next_step::print(Some(step), None),
         Some(item) => {
             let is_long = matches!(item.kind, InboxKind::Blocking | InboxKind::Rejected);
@@ -56,15 +58,18 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()
     Ok(())
 }
 
-/// The order in which the node chooses the step of a policy.
-fn urgency(item: &InboxItem) -> u8 {
-    match item.kind {
-        _ if item.is_about_missing_rows() => 0,
-        InboxKind::Cutover => 1,
-        InboxKind::Quarantined | InboxKind::Paused if next_step::fix(item.next.as_ref()).is_some() => 2,
-        InboxKind::Approval => 3,
-        _ => 4,
-    }
+/// The cause of an item whose line does not say which rows or which connection it concerns.
+fn warning(item: &InboxItem) -> Option<String> {
+    let example = item.example.as_ref()?;
+    let text = output::one_line(&format!("{}: {}", example.dataset, example.why.as_ref()?));
+    matches!(item.condition?, Condition::MissingRows | Condition::LostPartitions | Condition::Outage)
+        .then(|| output::hanging("warning: ", &text))
+}
+
+fn way_out(item: &InboxItem) -> Option<String> {
+    let advice = &item.blocks.as_ref()?.advice;
+    let subject = item.example.as_ref().map_or_else(|| item.policy.to_string(), |one| one.dataset.to_string());
+    Some(output::fitted(&format!("\n{}\n", output::one_line(&format!("{subject}: {advice}")))))
 }
 
 fn table(items: &[InboxItem]) -> String {

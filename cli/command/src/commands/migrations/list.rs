@@ -1,8 +1,7 @@
 //! `list`: migrations, page by page.
 
 use anyhow::{Context, Result};
-use skein_ledger::Phase;
-use skein_protocol::api::{Facets, Filter, MigrationRow, Page, ViewRow};
+use skein_protocol::api::{Condition, DEFAULT_PAGE, Facets, Filter, MigrationRow, Page, ViewRow};
 use skein_protocol::stage::TableStage;
 
 use super::outages::OutageNotices;
@@ -11,6 +10,10 @@ use crate::client::{Client, is_table, names};
 use crate::next_step;
 use crate::output::{self, Table, note, warnings};
 use crate::progress::Progress;
+
+/// The lines that the table may take unless a limit is given, and those of the warnings below it.
+const TABLE_LINES: usize = 24;
+const WARNING_LINES: usize = 6;
 
 pub(crate) fn run(client: &Client, wanted: &ListArgs) -> Result<()> {
     let query = filter(client, &wanted.filter)?.parameters();
@@ -26,15 +29,20 @@ pub(crate) fn run(client: &Client, wanted: &ListArgs) -> Result<()> {
         }
         return Ok(());
     }
-    let page: Page<MigrationRow> = client.pages(&format!("/v1/migrations?{kept}"), &query, wanted.limit)?;
+    let limit = wanted.limit.unwrap_or(DEFAULT_PAGE);
+    let mut page: Page<MigrationRow> = client.pages(&format!("/v1/migrations?{kept}"), &query, limit)?;
     if output::document(&page)? {
         return Ok(());
     }
+    let lines = if wanted.limit.is_some() { usize::MAX } else { TABLE_LINES };
+    let (listed, text) = output::first_rows(lines, &page.items, if output::is_verbose() { table } else { brief_table });
+    let rest = page.items.split_off(listed);
     if !page.items.is_empty() {
-        note!("{}", verdict(&page.items));
+        note!("{}", verdict(&page.items, &rest));
     }
-    output::print(&if output::is_verbose() { table(&page.items) } else { brief_table(&page.items) })?;
-    output::tell(&warnings::missing_rows(&page.items));
+    output::print(&text)?;
+    let warnings = page.items.chunks(1).map(warnings::missing_rows).filter(|warning| !warning.is_empty());
+    output::tell(&output::limited(WARNING_LINES, "warnings", warnings));
     OutageNotices::default().tell(client, &page.items, &mut Progress::new())?;
     let filtered = !kept.is_empty() || query.iter().any(|(name, _)| !matches!(*name, "sort" | "superseded"));
     output::end_of_page(&page, "migrations", filtered);
@@ -57,12 +65,17 @@ fn find_view(client: &Client, name: &str) -> Result<ViewRow> {
         .with_context(|| format!("there is no view {name:?}; `skein view list` shows the saved views"))
 }
 
-fn verdict(rows: &[MigrationRow]) -> String {
-    let listed = output::counted(rows.len() as u64, "table");
-    match rows.iter().filter(|row| row.problem.is_some() && row.phase != Phase::Cancelled).count() {
-        0 => format!("{listed} listed"),
-        troubled => format!("{listed} listed, {} with a problem", output::number(troubled as u64)),
+/// `rest` are the rows that were read, and do not fit on the screen.
+fn verdict(rows: &[MigrationRow], rest: &[MigrationRow]) -> String {
+    let waiting = |rows: &[MigrationRow]| rows.iter().filter(|row| row.condition.needs_person()).count() as u64;
+    let mut verdict = format!("{} listed", output::counted(rows.len() as u64, "table"));
+    if waiting(rows) > 0 {
+        verdict += &format!(", {} attention", output::counted_as(waiting(rows), "needs", "need"));
     }
+    if waiting(rest) > 0 {
+        verdict += "; --state attention lists the others that wait for a person";
+    }
+    verdict
 }
 
 /// The filter as the node takes it.
@@ -134,7 +147,11 @@ fn status(row: &MigrationRow) -> String {
         Some(follow) => Some(follow.question.as_ref().unwrap_or(&follow.summary).clone()),
         None => row.question.clone().or_else(|| row.old_rules.clone()),
     };
-    let parts = [row.problem.map(|code| code.to_string()), lag];
+    // The state of a published table does not say why it waits for a person.
+    let waits = row.condition.needs_person() && row.problem.is_none() && row.condition != Condition::Approval;
+    let cause =
+        if waits { Some(row.condition.as_str().replace('-', " ")) } else { row.problem.map(|code| code.to_string()) };
+    let parts = [cause, lag];
     Vec::from_iter(parts.into_iter().flatten()).join(", ")
 }
 

@@ -6,12 +6,13 @@ use anyhow::Result;
 use serde_json::json;
 use skein_decisions::verify::VerificationReport;
 use skein_ledger::Phase;
+use skein_model::ids::TableName;
 use skein_model::plan::PlanSource;
 use skein_model::plan::trial::Scan;
 use skein_model::problem::Code;
 use skein_model::source::with_window;
 use skein_policy::UnusedMask;
-use skein_protocol::api::{MigrationRow, PlannedDataset, Report};
+use skein_protocol::api::{Condition, MigrationRow, PlannedDataset, Report};
 
 use super::recheck::{Checked, Recheck, Rechecks};
 use crate::client::Client;
@@ -25,6 +26,8 @@ use crate::output::removals::{self, TableRemoval};
 use crate::output::{self, Table, Tone, counted, counted_as, note, number};
 
 const SHOWN_ANOMALIES: usize = 3;
+/// The lines that each part of the result may take.
+const PART_LINES: usize = 8;
 
 /// One selected table, at the end of the command.
 pub(super) struct CopiedTable {
@@ -44,6 +47,19 @@ pub(super) struct CopiedTable {
 impl CopiedTable {
     pub(super) fn row(&self) -> &MigrationRow {
         &self.report.migration.row
+    }
+
+    /// The source, or the target if that has several sources.
+    fn name(&self) -> &TableName {
+        if self.report.migration.merged.len() > 1 { &self.row().target } else { &self.row().dataset }
+    }
+
+    /// The table's rows. A first load into an existing table counts only those that it has added.
+    fn rows_cell(&self) -> String {
+        match (&self.report.table, self.row().rows, &self.recheck) {
+            (Some(evidence), None, None) if evidence.change.is_some() => format!("+{}", number(evidence.found.rows)),
+            _ => self.row().rows_cell(),
+        }
     }
 
     /// Whether the table of its name in the catalog is unknown to its ledger.
@@ -75,16 +91,11 @@ impl CopiedTable {
         rounds.filter_map(|round| TableRemoval::of(&self.row().target, round, &options)).collect()
     }
 
-    /// The sentence for a first load that has replaced rows of an existing table.
-    fn replacement(&self) -> Option<String> {
-        if self.recheck.is_some() {
-            return None;
-        }
-        let evidence = self.report.table.as_ref()?;
+    /// The rows of an existing table that a first load has replaced, and the rows that took their place.
+    fn replaced_rows(&self) -> Option<(u64, u64)> {
+        let evidence = self.report.table.as_ref().filter(|_| self.recheck.is_none())?;
         let replaced = evidence.change.as_ref()?.replaced_rows();
-        let added = number(evidence.found.rows);
-        (replaced > 0)
-            .then(|| format!("The copy replaced {} of {} by {added}.", counted(replaced, "row"), self.row().target))
+        (replaced > 0).then_some((replaced, evidence.found.rows))
     }
 
     /// Suggests a command that acts on this table.
@@ -144,7 +155,7 @@ pub(super) fn show(source: &str, tables: &[CopiedTable], unused_masks: &[UnusedM
         return Ok(exit);
     }
     let mut caveats: Vec<String> = masked_nothing.chain(removals::verdict(&removals)).collect();
-    caveats.extend(done.iter().filter_map(|table| table.replacement()).take(LISTED));
+    caveats.extend(replacements(&done));
     if done.iter().any(|table| !table.report.omissions.is_empty()) {
         caveats.push("The notes below list what was omitted or changed in reading.".to_owned());
     }
@@ -159,11 +170,15 @@ pub(super) fn show(source: &str, tables: &[CopiedTable], unused_masks: &[UnusedM
         output::print(&understood::sources(&sources))?;
     }
     output::print(&output::section(&listing(&done)))?;
-    output::print(&output::section(&(remarks(tables) + &understood::layout_warning(&sources))))?;
-    for table in done.iter().filter(|table| !table.report.anomalies.causes.is_empty()).take(LISTED) {
+    output::print(&output::section(
+        &(remarks(tables, if stopped.is_empty() { 2 * PART_LINES } else { PART_LINES })
+            + &understood::layout_warning(&sources)),
+    ))?;
+    let unusual = done.iter().filter(|table| !table.report.anomalies.causes.is_empty()).map(|table| {
         let title = output::bold(&format!("anomalies of {}", table.row().target));
-        output::print(&format!("\n{title}\n{}", anomalies::render(&table.report.anomalies, SHOWN_ANOMALIES)))?;
-    }
+        format!("\n{title}\n{}", anomalies::render(&table.report.anomalies, SHOWN_ANOMALIES))
+    });
+    output::print(&output::limited(PART_LINES, "tables with anomalies", unusual))?;
     if output::is_verbose() {
         output::say(&format!("\nThe node's log is {}\n", folder.join("node.log").display()))?;
     }
@@ -177,6 +192,15 @@ pub(super) fn show(source: &str, tables: &[CopiedTable], unused_masks: &[UnusedM
         note!("\nnext: fix the causes above, and run the same command again");
     }
     Ok(exit)
+}
+
+/// The sentence on the first loads that have replaced rows of existing tables.
+fn replacements(done: &[&CopiedTable]) -> Option<String> {
+    let loads: Vec<_> = done.iter().filter_map(|table| Some((table.replaced_rows()?, &table.row().target))).collect();
+    let replaced: u64 = loads.iter().map(|((replaced, _), _)| replaced).sum();
+    let added: u64 = loads.iter().map(|((_, added), _)| added).sum();
+    let names = output::some_of(loads.iter().map(|(_, name)| name));
+    (replaced > 0).then(|| format!("The copy replaced {} of {names} by {}.", counted(replaced, "row"), number(added)))
 }
 
 /// Claims equality only if this command has read every row.
@@ -206,34 +230,48 @@ fn verdict(done: &[&CopiedTable], stopped: &[&CopiedTable]) -> String {
 }
 
 fn tell_failures(stopped: &[&CopiedTable]) {
+    const APPROVE: (&str, &str) = ("if that is intended, approve it", "approve");
     let mut problems = Vec::new();
+    let mut sentences = Vec::new();
+    let mut first_step = None;
     for table in stopped.iter().filter(|table| table.obstacle.is_none() || is_published(table.row())) {
         let row = table.row();
-        match (&table.report.migration.problem, &row.follow) {
+        let name = table.name();
+        let (sentence, step) = match (&table.report.migration.problem, &row.follow) {
             (Some(problem), _) => {
-                problems.push((&row.dataset, advice::within_copy(problem.clone(), is_published(row))))
+                problems.push((name, advice::within_copy(problem.clone(), is_published(row))));
+                continue;
             }
-            (None, None) if row.phase == Phase::RolledBack => {
-                note!("{} was rolled back, and is not copied again", row.target);
-                table.suggest("to publish it again, retry it", "retry");
-            }
+            (None, None) if row.phase == Phase::RolledBack => (
+                format!("{} was rolled back, and is not copied again", row.target),
+                Some(("to publish it again, retry it", "retry")),
+            ),
             (None, None) if let Some(question) = &row.question => {
-                note!("{} is not loaded into {}: {question}", row.dataset, row.target);
+                let mut sentence = format!("{} is not loaded into {}: {question}", row.dataset, row.target);
                 if !row.is_change && !row.awaited_teams.is_empty() {
-                    note!("{} has no rows until you approve this plan, or copy it with the earlier masks", row.target);
+                    let target = &row.target;
+                    sentence += &format!(
+                        ". {target} has no rows until you approve this plan, or copy it with the earlier masks"
+                    );
                 }
-                table.suggest("if that is intended, approve it", "approve");
+                (sentence, Some(APPROVE))
             }
             (None, Some(follow)) if !rounds::is_complete(follow) || follow.question.is_some() => {
-                note!("{} is behind its source: {}", row.dataset, follow.question.as_ref().unwrap_or(&follow.summary));
-                if follow.question.is_some() {
-                    table.suggest("if that is intended, approve it", "approve");
-                } else if follow.held > 0 {
-                    table.suggest("once the source is right, let the table follow it again", "resume");
-                }
+                let step = match row.condition {
+                    Condition::Approval => Some(APPROVE),
+                    Condition::Held => Some(("once the source is right, let the table follow it again", "resume")),
+                    _ => None,
+                };
+                (format!("{name} is behind its source: {}", follow.question.as_ref().unwrap_or(&follow.summary)), step)
             }
-            (None, _) => note!("{} is not verified", row.dataset),
-        }
+            (None, _) => (format!("{name} is not verified"), None),
+        };
+        sentences.push(output::fitted(&format!("{sentence}\n")));
+        first_step = first_step.or(step.map(|step| (table, step)));
+    }
+    output::tell(&output::limited(PART_LINES, "tables", sentences));
+    if let Some((table, (purpose, verb))) = first_step {
+        table.suggest(purpose, verb);
     }
     // Copying anew would discard the rows that a rollback has restored, and a question has its own answer.
     let is_held = |row: &MigrationRow| row.follow.as_ref().is_some_and(|follow| follow.held > 0);
@@ -257,14 +295,14 @@ fn tell_failures(stopped: &[&CopiedTable]) {
 }
 
 fn tell_obstacles(stopped: &[&CopiedTable]) {
-    let obstacles = stopped.iter().filter_map(|table| Some((table.obstacle.as_ref()?, &table.row().dataset)));
+    let obstacles = stopped.iter().filter_map(|table| Some((table.obstacle.as_ref()?, table.name())));
     for (obstacle, names) in output::by_key(obstacles) {
         output::tell(&output::fitted_lines(&format!("\n{} cannot be updated: {obstacle}\n", output::some_of(&names))));
     }
 }
 
 fn listing(done: &[&CopiedTable]) -> String {
-    let listed = if output::is_verbose() { done.len() } else { LISTED };
+    let listed = if output::is_verbose() { done.len() } else { PART_LINES };
     let mut listing = Table::new(&["TABLE", ">ROWS", ">REMOVED BY RULES", "CHECKSUM EXPECTED", "READ BACK"]);
     for table in done.iter().take(listed) {
         let mut removed = String::new();
@@ -284,18 +322,17 @@ fn listing(done: &[&CopiedTable]) -> String {
         } else {
             output::tinted(Tone::Good, "equal")
         };
-        listing.row(&[&table.row().target, &table.row().rows_cell(), &removed, &checksum, &read_back]);
+        listing.row(&[&table.row().target, &table.rows_cell(), &removed, &checksum, &read_back]);
     }
     listing.render() + &understood::rest(done.len(), listed)
 }
 
 /// The changes to tables that were published earlier, and the omissions of all tables.
-fn remarks(tables: &[CopiedTable]) -> String {
+fn remarks(tables: &[CopiedTable], lines: usize) -> String {
     let earlier = || tables.iter().filter_map(|table| Some((table.recheck.as_ref()?, &table.report)));
-    let mut text = String::new();
-    for (recheck, _) in earlier() {
-        text.extend(recheck.events.iter().map(|event| output::fitted(&format!("{}: {event}\n", recheck.target))));
-    }
+    let events =
+        earlier().flat_map(|(recheck, _)| recheck.events.iter().map(|event| (event.to_string(), &recheck.target)));
+    let mut text = output::findings(PART_LINES, "table", events);
     if earlier().any(|(recheck, _)| recheck.checked == Checked::Metadata) {
         text += &output::fitted("Rows that were copied earlier were not read again; --verify does that.\n");
     }
@@ -315,7 +352,8 @@ fn remarks(tables: &[CopiedTable]) -> String {
     text += &output::omissions(earlier().map(|(recheck, report)| (&recheck.target, &report.omissions)));
     let of_rounds =
         earlier().map(|(recheck, report)| (&recheck.target, understood::sentences(&recheck.notes, &report.omissions)));
-    text + &understood::notes(of_rounds)
+    text += &understood::notes(of_rounds);
+    output::limited(lines, "lines of notes", text.split_inclusive('\n').map(str::to_owned))
 }
 
 fn show_readers(table: &CopiedTable) -> Result<()> {

@@ -7,6 +7,7 @@ use skein_ledger::cutover::CutoverDecision;
 use skein_ledger::policies::PolicyRecord;
 use skein_ledger::{Phase, State as LedgerState};
 use skein_node_runtime::cutover::readiness::{self, Freshness};
+use skein_protocol::judgement::Judge;
 use skein_protocol::programme::{self, InboxItem, InboxKind, ProgrammeOverview};
 use skein_protocol::readiness::ReadinessItem;
 
@@ -46,7 +47,7 @@ pub fn inbox(api: &Api, caller: &Caller) -> Vec<InboxItem> {
         let mut items = programme::waiting(state, &seen(state, caller), api.core.now());
         let rights = &caller.rights;
         let foreign = state.in_phase(Phase::Approval).filter(|one| awaits(rights, one) && !sees(state, rights, one));
-        programme::add_plans(state, &mut items, foreign);
+        programme::add_plans(&Judge::new(state, api.core.now()), &mut items, foreign);
         items.iter_mut().for_each(|item| item.is_mine = is_mine(state, caller, item));
         items
     })

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use skein_node_api::handlers::migrations::programme;
+use skein_protocol::judgement::Condition;
 use skein_protocol::programme::{InboxItem, InboxKind};
 
 use crate::live::{About, live};
@@ -28,10 +29,8 @@ pub(super) fn line(item: &InboxItem) -> Markup {
         InboxKind::Cutover => ("asks", "cut-over"),
         InboxKind::Quarantined => ("bad", "quarantined"),
         InboxKind::Paused => ("held", "paused"),
-        InboxKind::Lagging if item.is_about_missing_rows() || item.is_about_lost_partitions() => {
-            ("bad", "rows missing")
-        }
-        InboxKind::Lagging if item.is_about_outage() => ("bad", "outage"),
+        InboxKind::Lagging if item.condition.is_some_and(Condition::is_grave) => ("bad", "rows missing"),
+        InboxKind::Lagging if item.condition == Some(Condition::Outage) => ("bad", "outage"),
         InboxKind::Lagging => ("bad", "lagging"),
         InboxKind::Approval => ("asks", "approval"),
         InboxKind::Rejected => ("bad", "rejected"),

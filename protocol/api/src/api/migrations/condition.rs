@@ -53,13 +53,13 @@ named_enum! {
         Published = "published",
         /// It is cut over, and Skein watches for late writes.
         Probation = "probation",
-        /// It was rolled back or rejected, and other policies wait for it.
+        /// It was rolled back, rejected or refused as a view, and other policies wait for it.
         Blocking = "blocking",
         /// Its source is retired.
         Retired = "retired",
         /// It was only compared with its source, and is equal.
         Compared = "compared",
-        /// It is published, and its policy no longer selects it.
+        /// It is published and no longer followed, or it is a view and has no rows to move.
         LeftOut = "left-out",
         /// It was cancelled or rolled back.
         Ended = "ended",
