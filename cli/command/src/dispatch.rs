@@ -123,7 +123,7 @@ fn execute(
         Command::Agent(arguments) => return agent::ask(&client()?, &arguments),
         Command::Proposals(arguments) => return agent::proposals(&client()?, &arguments),
         Command::Mcp { allow_apply, engine } => agent::mcp::serve(client()?, engine, allow_apply),
-        Command::Lint { file } => return policy::lint(&file),
+        Command::Lint { file } => return policy::lint(&file, local::rules::completed),
         Command::Plan { file, dataset } => return plan::run(&client()?, &file, dataset.as_deref()),
         Command::Preview { file, dataset, rows } => {
             return preview::run(&client()?, &file, dataset.as_deref(), rows);

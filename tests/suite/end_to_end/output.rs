@@ -222,6 +222,16 @@ fn lint_tells_every_error_with_line_and_column_and_needs_no_node() {
 }
 
 #[test]
+fn lint_checks_the_short_rules_of_a_copy() {
+    let lint = |text: &str| Cli::alone().run_with(&["lint", "-"], text);
+    let said = lint("filter: id > 1\ntarget: { name: shop.fixed }").ended_with(0);
+    assert_eq!(said.stdout, "-: the rules are valid for `skein copy --policy`\n");
+    let said = lint("filter: \"id >\"").ended_with(1).stdout;
+    assert!(said.contains("spec.filter") && said.lines().count() == 1, "{said}");
+    assert!(lint("follow: { every: 1h }").ended_with(1).stdout.contains("apiVersion"));
+}
+
+#[test]
 fn wrong_arguments_end_with_64_and_an_absent_node_with_1() {
     let cli = Cli::alone();
     for arguments in

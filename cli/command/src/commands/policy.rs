@@ -21,16 +21,27 @@ use crate::{fixes, next_step};
 const DEFAULT_POLICIES: u32 = 1_000;
 
 /// Checks a document here; no node is needed for that.
-pub(crate) fn lint(file: &Path) -> Result<Exit> {
+///
+/// `complete` makes a whole policy of a file that has only the rules of a copy.
+pub(crate) fn lint(file: &Path, complete: fn(&str) -> Option<String>) -> Result<Exit> {
     let text = read_document(file)?;
-    let answer = LintAnswer::of(&text);
+    let completed = complete(&text);
+    let mut answer = LintAnswer::of(completed.as_ref().unwrap_or(&text));
+    if completed.is_some() {
+        // These positions are not those of the file.
+        answer.errors.iter_mut().for_each(|error| (error.line, error.column) = (1, 1));
+    }
     if !output::document(&answer)? {
         let name = file.display();
         match &answer.policy {
             Some(policy) => {
                 answer.warnings.iter().try_for_each(|warning| output::say(&format!("{name}: warning: {warning}\n")))?;
-                output::say(&format!("{name}: policy {policy} is valid\n"))?;
-                output::next("see what it would do", &["plan", &again(file)]);
+                if completed.is_some() {
+                    output::say(&format!("{name}: the rules are valid for `skein copy --policy`\n"))?;
+                } else {
+                    output::say(&format!("{name}: policy {policy} is valid\n"))?;
+                    output::next("see what it would do", &["plan", &again(file)]);
+                }
             }
             None => {
                 for error in &answer.errors {

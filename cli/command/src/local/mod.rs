@@ -11,7 +11,7 @@ pub(crate) mod init;
 mod masking_keys;
 mod merge;
 mod node;
-mod rules;
+pub(crate) mod rules;
 mod secrets;
 mod source;
 pub(crate) mod state;
