@@ -1,5 +1,7 @@
 //! A programme within one metastore: its playbook on Spark in New York, and a table that its job rebuilds.
 
+mod printed_path;
+
 use std::fs;
 
 use serde_json::json;

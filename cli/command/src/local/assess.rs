@@ -7,10 +7,14 @@ use anyhow::{Context, Result, bail};
 use serde_json::json;
 use skein_model::glob::DatabaseScope;
 use skein_model::ids::ConnectionName;
+use skein_model::shown::and_more;
 use skein_protocol::api::ConnectionRow;
-use skein_protocol::assess::{AssessProgress, AssessRequest, Assessment, TableGroup, TableStatus, WavePolicy};
+use skein_protocol::assess::{
+    AssessProgress, AssessRequest, AssessedCause, Assessment, TableGroup, TableStatus, WavePolicy,
+};
 use skein_protocol::usage::day;
 
+use super::address::{CatalogAddress, is_catalog};
 use super::connections::absolute;
 use super::node::OwnNode;
 use super::source::legacy;
@@ -23,8 +27,13 @@ use crate::output::{self, Format, Table, Tone, bytes, counted, counted_as, note,
 use crate::progress::Progress;
 
 const INTERVAL: Duration = Duration::from_millis(100);
-/// Rows of each list. CSV and JSON have all.
+/// Rows of each ranking. CSV and JSON have all.
 const LISTED: usize = 10;
+/// The lines between the verdict and the next step. The causes get those that the other parts leave.
+const BODY_LINES: usize = 30;
+const OMISSION_LINES: usize = 5;
+const USAGE_LINES: usize = 6;
+const SHOWN_WAVES: usize = 4;
 
 pub(crate) fn run(connection: &Connection, arguments: &AssessArgs) -> Result<()> {
     let AssessArgs { source, reading, .. } = arguments;
@@ -123,7 +132,7 @@ fn option(name: &str, values: impl IntoIterator<Item = impl ToString>) -> Vec<St
     values.into_iter().flat_map(|value| [name.to_owned(), value.to_string()]).collect()
 }
 
-/// Leads to the plan of the first wave, which needs the wave's policy as a file, and a node.
+/// Leads to a first plan, which needs a policy and a node.
 fn suggest(assessment: &Assessment, arguments: &AssessArgs, has_node: bool) -> Result<()> {
     let AssessArgs { source, reading, .. } = arguments;
     let Some(first) = assessment.waves.iter().flat_map(|wave| &wave.policies).next() else {
@@ -133,7 +142,32 @@ fn suggest(assessment: &Assessment, arguments: &AssessArgs, has_node: bool) -> R
         return Ok(());
     };
     let home = if has_node { PathBuf::new() } else { outside_of(source)? };
+    let init = |more: Vec<String>| {
+        let words = [
+            vec!["init".to_owned()],
+            option("--source", [source]),
+            path_options(reading),
+            option("--target", [home.join("lake").display()]),
+            option("--dir", home.is_absolute().then(|| home.display())),
+            more,
+        ];
+        words.concat()
+    };
     let (purpose, words) = match arguments.waves.as_ref().map(|folder| policy_file(folder, first)) {
+        // The policy depends on the target's catalog, which only `init` knows. The jobs already know a source's metastore.
+        None if is_catalog(source) && arguments.usage.is_empty() => {
+            let is_metastore =
+                CatalogAddress::parse(source)?.is_some_and(|address| address.hive_connection().is_some());
+            let more = [
+                option("--catalog", is_metastore.then_some(source)),
+                option("--include", &reading.include),
+                option("--team", &arguments.team),
+            ];
+            (
+                "set up a node; --target is where the new tables are stored, and your jobs must reach it",
+                init(more.concat()),
+            )
+        }
         None => {
             let names = std::iter::once("waves".to_owned()).chain((2..).map(|number: u32| format!("waves-{number}")));
             let free = names.map(|name| home.join(name)).find(|folder| !folder.exists());
@@ -154,17 +188,7 @@ fn suggest(assessment: &Assessment, arguments: &AssessArgs, has_node: bool) -> R
         Some(file) if has_node || home.join(init::CONFIG_FILE).exists() => {
             ("plan the first wave", option("plan", [file.display()]))
         }
-        Some(file) => {
-            let words = [
-                vec!["init".to_owned()],
-                option("--source", [source]),
-                path_options(reading),
-                option("--target", [home.join("lake").display()]),
-                option("--dir", home.is_absolute().then(|| home.display())),
-                option("--policy", [file.display()]),
-            ];
-            ("set up a node for the first wave", words.concat())
-        }
+        Some(file) => ("set up a node for the first wave", init(option("--policy", [file.display()]))),
     };
     let has_secrets = reading.storage.iter().any(|(key, value)| secrets::is_secret(key, value));
     let keys = if has_secrets { "; add your secret --storage options again" } else { "" };
@@ -235,11 +259,12 @@ fn assess(client: &Client, connection: &str, arguments: &AssessArgs) -> Result<A
 fn show(assessment: &Assessment) -> Result<()> {
     let totals = &assessment.totals;
     let ready = totals.count(TableStatus::Ready);
-    let others = totals.statuses.iter().filter(|(status, _)| **status != TableStatus::Ready);
+    let others = totals.statuses.iter().filter(|(status, _)| !matches!(status, TableStatus::Ready | TableStatus::View));
     let others: Vec<String> = others.map(|(status, count)| format!("{}: {}", status.label(), number(*count))).collect();
     let others = if others.is_empty() { String::new() } else { format!(" ({})", others.join(", ")) };
     let tone = if assessment.causes.is_empty() && totals.tables > 0 { Tone::Good } else { Tone::Attention };
-    let tables = counted(totals.tables, "table");
+    let views = totals.count(TableStatus::View);
+    let tables = counted(totals.tables - views, "table");
     let verb = if ready == 1 { "is" } else { "are" };
     output::verdict(tone, &format!("{} of {tables} {verb} ready to migrate{others}.", number(ready)))?;
     output::say(&format!(
@@ -249,35 +274,39 @@ fn show(assessment: &Assessment) -> Result<()> {
         number(totals.small_files),
         counted(totals.partitions, "partition"),
     ))?;
-    output::print(&problems(assessment))?;
+    if views > 0 {
+        output::say(&format!(
+            "It also has {}. Views are not copied; the cut-over checks them.\n",
+            counted(views, "view")
+        ))?;
+    }
+    let outlook = outlook(assessment);
+    output::print(&problems(assessment, BODY_LINES.saturating_sub(outlook.lines().count())))?;
     if output::is_verbose() {
         output::print(&inventory(assessment))?;
     }
-    output::print(&outlook(assessment))
+    output::print(&outlook)
 }
 
-fn problems(assessment: &Assessment) -> String {
-    let mut text = String::new();
-    for cause in assessment.causes.iter().take(LISTED) {
-        let more = if cause.count > cause.tables.len() as u64 { ", …" } else { "" };
+fn problems(assessment: &Assessment, lines: usize) -> String {
+    let block = |cause: &AssessedCause| {
+        let named = &cause.tables[..cause.tables.len().min(3)];
+        let names = and_more(output::some_of(named), cause.count - named.len() as u64);
         let head = format!(
-            "\n{}, {}: {} ({}{more})\n",
+            "\n{}, {}: {} ({names})\n",
             cause.status.label(),
             cause.example.code,
             counted(cause.count, "table"),
-            output::some_of(&cause.tables)
         );
-        text += &(output::fitted(&head) + &output::explained(&cause.example, cause.count > 1));
-    }
-    text += &rest(assessment.causes.len());
-    let omissions = assessment.omissions();
-    if !omissions.is_empty() {
-        text += "\n";
-    }
-    for (sentence, tables) in omissions.iter().take(LISTED) {
-        text += &output::hanging("omitted: ", &format!("{}: {sentence}", output::some_of(tables)));
-    }
-    text + &rest(omissions.len())
+        output::fitted(&head) + &output::explained(&cause.example, cause.count > 1)
+    };
+    let omitted = |(sentence, tables): (String, Vec<_>)| {
+        output::hanging("omitted: ", &format!("{}: {sentence}", output::some_of(tables)))
+    };
+    let omissions = assessment.omissions().into_iter().map(omitted);
+    let omissions = output::section(&output::limited(OMISSION_LINES, "omissions", omissions));
+    let lines = lines.saturating_sub(omissions.lines().count());
+    output::limited(lines, "causes", assessment.causes.iter().map(block)) + &omissions
 }
 
 fn inventory(assessment: &Assessment) -> String {
@@ -314,7 +343,8 @@ fn inventory(assessment: &Assessment) -> String {
 /// The waves and the estimate.
 fn outlook(assessment: &Assessment) -> String {
     let heads = ["WAVE", "~TABLES THAT ARE", ">TABLES", ">SIZE", "?>POLICIES"];
-    let mut text = table(&heads, &assessment.waves, |wave| {
+    let most = if output::is_verbose() { usize::MAX } else { SHOWN_WAVES };
+    let mut text = table(most, &heads, &assessment.waves, |wave| {
         vec![
             wave.number.to_string(),
             wave.title.clone(),
@@ -323,10 +353,11 @@ fn outlook(assessment: &Assessment) -> String {
             wave.policies.len().to_string(),
         ]
     });
-    for import in &assessment.usage {
-        text += &output::fitted(&format!("\n{}\n", output::one_line(&import.summary)));
-        text.extend(import.warnings.iter().map(|warning| output::hanging("warning: ", warning)));
-    }
+    let imports = assessment.usage.iter().map(|import| {
+        let warnings: String = import.warnings.iter().map(|warning| output::hanging("warning: ", warning)).collect();
+        output::fitted(&format!("{}\n", output::one_line(&import.summary))) + &warnings
+    });
+    text += &output::section(&output::limited(USAGE_LINES, "imports", imports));
     if output::is_verbose() && assessment.usage.is_empty() {
         text += &output::fitted("\nThe waves do not consider who reads the tables: see `skein docs usage`.\n");
     }
@@ -347,22 +378,22 @@ fn groups(name: &str, groups: &[TableGroup]) -> String {
         groups,
         |group| {
             let [ready, decision, refused, ..] = TableStatus::ALL.map(|status| group.count(status));
-            let counts = [group.tables, ready, decision, refused, group.partitions, group.files].map(number);
+            let tables = group.tables - group.count(TableStatus::View);
+            let counts = [tables, ready, decision, refused, group.partitions, group.files].map(number);
             [group.name.clone()].into_iter().chain(counts).chain([bytes(group.bytes)]).collect()
         },
     )
 }
 
 fn listed<T>(heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<String>) -> String {
-    table(heads, &rows[..rows.len().min(LISTED)], cells) + &rest(rows.len())
+    table(LISTED, heads, rows, cells)
 }
 
-fn table<T>(heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<String>) -> String {
+/// A table of the first `most` rows, and the number of the others.
+fn table<T>(most: usize, heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<String>) -> String {
     let mut table = Table::new(heads);
-    rows.iter().for_each(|row| table.push(cells(row)));
-    output::section(&table.render())
-}
-
-fn rest(rows: usize) -> String {
-    if rows > LISTED { format!("and {} more\n", number((rows - LISTED) as u64)) } else { String::new() }
+    rows.iter().take(most).for_each(|row| table.push(cells(row)));
+    let rest =
+        if rows.len() > most { format!("and {} more\n", number((rows.len() - most) as u64)) } else { String::new() };
+    output::section(&table.render()) + &rest
 }

@@ -27,8 +27,18 @@ const UNUSED_FOLDER: &str = "/nonexistent/skein";
 
 /// The connection to the `wanted` tables of `source`, which is [`absolute`].
 pub(super) fn legacy(source: &str, arguments: &SourceArgs, wanted: &DatabaseScope) -> Result<Value> {
+    legacy_with_roots(source, arguments, wanted, &|tables| tables.iter().filter_map(root_of).collect())
+}
+
+/// The same with another choice of roots for the tables of a catalog.
+pub(super) fn legacy_with_roots(
+    source: &str,
+    arguments: &SourceArgs,
+    wanted: &DatabaseScope,
+    roots_of: &dyn Fn(&[CatalogTable]) -> BTreeSet<String>,
+) -> Result<Value> {
     let roots = arguments.root.iter().map(|root| absolute(root)).collect::<Result<_>>()?;
-    let named = NamedSource { source, arguments, wanted, roots };
+    let named = NamedSource { source, arguments, wanted, roots, roots_of };
     let mut connection = match CatalogAddress::parse(source)? {
         Some(address) => named.at_address(&address)?,
         None => named.at_path()?,
@@ -92,6 +102,7 @@ struct NamedSource<'a> {
     wanted: &'a DatabaseScope,
     /// The folders of `--root`.
     roots: BTreeSet<String>,
+    roots_of: &'a dyn Fn(&[CatalogTable]) -> BTreeSet<String>,
 }
 
 impl NamedSource<'_> {
@@ -203,13 +214,9 @@ impl NamedSource<'_> {
         if is_iceberg(&connection) {
             warn_of_unlisted(tables);
         }
-        let mut roots = self.roots.clone();
-        for root in tables.iter().filter_map(|table| root_of(table.location.as_deref()?)) {
-            let is_readable = !(is_hdfs(&root) && connection["kind"] == "glue");
-            if is_readable {
-                roots.insert(root);
-            }
-        }
+        let mut roots = (self.roots_of)(tables);
+        roots.retain(|root| !(is_hdfs(root) && connection["kind"] == "glue"));
+        roots.extend(self.roots.clone());
         connection["allowedRoots"] = json!(roots);
         Ok(connection)
     }
@@ -253,7 +260,8 @@ fn warn_of_unlisted(tables: &[CatalogTable]) {
 }
 
 /// The folder of a table, or its database's `NAME.db`. None if Skein reads no such location.
-fn root_of(location: &str) -> Option<String> {
+pub(super) fn root_of(table: &CatalogTable) -> Option<String> {
+    let location = table.location.as_deref()?;
     let location = match location.strip_prefix("file:") {
         Some(path) => format!("/{}", path.trim_start_matches('/')),
         None => location.to_owned(),

@@ -119,3 +119,62 @@ fn a_folder_is_assessed_by_its_bare_name_and_the_next_steps_lead_to_the_plan_of_
     let planned = shell(&folder, &format!("trap 'kill $!; wait' EXIT\n{}", next(&set_up.stderr))).ended_with(2);
     assert!(planned.stdout.contains("a.t"), "{planned:?}");
 }
+
+#[test]
+fn views_are_counted_apart_from_tables_and_get_no_migration() {
+    let world = warehouse();
+    let node = world.start();
+    let said = node.cli.run(&["assess", "legacy"]).ended_with(0).stdout;
+    assert!(said.starts_with("3 of 5 tables are ready to migrate (needs a decision: 1, refused: 1)."), "{said}");
+    assert!(said.contains("It also has 2 views."), "{said}");
+
+    let only_views = node.cli.run_with(&["plan", "-"], &policy("views", "sales.both", "")).ended_with(1).stderr;
+    assert!(only_views.contains("only views, such as sales.both"), "{only_views}");
+    let named = policy("sales", "sales.old", "").replace("\"sales.old\"", "sales.old, sales.both, sales.pa*");
+    let applied = node.cli.apply(&named);
+    assert_eq!(applied["created"], 1, "{applied:#}");
+    assert!(applied["warnings"][0].as_str().unwrap().starts_with("views get no migration: sales.both."), "{applied:#}");
+    let mapping = node.cli.document(&["consumers", "mapping", "--policy", "sales"]);
+    assert_eq!([&mapping["views"][0]["old"], &mapping["views"][1]["old"]], ["sales.both", "sales.paid"]);
+}
+
+/// Release 0.6 gave every selected view such a migration.
+#[test]
+fn the_next_apply_drops_the_quarantined_and_cancelled_migrations_of_views() {
+    let world = World::with(&[("a.db/t/x", FEW), ("a.db/v/x", FEW), ("a.db/w/x", FEW)]);
+    let node = world.start();
+    let document = policy("all", "a.*", "cutover: { require: [] }");
+    node.cli.apply(&document);
+    let view =
+        json!({ "type": "VIRTUAL_VIEW", "columns": [{ "name": "id", "type": "bigint" }], "sql": "SELECT id FROM a.t" });
+    for name in ["v", "w"] {
+        std::fs::remove_dir_all(world.warehouse().join("a.db").join(name)).unwrap();
+    }
+    world.describe(&json!({ "tables": { "a.v": view, "a.w": view } }));
+    node.cli.run(&["approve", "--policy", "all", "--yes"]).ended_with(0);
+    node.cli.rest();
+    node.cli.act("retry", "a.v");
+    node.cli.expect("a.v", "quarantined", "NOT_A_TABLE");
+    node.cli.act("cancel", "a.w");
+
+    node.cli.apply(&document);
+    for command in [&["status"][..], &["wait", "all"], &["verify", "--policy", "all"], &["cutover", "all", "--dry-run"]]
+    {
+        let said = node.cli.run(command).ended_with(0);
+        let text = said.stdout + &said.stderr;
+        assert!(!["NOT_A_TABLE", "cancelled", "skipped"].iter().any(|word| text.contains(word)), "{text}");
+    }
+}
+
+#[test]
+fn a_copy_of_one_table_may_give_it_a_fixed_name() {
+    let world = World::with(&[("a.db/t/x", FEW), ("a.db/u/x", FEW)]);
+    let copy = |source: &str| {
+        let rules = "echo 'target: { name: shop.fixed }' > rules.yaml";
+        shell(world.root(), &format!("{rules}; skein copy legacy/warehouse/{source} new --policy rules.yaml"))
+    };
+    assert!(copy("a.db").ended_with(1).stderr.contains("all would get one name"));
+    let said = copy("a.db/t").ended_with(0).stdout;
+    assert!(said.contains("shop.fixed"), "{said}");
+    copy("a.db/t").ended_with(0);
+}

@@ -1,5 +1,7 @@
 //! `init`: writes a node's configuration and a first policy, and checks the connections.
 
+mod first_policy;
+mod roots;
 mod takeover;
 
 use std::io::IsTerminal;
@@ -8,14 +10,15 @@ use std::path::Path;
 use anyhow::{Context, Result, anyhow, bail};
 use serde_json::{Value, json};
 use skein_model::connection::{CheckOptions, CheckResult, CheckStep};
-use skein_model::glob::DatabaseScope;
+use skein_model::glob::{DatabaseScope, Glob};
+use skein_model::ids::TableName;
 use skein_policy::{Draft, Policy, SchemaRules, Spec};
 
 use super::address::{CatalogAddress, is_catalog};
 use super::connections::{absolute, lake};
 use super::node::OwnNode;
 use super::rules::COPY_POLICY;
-use super::source::{check_outside, is_iceberg, legacy, tell_assumption};
+use super::source::{check_outside, is_iceberg, legacy_with_roots, tell_assumption};
 use super::state::Ledgers;
 use super::{masking_keys, secrets};
 use crate::args::InitArgs;
@@ -25,6 +28,7 @@ use crate::exit::Exit;
 use crate::files::{create_folder, write};
 use crate::input::read_policy;
 use crate::output::{self, Tone, quoted_path};
+use first_policy::FirstPolicy;
 use takeover::{NewNode, Search, Takeover};
 
 pub(super) const CONFIG_FILE: &str = "skein-node.yaml";
@@ -52,19 +56,12 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
             "an address contains a password or a token, which would be written into the configuration\nnext: remove it; `skein docs storage` and `skein docs catalogs` show how to pass credentials"
         );
     }
-    let mut legacy = legacy(&source, &arguments.reading, &DatabaseScope::Readable)?;
-    let (wanted, mut new_policy) = match &arguments.policy {
-        Some(file) => (check_policy(file)?, None),
-        None => ask_for_policy(arguments, &source).map(|(wanted, document)| (wanted, Some(document)))?,
+    let given = arguments.policy.as_deref().map(check_policy).transpose()?;
+    let selection = match &given {
+        Some(policy) => policy.spec.source.include.clone(),
+        None => ask_for_patterns(arguments)?,
     };
-    // The node is for the whole warehouse, unless the first policy selects only the Iceberg tables among others. If it selects
-    // nothing, `skein plan` says so.
-    if !is_iceberg(&legacy)
-        && let Ok(selected) = super::source::legacy(&source, &arguments.reading, &wanted)
-        && is_iceberg(&selected)
-    {
-        legacy = selected;
-    }
+    let mut legacy = source_connection(arguments, &source, &selection, &[Path::new(&target), folder])?;
     check_outside(&legacy, Path::new(&target))?;
     check_outside(&legacy, folder)?;
     tell_assumption(&source, &legacy);
@@ -73,18 +70,41 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         legacy["warehouse"] = json!(folder.join("unused"));
     }
     let lake = lake(&target, arguments.catalog.as_deref(), folder, &arguments.reading)?;
+    let catalog = CatalogAddress::parse(arguments.catalog.as_deref().unwrap_or_default())?;
+    let shares_names = catalog.is_some() && catalog == CatalogAddress::parse(&source)?;
+    let can_rename = shares_names && !is_iceberg(&legacy);
+    if let Some(policy) = given.as_ref().filter(|_| can_rename) {
+        check_names(policy, &policy_file)?;
+    }
     let mut connections = json!({ "legacy": legacy, "lake": lake });
 
     let ledgers = Ledgers::of(&target, arguments.catalog.as_deref(), arguments.state.as_deref())?;
     let mut data = folder.join("node");
     let new_node = NewNode { source: &source, connections: &connections, config: &config_file, data: &data };
     let Search { takeover, mut warnings } = takeover::search(&ledgers, &new_node)?;
+    // Tables that are copied already were not stored for a rename.
+    let renames = can_rename && given.as_ref().map_or(takeover.is_none(), |policy| policy.spec.renames());
+    let mut new_policy = None;
+    if given.is_none() {
+        let first = FirstPolicy {
+            team: &answer(&arguments.team, "--team", "Which team owns the policy?", Some("my-team"))?,
+            include: &selection,
+            encoding: arguments.encoding.as_deref(),
+            follows: is_catalog(&source),
+            shares_names,
+            renames,
+        };
+        new_policy = Some(first.document()?);
+    }
     if let Some(takeover) = &takeover {
         connections = takeover.connections.clone();
         if let Some(first) = &new_policy {
             new_policy = Some(continuing(&takeover.policy, first)?);
         }
         warnings.extend(left_behind(takeover, new_policy.as_deref(), &policy_file)?);
+    }
+    if renames {
+        connections["legacy"]["cutover"] = json!({ "rename": true });
     }
 
     let node = OwnNode::temporary(&connections, &[])?;
@@ -118,6 +138,9 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
             "The node takes over {count} with the evidence, under the policy `{COPY_POLICY}`: {names}\n"
         ))?;
     }
+    if renames && given.is_none() {
+        output::say("The new tables are published in DATABASE_iceberg, and take the old names at the cut-over.\n")?;
+    }
     output::print(&connections::render_steps(&steps))?;
     if has_secrets {
         let note = format!(
@@ -126,15 +149,43 @@ pub(crate) fn run(arguments: &InitArgs) -> Result<Exit> {
         );
         output::tell(&output::hanging("note: ", &note));
     }
-    warnings.iter().for_each(|warning| output::tell(&output::hanging("warning: ", warning)));
+    output::tell(&output::limited(
+        20,
+        "warnings",
+        warnings.iter().map(|warning| output::hanging("warning: ", warning)),
+    ));
     output::tell(&format!(
-        "\nnext: {purpose}\n  skein-node --config {} &\n  export SKEIN_SERVER=https://{} SKEIN_TOKEN_FILE={}\n  for try in $(seq 30); do skein status >/dev/null 2>&1 && break; sleep 1; done\n  skein plan {}\n",
+        "\nnext: {purpose}\n  skein-node --config {} > {} 2>&1 &\n  export SKEIN_SERVER=https://{} SKEIN_TOKEN_FILE={}\n  for try in $(seq 30); do skein status >/dev/null 2>&1 && break; sleep 1; done\n  skein plan {}\n",
         quoted_path(&config_file),
+        quoted_path(&folder.join("node.log")),
         arguments.listen,
         quoted_path(&data.join("token")),
         quoted_path(&policy_file)
     ));
     Ok(exit)
+}
+
+/// The connection to the source. Of a catalog, it reads the databases of the `selection`; of a folder, everything.
+fn source_connection(arguments: &InitArgs, source: &str, selection: &[Glob], written: &[&Path]) -> Result<Value> {
+    let connect = |wanted: &DatabaseScope| {
+        legacy_with_roots(source, &arguments.reading, wanted, &|tables| roots::merged(tables, written))
+    };
+    let matching = |include| DatabaseScope::Matching { include, exclude: Vec::new() };
+    let mut scope = DatabaseScope::Readable;
+    if is_catalog(source) {
+        let whole_database =
+            |pattern: &Glob| format!("{}.*", pattern.to_string().split('.').next().unwrap_or("*")).parse::<Glob>();
+        scope = matching(selection.iter().map(whole_database).collect::<Result<_, _>>()?);
+    }
+    let legacy = connect(&scope)?;
+    // The first policy may select only the Iceberg tables among others. If it selects nothing, `skein plan` says so.
+    if !is_iceberg(&legacy)
+        && let Ok(selected) = connect(&matching(selection.to_vec()))
+        && is_iceberg(&selected)
+    {
+        return Ok(selected);
+    }
+    Ok(legacy)
 }
 
 /// The next version of the policy that has `copied` some tables. It keeps its rules, and gains the guards of a `first` policy.
@@ -213,7 +264,7 @@ fn notable_steps(client: &Client, legacy: &Value) -> Result<Vec<CheckStep>> {
     Ok(steps)
 }
 
-fn check_policy(file: &Path) -> Result<DatabaseScope> {
+fn check_policy(file: &Path) -> Result<Policy> {
     let name = quoted_path(file);
     let Ok(policy) = skein_policy::parse(&read_policy(file)?) else {
         bail!("{name} is not a valid policy\nnext: see its errors with `skein lint {name}`");
@@ -223,16 +274,29 @@ fn check_policy(file: &Path) -> Result<DatabaseScope> {
             "{name} names a connection that the new node lacks\nnext: call its source `legacy` and its target `lake`"
         );
     }
-    Ok(policy.spec.source.databases())
+    Ok(policy)
 }
 
-fn ask_for_policy(arguments: &InitArgs, source: &str) -> Result<(DatabaseScope, String)> {
-    let patterns = arguments.reading.include.iter().map(ToString::to_string).reduce(|all, one| format!("{all},{one}"));
-    let patterns = answer(&patterns, "--include", "Which tables first (patterns over database.table)?", Some("*.*"))?;
-    let team = answer(&arguments.team, "--team", "Which team owns the policy?", Some("my-team"))?;
-    let catalog = CatalogAddress::parse(arguments.catalog.as_deref().unwrap_or_default())?;
-    let shares_names = catalog.is_some() && catalog == CatalogAddress::parse(source)?;
-    first_policy(&team, &patterns, arguments.encoding.as_deref(), shares_names)
+/// Refuses a policy whose every table would be refused, because its source has the name in the target's catalog.
+fn check_names(policy: &Policy, file: &Path) -> Result<()> {
+    let example = TableName::new("database", "table");
+    if policy.spec.target.name.render(&example) == example {
+        bail!(
+            "{} gives the new tables the names that the old ones have in the same catalog\nnext: pass --include instead of --policy, \
+             and write the waves later with `skein assess legacy --waves FOLDER`; or set target.name to \"{{database}}_iceberg.{{table}}\"",
+            quoted_path(file)
+        );
+    }
+    Ok(())
+}
+
+fn ask_for_patterns(arguments: &InitArgs) -> Result<Vec<Glob>> {
+    if !arguments.reading.include.is_empty() {
+        return Ok(arguments.reading.include.clone());
+    }
+    let patterns = answer(&None, "--include", "Which tables first (patterns over database.table)?", Some("*.*"))?;
+    let parsed = patterns.split(',').map(|pattern| pattern.trim().parse::<Glob>()).collect::<Result<_, _>>();
+    parsed.map_err(|error| anyhow!("{error}\nnext: correct the patterns"))
 }
 
 /// The flag's value, or the answer to a question. Without a terminal, the default.
@@ -264,7 +328,7 @@ node:
   # The ledger, the certificates and the administrator's token. Back it up: `skein docs backup`.
   dataDir: {}
 connections:
-  # The source. Skein never writes to it.
+  # The source. Skein never changes its files.
   legacy:
 {}  # The target: a catalog and a warehouse. `skein docs catalogs` has the other kinds.
   lake:
@@ -276,56 +340,14 @@ connections:
     ))
 }
 
-fn first_policy(
-    team: &str,
-    patterns: &str,
-    encoding: Option<&str>,
-    shares_names: bool,
-) -> Result<(DatabaseScope, String)> {
-    let read = encoding
-        .map(|name| format!("\n    read: [{{ datasets: [\"*.*\"], encoding: {} }}]", json!(name)))
-        .unwrap_or_default();
-    let other_name = "
-    # The source's tables have their names in the same catalog.
-    name: '{database}_iceberg.{table}'";
-    let name = if shares_names { other_name } else { "" };
-    let document = format!(
-        "# What moves where. `skein docs policy` has every key, and `skein lint` checks this file.
-apiVersion: skein/v1
-kind: MigrationPolicy
-metadata: {{ name: first, owner: {} }}
-spec:
-  source:
-    connection: legacy
-    # Patterns over database.table.
-    include: {}{read}
-  target:
-    connection: lake{name}
-  # No cut-over begins until the jobs are scanned: `skein docs readiness`.
-  cutover: {{ require: {} }}
-  # For tables that are still written:
-  # follow: {{ every: 1h }}
-",
-        json!(team),
-        json!(patterns.split(',').map(str::trim).collect::<Vec<_>>()),
-        skein_policy::ReadinessKey::with_scan_as_yaml()
-    );
-    match skein_policy::parse(&document) {
-        Ok(policy) => Ok((policy.spec.source.databases(), document)),
-        Err(errors) => {
-            let error = errors.into_iter().next().context("the policy is not valid")?;
-            bail!("{}: {}\nnext: correct the team or the patterns", error.path, error.message)
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn the_consent_of_a_copy_does_not_pass_to_the_policy_of_a_node() {
-        let (_, first) = first_policy("team", "*.*", None, false).unwrap();
+        let include = &["*.*".parse().unwrap()];
+        let first = FirstPolicy { team: "team", include, ..FirstPolicy::default() }.document().unwrap();
         let consent = "  accept: [nulledValues]\n  approval: { maxRemovedPercent: 100 }\n";
         let copied = skein_policy::parse(&format!("{first}{consent}")).unwrap();
         let continued = skein_policy::parse(&continuing(&copied, &first).unwrap()).unwrap();
