@@ -7,6 +7,7 @@ mod size;
 use std::process::{Command, Output};
 
 use size::sized;
+use skein_protocol::api::{Condition, Verb};
 
 fn simulate(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_skein-sim"))
@@ -46,6 +47,11 @@ fn followed_tables_show_whole_partitions_keep_foreign_commits_and_end_in_step_or
     let size: &[&str] = sized(&["--seeds=20"], &["--seeds=400", "--demand=10"]);
     let output = simulate(&[&["run", "--from=2000000000", "--twice=3"], size].concat());
     assert!(output.status.success(), "{}", said(&output));
+    // Every run checks the judgements of its tables, and counts the conditions and actions among its situations.
+    let report = said(&output);
+    let came_up = |name: &&str| report.lines().any(|line| line.starts_with(&format!("{name}  ")));
+    assert!(Condition::ALL.map(Condition::as_str).into_iter().filter(came_up).count() >= 12, "{report}");
+    assert!(Verb::ALL.map(Verb::as_str).into_iter().filter(came_up).count() >= 12, "{report}");
 }
 
 #[test]

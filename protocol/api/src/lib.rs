@@ -21,6 +21,7 @@ pub mod redaction;
 pub mod report;
 pub mod search;
 pub mod stage;
+pub mod testing;
 #[cfg(test)]
 mod tests;
 pub mod usage;

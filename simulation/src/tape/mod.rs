@@ -9,12 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use skein_invariants::{Fed, Follower, Violation};
+use skein_invariants::{Fed, Follower};
 use skein_ledger::tasks::TaskEnd;
 use skein_ledger::{Entry, State};
 use skein_model::hash::Hash256;
 use skein_model::problem::Code;
 use skein_node_cluster::ledger::Applied;
+use skein_protocol::testing::judgements::JudgementCheck;
 use tokio::time::Instant;
 
 use crate::approvals::VersionApprovals;
@@ -22,6 +23,8 @@ use crate::marks;
 
 /// The costly invariants are checked each time that so many entries were applied, and at the end.
 const WHOLE_EACH: u64 = 150;
+/// The judgements of the tables are checked at each so many entries.
+const JUDGED_EACH: u64 = 23;
 /// One broken invariant breaks others, and every later entry breaks them again: so many are kept.
 const MOST_VIOLATIONS: usize = 20;
 
@@ -109,6 +112,9 @@ impl Tape {
                     inner.mark("request repeated under its key");
                 }
                 marks::of_entry(&proposal.entry, &applied.answer).into_iter().for_each(|mark| inner.mark(mark));
+                if index.is_multiple_of(JUDGED_EACH) {
+                    inner.check_judgements(index, proposal.at_millis);
+                }
                 inner.until_whole = inner.until_whole.saturating_sub(1);
                 if inner.until_whole == 0 {
                     inner.look_at_whole();
@@ -218,7 +224,13 @@ impl Inner {
         self.violated(violations);
     }
 
-    fn violated(&mut self, violations: Vec<Violation>) {
+    fn check_judgements(&mut self, index: u64, now: u64) {
+        let check = JudgementCheck::of(self.follower.state(), index, now);
+        check.conditions.into_iter().chain(check.actions).for_each(|name| self.mark(name));
+        self.violated(check.violations);
+    }
+
+    fn violated(&mut self, violations: Vec<impl ToString>) {
         for violation in violations {
             let text = violation.to_string();
             if self.violations.len() < MOST_VIOLATIONS && !self.violations.contains(&text) {

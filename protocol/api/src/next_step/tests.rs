@@ -321,3 +321,58 @@ fn a_policy_names_the_readers_of_one_table_before_it_suggests_retiring_the_other
     scenario.fact(crate::usage::tests::imported(&source, "trino", "d.idle,ann,1,2026-02-28"));
     assert_eq!(policy_command(&scenario), "usage show d.idle");
 }
+
+fn conditions(scenario: &Scenario) -> Vec<Option<Condition>> {
+    let items = waiting(&scenario.state, &Vec::from_iter(scenario.state.policies().values()), NOW);
+    items.into_iter().map(|item| item.condition).collect()
+}
+
+#[test]
+fn a_missing_source_holds_its_cutover_up_in_the_inbox_and_leads_the_status() {
+    let (mut scenario, ids) = published(&["a", "b", "held"], "{}");
+    change(&mut scenario, ids[2], |table| {
+        table.following.get_or_insert_default().table = Some(TableState { held: 1, ..TableState::default() });
+    });
+    let settings = CutoverSettings { timeout_millis: NOW, ..CutoverSettings::default() };
+    scenario.fact(Entry::CutoverRequested { migrations: ids[..2].to_vec(), settings, reason: String::new() });
+    change(&mut scenario, ids[1], |table| {
+        let gone = Problem::new(Code::NotFound, "it", "it is gone", "restore it");
+        table.following.get_or_insert_default().lag.problem = Some(Box::new(gone));
+    });
+    assert_eq!(conditions(&scenario)[0], Some(Condition::CutoverHeldUp));
+
+    let judge = Judge::new(&scenario.state, NOW);
+    let mut groups = crate::judgement::ConditionGroups::default();
+    ids.iter().for_each(|id| groups.add(&judge.table(scenario.migration(*id))));
+    let first = groups.finish(&judge).remove(0);
+    assert_eq!((first.condition, first.tables), (Condition::CutoverHeldUp, 2));
+    let why = first.problem.unwrap().why;
+    assert!(why.starts_with("d.b: its source is missing"), "{why}");
+}
+
+#[test]
+fn a_table_that_has_lost_partitions_is_not_retired() {
+    let (mut scenario, ids) = published(&["a"], "{}");
+    hand_over(&mut scenario, ids[0], NOW);
+    assert_eq!(conditions(&scenario), [Some(Condition::ProbationEnded)]);
+    change(&mut scenario, ids[0], |table| {
+        let lost = Problem::new(Code::TargetModified, "it", "dt=1 is gone", "restore it");
+        table.following.get_or_insert_default().lag.problem = Some(Box::new(lost));
+    });
+    assert_eq!(conditions(&scenario), [Some(Condition::LostPartitions)]);
+    assert_eq!(policy_command(&scenario), "show d.a");
+}
+
+#[test]
+fn a_view_that_an_earlier_release_quarantined_is_not_stuck() {
+    let mut scenario = fleet();
+    let ids = scenario.policy("q", &["a", "view"], |_| ());
+    scenario.commit(ids[0]);
+    let fence = scenario.fence(ids[1]);
+    scenario.fact(Entry::PreparationStarted(vec![fence]));
+    let problem = Problem::new(Code::NotATable, "it", "why", "next");
+    scenario.fact(Entry::Refused { fence, refusal: Hash256::default(), problem });
+    assert_eq!(conditions(&scenario), []);
+    assert_eq!(policy_command(&scenario), "cutover d.a");
+    assert_eq!(crate::alert::due(&scenario.state, NOW).opened, []);
+}

@@ -1,5 +1,6 @@
 //! Logs drawn by chance: whatever is proposed, in whatever order, the ledger keeps the invariants.
 
+mod judgements;
 mod versions;
 
 use std::collections::BTreeMap;
@@ -532,15 +533,12 @@ fn the_ledger_keeps_every_invariant_whatever_is_proposed() {
     assert_eq!(reached.len(), Phase::ALL.len(), "chance must lead everywhere: {reached:?}");
 }
 
+fn proposal(index: u64, entry: Entry) -> Proposal<Entry> {
+    Proposal { session: 1, sequence: index, at_millis: index * 1000, actor: "chance".to_owned(), entry, traffic: None }
+}
+
 fn step(index: u64, entry: Entry, state: &mut State, follower: &mut Follower) {
-    let proposal = Proposal {
-        session: 1,
-        sequence: index,
-        at_millis: index * 1000,
-        actor: "chance".to_owned(),
-        entry,
-        traffic: None,
-    };
+    let proposal = proposal(index, entry);
     let answer = state.apply(index, &proposal);
     let fed = follower.feed(index, &proposal, &answer);
     assert_eq!(fed, Fed::Checked(Vec::new()), "{:?} -> {answer:?}", proposal.entry);
