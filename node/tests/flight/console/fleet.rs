@@ -157,3 +157,17 @@ fn policies_are_found_by_name_team_and_label_and_show_who_applied_which_generati
         );
     });
 }
+
+#[test]
+fn the_list_of_policies_names_the_conditions_that_wait_for_a_person() {
+    simulate(async {
+        let site = Site::with_tables(&["a", "b", "c"], 1, 1).await;
+        site.apply(&policy("  approval: { required: true }")).await;
+        site.until("all wait", |state| state.count(Phase::Approval) == 3).await;
+        site.act("pause", "a").await;
+        let page = Browser::signed_in(&site, &site.token).await.page("/console/policies").await;
+        for sentence in ["2 plans wait for an approval", "1 table is paused"] {
+            assert!(page.contains(&format!("policy=p&amp;state=attention\">{sentence}</a>")), "{page}");
+        }
+    });
+}

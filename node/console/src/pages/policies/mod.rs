@@ -3,6 +3,8 @@
 mod next;
 pub(crate) mod proposals;
 
+use std::collections::BTreeMap;
+
 use axum::extract::Path;
 use maud::{Markup, html};
 use skein_ledger::Phase;
@@ -10,11 +12,13 @@ use skein_ledger::access::Permission;
 use skein_ledger::policies::PolicyRecord;
 use skein_model::ids::{Generation, PolicyName};
 use skein_model::shown;
+use skein_node_api::Api;
 use skein_node_api::handlers::{edits, policies};
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
-    GenerationRow, GivenApproval, Page as Rows, PendingVersion, PolicyDetail, PolicyFilter, PolicyRow,
+    Condition, GenerationRow, GivenApproval, Page as Rows, PendingVersion, PolicyDetail, PolicyFilter, PolicyRow,
 };
+use skein_protocol::judgement::Judge;
 
 use super::versions;
 use crate::live::{About, live};
@@ -42,7 +46,7 @@ pub(crate) async fn list(Visit(api, visitor): Visit, Params(filter): Params<Poli
     };
     let content = html! {
         (search_form(AT, fields))
-        (live(&visitor, About::Everything, table(&rows)))
+        (live(&visitor, About::Everything, table(&api, &rows)))
         (page_links(filter.cursor.is_none(), rows.next.as_deref(), |cursor| address(&filter, cursor)))
     };
     Ok(inside(&visitor, AT, "Policies", content))
@@ -54,7 +58,11 @@ fn address(filter: &PolicyFilter, cursor: Option<&str>) -> String {
     with_fields(AT, &PolicyFilter { limit, cursor: cursor.map(str::to_owned), ..filter.clone() })
 }
 
-fn table(rows: &Rows<PolicyRow>) -> Markup {
+fn table(api: &Api, rows: &Rows<PolicyRow>) -> Markup {
+    let troubles: BTreeMap<&PolicyName, Markup> = api.core.ledger.read(|state| {
+        let judge = Judge::new(state, api.core.now());
+        rows.items.iter().map(|row| (&row.name, troubles(&judge, &row.name))).collect()
+    });
     html! {
         p role="status" { (shown::counted_as(rows.total, "policy", "policies")) }
         @if rows.items.is_empty() {
@@ -65,7 +73,7 @@ fn table(rows: &Rows<PolicyRow>) -> Markup {
                 .ids(|row| format!("p-{}", row.name))
                 .heading("Policy", |row| html! { (policy_link(&row.name)) br; small { "newest version " (row.generation) } })
                 .column("Team", |row| &row.owner)
-                .custom(html! { th scope="col" { "Migrations" } }, |row| html! { td.far data-label="Migrations" { (far(row)) } })
+                .custom(html! { th scope="col" { "Migrations" } }, |row| html! { td.far data-label="Migrations" { (far(row, &troubles[&row.name])) } })
                 .column("Labels", |row| html! { @for (key, value) in &row.labels { code { (key) "=" (value) } " " } })
                 .number("Priority", |row| row.priority)
                 .column("Applied", |row| html! { (time(row.applied_at)) br; small { "by " (row.applied_by) } }))
@@ -74,27 +82,30 @@ fn table(rows: &Rows<PolicyRow>) -> Markup {
 }
 
 /// How far the migrations of a policy are.
-fn far(row: &PolicyRow) -> Markup {
+fn far(row: &PolicyRow, troubles: &Markup) -> Markup {
     let parts = chart::of_phases(&row.phases);
     let all: u32 = row.phases.values().sum();
     let done: u32 = row.phases.iter().filter(|(phase, _)| phase.is_success()).map(|(_, count)| count).sum();
     html! {
         (chart::stacked(&format!("Migrations of {}", row.name), &parts))
-        small { (shown::number(u64::from(done))) " of " (shown::number(u64::from(all))) @if row.phases.contains_key(&Phase::Compared) { " compared" } @else { " published" } (troubles(row)) }
+        small { (shown::number(u64::from(done))) " of " (shown::number(u64::from(all))) @if row.phases.contains_key(&Phase::Compared) { " compared" } @else { " published" } (troubles) }
     }
 }
 
-/// What of a policy needs a person; each leads to a list that says why.
-fn troubles(row: &PolicyRow) -> Markup {
-    let all = [(Phase::Approval, "to approve"), (Phase::Paused, "paused"), (Phase::Quarantined, "quarantined")];
-    html! { @for (phase, what) in all { @if let Some(count) = row.phases.get(&phase).filter(|count| **count > 0) {
-        ", " a href=(listed(row, phase)) { (shown::number(u64::from(*count))) " " (what) }
-    } } }
+/// The tables of a policy that wait for a person, by their conditions. Each leads to a list that says why.
+fn troubles(judge: &Judge<'_>, policy: &PolicyName) -> Markup {
+    let mut counts: BTreeMap<Condition, u64> = BTreeMap::new();
+    for judged in judge.state.policies().get(policy).into_iter().flat_map(|record| judge.waiting(record)) {
+        *counts.entry(judged.condition).or_default() += 1;
+    }
+    html! { @for (condition, count) in counts {
+        br; a href={ (listed(policy)) "&state=attention" } { (condition.sentence(count)) }
+    } }
 }
 
-/// The address of a policy's migrations in one phase.
-fn listed(row: &PolicyRow, phase: Phase) -> String {
-    format!("/console/migrations?policy={}&phase={}", encoded(&row.name.0), phase.as_str())
+/// The address of a policy's migrations.
+fn listed(policy: &PolicyName) -> String {
+    format!("/console/migrations?policy={}", encoded(&policy.0))
 }
 
 pub(crate) async fn show(Visit(api, visitor): Visit, Path(name): Path<String>) -> Page {
@@ -158,26 +169,24 @@ fn summary(row: &PolicyRow, in_force: Generation, approvals: &[GivenApproval]) -
 }
 
 fn migrations(row: &PolicyRow, stages: &StageCounts) -> Markup {
-    let of = format!("/console/migrations?policy={}", encoded(&row.name.0));
-    let mut phases = row.phases.clone();
-    phases.remove(&Phase::Committed);
+    let of = listed(&row.name);
     let sound = stages.sound.iter().rev();
     let mut parts: Vec<chart::Part> =
         sound.map(|(stage, count)| chart::Part { name: stage.name(), value: *count, kind: stage.as_str() }).collect();
     parts.push(chart::Part { name: "rows missing".to_owned(), value: stages.lacking_rows, kind: "bad" });
-    parts.extend(chart::of_phases(&phases));
+    parts.extend(chart::of_phases(&stages.others));
     html! {
         h2 { "Tables" }
         @if row.phases.is_empty() { p { "It has none." } } @else {
             (chart::stacked("Migrations by phase", &parts))
             ul.phases.below {
                 @for (stage, count) in stages.sound.iter().rev() {
-                    li { a href={ (listed(row, Phase::Committed)) "&stage=" (stage.as_str()) } { (stage_badge(*stage)) " " (shown::number(*count)) } }
+                    li { a href={ (of) "&phase=committed&stage=" (stage.as_str()) } { (stage_badge(*stage)) " " (shown::number(*count)) } }
                 }
                 @if stages.lacking_rows > 0 {
                     li { a href={ (of) "&state=attention" } { span.badge.bad { "rows missing" } " " (shown::number(stages.lacking_rows)) } }
                 }
-                (phase_links(&phases, &format!("policy={}&", encoded(&row.name.0))))
+                (phase_links(&stages.others, &format!("policy={}&", encoded(&row.name.0))))
             }
             p { a href=(of) { "All of them in a list" } }
         }

@@ -10,8 +10,9 @@ use skein_model::shown::counted_as;
 use skein_node_api::Api;
 use skein_node_api::request::deciders::check_decision;
 use skein_policy::Approval;
-use skein_protocol::api::{NextStep, PolicyRow};
-use skein_protocol::stage::{PolicyScans, TableStage};
+use skein_protocol::api::{Condition, NextStep, PolicyRow};
+use skein_protocol::judgement::Judge;
+use skein_protocol::stage::TableStage;
 
 use crate::Visitor;
 use crate::pages::approvers::who_approves;
@@ -19,35 +20,40 @@ use crate::parts::next_step::NextPanel;
 use crate::parts::page::policy_address;
 use crate::parts::steps::{Progress, Step, steps};
 
-/// The tables of a policy by their stages, which say more than the phase of a published table.
+/// The tables of a policy, counted by their judgements.
 #[derive(Debug, Default)]
 pub(super) struct StageCounts {
-    /// Tables that are published, complete and not stopped.
+    /// Published tables at rest, by their stages.
     pub(super) sound: BTreeMap<TableStage, u64>,
-    /// Tables that would be sound but for late writes.
+    /// Tables that lack late writes.
     pub(super) lacking_rows: u64,
+    /// The remaining tables.
+    pub(super) others: BTreeMap<Phase, u32>,
     /// All tables, except for comparisons and abandoned migrations.
     all: BTreeMap<TableStage, u64>,
-    /// Tables that stopped before their publication, by the phase in which they stopped.
-    stuck: BTreeMap<Phase, u32>,
+    /// Tables that are not published yet, by the phase in which they are or have stopped.
+    unpublished: BTreeMap<Phase, u64>,
 }
 
 impl StageCounts {
     pub(super) fn of(api: &Api, policy: &PolicyName) -> Self {
         api.core.ledger.read(|state| {
-            let scans = PolicyScans::of(state, policy);
-            let ids = state.policies().get(policy).into_iter().flat_map(|record| &record.migrations);
+            let judge = Judge::new(state, api.core.now());
             let mut counts = Self::default();
-            for table in ids.filter_map(|id| state.migration(*id)).filter(|table| table.phase != Phase::RolledBack) {
-                let Some(stage) = scans.stage(table) else { continue };
+            for table in state.migrations_of_policy(policy).filter(|table| !state.is_superseded(table)) {
+                let judged = judge.table(table);
+                let stage = judged.policy.scans.stage(table).filter(|_| !table.phase.is_abandoned());
+                match stage {
+                    _ if judged.condition == Condition::MissingRows => counts.lacking_rows += 1,
+                    Some(stage) if table.phase == Phase::Committed => *counts.sound.entry(stage).or_default() += 1,
+                    _ => *counts.others.entry(table.phase).or_default() += 1,
+                }
+                let Some(stage) = stage else { continue };
                 *counts.all.entry(stage).or_default() += 1;
-                match table.as_published().phase {
-                    Phase::Committed if table.lacks_rows() => counts.lacking_rows += 1,
-                    Phase::Committed => *counts.sound.entry(stage).or_default() += 1,
-                    Phase::Paused | Phase::Quarantined if stage == TableStage::Planned => {
-                        *counts.stuck.entry(table.from.unwrap_or(Phase::Preparation)).or_default() += 1;
-                    }
-                    _ => {}
+                if stage == TableStage::Planned {
+                    let phase =
+                        if table.phase.is_stopped() { table.from.unwrap_or(Phase::Preparation) } else { table.phase };
+                    *counts.unpublished.entry(phase).or_default() += 1;
                 }
             }
             counts
@@ -87,10 +93,7 @@ pub(super) fn card(
 }
 
 fn journey(row: &PolicyRow, rule: Approval, stages: &StageCounts) -> Vec<Step> {
-    let in_phases = |phases: &[Phase]| {
-        let counts = phases.iter().flat_map(|phase| [row.phases.get(phase), stages.stuck.get(phase)]);
-        u64::from(counts.flatten().sum::<u32>())
-    };
+    let in_phases = |phases: &[Phase]| phases.iter().filter_map(|phase| stages.unpublished.get(phase)).sum::<u64>();
     let copying = in_phases(&[Phase::Ready, Phase::Execution, Phase::Validation, Phase::Commit]);
     let cut_over = stages.all.get(&TableStage::HandedOver).copied().unwrap_or_default();
     let approvers = who_approves(rule, &row.owner, Some(&row.applied_by));
