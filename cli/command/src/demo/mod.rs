@@ -29,7 +29,7 @@ use crate::{commands, node_program};
 use files::Layout;
 use fleet::Fleet;
 
-const SHOWN_FAILURES: usize = 15;
+const FAILURE_LINES: usize = 15;
 /// Migrations whose batches are counted node by node: each is asked for alone.
 const COUNTED_MIGRATIONS: u32 = 200;
 
@@ -211,12 +211,9 @@ fn show_report(client: &Client, policy: &str) -> Result<()> {
 }
 
 fn trouble(client: &Client, policy: &str) -> Result<Exit> {
-    for phase in [Phase::Quarantined, Phase::Paused] {
-        for row in in_phase(client, policy, phase)?.iter().take(SHOWN_FAILURES) {
-            let code = row.problem.map_or("", |code| code.as_str());
-            output::tell(&format!("{} is {phase}: {code}\n", row.dataset));
-        }
-    }
+    let rows = client.all_migrations(&[("policy", policy.to_owned())])?;
+    let stopped = rows.iter().filter_map(|row| Some((format!("{}: {}", row.phase, row.problem?), &row.dataset)));
+    output::tell(&output::findings(FAILURE_LINES, "table", stopped));
     Ok(Exit::NotCommitted)
 }
 

@@ -2,11 +2,17 @@
 
 use skein_model::problem::{Code, Problem, ProblemKind};
 
-pub(super) const ANEW: &str =
-    "add --anew to roll the published tables back and copy them from the beginning; --include narrows that";
+/// How to copy published tables from the beginning. With `--anew` given, a table is still published only if its rollback was refused.
+pub(super) fn anew(is_given: bool) -> &'static str {
+    if is_given {
+        "remove the cause that kept it from being rolled back, and run the same command again"
+    } else {
+        "add --anew to roll the published tables back and copy them from the beginning; --include narrows that"
+    }
+}
 
-/// The problem with advice that a user of `copy` can follow.
-pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
+/// The problem with advice that a user of `copy` can follow. Only a published table has the advice of [`anew`].
+pub(super) fn within_copy(mut problem: Problem, anew: Option<&str>) -> Problem {
     problem.next = problem.next.replace(Problem::SEE_ROW, "");
     let given = &problem.next;
     let has_own_cure = matches!(
@@ -32,11 +38,11 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
         Code::TargetNameInvalid => "Rename its folder, or set target.name in --policy FILE".to_owned(),
         Code::NoSchema if !given.contains("--") => format!("{given} (--description FILE; `skein docs table-description`)"),
         Code::SourceChanged => "Run the same command again when nothing writes the source".to_owned(),
-        Code::RuleInapplicable if is_published && !has_own_cure => format!("Undo the change of the source or the rules, and run the same command again. If the change is meant, {ANEW}"),
-        Code::AttemptsExhausted if is_published && problem.kind() == Some(ProblemKind::Exhausted { last: Code::SourceUnreadable }) => {
+        Code::RuleInapplicable if let Some(anew) = anew && !has_own_cure => format!("Undo the change of the source or the rules, and run the same command again. If the change is meant, {anew}"),
+        Code::AttemptsExhausted if anew.is_some() && problem.kind() == Some(ProblemKind::Exhausted { last: Code::SourceUnreadable }) => {
             "The published table stays. If its source is gone, or has another name in this layout, select the others with --include".to_owned()
         }
-        Code::AttemptsExhausted if is_published => format!("{given}. If the published table is damaged, {ANEW}"),
+        Code::AttemptsExhausted if let Some(anew) = anew => format!("{given}. If the published table is damaged, {anew}"),
         _ if given.contains("--") => return problem,
         _ if given.contains("connection") => format!("{given} (`skein init` writes a node's connections)"),
         _ if given.contains("policy") => format!("{given} (--policy FILE takes the keys of a policy)"),
@@ -49,7 +55,7 @@ pub(super) fn within_copy(mut problem: Problem, is_published: bool) -> Problem {
 pub(super) fn within_dry_run(problem: Problem) -> Problem {
     if problem.code != Code::TargetExists {
         let has_row = problem.next.ends_with(Problem::SEE_ROW);
-        let mut problem = within_copy(problem, false);
+        let mut problem = within_copy(problem, None);
         if has_row {
             problem.next += ". Without --dry-run, the copy tells how to see the row";
         }
@@ -58,4 +64,19 @@ pub(super) fn within_dry_run(problem: Problem) -> Problem {
     let next = "If `skein copy` has published it from this source, leave out --dry-run to sync and verify it. \
         Otherwise name another TARGET";
     Problem { next: next.to_owned(), ..problem }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn anew_is_advised_only_to_a_command_without_it() {
+        for code in [Code::RuleInapplicable, Code::AttemptsExhausted] {
+            let next = |is_given| within_copy(Problem::new(code, "it", "why", "retry it"), Some(anew(is_given))).next;
+            assert!(next(false).contains("add --anew"), "{}", next(false));
+            assert!(!next(true).contains("--anew"), "{}", next(true));
+            assert!(next(true).ends_with("run the same command again"), "{}", next(true));
+        }
+    }
 }

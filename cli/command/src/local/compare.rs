@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, bail};
 use itertools::Itertools;
 use serde_json::{Value, json};
-use skein_ledger::Phase;
 use skein_model::connection::{is_metadata_file, is_object};
 use skein_model::hash::Hash256;
 use skein_model::note::{ComparisonNote, IcebergNote, NoteKind, Warning};
@@ -14,7 +13,7 @@ use skein_model::plan::comparison::CHANGED_IN_READING;
 use skein_model::problem::{Code, Problem};
 use skein_model::source::with_window;
 use skein_policy::Policy;
-use skein_protocol::api::{Action, Report};
+use skein_protocol::api::{Action, Condition, Report};
 
 use super::advice;
 use super::connections::{absolute, lake};
@@ -23,7 +22,7 @@ use super::node::{CONFIG, OwnNode, scratch};
 use super::rules::{COMPARE_POLICY, PolicyArguments, policy_of};
 use super::source::{check_outside, legacy, tell_assumption};
 use super::tables::{act, selected};
-use super::understood::{self, LISTED};
+use super::understood;
 use crate::args::{CompareArgs, SourceArgs};
 use crate::client::{Client, ids};
 use crate::commands::migrations::tasks::verify::findings;
@@ -32,8 +31,10 @@ use crate::exit::Exit;
 use crate::input::on_interrupt;
 use crate::output::{self, Table, Tone, note};
 
-/// Findings that are listed for each table. `-o json` has all.
-const LISTED_FINDINGS: usize = 10;
+/// Up to this many tables that differ are shown with their sample rows. More are grouped by their findings.
+const DETAILED_TABLES: usize = 2;
+/// The lines for the tables that could not be compared.
+const PROBLEM_LINES: usize = 10;
 
 pub(crate) fn run(arguments: &CompareArgs) -> Result<Exit> {
     let source = absolute(&arguments.source)?;
@@ -148,7 +149,7 @@ fn begin(client: &Client, document: &str, policy: &Policy) -> Result<()> {
 }
 
 fn is_equal(report: &Report) -> bool {
-    report.migration.row.phase == Phase::Compared
+    report.migration.row.condition == Condition::Compared
 }
 
 fn changed_values(report: &Report) -> impl Iterator<Item = &String> {
@@ -162,64 +163,79 @@ fn is_about_copying(kind: &NoteKind) -> bool {
 }
 
 fn show(mut reports: Vec<Report>, window: Option<&str>) -> Result<()> {
+    let has_several = reports.len() > 1;
     for report in &mut reports {
         let warnings: Vec<Warning> =
             changed_values(report).map(|change| Warning::ChangedInReading { change: change.clone() }).collect();
         report.notes.extend_front(warnings);
         report.notes.retain(|kind| !is_about_copying(kind));
-    }
-    reports.sort_by_key(is_equal);
-    let unequal = reports.partition_point(|report| !is_equal(report));
-    let tone = if reports.iter().all(|report| report.omissions.is_empty()) { Tone::Good } else { Tone::Attention };
-    output::verdict(if unequal == 0 { tone } else { Tone::Bad }, &verdict(&reports, window))?;
-    tell_problems(&reports);
-    let listed = if output::is_verbose() { reports.len() } else { LISTED.max(unequal) };
-    let mut table = Table::new(&["TABLE", ">SOURCE ROWS", ">TABLE ROWS", "CHECKSUM EXPECTED", "RESULT"]);
-    let mut details = String::new();
-    for (number, report) in reports.iter_mut().enumerate().take(listed) {
-        let row = &report.migration.row;
-        let mut cells =
-            [row.target.to_string(), String::new(), String::new(), String::new(), "not compared".to_owned()];
-        if let Some(comparison) = &mut report.comparison
-            && let [(_, source), (_, target)] = comparison.sums[..]
-        {
-            let rows = if source == target && !comparison.findings.is_empty() { ", with equal checksums" } else { "" };
-            let result = format!("{}{rows}", comparison.result.name());
-            cells = [
-                row.target.to_string(),
-                output::number(source.rows),
-                output::number(target.rows),
-                if output::is_verbose() { source.sum.to_string() } else { String::new() },
-                output::tinted(if number < unequal { Tone::Bad } else { Tone::Good }, &result),
-            ];
-            comparison.more += comparison.findings.len().saturating_sub(LISTED_FINDINGS) as u64;
-            comparison.findings.truncate(LISTED_FINDINGS);
-            if number < LISTED {
-                details.push_str(&findings(&row.target, comparison));
-            }
-        }
-        table.push(cells);
-    }
-    output::print(&format!("{details}\n{}{}", table.render(), understood::rest(reports.len(), listed)))?;
-    if reports.len() > 1 {
-        for report in &mut reports {
+        if has_several {
             report.notes.retain(|kind| !matches!(kind, NoteKind::Comparison(ComparisonNote::ReadThrough { .. })));
         }
     }
-    output::print(&understood::omissions_and_notes(&reports.iter().collect::<Vec<_>>()))?;
-    if reports.iter().any(|report| !report.omissions.is_empty()) {
+    reports.sort_by_key(is_equal);
+    let has_omissions = reports.iter().any(|report| !report.omissions.is_empty());
+    let tone = if has_omissions { Tone::Attention } else { Tone::Good };
+    output::verdict(if reports.iter().all(is_equal) { tone } else { Tone::Bad }, &verdict(&reports, window))?;
+    let problems = output::section(&problems(&reports));
+    output::tell(&problems);
+    let table = sums(&reports);
+    let notes = understood::omissions_and_notes(&reports.iter().collect::<Vec<_>>());
+    let parts: [&dyn Fn(usize) -> String; 3] = [
+        &|lines| differences(lines, &reports),
+        &|lines| table.limited(lines.min(understood::LISTED), "tables"),
+        &|lines| understood::first_lines(lines, &notes),
+    ];
+    output::print(&output::sections(output::LIST_LINES.saturating_sub(problems.lines().count()), &parts))?;
+    if has_omissions {
         output::say("The comparison does not cover the parts of the source that are listed as omitted.\n")?;
     }
     Ok(())
 }
 
-fn tell_problems(reports: &[Report]) {
+fn problems(reports: &[Report]) -> String {
     let stopped = reports.iter().filter(|report| report.comparison.is_none());
     let problems: Vec<_> = stopped
         .filter_map(|report| Some((&report.migration.row.dataset, advised(report.migration.problem.clone()?))))
         .collect();
-    let named = problems.iter().map(|(name, problem)| (name, problem));
-    output::tell(&output::section(&output::by_cause("not compared", named)));
+    output::by_cause_within(PROBLEM_LINES, "not compared", problems.iter().map(|(name, problem)| (name, problem)))
+}
+
+fn differences(lines: usize, reports: &[Report]) -> String {
+    let compared =
+        reports.iter().filter_map(|report| Some((&report.migration.row.target, report.comparison.as_ref()?)));
+    let differing: Vec<_> = compared.filter(|(_, comparison)| !comparison.findings.is_empty()).collect();
+    if differing.len() <= DETAILED_TABLES || output::is_verbose() {
+        let details = differing.iter().map(|(name, comparison)| findings(name, comparison));
+        return output::limited(lines, "tables that differ", details).trim_start().to_owned();
+    }
+    let mut causes = Vec::new();
+    for (name, comparison) in differing {
+        let own = comparison.findings.iter().map(|finding| finding.cause.as_ref().unwrap_or(&finding.what));
+        causes.extend(own.unique().map(|cause| (cause.clone(), name)));
+    }
+    output::findings(lines.saturating_sub(1), "table", causes)
+        + "To see partitions and sample rows, add --verbose, or select a table with --include.\n"
+}
+
+/// One row for each table.
+fn sums(reports: &[Report]) -> Table {
+    let mut table = Table::new(&["TABLE", ">SOURCE ROWS", ">TABLE ROWS", "CHECKSUM EXPECTED", "RESULT"]);
+    for report in reports {
+        let name = &report.migration.row.target;
+        if let Some(comparison) = &report.comparison
+            && let [(_, source), (_, target)] = comparison.sums[..]
+        {
+            let rows = if source == target && !comparison.findings.is_empty() { ", with equal checksums" } else { "" };
+            let tone = if is_equal(report) { Tone::Good } else { Tone::Bad };
+            let result = output::tinted(tone, &format!("{}{rows}", comparison.result.name()));
+            let checksum = if output::is_verbose() { source.sum.to_string() } else { String::new() };
+            table.row(&[name, &output::number(source.rows), &output::number(target.rows), &checksum, &result]);
+        } else {
+            table.row(&[name, &"", &"", &"", &"not compared"]);
+        }
+    }
+    table
 }
 
 fn verdict(reports: &[Report], window: Option<&str>) -> String {
@@ -246,7 +262,7 @@ fn advised(problem: Problem) -> Problem {
             "If it has another name, give its folder as TARGET, or set target.name in --policy FILE. --include leaves it out"
         }
         Code::LocationForbidden => "Add --root FOLDER if the files there belong to the table",
-        _ => return advice::within_copy(problem, false),
+        _ => return advice::within_copy(problem, None),
     };
     Problem { next: next.to_owned(), ..problem }
 }

@@ -52,23 +52,23 @@ pub(super) fn dry_run(client: &Client, source: &str, policy: &Policy, published:
         let plans = || planned.iter().filter_map(plan::ready);
         let tone = if totals.refused == 0 { Tone::Good } else { Tone::Bad };
         plan::print_verdict(tone, &format!("Dry run: {}", plan::summary(&totals).trim()), &remarks.unused_masks)?;
-        output::say(&understood::tables(source, names.iter()))?;
+        let mut text = output::fitted(&understood::tables(source, names.iter()));
         let unchecked = "published earlier, and not checked in a dry run; a copy syncs and verifies published tables.";
-        output::print(&understood::notes(earlier.iter().map(|table| (table, vec![unchecked.to_owned()]))))?;
+        text += &understood::notes(earlier.iter().map(|table| (table, vec![unchecked.to_owned()])));
         let sources: Vec<_> = plans().take(LISTED).map(|plan| &plan.source).collect();
         if planned.len() == 1 || output::is_verbose() {
-            output::print(&understood::sources(&sources))?;
+            text += &understood::sources(&sources);
         }
-        output::print(&understood::layout_warning(&sources))?;
-        output::print(&match planned.as_slice() {
-            [] => String::new(),
-            [one] => format!("\n{}", plan::whole(one)),
-            all => {
-                let notes =
-                    plans().map(|plan| (&plan.source.dataset, PlanDiff::further_notes(plan, output::is_verbose())));
-                plan::table(all) + &understood::notes(notes)
-            }
-        })?;
+        text += &understood::layout_warning(&sources);
+        if let [one] = planned.as_slice() {
+            text += &format!("\n{}", plan::whole(one));
+        } else if !planned.is_empty() {
+            text += &plan::table(&planned);
+            let notes = plans().map(|plan| (&plan.source.dataset, PlanDiff::further_notes(plan, output::is_verbose())));
+            let left = output::LIST_LINES.saturating_sub(text.lines().count());
+            text += &understood::first_lines(left, &understood::notes(notes));
+        }
+        output::print(&text)?;
     }
     Ok(Exit::NotCommitted.unless(totals.refused == 0))
 }

@@ -141,6 +141,11 @@ pub(super) fn changed_values(reports: &[&Report]) -> String {
     format!("{}\n", if changed == 0 { line } else { output::tinted(Tone::Attention, &line) })
 }
 
+/// The notes that fit into `lines`.
+pub(super) fn first_lines(lines: usize, notes: &str) -> String {
+    output::limited(lines, "lines of notes", notes.split_inclusive('\n').map(str::to_owned))
+}
+
 /// The last line of a list that is cut.
 pub(super) fn rest(all: usize, listed: usize) -> String {
     match all.saturating_sub(listed) {

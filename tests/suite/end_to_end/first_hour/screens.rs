@@ -61,6 +61,31 @@ fn copy_leads_with_its_verdict_then_its_failures_and_needs_25_lines_for_twelve_t
 }
 
 #[test]
+fn sixty_tables_fit_on_one_screen_in_a_dry_run_a_copy_and_a_comparison() {
+    let folder = tempfile::tempdir().unwrap();
+    let run = |command: &str, code| {
+        let answer = shell(folder.path(), &format!("COLUMNS=100 skein {command} 2>&1")).ended_with(code).stdout;
+        let lines: Vec<&str> = answer.lines().filter(|line| !line.starts_with("progress:")).collect();
+        assert!(lines.len() <= 40, "{command}: {answer}");
+        lines.join(" ").split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    let write = r#"
+        for t in $(seq 60); do mkdir -p old/d.db/t$t; printf 'id,c%s\n1,a\n2,b\n' $t >old/d.db/t$t/a.csv; done
+        for t in $(seq 10); do rm old/d.db/t$t/a.csv; echo 'PAR1 cut off' >old/d.db/t$t/a.parquet; done"#;
+    shell(folder.path(), write).ended_with(0);
+    for command in ["copy old lake --dry-run", "copy old lake"] {
+        let said = run(command, 3);
+        assert!(said.contains("NO_SCHEMA: d.t1, d.t10, d.t2 and 7 more"), "{said}");
+    }
+    shell(folder.path(), "for t in $(seq 11 40); do echo 3,c >>old/d.db/t$t/a.csv; done").ended_with(0);
+    let said = run("compare old lake", 3);
+    let verdict =
+        "30 tables differ from their sources. 10 tables could not be compared. 20 tables equal their sources.";
+    assert!(said.contains(verdict), "{said}");
+    assert!(said.contains("(d.t11, d.t12, d.t13 and 27 more)"), "{said}");
+}
+
+#[test]
 fn the_help_fits_on_one_screen_and_names_the_full_list() {
     let folder = tempfile::tempdir().unwrap();
     for (line, code) in [("skein --help", 0), ("skein -h", 0), ("SKEIN_SERVER=https://127.0.0.1:1 skein", 64)] {

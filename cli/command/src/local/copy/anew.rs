@@ -151,7 +151,7 @@ pub(super) fn roll_back(client: &Client, rows: &[MigrationRow], why: &str) -> Re
         note!("waiting for {}", output::counted(answer.pending.into(), "rollback"));
     }
     // The others are copied all the same, and these are checked as every published table is.
-    let problems: Vec<Problem> = answer.refused.into_iter().map(|one| within_copy(one.problem, false)).collect();
+    let problems: Vec<Problem> = answer.refused.into_iter().map(|one| within_copy(one.problem, None)).collect();
     output::tell(&output::by_cause(
         "not rolled back",
         problems.iter().map(|one| (one.dataset.clone().unwrap_or_default(), one)),

@@ -31,12 +31,15 @@ pub(super) fn check_rules(
     rows: &[MigrationRow],
     policy: &Policy,
     settings: &Settings,
+    is_anew: bool,
 ) -> Result<()> {
     let Some(row) = rows.iter().find(|row| is_published(row) && recorded.has_other_rules(row, settings)) else {
         return Ok(());
     };
     let target = &row.target;
-    let next = if recorded.tables.get(&row.id).is_some_and(|table| table.settings.is_unknown()) {
+    let next = if is_anew {
+        advice::anew(true).to_owned()
+    } else if recorded.tables.get(&row.id).is_some_and(|table| table.settings.is_unknown()) {
         "the ledger has no record of them. Apply a policy `copy` with these rules that selects the table (`skein apply --ledger`) \
          and repeat this command, or add --anew to copy it from the beginning"
             .to_owned()
@@ -126,7 +129,7 @@ pub(super) fn check_reading(
         bail!(OtherRules(format!(
             "the published rows of {} were read with another encoding, header or other setting\nnext: pass the same --description, --header and --policy as then, or {}",
             output::some_of(&changed),
-            advice::ANEW
+            advice::anew(false)
         )));
     }
     Ok(())

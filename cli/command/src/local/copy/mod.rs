@@ -210,7 +210,7 @@ impl CopyJob<'_> {
         // Two commands that hold one ledger each must not wait for the other's.
         drop(lock);
         job.update_overlaps(ledgers, &mut tables)?;
-        result::show(&self.arguments.source, &tables, &unused_masks, &ledger.path)
+        result::show(self.arguments, &tables, &unused_masks, &ledger.path)
     }
 }
 
@@ -347,7 +347,7 @@ fn copy(client: &Client, ledger: &LedgerFolder, job: CopyJob<'_>) -> Result<Copi
     let CopyJob { source, policy, settings, .. } = job;
     let before = selected(client, policy)?;
     let recorded = RecordedSettings::read(client, ledger)?;
-    earlier::check_rules(&recorded, &before, policy, settings)?;
+    earlier::check_rules(&recorded, &before, policy, settings, job.arguments.anew)?;
     let mut version = job.applied.clone();
     recorded.label_copy(&mut version, &before, settings)?;
     earlier::keep_removal_limit(&recorded, &mut version);

@@ -15,6 +15,7 @@ use skein_policy::UnusedMask;
 use skein_protocol::api::{Condition, MigrationRow, PlannedDataset, Report};
 
 use super::recheck::{Checked, Recheck, Rechecks};
+use crate::args::CopyArgs;
 use crate::client::Client;
 use crate::commands::migrations::{anomalies, rounds};
 use crate::commands::plan::ready;
@@ -136,7 +137,12 @@ pub(super) fn gather(
     Ok(tables)
 }
 
-pub(super) fn show(source: &str, tables: &[CopiedTable], unused_masks: &[UnusedMask], folder: &Path) -> Result<Exit> {
+pub(super) fn show(
+    arguments: &CopyArgs,
+    tables: &[CopiedTable],
+    unused_masks: &[UnusedMask],
+    folder: &Path,
+) -> Result<Exit> {
     let (done, stopped): (Vec<_>, Vec<_>) = tables.iter().partition(|table| table.is_done());
     let exit = if stopped.is_empty() && !done.is_empty() { Exit::Success } else { Exit::NotCommitted };
     let removals: Vec<TableRemoval> = tables.iter().flat_map(CopiedTable::removals).collect();
@@ -163,10 +169,13 @@ pub(super) fn show(source: &str, tables: &[CopiedTable], unused_masks: &[UnusedM
     let sentences = [vec![verdict(&done, &stopped)], caveats].concat();
     output::verdict(if stopped.is_empty() { tone } else { Tone::Bad }, &sentences.join(" "))?;
     output::print(&removals::details(&removals))?;
-    tell_failures(&stopped);
+    tell_failures(&stopped, advice::anew(arguments.anew));
     let sources: Vec<&PlanSource> = done.iter().flat_map(|table| &table.source).collect();
     if output::is_verbose() {
-        output::say(&format!("\n{}", understood::tables(source, tables.iter().map(|table| &table.row().dataset))))?;
+        output::say(&format!(
+            "\n{}",
+            understood::tables(&arguments.source, tables.iter().map(|table| &table.row().dataset))
+        ))?;
         output::print(&understood::sources(&sources))?;
     }
     output::print(&output::section(&listing(&done)))?;
@@ -229,7 +238,7 @@ fn verdict(done: &[&CopiedTable], stopped: &[&CopiedTable]) -> String {
     }
 }
 
-fn tell_failures(stopped: &[&CopiedTable]) {
+fn tell_failures(stopped: &[&CopiedTable], anew: &str) {
     const APPROVE: (&str, &str) = ("if that is intended, approve it", "approve");
     let mut problems = Vec::new();
     let mut sentences = Vec::new();
@@ -239,7 +248,7 @@ fn tell_failures(stopped: &[&CopiedTable]) {
         let name = table.name();
         let (sentence, step) = match (&table.report.migration.problem, &row.follow) {
             (Some(problem), _) => {
-                problems.push((name, advice::within_copy(problem.clone(), is_published(row))));
+                problems.push((name, advice::within_copy(problem.clone(), is_published(row).then_some(anew))));
                 continue;
             }
             (None, None) if row.phase == Phase::RolledBack => (
@@ -278,7 +287,7 @@ fn tell_failures(stopped: &[&CopiedTable]) {
     let rows = stopped.iter().map(|table| table.row());
     if rows.filter(|row| row.question.is_none()).any(|row| is_published(row) && row.problem.is_none() && !is_held(row))
     {
-        note!("to take the source as it is now, however many rows that removes, {}", advice::ANEW);
+        note!("to take the source as it is now, however many rows that removes, {anew}");
     }
     let named = problems.iter().map(|(name, problem)| (*name, problem));
     output::tell(&output::losses_of_copy(named));
@@ -353,7 +362,7 @@ fn remarks(tables: &[CopiedTable], lines: usize) -> String {
     let of_rounds =
         earlier().map(|(recheck, report)| (&recheck.target, understood::sentences(&recheck.notes, &report.omissions)));
     text += &understood::notes(of_rounds);
-    output::limited(lines, "lines of notes", text.split_inclusive('\n').map(str::to_owned))
+    understood::first_lines(lines, &text)
 }
 
 fn show_readers(table: &CopiedTable) -> Result<()> {
