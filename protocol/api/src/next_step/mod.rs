@@ -33,12 +33,6 @@ impl Judgement<'_> {
     }
 }
 
-/// The next step of a table. A superseded migration has none.
-#[must_use]
-pub fn of_table(state: &State, table: &Migration, now: u64) -> Option<NextStep> {
-    Judge::new(state, now).table(table).next_step()
-}
-
 /// The next step of a policy, unless it has no tables.
 #[must_use]
 pub fn of_policy(state: &State, record: &PolicyRecord, now: u64) -> Option<NextStep> {

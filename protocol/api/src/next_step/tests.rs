@@ -76,7 +76,7 @@ fn scan_use(scenario: &mut Scenario, state: ConsumerState, writes: bool) {
 }
 
 fn table_step(scenario: &Scenario, id: MigrationId) -> NextStep {
-    of_table(&scenario.state, scenario.migration(id), NOW).unwrap()
+    Judge::new(&scenario.state, NOW).table(scenario.migration(id)).next_step().unwrap()
 }
 
 fn policy_command(scenario: &Scenario) -> String {

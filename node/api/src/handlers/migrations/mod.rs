@@ -29,7 +29,7 @@ use skein_node_runtime::planning::drift;
 use skein_protocol::api::{
     Facets, Filter, MigrationDetail, MigrationRow, Page, PlanFiles, PlanFilesQuery, PlannedDataset, Report, StoryItem,
 };
-use skein_protocol::next_step;
+use skein_protocol::judgement::Judge;
 use skein_protocol::redaction::Redact;
 
 use super::plans::shown;
@@ -67,7 +67,7 @@ pub async fn detail(api: &Api, rights: &Rights, name: &str) -> Result<MigrationD
     let mut detail = api.core.ledger.read(|state| {
         let migration = named(state, rights, name)?;
         let detail = migration_detail(state, &api.core.config, migration, now);
-        let next = next_step::of_table(state, migration, now);
+        let next = Judge::new(state, now).table(migration).next_step();
         let story = StoryItem::all(&detail.history);
         Ok::<_, ApiError>(MigrationDetail { row: api.core.poll_times.refresh(detail.row), story, next, ..detail })
     })?;
