@@ -15,7 +15,7 @@ use crate::refusals;
 pub(super) const PROBLEM_MEDIA_TYPE: &str = "application/problem+json";
 
 /// A refused or failed call.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct ApiError {
     pub status: StatusCode,
     problem: Problem,
@@ -104,9 +104,9 @@ impl From<DocumentError> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
+        // The console shows the same error as a page.
+        let original = Extension(self.clone());
         let Self { status, problem, errors, conflict } = self;
-        // The console shows the same problem as a page.
-        let original = Extension(problem.clone());
         let document = ProblemDocument {
             kind: format!("docs/errors/{}.md", problem.code),
             title: problem.what,

@@ -14,9 +14,11 @@ mod session;
 use std::sync::Arc;
 
 use axum::middleware::{from_fn, from_fn_with_state, map_response};
+use axum::response::Response;
 use axum::{Extension, Router};
 use maud::Markup;
 use skein_ledger::access::{Permission, Rights};
+use skein_node_api::error::ApiError;
 use skein_node_api::request::auth::Caller;
 use skein_node_api::routes::{Media, Route};
 use skein_node_api::{Api, Frontend};
@@ -24,7 +26,6 @@ use skein_node_api::{Api, Frontend};
 use axum::extract::FromRequestParts;
 use axum::extract::rejection::ExtensionRejection;
 use axum::http::request::Parts;
-use parts::page::ErrorPage;
 
 use crate::parts::form::hidden;
 pub use place::{Needs, Place};
@@ -81,7 +82,7 @@ impl Visitor {
     }
 
     /// The visitor as the API's handlers expect the caller of a route that needs `permission`: with the teams for which it holds.
-    fn authorized(&self, permission: Permission, what: &str) -> Result<Self, ErrorPage> {
+    fn authorized(&self, permission: Permission, what: &str) -> Result<Self, ApiError> {
         let caller = self.caller.clone().authorized(permission, what)?;
         Ok(Self { caller, ..self.clone() })
     }
@@ -103,10 +104,10 @@ pub(crate) struct Waiting {
 }
 
 /// A page, or why there is none.
-type Page = Result<Markup, ErrorPage>;
+type Page = Result<Markup, ApiError>;
 
 /// A page, a redirection or a file, or why there is none.
-type Reply = Result<axum::response::Response, ErrorPage>;
+type Reply = Result<Response, ApiError>;
 
 /// The console, for `skein_node::Node::start_with`.
 pub const CONSOLE: Frontend = Frontend { pages: router, routes: page_routes };
@@ -132,7 +133,6 @@ fn page_routes() -> Vec<Route> {
 fn router(api: &Arc<Api>) -> Router<Arc<Api>> {
     let mut all = Router::new();
     for (place, handler) in routes::all() {
-        let handler: routes::Handler = handler.layer(map_response(parts::page::refusal_as_page));
         let handler = match place.needs {
             Needs::Nothing => handler,
             Needs::SignedIn(_) => handler
@@ -142,7 +142,8 @@ fn router(api: &Arc<Api>) -> Router<Arc<Api>> {
         all = all.route(place.path, handler);
     }
     // Forms of other sites are refused before anything is read of them. What is no place of the console is answered by the API.
-    all.route_layer(from_fn(session::same_origin))
+    let as_page = |response: Response| async move { parts::page::error_as_page(response, None) };
+    all.route_layer(from_fn(session::same_origin)).route_layer(map_response(as_page))
 }
 
 /// Every page, form and file of the console, and who may ask for it.

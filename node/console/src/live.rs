@@ -13,13 +13,13 @@ use maud::{Markup, html};
 use serde::Deserialize;
 use skein_model::ids::{MigrationId, PolicyName};
 use skein_node_api::Api;
+use skein_node_api::error::ApiError;
 use skein_node_api::handlers::events;
 use skein_node_api::request::extract::Params;
 use skein_node_api::server::serve::Hangup;
 use skein_node_api::streaming::{self, StreamContent, Wanted};
 use skein_protocol::api::EventFilter;
 
-use super::parts::page::ErrorPage;
 use super::parts::with_query;
 use super::{Visitor, session};
 use crate::Visit;
@@ -81,7 +81,7 @@ pub(super) async fn follow(
     hangup: Option<Extension<Hangup>>,
     headers: HeaderMap,
     Params(following): Params<Following>,
-) -> Result<Response, ErrorPage> {
+) -> Result<Response, ApiError> {
     let Following { after, policy, migration, kind } = following;
     let filter = EventFilter { policy, migration, kind, ..EventFilter::default() };
     let selection = events::selection(&api, &visitor.caller.rights, &filter)?;

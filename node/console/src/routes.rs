@@ -11,18 +11,17 @@ use axum::response::Redirect;
 use axum::routing::{MethodRouter, get, post};
 use skein_ledger::access::Permission;
 use skein_node_api::Api;
+use skein_node_api::disclosure::blobs;
 use skein_node_api::error::ApiError;
 
-use super::bundle::pages;
 use super::pages::fleet::{self, node};
 use super::pages::migrations::{self, filters};
 use super::pages::{
     act, activity, approvals, assessment, audit, bulk, errors, migration, new, policies, programme, quarantine,
     reports, tokens, usage,
 };
-use super::parts::page::ErrorPage;
 use super::place::{Needs, Place};
-use super::{assets, live, session};
+use super::{assets, bundle, live, session};
 use crate::pages::cutover::cutovers;
 
 pub(super) type Handler = MethodRouter<Arc<Api>>;
@@ -50,8 +49,8 @@ fn open(method: Method, path: &'static str, what: &'static str, handler: Handler
 }
 
 /// A page for who mistyped an address.
-async fn nowhere(uri: Uri) -> ErrorPage {
-    ApiError::not_found(format!("the page {}", uri.path()), "choose a page from the navigation").into()
+async fn nowhere(uri: Uri) -> ApiError {
+    ApiError::not_found(format!("the page {}", uri.path()), "choose a page from the navigation")
 }
 
 /// Everything that the console answers.
@@ -75,7 +74,7 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/migrations/{id}/plan", "a migration's plan", get(migration::plan)),
         page("/console/migrations/{id}/preview", "a migration's sample rows", get(migration::sample)),
         page("/console/migrations/{id}/report", "a migration's report", get(migration::report)),
-        page("/console/migrations/{id}/bundle", "a migration's evidence", get(pages::of_migration)),
+        page("/console/migrations/{id}/bundle", "a migration's evidence", get(bundle::of_migration)),
         page("/console/migrations/{id}/anomalies", "a table's anomalies", get(migration::report)),
         form("/console/migrations/{id}/anomalies", "marking anomalies", &[Operate], post(migration::anomalies::expect)),
         page("/console/migrations/{id}/consumers", "a table's consumers", get(migration::consumers::consumers)),
@@ -95,7 +94,7 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         page("/console/migrations/{id}/logs", "a migration's log", get(migration::log)),
         page("/console/migrations/{id}/json", "a migration as JSON", get(migration::json)),
         page("/console/migrations/{id}/json/{document}", "a migration's documents", get(migration::document)),
-        page("/console/blobs/{hash}", "a document", get(migration::blob)),
+        page("/console/blobs/{hash}", "a document", get(blobs::show)),
         page("/console/approvals", "the approvals", get(approvals::list)),
         form("/console/approvals", "a decision about plans", &[Decide], post(approvals::decide)),
         page("/console/approvals/{id}", "a plan to approve", get(approvals::review)),
@@ -133,7 +132,7 @@ pub(super) fn all() -> Vec<(Place, Handler)> {
         form("/console/views/{id}/delete", "deleting a view", &[], post(filters::delete)),
         page("/console/policies", "the policies", get(policies::list)),
         page("/console/policies/{name}", "a policy", get(policies::show)),
-        page("/console/policies/{name}/bundle", "a policy's evidence", get(pages::of_policy)),
+        page("/console/policies/{name}/bundle", "a policy's evidence", get(bundle::of_policy)),
         page("/console/proposals", "the proposals", get(policies::proposals::list)),
         form("/console/proposals", "a wish", &[Operate], post(policies::proposals::ask)),
         page("/console/proposals/{number}", "a proposal", get(policies::proposals::show)),

@@ -20,19 +20,16 @@ use crate::request::auth::Caller;
 use crate::request::extract::Call;
 use crate::request::visibility::sees;
 
-pub(crate) async fn show(Call(api, caller): Call, Path(hash): Path<String>) -> Result<Response, ApiError> {
-    by_hash(&api.core, &caller, &hash).await
-}
-
 /// A document that the caller sees.
-pub async fn by_hash(core: &Core, caller: &Caller, hash: &str) -> Result<Response, ApiError> {
+pub async fn show(Call(api, caller): Call, Path(hash): Path<String>) -> Result<Response, ApiError> {
+    let core = &api.core;
     let hash: Hash256 = hash
         .parse()
         .map_err(|error| ApiError::invalid("the blob", format!("{error}"), "take it from a detail or report"))?;
     let what = format!("blob {hash}");
     let unknown = || ApiError::not_found(&what, "take its hash from a detail or report");
     let bytes = core.ledger.blobs().get(hash).await?.ok_or_else(unknown)?;
-    let (disclosure, stored) = match owner_of(core, caller, hash).await?.ok_or_else(unknown)? {
+    let (disclosure, stored) = match owner_of(core, &caller, hash).await?.ok_or_else(unknown)? {
         Owner::Migration(migration) => {
             (Disclosure::of_migration(core, &migration).await?, StoredDocument::Exact(bytes))
         }
@@ -41,7 +38,7 @@ pub async fn by_hash(core: &Core, caller: &Caller, hash: &str) -> Result<Respons
         // It has nothing of a table.
         Owner::AuditLog => return Ok(response(bytes)),
     };
-    let served = disclosure.serve(core, caller, &what, stored).await?;
+    let served = disclosure.serve(core, &caller, &what, stored).await?;
     let withheld = || forbidden(&what, "it may have values that Skein hides", "read the table's report instead");
     Ok(response(served.into_bytes().ok_or_else(withheld)?))
 }

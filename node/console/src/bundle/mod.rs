@@ -5,7 +5,7 @@
 
 mod archive;
 mod files;
-pub(crate) mod pages;
+mod pages;
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,17 +1,14 @@
 //! Pages that leave the console: as files in evidence bundles, which stand alone.
 //!
-//! In: reports. Out: pages that load nothing but the stylesheet beside them and lead nowhere; the bundles themselves, for a browser
-//! whose visitor is signed in.
+//! In: reports. Out: pages that load nothing but the stylesheet beside them and lead nowhere.
 
-use axum::extract::Path;
 use maud::{Markup, html};
-use skein_node_api::request::extract::Call;
 use skein_protocol::api::{Report, RoundRow, Summary};
 
+use crate::assets;
 use crate::pages::{migration, reports};
 use crate::parts::page::{badge, explained, facts, time};
 use crate::parts::standalone;
-use crate::{Reply, Visit, assets, bundle};
 
 /// The stylesheet that filed pages load.
 pub(crate) fn style() -> &'static str {
@@ -60,12 +57,4 @@ fn one(report: &Report, rounds: &[RoundRow]) -> Markup {
         h2 { "History" }
         ol { @for item in &detail.history { li { (time(item.at_millis)) " " (item.what) ", by " (item.actor) } } }
     }
-}
-
-pub(crate) async fn of_migration(Visit(api, visitor): Visit, name: Path<String>) -> Reply {
-    Ok(bundle::of_migration(Call(api, visitor.caller), name).await?)
-}
-
-pub(crate) async fn of_policy(Visit(api, visitor): Visit, name: Path<String>) -> Reply {
-    Ok(bundle::of_policy(Call(api, visitor.caller), name).await?)
 }

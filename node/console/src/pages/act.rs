@@ -108,7 +108,7 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
     let needs_confirmation = match verb {
         Verb::CutOver => {
             let page = cutovers::request(&api, &acting, &fields, migrations, tables.skipped_list(), &asked.back);
-            return Ok(page.await?);
+            return page.await;
         }
         Verb::Revert => return revert::request(&api, &acting, &fields, migrations, &asked.back).await,
         Verb::Sync | Verb::Verify | Verb::Follow => false,

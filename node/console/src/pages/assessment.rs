@@ -18,7 +18,7 @@ use crate::parts::chart::{self, Part};
 use crate::parts::download::attachment;
 use crate::parts::form::{Fields, invalid};
 use crate::parts::page::{
-    ErrorPage, encoded, facts, inside, local_time, progress, prose, readiness, some_names, tile, time, warnings,
+    encoded, facts, inside, local_time, progress, prose, readiness, some_names, tile, time, warnings,
 };
 use crate::parts::standalone;
 use crate::parts::table::Table;
@@ -50,7 +50,7 @@ pub(crate) async fn list(Visit(api, visitor): Visit) -> Page {
     Ok(inside(&visitor, AT, "Assessment", content))
 }
 
-pub(crate) async fn start(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ErrorPage> {
+pub(crate) async fn start(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ApiError> {
     fields.only(&["connection", "include"])?;
     let include = fields.one("include").split([',', ' ']).filter(|pattern| !pattern.is_empty()).map(str::parse);
     let include = include.collect::<Result<_, _>>().map_err(|error| invalid(format!("{error}")))?;
@@ -114,7 +114,7 @@ pub(crate) async fn download(Visit(api, visitor): Visit, Path((name, file)): Pat
         }
         ("assessment.json", _) => axum::Json(&*assessment).into_response(),
         (_, Some(policy)) => policy.document.clone().into_response(),
-        _ => return Err(ApiError::not_found(format!("the file {file}"), "choose one on the assessment's page").into()),
+        _ => return Err(ApiError::not_found(format!("the file {file}"), "choose one on the assessment's page")),
     };
     Ok(attachment(&file, body))
 }

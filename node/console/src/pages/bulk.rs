@@ -78,7 +78,7 @@ pub(crate) async fn preview(Visit(api, visitor): Visit, fields: Fields) -> Page 
             let migrations = fields.all("chosen").map(id).collect::<Result<Vec<_>, _>>()?;
             if migrations.is_empty() {
                 let next = "go back and tick some, or choose all that match";
-                return Err(ApiError::invalid("the form", "nothing is ticked", next).into());
+                return Err(ApiError::invalid("the form", "nothing is ticked", next));
             }
             PreviewRequest { action, migrations, filter: None }
         }

@@ -12,7 +12,7 @@ use skein_model::problem::Code;
 use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 
-use crate::parts::page::{self, ErrorPage, inside, outside};
+use crate::parts::page::{self, error_as_page, framed};
 use crate::parts::table::Table;
 use crate::session;
 
@@ -24,29 +24,20 @@ pub(crate) async fn list(State(api): State<Arc<Api>>, headers: HeaderMap) -> Mar
         p { "Every problem that Skein reports has a stable code. Each has a page that says why it happens and what to do." }
         (Table::new("Codes", Code::ALL.iter().copied()).heading("Code", page::code).wrapped("What it means", meaning))
     };
-    framed(&api, &headers, "Error codes", content)
+    framed(session::visitor(&api, &headers).as_ref(), "Error codes", content)
 }
 
 pub(crate) async fn show(State(api): State<Arc<Api>>, Path(name): Path<String>, headers: HeaderMap) -> Response {
+    let visitor = session::visitor(&api, &headers);
     let Some(code) = Code::ALL.iter().copied().find(|code| code.as_str().eq_ignore_ascii_case(&name)) else {
-        let error = ErrorPage::from(ApiError::not_found(format!("the code {name}"), "look at the list of codes"));
-        return match session::visitor(&api, &headers) {
-            Some(visitor) => error.shown_to(&visitor),
-            None => error.into_response(),
-        };
+        let error = ApiError::not_found(format!("the code {name}"), "look at the list of codes");
+        return error_as_page(error.into_response(), visitor.as_ref());
     };
     let content = html! {
         div.card.prose { (rendered(page(code))) }
         p { a href=(AT) { "All codes" } }
     };
-    framed(&api, &headers, code.as_str(), content).into_response()
-}
-
-fn framed(api: &Api, headers: &HeaderMap, title: &str, content: Markup) -> Markup {
-    match session::visitor(api, headers) {
-        Some(visitor) => inside(&visitor, "", title, content),
-        None => outside(title, content),
-    }
+    framed(visitor.as_ref(), code.as_str(), content).into_response()
 }
 
 fn page(code: Code) -> &'static str {

@@ -224,7 +224,7 @@ pub(crate) async fn act(Visit(api, visitor): Visit, fields: Fields) -> Reply {
         "discard" => (Request::Cancel, "Discarded", false),
         "replay-all" => (Request::Retry, "Retried", true),
         "discard-all" => (Request::Cancel, "Discarded", true),
-        other => return Err(invalid(format!("{other:?} is not a known action")).into()),
+        other => return Err(invalid(format!("{other:?} is not a known action"))),
     };
     let acting = visitor.authorized(Permission::Operate, "work on the quarantine")?;
     let asked = asked(&fields, all)?;

@@ -17,7 +17,7 @@ use skein_protocol::api::{AccessTokenRequest, AccessTokenRow, AccessTokenState, 
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, invalid};
 use crate::parts::notice::Done;
-use crate::parts::page::{ErrorPage, explained, inside, signed_badge, time};
+use crate::parts::page::{explained, inside, signed_badge, time};
 use crate::parts::table::Table;
 use crate::{Page, Reply, Visit, Visitor};
 
@@ -87,8 +87,7 @@ pub(crate) async fn revoke(Visit(api, visitor): Visit, Path(hash): Path<String>,
         return Ok(page.into_response());
     }
     let query = RevokeQuery { reason: fields.one("reason").to_owned() };
-    let revoked = tokens::revoke(Call(api, caller), Path(hash), Params(query)).await;
-    revoked.map(|_| Done::Revoked.once().at(AT)).map_err(ErrorPage::from)
+    tokens::revoke(Call(api, caller), Path(hash), Params(query)).await.map(|_| Done::Revoked.once().at(AT))
 }
 
 /// `filled` is a form that was refused: it is shown again as it was.

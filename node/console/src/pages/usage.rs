@@ -15,7 +15,7 @@ use skein_protocol::usage::{DateOrder, MAX_FILE_BYTES, NOT_IMPORTED, RECENT_DAYS
 
 use crate::parts::confirm::Question;
 use crate::parts::form::{Fields, hidden, invalid};
-use crate::parts::page::{ErrorPage, bullets, inside, local_time, warnings};
+use crate::parts::page::{bullets, inside, local_time, warnings};
 use crate::parts::upload::{FILE, Upload};
 use crate::session::check_form;
 use crate::{Page, Reply, Visit, Visitor};
@@ -100,7 +100,7 @@ pub(crate) async fn import(
     Visit(api, visitor): Visit,
     headers: HeaderMap,
     body: Result<Bytes, BytesRejection>,
-) -> Result<Redirect, ErrorPage> {
+) -> Result<Redirect, ApiError> {
     let body = body.map_err(|error| {
         let next = format!("send a file of at most {}", shown::bytes(MAX_FILE_BYTES as u64));
         ApiError::invalid("the usage file", error.body_text(), next)

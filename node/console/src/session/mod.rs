@@ -23,6 +23,7 @@ use skein_ledger::proposals::ProposalState;
 use skein_model::hash::Hash256;
 use skein_model::problem::{Code, Problem};
 use skein_node_api::Api;
+use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::{approvals, programme};
 use skein_node_api::refusals;
 use skein_node_api::request::auth::Caller;
@@ -31,7 +32,7 @@ use skein_node_runtime::fleet::view::source;
 use skein_protocol::api::encoded;
 
 use super::parts::form::Fields;
-use super::parts::page::{ErrorPage, MOST_COUNTED};
+use super::parts::page::{MOST_COUNTED, error_as_page};
 use super::{Needs, Place, Visitor, Waiting};
 use cookie::SESSION;
 use sign_in::{HOME, go_on, local};
@@ -45,7 +46,7 @@ const FETCH_SITE: &str = "sec-fetch-site";
 pub(super) async fn visit(State((api, place)): State<(Arc<Api>, Place)>, mut request: Request, next: Next) -> Response {
     // A stalled node would not learn that a session has ended.
     if let Err(problem) = source::require_recent(&api.core).await {
-        return ErrorPage::from(problem).into_response();
+        return ApiError::from(problem).into_response();
     }
     let Some(visitor) = visitor(&api, request.headers()) else {
         if SESSION.read(request.headers()).is_some() {
@@ -58,15 +59,11 @@ pub(super) async fn visit(State((api, place)): State<(Arc<Api>, Place)>, mut req
         && !others.iter().any(|permission| visitor.caller.rights.has(*permission))
         && let Err(problem) = visitor.caller.check(*first, place.what)
     {
-        return ErrorPage::from(problem).shown_to(&visitor);
+        return error_as_page(ApiError::from(problem).into_response(), Some(&visitor));
     }
     request.extensions_mut().insert(visitor.caller.clone());
     request.extensions_mut().insert(visitor.clone());
-    let mut response = next.run(request).await;
-    match response.extensions_mut().remove::<ErrorPage>() {
-        Some(error) => error.shown_to(&visitor),
-        None => response,
-    }
+    error_as_page(next.run(request).await, Some(&visitor))
 }
 
 /// The answer to a request without a session.
@@ -139,7 +136,7 @@ pub(super) async fn same_origin(request: Request, next: Next) -> Response {
     }
     let why = "it comes from a page of another site, or does not say where it comes from";
     let problem = Problem::new(Code::Forbidden, "the form", why, "use the console's own pages");
-    ErrorPage::from(problem).into_response()
+    ApiError::from(problem).into_response()
 }
 
 /// Browsers compare themselves where they come over TLS or from this machine, whatever name a proxy calls this node by; elsewhere the
@@ -162,7 +159,7 @@ fn origin(headers: &HeaderMap) -> Option<(&str, &str)> {
 }
 
 /// Whether a form carries what its session's forms carry.
-pub(super) fn check_form(visitor: &Visitor, given: &str) -> Result<(), ErrorPage> {
+pub(super) fn check_form(visitor: &Visitor, given: &str) -> Result<(), ApiError> {
     if Hash256::of(given.as_bytes()) == Hash256::of(visitor.csrf.as_bytes()) {
         return Ok(());
     }
@@ -178,7 +175,7 @@ impl<S: Send + Sync> FromRequest<S> for Fields {
     async fn from_request(mut request: Request, state: &S) -> Result<Self, Response> {
         let visitor = request.extract_parts::<Extension<Visitor>>().await.map_err(IntoResponse::into_response)?;
         let body = Bytes::from_request(request, state).await.map_err(IntoResponse::into_response)?;
-        let fields = Self::read(&body).map_err(|error| ErrorPage::from(error).into_response())?;
+        let fields = Self::read(&body).map_err(IntoResponse::into_response)?;
         check_form(&visitor, fields.one("csrf")).map_err(IntoResponse::into_response)?;
         Ok(fields)
     }

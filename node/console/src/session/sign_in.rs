@@ -26,7 +26,7 @@ use super::origin;
 use crate::Visit;
 use crate::parts::back::is_local;
 use crate::parts::form::{Fields, hidden};
-use crate::parts::page::{self, ErrorPage};
+use crate::parts::page;
 
 /// How long one stays signed in with a token: a working day.
 const SESSION_MILLIS: u64 = 12 * 60 * 60 * 1000;
@@ -133,7 +133,7 @@ pub(crate) async fn sign_in(
         expires_at,
     };
     if let Err(problem) = recording::record(core, entry, &caller.name).await {
-        return ErrorPage::from(problem).into_response();
+        return ApiError::from(problem).into_response();
     }
     // Behind a proxy, the page alone knows that it came over TLS.
     let safe = encrypted.is_some() || origin(&headers).is_some_and(|(scheme, _)| scheme == "https");

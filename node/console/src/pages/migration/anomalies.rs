@@ -5,12 +5,13 @@ use axum::response::Redirect;
 use maud::{Markup, html};
 use skein_ledger::access::Permission;
 use skein_model::shown::counted;
+use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations::anomalies as handlers;
 use skein_protocol::api::{Anomalies, AnomalyRow, ExpectRequest, MigrationRow};
 
 use super::{AT, Subject};
 use crate::parts::form::Fields;
-use crate::parts::page::{ErrorPage, prose};
+use crate::parts::page::prose;
 use crate::{Visit, Visitor};
 
 /// The findings, with the buttons of a visitor who may mark them.
@@ -32,7 +33,7 @@ pub(crate) async fn expect(
     Visit(api, visitor): Visit,
     Path(name): Path<String>,
     fields: Fields,
-) -> Result<Redirect, ErrorPage> {
+) -> Result<Redirect, ApiError> {
     fields.only(&["expect", "unexpect", "reason"])?;
     let (row, expected) = (Subject::find(&api, &visitor, &name).await?.detail.row, fields.has("expect"));
     let partitions = fields.all(if expected { "expect" } else { "unexpect" }).map(str::to_owned).collect();

@@ -15,7 +15,7 @@ use crate::parts::back;
 use crate::parts::confirm::{CONFIRMED, Question};
 use crate::parts::form::{Fields, hidden, invalid};
 use crate::parts::notice::Done;
-use crate::parts::page::{explained, inside, local_time, prose, script};
+use crate::parts::page::{bullets, explained, inside, local_time, prose, script};
 use crate::{Page, Reply, Visit, Visitor};
 
 /// The last verification of a published table, with the buttons that begin another.
@@ -135,10 +135,7 @@ pub(crate) async fn retirement(Visit(api, visitor): Visit, Path(name): Path<Stri
             "The source has " (counted(source.files, "file")) " with " strong { (shown::bytes(source.bytes)) } ". Skein deletes none of them."
             @if source.is_dropped { " Its entry is dropped." }
         }
-        @for (heading, lines) in source.findings() {
-            h2 { (heading) }
-            ul { @for line in lines { li { (line) } } }
-        }
+        @for (heading, lines) in source.findings() { h2 { (heading) } (bullets(lines)) }
         @if let Some(warning) = &source.warning { p { strong { (warning) } } }
         @for step in RemovalStep::all(std::slice::from_ref(&source)) {
             h2 { (step.title) }

@@ -34,7 +34,7 @@ use crate::parts::page::{code, inside, local_time, readiness, signed_badge};
 use crate::parts::table::Table;
 use crate::{Page, Visit, Visitor};
 pub(crate) use plan::{changes, whole};
-pub(crate) use raw::{blob, document};
+pub(crate) use raw::document;
 pub(crate) use sample::{SHOWN, sample, sample_beside_plan, sample_rows};
 
 /// Where migrations stand in the navigation.

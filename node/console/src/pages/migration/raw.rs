@@ -1,24 +1,19 @@
 //! The documents behind the pages, as the API gives them: for programs, and for whoever reports a defect.
 
-use std::sync::Arc;
-
-use axum::Extension;
-use axum::extract::{Path, State};
+use axum::extract::Path;
 use axum::http::header;
 use axum::response::IntoResponse;
 use maud::html;
 use serde::Serialize;
 use skein_model::problem::Problem;
-use skein_node_api::Api;
-use skein_node_api::disclosure::blobs;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::migrations;
 use skein_node_api::request::extract::Call;
 
 use super::{AT, Subject};
 use crate::parts::highlight;
-use crate::parts::page::{ErrorPage, script};
-use crate::{Page, Reply, Visit, Visitor};
+use crate::parts::page::script;
+use crate::{Page, Reply, Visit};
 
 /// Longest part of a document that a page shows; all of it is behind a link.
 const SHOWN_BYTES: usize = 100_000;
@@ -58,11 +53,6 @@ pub(crate) async fn document(Visit(api, visitor): Visit, Path((name, document)):
     };
     let text = text?;
     Ok(([(header::CONTENT_TYPE, "application/json")], text).into_response())
-}
-
-/// Stored evidence, by its hash.
-pub(crate) async fn blob(state: State<Arc<Api>>, Extension(visitor): Extension<Visitor>, hash: Path<String>) -> Reply {
-    blobs::by_hash(&state.core, &visitor.caller, &hash).await.map_err(ErrorPage::from)
 }
 
 fn pretty(document: &impl Serialize) -> Result<String, ApiError> {

@@ -10,6 +10,7 @@ use maud::{Markup, html};
 use skein_ledger::Phase;
 use skein_ledger::views::Audience;
 use skein_model::shown;
+use skein_node_api::error::ApiError;
 use skein_node_api::handlers::views;
 use skein_protocol::api::{Facet, FacetName, FacetValue, Facets, Filter, ViewRequest, ViewRow, split_values};
 use skein_protocol::stage::TableStage;
@@ -17,7 +18,6 @@ use skein_protocol::stage::TableStage;
 use super::address;
 use crate::parts::form::{Fields, hidden, invalid};
 use crate::parts::nodes::NodeNames;
-use crate::parts::page::ErrorPage;
 use crate::{Visit, Visitor};
 
 /// Values in a facet's menu: whoever looks for one of more than these types its name.
@@ -202,14 +202,14 @@ fn audience(audience: &Audience) -> String {
 }
 
 /// Saves a view, and shows it.
-pub(crate) async fn save(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ErrorPage> {
+pub(crate) async fn save(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ApiError> {
     fields.only(&["query", "name", "audience"])?;
     let audience = match fields.one("audience") {
         "own" => Audience::Own,
         "all" => Audience::All,
         other => match other.strip_prefix("team:") {
             Some(team) => Audience::Team(team.to_owned()),
-            None => return Err(invalid(format!("a view cannot be shared with {other:?}")).into()),
+            None => return Err(invalid(format!("a view cannot be shared with {other:?}"))),
         },
     };
     let (name, query) = (fields.one("name").to_owned(), fields.one("query").to_owned());
@@ -222,7 +222,7 @@ pub(crate) async fn delete(
     Visit(api, visitor): Visit,
     Path(id): Path<u64>,
     fields: Fields,
-) -> Result<Redirect, ErrorPage> {
+) -> Result<Redirect, ApiError> {
     fields.only(&["query"])?;
     let (_, query) = views::understood(&visitor.caller, fields.one("query"))?;
     views::delete_one(&api, &visitor.caller, id).await?;

@@ -28,7 +28,7 @@ use super::sheet::Sheet;
 use super::{EditBase, REASON, Turn, preview};
 use crate::pages::versions;
 use crate::parts::form::{Fields, hidden, invalid, reason_input};
-use crate::parts::page::{ErrorPage, explained, inside, warnings};
+use crate::parts::page::{error_box, explained, inside, warnings};
 use crate::{Page, Reply, Visit, Visitor};
 
 /// Rows for new columns: more are added by applying these, or in the policy itself.
@@ -195,7 +195,7 @@ pub(crate) async fn change(Visit(api, visitor): Visit, Path(name): Path<String>,
         _ => (html! {}, html! {}),
     };
     let content = html! {
-        @if let Some(error) = refusal { (ErrorPage::from(error).content()) }
+        @if let Some(error) = refusal { (error_box(error)) }
         @if fields.one("go") == "apply" && !is_previewed {
             p.notice role="alert" { "Nothing was applied, because the columns were edited after the preview. This is the new preview." }
         }

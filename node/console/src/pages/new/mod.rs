@@ -30,7 +30,7 @@ use skein_policy::{Draft, Policy};
 use super::versions;
 use crate::parts::form::{Fields, hidden};
 use crate::parts::notice::{Done, Notice};
-use crate::parts::page::{ErrorPage, explained, inside, policy_address};
+use crate::parts::page::{error_box, explained, inside, policy_address};
 use crate::{Page, Reply, Visit, Visitor};
 use rules::Known;
 use sheet::Sheet;
@@ -271,7 +271,7 @@ impl Turn<'_> {
             @if held_up { div.problem role="alert" {
                 p { strong { "The document has errors." } " Each is shown below its line; correct them, then continue." }
             } }
-            @if let Some(error) = stale.or(refusal) { (ErrorPage::from(error).content()) }
+            @if let Some(error) = stale.or(refusal) { (error_box(error)) }
             (content)
         };
         let form = self.frame(step, &sheet, content);

@@ -9,6 +9,7 @@ use skein_ledger::proposals::{ProposalEffect, ProposalState};
 use skein_model::ids::{Generation, PolicyName};
 use skein_model::shown::{counted, counted_as};
 use skein_node_api::Api;
+use skein_node_api::error::ApiError;
 use skein_node_api::handlers::proposals;
 use skein_node_api::request::extract::Params;
 use skein_protocol::api::{
@@ -19,8 +20,8 @@ use crate::pages::migration::sample_rows;
 use crate::parts::form::{Fields, hidden, invalid, reason_input};
 use crate::parts::highlight;
 use crate::parts::page::{
-    ErrorPage, encoded, explained, facts, inside, policy_address, policy_link, prose, script, signed_badge, some_names,
-    time, titled_list,
+    encoded, explained, facts, inside, policy_address, policy_link, prose, script, signed_badge, some_names, time,
+    titled_list,
 };
 use crate::parts::table::Table;
 use crate::{Page, Visit, Visitor, place};
@@ -84,7 +85,7 @@ pub(super) fn card(api: &Api, visitor: &Visitor, policy: &PolicyRow) -> Markup {
     } } }
 }
 
-pub(crate) async fn ask(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ErrorPage> {
+pub(crate) async fn ask(Visit(api, visitor): Visit, fields: Fields) -> Result<Redirect, ApiError> {
     fields.only(&["policy", "wish"])?;
     let request = AgentRequest {
         wish: fields.one("wish").to_owned(),
@@ -101,7 +102,7 @@ pub(crate) async fn decide(
     Visit(api, visitor): Visit,
     Path(number): Path<String>,
     fields: Fields,
-) -> Result<Redirect, ErrorPage> {
+) -> Result<Redirect, ApiError> {
     fields.only(&["verb", "reason", "generation"])?;
     let decision = ProposalDecision {
         reason: fields.one("reason").to_owned(),
@@ -112,15 +113,12 @@ pub(crate) async fn decide(
             let answer = proposals::accept_as(&api, &visitor.caller, &number, decision).await?;
             Ok(Redirect::to(&policy_address(&answer.policy)))
         }
-        "dismiss" => proposals::dismiss_as(&api, &visitor.caller, &number, decision)
-            .await
-            .map(|_| Redirect::to(AT))
-            .map_err(ErrorPage::from),
-        other => Err(invalid(format!("{other:?} is not a known action")).into()),
+        "dismiss" => proposals::dismiss_as(&api, &visitor.caller, &number, decision).await.map(|_| Redirect::to(AT)),
+        other => Err(invalid(format!("{other:?} is not a known action"))),
     }
 }
 
-pub(crate) async fn show(Visit(api, visitor): Visit, Path(number): Path<String>) -> Result<Response, ErrorPage> {
+pub(crate) async fn show(Visit(api, visitor): Visit, Path(number): Path<String>) -> Result<Response, ApiError> {
     let detail = proposals::detail(&api.core, &visitor.caller, &number).await?;
     let title = format!("Proposal {}", detail.row.number);
     if detail.row.state == ProposalState::Working {

@@ -5,8 +5,6 @@ mod navigation;
 
 use std::cmp::Reverse;
 
-use axum::Extension;
-use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use maud::{DOCTYPE, Markup, Render, html};
 use skein_ledger::Phase;
@@ -14,7 +12,7 @@ use skein_model::ids::{MigrationId, PolicyName, TableName};
 use skein_model::problem::{Code, Problem};
 use skein_model::shown;
 use skein_node_api::error::{ApiError, explain};
-use skein_protocol::api::{Condition, EditConflict, MigrationRow, RefusedAction};
+use skein_protocol::api::{Condition, MigrationRow, RefusedAction};
 use skein_protocol::readiness::{ReadinessItem, ReadinessState};
 use skein_protocol::stage::TableStage;
 
@@ -68,60 +66,34 @@ fn frame(title: &str, body: Markup) -> Markup {
     }
 }
 
-/// A refused or failed request, as a page. The response keeps it as an extension, so that a visitor can get it within the navigation.
-#[derive(Debug, Clone)]
-pub(crate) struct ErrorPage {
-    status: StatusCode,
-    problem: Box<Problem>,
-    conflict: Option<Box<EditConflict>>,
-}
-
-impl<E: Into<ApiError>> From<E> for ErrorPage {
-    fn from(error: E) -> Self {
-        let mut error = error.into();
-        Self { status: error.status, conflict: error.conflict.take(), problem: Box::new(error.into_problem()) }
-    }
-}
-
-impl ErrorPage {
-    /// The page for a visitor who is signed in.
-    pub(crate) fn shown_to(&self, visitor: &Visitor) -> Response {
-        (self.status, inside(visitor, "", &self.title(), self.content())).into_response()
-    }
-
-    /// The problem, and for a stale edit the changes that it lacks. A form with a draft gets the button that merges them.
-    pub(crate) fn content(&self) -> Markup {
-        let Some(conflict) = &self.conflict else { return explained(&self.problem) };
-        html! { section.card aria-label="Changes since your edit began" {
-            (problem_box(&self.problem, conflict.merged.is_none().then_some(&self.problem.next)))
-            (super::diff::lines(&conflict.changes, "The document is unchanged."))
-            @if conflict.merged.is_some() { p {
-                button.primary type="submit" name="go" value="merge" { "Add these changes to my draft" }
-            } }
-        } }
-    }
-
-    fn title(&self) -> String {
-        format!("{} {}", self.status.as_u16(), self.problem.code)
-    }
-}
-
-impl IntoResponse for ErrorPage {
-    fn into_response(self) -> Response {
-        let page = outside(&self.title(), explained(&self.problem));
-        (self.status, Extension(self), page).into_response()
-    }
-}
-
-/// Turns the refusals of extractors, which are the API's documents or plain text, into pages.
-pub(crate) async fn refusal_as_page(response: Response) -> Response {
+/// Turns the error of a handler, a guard or an extractor into a page. A visitor gets it within the navigation.
+pub(crate) fn error_as_page(response: Response, visitor: Option<&Visitor>) -> Response {
     let mut response = explain(response);
-    match response.extensions_mut().remove::<Problem>() {
-        Some(problem) => {
-            ErrorPage { status: response.status(), problem: Box::new(problem), conflict: None }.into_response()
-        }
-        None => response,
+    let Some(error) = response.extensions_mut().remove::<ApiError>() else { return response };
+    let title = format!("{} {}", error.status.as_u16(), error.clone().into_problem().code);
+    (error.status, framed(visitor, &title, error_box(error))).into_response()
+}
+
+/// A page that belongs to no section, and that anybody may read.
+pub(crate) fn framed(visitor: Option<&Visitor>, title: &str, content: Markup) -> Markup {
+    match visitor {
+        Some(visitor) => inside(visitor, "", title, content),
+        None => outside(title, content),
     }
+}
+
+/// The problem, and for a stale edit the changes that it lacks. A form with a draft gets the button that merges them.
+pub(crate) fn error_box(mut error: ApiError) -> Markup {
+    let conflict = error.conflict.take();
+    let problem = error.into_problem();
+    let Some(conflict) = conflict else { return explained(&problem) };
+    html! { section.card aria-label="Changes since your edit began" {
+        (problem_box(&problem, conflict.merged.is_none().then_some(&problem.next)))
+        (super::diff::lines(&conflict.changes, "The document is unchanged."))
+        @if conflict.merged.is_some() { p {
+            button.primary type="submit" name="go" value="merge" { "Add these changes to my draft" }
+        } }
+    } }
 }
 
 /// Warnings that must be read before anything else on a page.
