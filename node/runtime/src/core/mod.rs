@@ -44,7 +44,7 @@ use skein_model::secret::Secrets;
 use skein_model::shown::panic_text;
 use skein_node_cluster::env::Env;
 use skein_node_cluster::fabric::Address;
-use skein_node_cluster::ledger::{Ledger, LedgerError};
+use skein_node_cluster::ledger::{Ledger, LedgerError, SlowNetwork};
 use skein_node_cluster::pki::{Authority, Identity};
 use skein_policy::Policy;
 use tokio::time::{sleep, timeout};
@@ -366,6 +366,15 @@ impl Core {
         self.ledger.read(|state| self.policy_of(state.migration(id)?, state))
     }
 
+    fn no_session(&self) -> Problem {
+        let why = "it has no session, because no leader with a quorum has answered it";
+        let (why, next) = match self.ledger.slow_network() {
+            Some(slow) => (format!("{why}; {slow}"), SlowNetwork::ADVICE),
+            None => (why.to_owned(), "try again, or ask another node; `skein fleet show` says what the fleet lacks"),
+        };
+        Problem::new(Code::NoSession, "this node", why, next)
+    }
+
     /// Lets the data plane do something. A panic in there is a failure like others, of unknown outcome.
     pub async fn act<'a, T, F>(&'a self, act: impl FnOnce(&'a dyn DataPlane) -> F) -> Result<T, Failure>
     where
@@ -374,12 +383,7 @@ impl Core {
         self.ledger.require_upgrade().await.map_err(|error| Failure::transient(error.problem()))?;
         // Looked at here, and not only by whoever hands out work: a process that was stopped for a while finds out first.
         if !self.may_act() && !self.may_act_soon().await {
-            return Err(Failure::transient(Problem::new(
-                Code::NoSession,
-                "the effect",
-                "the node's session is over, or may be",
-                "nothing: the present owner goes on",
-            )));
+            return Err(Failure::transient(self.no_session()));
         }
         let _call = self.fleet.health.begin_call(self.env.clock.monotonic());
         let acting = AssertUnwindSafe(act(self.data_plane()?)).catch_unwind();

@@ -35,15 +35,14 @@ pub async fn come_back(
     peers: &[SocketAddr],
     why: &LedgerError,
 ) -> Result<NodeId, LedgerError> {
-    let failed = |why: String| LedgerError::Identity { why };
     tracing::error!(%why, "the ledger of this node is lost: it comes back empty, as another node");
     let preparing = env.clone();
     let prepare = move || -> Result<(Boot, NodeId, Vec<u8>, Option<Authority>), LedgerError> {
-        let old = Boot::read(&preparing)?.ok_or_else(|| LedgerError::Identity { why: "no boot file".to_owned() })?;
+        let old = Boot::read(&preparing)?.ok_or_else(|| failed("no boot file"))?;
         let key = pki::prepare_key(preparing.files.as_ref()).and_then(|key| key.request());
-        let csr = key.map_err(|error| LedgerError::Identity { why: error.to_string() })?;
+        let csr = key.map_err(failed)?;
         let authority = Authority::load(preparing.files.as_ref());
-        let authority = authority.map_err(|error| LedgerError::Identity { why: error.to_string() })?;
+        let authority = authority.map_err(failed)?;
         Ok((old, Boot::new(&preparing).node, csr, authority))
     };
     let (old, node, csr, authority) = env.blocking.call(prepare).await??;
@@ -87,8 +86,7 @@ pub async fn come_back(
     let installing = env.clone();
     let install = move || -> Result<(), LedgerError> {
         let now = installing.clock.wall_millis();
-        pki::install(installing.files.as_ref(), &signed, node, now)
-            .map_err(|error| LedgerError::Identity { why: error.to_string() })?;
+        pki::install(installing.files.as_ref(), &signed, node, now).map_err(failed)?;
         Boot::replace(&installing, node)?;
         // Last: a node with its old name and no ledger at all would not know what became of it. If this fails, the next start
         // finds the broken ledger again, and asks for one more name.
@@ -98,4 +96,8 @@ pub async fn come_back(
     env.blocking.call(install).await??;
     tracing::warn!(was = %old.node, %node, "this node has a new identity");
     Ok(node)
+}
+
+fn failed(why: impl std::fmt::Display) -> LedgerError {
+    LedgerError::Identity { why: why.to_string() }
 }
