@@ -167,7 +167,7 @@ pub(super) fn run(
     }
     output::tell(&output::findings(8, "failure", failures));
     if output::is_text() {
-        output::print(&(show::cut(&table) + &findings::questions(&scans)))?;
+        output::print(&(show::cut(&table, "repositories") + &findings::questions(&scans)))?;
     }
     show::warn(&warnings.borrow());
     if is_delivered {

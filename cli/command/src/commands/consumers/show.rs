@@ -124,7 +124,7 @@ pub(super) fn repositories(repositories: &[ScannedRepository]) -> Result<()> {
         let pull = scan.pull_request.as_ref().map(|pull| format!("{} ({})", pull.url, pull.state)).unwrap_or_default();
         table.row(&[repository, &output::time(*at_millis), &edits, &people, &fine, &moved, &scan.unread_files, &pull]);
     }
-    output::print(&(cut(&table) + &cut(&unmoved_uses(repositories))))
+    output::print(&(cut(&table, "repositories") + &cut(&unmoved_uses(repositories), "uses")))
 }
 
 /// Whether a repository has a use that has not moved, or a file that may have one.
@@ -132,9 +132,9 @@ pub(super) fn is_open(repository: &ScannedRepository) -> bool {
     repository.scan.unread_files > 0 || !repository.scan.consumers.iter().all(Consumer::has_moved)
 }
 
-/// The first lines of a table, after an empty one.
-pub(super) fn cut(table: &Table) -> String {
-    output::section(&output::limited(TABLE_LINES, "lines", table.render().split_inclusive('\n').map(str::to_owned)))
+/// The first rows of a table, after an empty line.
+pub(super) fn cut(table: &Table, things: &str) -> String {
+    output::section(&table.limited(TABLE_LINES, things))
 }
 
 /// The uses that have not moved. Those that block a cut-over come first.

@@ -77,7 +77,7 @@ fn list(rows: &[UsageImportRow]) -> Result<()> {
             &output::time(row.at_millis),
         ]);
     }
-    output::print(cut(&table).trim_start_matches('\n'))?;
+    output::print(cut(&table, "imports").trim_start_matches('\n'))?;
     warn(&Vec::from_iter(rows.iter().flat_map(|row| row.warnings.clone())));
     Ok(())
 }
@@ -98,7 +98,7 @@ fn show(usage: &TableUsage) -> Result<()> {
             &one.recency(),
         ]);
     }
-    output::print(&cut(&table))?;
+    output::print(&cut(&table, "readers"))?;
     if usage.more > 0 {
         note!("and {} more", output::number(usage.more));
     }

@@ -24,17 +24,17 @@ pub(super) fn seen(scans: &[JudgedScan]) -> SeenCommits {
 
 /// Names the scans that no remote vouches for, and confirms them. A person who is asked afterwards answers for them too.
 pub(super) fn confirm(scans: &[JudgedScan], seen: &mut SeenCommits) {
-    let unchecked = Vec::from_iter(scans.iter().filter(|scan| scan.to_confirm(seen).is_some()));
-    if !unchecked.is_empty() {
-        let names = output::some_of(unchecked.iter().map(|scan| &scan.summary));
-        note!("Skein cannot check that this is the code that will run: {names}");
+    let unchecked = output::by_key(scans.iter().filter_map(|scan| Some((scan.why_unchecked(seen)?, scan))));
+    for (why, scans) in unchecked {
+        let names = output::some_of(scans.iter().map(|scan| &scan.summary));
+        note!("Skein cannot check that this is the code that will run, because {why}: {names}");
+        seen.confirmed.extend(scans.iter().map(|scan| scan.id.clone()));
     }
-    seen.confirmed.extend(unchecked.iter().map(|scan| scan.id.clone()));
 }
 
 /// Confirms the code again when the writers are stopped. The request has already answered for the code that was scanned by then.
 pub(super) fn confirm_again(scans: Vec<JudgedScan>, seen: &mut SeenCommits, yes: bool) -> Result<()> {
-    let unchecked = scans.into_iter().filter(|scan| scan.to_confirm(seen).is_some());
+    let unchecked = scans.into_iter().filter(|scan| scan.why_unchecked(seen).is_some());
     let (newer, requested): (Vec<_>, Vec<_>) = unchecked.partition(|scan| scan.is_newer_than_request);
     // A remote may have answered at the request, and be out of reach now.
     let (of_git, others): (Vec<_>, Vec<_>) = requested.into_iter().partition(|scan| scan.commit.is_some());
