@@ -145,11 +145,3 @@ pub(super) fn changed_values(reports: &[&Report]) -> String {
 pub(super) fn first_lines(lines: usize, notes: &str) -> String {
     output::limited(lines, "lines of notes", notes.split_inclusive('\n').map(str::to_owned))
 }
-
-/// The last line of a list that is cut.
-pub(super) fn rest(all: usize, listed: usize) -> String {
-    match all.saturating_sub(listed) {
-        0 => String::new(),
-        more => format!("and {} more; --verbose lists all\n", output::number(more as u64)),
-    }
-}

@@ -76,18 +76,6 @@ pub(crate) fn items_to_read(limit: Option<u32>) -> u32 {
     limit.unwrap_or(if is_text() { u32::MAX } else { DEFAULT_PAGE })
 }
 
-/// The table that `render` makes of as many of the first rows as fit into `lines`, and their number.
-pub(crate) fn first_rows<T>(lines: usize, rows: &[T], render: impl Fn(&[T]) -> String) -> (usize, String) {
-    let mut count = if is_verbose() { rows.len() } else { rows.len().min(lines) };
-    loop {
-        let text = render(&rows[..count]);
-        if is_verbose() || count <= 1 || text.lines().count() <= lines {
-            return (count, text);
-        }
-        count -= 1;
-    }
-}
-
 /// One entry for each cause, the most frequent first, within `lines`: "12 tables: CAUSE (a, b, c and 9 more)".
 ///
 /// `found` has pairs of a cause and a name, and `noun` says what the names are: "table".

@@ -30,11 +30,7 @@ pub(crate) fn run(client: &Client, policy: Option<&str>, all: bool) -> Result<()
     } else {
         let items = output::counted_as(shown.len() as u64, "item waits", "items wait");
         output::verdict(Tone::Attention, &format!("{items} for {whom}"))?;
-        let (listed, text) = output::first_rows(TABLE_LINES, &shown, table);
-        output::print(&format!("\n{text}"))?;
-        if listed < shown.len() {
-            note!("and {} more; --verbose shows all", output::number((shown.len() - listed) as u64));
-        }
+        output::print(&format!("\n{}", table(&shown).limited(TABLE_LINES, "items")))?;
     }
     let warnings = shown.iter().filter_map(warning);
     let details = warnings.chain(output::losses_of_policies(&shown)).chain(shown.iter().filter_map(way_out));
@@ -72,7 +68,7 @@ fn way_out(item: &InboxItem) -> Option<String> {
     Some(output::fitted(&format!("\n{}\n", output::one_line(&format!("{subject}: {advice}")))))
 }
 
-fn table(items: &[InboxItem]) -> String {
+fn table(items: &[InboxItem]) -> Table {
     let mut table = Table::new(&["?POLICY", "TEAM", "SINCE", "TABLE", "~WHAT"]);
     let detail = |text: String| if output::is_verbose() { text } else { String::new() };
     for item in items {
@@ -87,5 +83,5 @@ fn table(items: &[InboxItem]) -> String {
         }
         table.row(&[&item.policy, &detail(item.team.clone()), &detail(output::time(item.since)), &tables, &what]);
     }
-    table.render()
+    table
 }

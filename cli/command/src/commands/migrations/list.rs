@@ -30,17 +30,19 @@ pub(crate) fn run(client: &Client, wanted: &ListArgs) -> Result<()> {
         return Ok(());
     }
     let limit = wanted.limit.unwrap_or(DEFAULT_PAGE);
-    let mut page: Page<MigrationRow> = client.pages(&format!("/v1/migrations?{kept}"), &query, limit)?;
+    let page: Page<MigrationRow> = client.pages(&format!("/v1/migrations?{kept}"), &query, limit)?;
     if output::document(&page)? {
         return Ok(());
     }
     let lines = if wanted.limit.is_some() { usize::MAX } else { TABLE_LINES };
-    let (listed, text) = output::first_rows(lines, &page.items, if output::is_verbose() { table } else { brief_table });
-    let rest = page.items.split_off(listed);
     if !page.items.is_empty() {
-        note!("{}", verdict(&page.items, &rest));
+        note!("{}", verdict(&page.items));
     }
-    output::print(&text)?;
+    output::print(&if output::is_verbose() {
+        table(&page.items)
+    } else {
+        brief_table(&page.items).limited(lines, "tables")
+    })?;
     let warnings = page.items.chunks(1).map(warnings::missing_rows).filter(|warning| !warning.is_empty());
     output::tell(&output::limited(WARNING_LINES, "warnings", warnings));
     OutageNotices::default().tell(client, &page.items, &mut Progress::new())?;
@@ -65,17 +67,12 @@ fn find_view(client: &Client, name: &str) -> Result<ViewRow> {
         .with_context(|| format!("there is no view {name:?}; `skein view list` shows the saved views"))
 }
 
-/// `rest` are the rows that were read, and do not fit on the screen.
-fn verdict(rows: &[MigrationRow], rest: &[MigrationRow]) -> String {
-    let waiting = |rows: &[MigrationRow]| rows.iter().filter(|row| row.condition.needs_person()).count() as u64;
-    let mut verdict = format!("{} listed", output::counted(rows.len() as u64, "table"));
-    if waiting(rows) > 0 {
-        verdict += &format!(", {} attention", output::counted_as(waiting(rows), "needs", "need"));
+fn verdict(rows: &[MigrationRow]) -> String {
+    let listed = output::counted(rows.len() as u64, "table");
+    match rows.iter().filter(|row| row.condition.needs_person()).count() as u64 {
+        0 => format!("{listed} listed"),
+        waiting => format!("{listed} listed, {} attention", output::counted_as(waiting, "needs", "need")),
     }
-    if waiting(rest) > 0 {
-        verdict += "; --state attention lists the others that wait for a person";
-    }
-    verdict
 }
 
 /// The filter as the node takes it.
@@ -123,7 +120,7 @@ fn counts(facets: &Facets) -> String {
             table.row(&[&facet.name.as_str(), &value.value, &output::number(value.count)]);
         }
     }
-    format!("{}{} migrations\n", table.render(), output::number(facets.total))
+    format!("{}{} migrations\n", table.limited(38, "values"), output::number(facets.total))
 }
 
 /// The state, rows and status of each table, none of which a narrow terminal leaves out.

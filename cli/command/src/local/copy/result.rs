@@ -311,9 +311,8 @@ fn tell_obstacles(stopped: &[&CopiedTable]) {
 }
 
 fn listing(done: &[&CopiedTable]) -> String {
-    let listed = if output::is_verbose() { done.len() } else { PART_LINES };
     let mut listing = Table::new(&["TABLE", ">ROWS", ">REMOVED BY RULES", "CHECKSUM EXPECTED", "READ BACK"]);
-    for table in done.iter().take(listed) {
+    for table in done {
         let mut removed = String::new();
         let mut checksum = String::new();
         if let (None, Some(evidence)) = (&table.recheck, &table.report.table) {
@@ -333,7 +332,7 @@ fn listing(done: &[&CopiedTable]) -> String {
         };
         listing.row(&[&table.row().target, &table.rows_cell(), &removed, &checksum, &read_back]);
     }
-    listing.render() + &understood::rest(done.len(), listed)
+    listing.limited(PART_LINES + 2, "tables")
 }
 
 /// The changes to tables that were published earlier, and the omissions of all tables.
