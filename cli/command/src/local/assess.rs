@@ -9,10 +9,7 @@ use skein_model::glob::DatabaseScope;
 use skein_model::ids::ConnectionName;
 use skein_model::shown::and_more;
 use skein_protocol::api::ConnectionRow;
-use skein_protocol::assess::{
-    AssessProgress, AssessRequest, AssessedCause, Assessment, TableGroup, TableStatus, WavePolicy,
-};
-use skein_protocol::usage::day;
+use skein_protocol::assess::{AssessProgress, AssessRequest, AssessedCause, Assessment, TableStatus, WavePolicy};
 
 use super::address::{CatalogAddress, is_catalog};
 use super::connections::absolute;
@@ -310,29 +307,12 @@ fn problems(assessment: &Assessment, lines: usize) -> String {
 }
 
 fn inventory(assessment: &Assessment) -> String {
-    let mut text = groups("DATABASE", &assessment.databases);
-    if assessment.tables.iter().any(|table| table.owner.is_some()) {
-        text += &groups("OWNER", &assessment.owners);
+    let mut text = String::new();
+    for list in assessment.lists().into_iter().filter(|list| !list.rows.is_empty()) {
+        let heads = [list.title].into_iter().chain(list.heads.into_iter().skip(1));
+        let heads: Vec<String> = heads.map(str::to_uppercase).collect();
+        text += &table(LISTED, &heads, &list.rows, Vec::clone);
     }
-    text += &groups("FORMAT", &assessment.formats);
-    text += &listed(&["STILL WRITTEN", "HOW OFTEN", "LAST WRITE"], &assessment.active(), |table| {
-        vec![table.name.to_string(), table.frequency(), table.last_write_millis.map(output::time).unwrap_or_default()]
-    });
-    text +=
-        &listed(&["MOST READ", ">RECENT READERS", ">READS", "LAST READ"], &assessment.most_read(), |(name, usage)| {
-            let last = usage.last_read_millis.map(day).unwrap_or_default();
-            vec![name.to_string(), number(usage.recent_readers), number(usage.reads), last]
-        });
-    text += &listed(&["MOST SMALL FILES", ">SMALL FILES", ">MEAN FILE"], &assessment.fragmented(), |table| {
-        vec![table.name.to_string(), number(table.small_files), bytes(table.bytes / table.files)]
-    });
-    text += &listed(&["VIEW", "~READS", ">AFTER WAVE"], &assessment.views(), |view| {
-        vec![
-            view.name.to_string(),
-            output::some_of(&view.reads),
-            view.wave.map(|wave| wave.to_string()).unwrap_or_default(),
-        ]
-    });
     let adoptable = assessment.totals.adoptable_bytes;
     if adoptable > 0 {
         text += &output::fitted(&format!("\n`strategy: adopt` would not copy {}\n", bytes(adoptable)));
@@ -372,25 +352,8 @@ fn outlook(assessment: &Assessment) -> String {
     format!("{text}\n{lines}{basis}")
 }
 
-fn groups(name: &str, groups: &[TableGroup]) -> String {
-    listed(
-        &[name, ">TABLES", ">READY", "?>DECISION", "?>REFUSED", "??>PARTITIONS", "??>FILES", ">SIZE"],
-        groups,
-        |group| {
-            let [ready, decision, refused, ..] = TableStatus::ALL.map(|status| group.count(status));
-            let tables = group.tables - group.count(TableStatus::View);
-            let counts = [tables, ready, decision, refused, group.partitions, group.files].map(number);
-            [group.name.clone()].into_iter().chain(counts).chain([bytes(group.bytes)]).collect()
-        },
-    )
-}
-
-fn listed<T>(heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<String>) -> String {
-    table(LISTED, heads, rows, cells)
-}
-
 /// A table of the first `most` rows, and the number of the others.
-fn table<T>(most: usize, heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<String>) -> String {
+fn table<T>(most: usize, heads: &[impl AsRef<str>], rows: &[T], cells: impl Fn(&T) -> Vec<String>) -> String {
     let mut table = Table::new(heads);
     rows.iter().take(most).for_each(|row| table.push(cells(row)));
     let rest =

@@ -10,16 +10,13 @@ use skein_node_api::Api;
 use skein_node_api::error::ApiError;
 use skein_node_api::handlers::assessments;
 use skein_node_api::request::extract::Call;
-use skein_protocol::assess::{AssessRequest, AssessedTable, Assessment, TableGroup, TableStatus, WavePolicy};
-use skein_protocol::usage::day;
+use skein_protocol::assess::{AssessRequest, Assessment, TableGroup, TableStatus, WavePolicy};
 
 use crate::pages::usage::{source_field, source_names};
 use crate::parts::chart::{self, Part};
 use crate::parts::download::attachment;
 use crate::parts::form::{Fields, invalid};
-use crate::parts::page::{
-    encoded, facts, inside, local_time, progress, prose, readiness, some_names, tile, time, warnings,
-};
+use crate::parts::page::{encoded, facts, inside, local_time, progress, prose, readiness, some_names, tile, warnings};
 use crate::parts::standalone;
 use crate::parts::table::Table;
 use crate::{Page, Reply, Visit, assets};
@@ -160,7 +157,7 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
             section.card { h2 { "Largest databases" } (sizes(&assessment.databases)) }
             section.card { h2 { "Formats" } (sizes(&assessment.formats)) }
         }
-        (listed("Waves", &["Wave", "Tables that are", "#Tables", "#Size", "Views after it", "Policies"], &assessment.waves, |wave| vec![
+        (listed("Waves", &["Wave", "Tables that are", ">Tables", ">Size", "Views after it", "Policies"], &assessment.waves, |wave| vec![
             html! { (wave.number) }, html! { (wave.title) }, html! { (number(wave.tables)) }, html! { (bytes(wave.bytes)) }, some_names(&wave.views, NAMED_TABLES, wave.views.len() as u64),
             html! { @for policy in &wave.policies { div { @match own {
                 Some(own) => {
@@ -173,51 +170,25 @@ fn whole(assessment: &Assessment, own: Option<&str>) -> Markup {
         @if assessment.usage.is_empty() { p.hint { "No usage is imported, so the waves do not consider who reads the tables." } }
         @for import in &assessment.usage { p.hint { (import.summary) } (warnings(&import.warnings)) }
         (readiness(&assessment.readiness))
-        (listed("Decisions and refusals", &["Cause", "#Tables", "For example", "What to do"], &assessment.causes, |cause| vec![
+        (listed("Decisions and refusals", &["Cause", ">Tables", "For example", "What to do"], &assessment.causes, |cause| vec![
             html! { code { (cause.example.code) } br; small { (cause.status.label()) } }, html! { (number(cause.count)) },
             html! { (some_names(&cause.tables, NAMED_TABLES, cause.count)) br; small { (cause.example.what) ": " (cause.example.why) } }, prose(&cause.example.next),
         ]))
         (listed("Would stay only in the source", &["Tables", "Omission"], &assessment.omissions(), |(sentence, tables)| vec![
             some_names(tables, NAMED_TABLES, tables.len() as u64), html! { (sentence) },
         ]))
-        (groups("By database", "Database", &assessment.databases))
-        (groups("By owner", "Owner", &assessment.owners))
-        (listed("Still written", &["Table", "How often", "Last write", "#Size"], &assessment.active(), |table| vec![
-            html! { (table.name) }, html! { (table.frequency()) }, html! { @if let Some(at) = table.last_write_millis { (time(at)) } }, html! { (bytes(table.bytes)) },
-        ]))
-        (listed("Most read", &["Table", "#Recent readers", "#Reads", "Last read"], &assessment.most_read(), |(name, usage)| vec![
-            html! { (name) }, html! { (number(usage.recent_readers)) }, html! { (number(usage.reads)) }, html! { (usage.last_read_millis.map(day).unwrap_or_default()) },
-        ]))
-        (listed("Small files", &["Table", "#Small files", "#Partitions", "#Mean file"], &assessment.fragmented(), |table| vec![
-            html! { (table.name) }, html! { (number(table.small_files)) }, html! { (number(table.partitions)) }, html! { (bytes(table.bytes / table.files)) },
-        ]))
-        (listed("Views", &["View", "Reads", "After wave"], &assessment.views(), |view: &&AssessedTable| vec![
-            html! { (view.name) }, some_names(&view.reads, NAMED_TABLES, view.reads.len() as u64), html! { (view.wave.map_or_else(|| "–".to_owned(), |wave| wave.to_string())) },
-        ]))
+        @for list in assessment.lists() {
+            (listed(list.title, &list.heads, &list.rows, |row| row.iter().map(|cell| html! { (cell) }).collect()))
+        }
     }
 }
 
-fn groups(title: &str, name: &str, groups: &[TableGroup]) -> Markup {
-    let heads =
-        [name, "#Tables", "#Ready", "#Decision", "#Refused", "#Still written", "#Partitions", "#Files", "#Size"];
-    listed(title, &heads, groups, |group| {
-        let [ready, decision, refused, ..] = TableStatus::ALL.map(|status| group.count(status));
-        let counts = [group.tables, ready, decision, refused, group.active, group.partitions, group.files].map(number);
-        [group.name.clone()]
-            .into_iter()
-            .chain(counts)
-            .chain([bytes(group.bytes)])
-            .map(|text| html! { (text) })
-            .collect()
-    })
-}
-
-/// A table with a title, or nothing without rows. A head that begins with `#` is that of numbers.
+/// A table with a title, or nothing without rows. A head that begins with `>` is that of numbers.
 fn listed<T>(title: &str, heads: &[&str], rows: &[T], cells: impl Fn(&T) -> Vec<Markup>) -> Markup {
     let cells: Vec<Vec<Markup>> = rows.iter().take(LISTED).map(cells).collect();
     let mut table = Table::new(title, &cells).class("dense").heading(heads[0], |cells| &cells[0]);
     for (at, head) in heads.iter().enumerate().skip(1) {
-        table = match head.strip_prefix('#') {
+        table = match head.strip_prefix('>') {
             Some(head) => table.number(head, |cells| &cells[at]),
             None => table.column(head, |cells| &cells[at]),
         };

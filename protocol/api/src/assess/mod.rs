@@ -1,6 +1,7 @@
 //! Assesses a warehouse from the inspections of its tables: totals, obstacles, an estimate, and waves of policies.
 
 pub mod estimate;
+mod lists;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -15,8 +16,9 @@ use skein_ledger::cause::Cause;
 use skein_model::ids::{ConnectionName, TableName};
 use skein_model::problem::{Code, Problem};
 
-use crate::usage::{UsageImportRow, UsageTotals};
+use crate::usage::UsageImportRow;
 use estimate::Estimate;
+pub use lists::AssessmentList;
 use std::cmp::Reverse;
 pub use table::{AssessedTable, SMALL_FILE_BYTES, TableStatus, plain_copy};
 pub use waves::{Wave, WavePolicy, WaveSettings};
@@ -168,31 +170,6 @@ impl Assessment {
         }
     }
 
-    /// The tables that are still written, the most often written first.
-    #[must_use]
-    pub fn active(&self) -> Vec<&AssessedTable> {
-        let mut active: Vec<_> = self.tables.iter().filter(|table| table.is_active).collect();
-        active.sort_by_key(|table| table.written_every_seconds.unwrap_or(u64::MAX));
-        active
-    }
-
-    /// The tables with recent readers, those with the most reads first.
-    #[must_use]
-    pub fn most_read(&self) -> Vec<(&TableName, UsageTotals)> {
-        let known = self.tables.iter().filter_map(|table| Some((&table.name, table.usage?)));
-        let mut read: Vec<_> = known.filter(|(_, usage)| usage.recent_readers > 0).collect();
-        read.sort_by_key(|(_, usage)| Reverse(usage.reads));
-        read
-    }
-
-    /// The tables with small files, those with the most first.
-    #[must_use]
-    pub fn fragmented(&self) -> Vec<&AssessedTable> {
-        let mut fragmented: Vec<_> = self.tables.iter().filter(|table| table.small_files > 0).collect();
-        fragmented.sort_by_key(|table| Reverse(table.small_files));
-        fragmented
-    }
-
     /// The sentence of each omission, with the tables that have it.
     #[must_use]
     pub fn omissions(&self) -> Vec<(String, Vec<TableName>)> {
@@ -203,12 +180,6 @@ impl Assessment {
             }
         }
         by_sentence.into_iter().collect()
-    }
-
-    /// The views.
-    #[must_use]
-    pub fn views(&self) -> Vec<&AssessedTable> {
-        self.tables.iter().filter(|table| table.status == TableStatus::View).collect()
     }
 }
 

@@ -4,6 +4,7 @@ use skein_model::plan::trial::MeasuredBatch;
 
 use super::estimate::{self, Estimate, NodeCosts};
 use super::*;
+use crate::usage::UsageTotals;
 
 const DAY: u64 = 86_400;
 const NOW: u64 = 20_000 * DAY;
